@@ -54,6 +54,9 @@ const (
 	AlertServiceDown AlertKind = "service_down" // a service has had no ready task for minutes, or time and again
 	AlertTaskTwice   AlertKind = "task_twice"   // a task goes on beside the one that has replaced it
 	AlertRunSlow     AlertKind = "run_slow"     // a scheduled run takes far longer than those before
+
+	AlertTaskPreempted AlertKind = "task_preempted" // a task is preempted again and again
+	AlertQueueStuck    AlertKind = "queue_stuck"    // many batch jobs cannot start; it stands for their "task_unserved"
 )
 
 // Kinds of alerts about data.

@@ -43,6 +43,18 @@ type SheetBid struct {
 	// Overfills is set if the first task fits the node's reservations, but not beside the memory in use there. Such a bid loses to
 	// the others, whatever its score.
 	Overfills bool `json:"overfills,omitempty"`
+	// LaterTerms has the values of Terms for the second score, the third, and so on.
+	LaterTerms [][]float64 `json:"later_terms,omitempty"`
+	// Preemptions are the node's first offers to take further tasks by stopping others.
+	Preemptions []SheetPreemption `json:"preemptions,omitempty"`
+}
+
+// SheetPreemption is a node's offer to take a task by stopping tasks of a lower priority.
+type SheetPreemption struct {
+	Score    float64 `json:"score"`
+	Terms    []Term  `json:"terms,omitempty"` // the score is their weighted mean
+	Stops    string  `json:"stops,omitempty"` // the names of the tasks, for people; empty if only tasks that are stopping anyway
+	Priority int     `json:"priority"`        // the highest priority of these tasks
 }
 
 // Term is one part of a score, from 0 to 1. Higher is better.
@@ -87,6 +99,8 @@ type SheetRow struct {
 	// Outranked says why the runner-up has lost whatever its score, such as "which is short of memory". It is empty if scores or zones
 	// have decided.
 	Outranked string `json:"outranked,omitempty"`
+	// Preempts is set if no node had capacity for the task, so that offers to stop other tasks have decided.
+	Preempts bool `json:"preempts,omitempty"`
 }
 
 // Win returns the score of the node, and the node that came second: "0.871 before vps1 0.693".

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"time"
 )
@@ -189,6 +190,11 @@ type Status struct {
 	Reason  string   `json:"reason,omitempty"` // why some tasks do not run
 	Over    bool     `json:"over,omitempty"`   // a service has ended, or a batch job has passed its time limit: no task starts by itself
 
+	Complete int `json:"complete,omitempty"` // tasks of a batch job that have ended well
+	Waiting  int `json:"waiting,omitempty"`  // those pending tasks of a batch job that wait for a node
+	// OnlyNode is the name of the node that runs all of a service's several tasks, although another node may run them too.
+	OnlyNode string `json:"only_node,omitempty"`
+
 	NextRun    *time.Time `json:"next_run,omitempty"`    // of a job with a schedule that is not stopped
 	SkippedRun *time.Time `json:"skipped_run,omitempty"` // the last run that was left out, since the present one still went on
 }
@@ -236,6 +242,28 @@ func (j Job) Over() bool {
 	return j.Status != nil && j.Status.State == JobFailed && (j.Once() || j.Status.Over)
 }
 
+// InProgress reports whether the job is a batch job that is degraded only because some of its tasks wait for their turn, or are starting.
+func (j Job) InProgress() bool {
+	s := j.Status
+	return j.Type == BatchJob && s != nil && s.State == JobDegraded && s.Failed == 0 && s.Running+s.Pending > s.Waiting
+}
+
+// Progress returns how far a batch job is, such as "40 complete, 58 waiting". It returns "" for other jobs, and for one that has not
+// begun or has finished.
+func (s Status) Progress() string {
+	if s.Complete == s.Wanted || s.Complete == 0 && (s.Waiting == 0 || s.Waiting == s.Wanted) {
+		return ""
+	}
+	return fmt.Sprintf("%d complete, %d waiting", s.Complete, s.Waiting)
+}
+
+// ChangesOnlyPriority reports whether the specification of next differs from that of j in nothing but its priority. Unlike other changes,
+// that does not start a batch job over.
+func (j Job) ChangesOnlyPriority(next Job) bool {
+	next.Priority = j.Priority
+	return len(j.Differs(next)) == 0
+}
+
 // Frozen reports whether tasks on an unreachable node are replaced only after that node has
 // left or was removed.
 func (j Job) Frozen() bool { return j.OnPartition == "freeze" }
@@ -266,6 +294,10 @@ func (t Task) endedForGood() bool { return !t.Runs() && (t.Over || t.State == Co
 func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
 	c := j.countTasks(tasks)
 	c.State = j.stateOf(c)
+	if j.Type == BatchJob {
+		c.Complete = c.done
+		c.Waiting = c.waiting
+	}
 	return c.Status
 }
 
@@ -275,6 +307,7 @@ type taskCounts struct {
 	done    int // complete tasks
 	old     int // running tasks that are of another version, or have yet to prove this one
 	unknown int // pending tasks that may still run
+	waiting int // pending tasks that have no node
 }
 
 // countTasks counts the tasks of j as [Job.StatusOf] describes.
@@ -297,6 +330,9 @@ func (j Job) countTasks(tasks iter.Seq[Task]) taskCounts {
 			}
 		case j.Fails(t):
 			c.Failed++
+		case t.State == Pending:
+			c.Pending++
+			c.waiting++
 		default:
 			c.Pending++
 		}

@@ -124,13 +124,19 @@ func (o offer) compare(p offer) int {
 	return cmp.Or(cmp.Compare(o.tie, p.tie), cmp.Compare(o.node, p.node))
 }
 
+// Clauses for [api.SheetRow.Outranked].
+const (
+	lacksVolumes  = "which lacks volumes of the job"
+	shortOfMemory = "which is short of memory"
+)
+
 // outranks returns a clause that says why p loses against o whatever their scores, or "".
 func (o offer) outranks(p offer) string {
 	switch {
 	case o.volumes > p.volumes:
-		return "which lacks volumes of the job"
+		return lacksVolumes
 	case o.shortfall < p.shortfall:
-		return "which is short of memory"
+		return shortOfMemory
 	case o.score < p.score && o.compare(p) < 0:
 		return "which is about as good"
 	}

@@ -203,7 +203,7 @@ func (a *Auction) send(s *sentAward, now time.Time) Effect {
 // explainWin says why a node gets a slot: "0.871 before vps1 0.693".
 func explainWin(row api.SheetRow) string {
 	if row.RunnerUp == "" {
-		return row.Win() + ", nobody else bid"
+		return row.Win() + ", the only node that could take it"
 	}
 	return row.Win()
 }

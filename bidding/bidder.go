@@ -230,8 +230,8 @@ func (c *bidBuilder) claim(slot int) Claim {
 	}
 }
 
-// addScore adds the score of one more instance. c.used includes that instance.
-func (c *bidBuilder) addScore() {
+// addScore adds the score of one more instance. c.used includes that instance. It returns the terms of the score.
+func (c *bidBuilder) addScore() []api.Term {
 	b, call := &c.bidder, &c.call
 	added := c.instances + 1 - len(c.bid.StopFirst) // the others use what their old instances do now
 	in := fitnessInput{
@@ -239,6 +239,7 @@ func (c *bidBuilder) addScore() {
 		capacity:   b.Ledger.capacity,
 		used:       c.used,
 		unreserved: b.Use.total() + b.presumed() + api.Bytes(added)*call.excess(),
+		busy:       b.Use.CPUs,
 		siblings:   call.Siblings[b.ID] + c.instances,
 		zone:       b.Zone,
 		zones:      call.Zones,
@@ -258,6 +259,11 @@ func (c *bidBuilder) addScore() {
 	} else {
 		s = min(s, c.bid.Scores[c.instances-1])
 	}
+	if c.instances > 0 && c.instances < maxRecordScores {
+		c.bid.LaterTerms = append(c.bid.LaterTerms, valuesOf(terms))
+	}
+
 	c.bid.Scores = append(c.bid.Scores, s)
 	c.instances++
+	return terms
 }

@@ -19,6 +19,7 @@ type fitnessInput struct {
 	capacity   api.Resources
 	used       api.Resources // including the instance
 	unreserved api.Bytes     // the memory in use beyond that, including the instance's
+	busy       api.CPUs      // as Use.CPUs
 	siblings   int           // other instances of the job on the node, including those before this one in the bid
 	zone       string
 	zones      map[string]int // other instances of the job by zone, as in [Call]
@@ -35,7 +36,8 @@ type fitnessInput struct {
 // are the shares of the node's CPU and memory that are reserved once the instance is in place,
 // and u is m plus the share that is in use without a reservation:
 //
-//	fit       ×2  1 - max(c, u): the free share of the scarcer one, which spreads tasks.
+//	fit       ×2  1 - max(c, u): the free share of the scarcer one, which spreads tasks,
+//	              times the share of the CPUs that is not busy without a reservation.
 //	              max(c, u) for a job that packs.
 //	balance   ×1  1 - |c - m|: a node that is full in one and empty in the other is wasted.
 //	siblings  ×2  1 / (1 + instances of the job here). Not for a job that packs.
@@ -96,7 +98,19 @@ func (s *fitnessInput) fit() float64 {
 	if s.job.Pack {
 		return s.load()
 	}
-	return 1 - s.load()
+	return s.headroom()
+}
+
+// leastIdle is the share of its CPUs that a saturated node counts as idle. So memory still orders nodes that are all saturated.
+const leastIdle = 1.0 / 8
+
+// headroom returns the free share of the scarcer resource, reduced by the share of the CPUs that is busy without a reservation.
+func (s *fitnessInput) headroom() float64 {
+	idle := 1.0
+	if s.busy > 0 {
+		idle = max(leastIdle, 1-fraction(float64(s.busy), float64(s.capacity.CPUs)))
+	}
+	return (1 - s.load()) * idle
 }
 
 // load returns the used share of the scarcer resource.
@@ -172,6 +186,14 @@ func score(terms []api.Term) float64 {
 		return 0
 	}
 	return round4(sum / weight)
+}
+
+func valuesOf(terms []api.Term) []float64 {
+	values := make([]float64, len(terms))
+	for i, t := range terms {
+		values[i] = t.Value
+	}
+	return values
 }
 
 // fraction returns part/whole, clamped to [0,1], and 1 if whole is not positive.

@@ -15,8 +15,8 @@ const headroomTolerance = 1.0 / 32
 
 // Headroom returns the free share of the scarcer resource of b, as the term "fit" counts it before any new task.
 func (b *Bidder) Headroom() float64 {
-	in := fitnessInput{capacity: b.Ledger.capacity, used: b.Ledger.used, unreserved: b.Use.total() + b.presumed()}
-	return round4(1 - in.load())
+	in := fitnessInput{capacity: b.Ledger.capacity, used: b.Ledger.used, unreserved: b.Use.total() + b.presumed(), busy: b.Use.CPUs}
+	return round4(in.headroom())
 }
 
 // fitShare returns the share of the term "fit" in the scores of b, or 0 if b has no such term.

@@ -35,6 +35,8 @@ type Bid struct {
 	HasImage  bool          `json:"has_image"`  // it need not be pulled
 	StopFirst []int         `json:"stop_first"` // slots that the node can take only if it stops its own old instance first
 	Refusal   *api.Refusal  `json:"refusal"`    // why there are no more scores; nil if there is one for each slot
+	// LaterTerms has the values of Terms for the 2nd, 3rd … score, as far as auction records keep the scores.
+	LaterTerms [][]float64 `json:"later_terms,omitempty"`
 	// Taken lists slots that another node has, with their epochs. The auctioneer may not
 	// know of them yet. It is filled only for jobs whose tasks must not run twice.
 	Taken map[int]uint64 `json:"taken,omitempty"`

@@ -19,6 +19,10 @@ type Preemption struct {
 	Names    string  `json:"names,omitempty"`    // of these tasks, for people
 	Priority int     `json:"priority,omitempty"` // the highest of these tasks
 	HasData  bool    `json:"has_data,omitempty"` // one of them has data on the node
+	IsLast   bool    `json:"is_last,omitempty"`  // one of them is the last task of its service
+	Repeats  int     `json:"repeats,omitempty"`  // how often one of them has been preempted lately, at most
+
+	Terms []api.Term `json:"terms,omitempty"` // of the score; only the first maxRecordPreemptions offers have them
 
 	Volumes   float64   `json:"volumes,omitempty"`   // as in [Curve]
 	Shortfall api.Bytes `json:"shortfall,omitempty"` // see [Shortfall]; what the tasks use beyond their reservations still counts
@@ -34,6 +38,8 @@ func PreemptionOf(victims []Victim) Preemption {
 		}
 		p.Priority = max(p.Priority, v.Priority)
 		p.HasData = p.HasData || v.HasData
+		p.IsLast = p.IsLast || v.IsLast
+		p.Repeats = max(p.Repeats, v.Repeats)
 		for _, t := range v.Tasks {
 			names = append(names, api.TaskID{Job: t.Job, Index: t.Slot}.Slot())
 		}
@@ -55,8 +61,28 @@ func (p Preemption) String() string {
 
 // Compare is negative if p is the better offer: by what is lost, then by the memory in use, then by score.
 func (p Preemption) Compare(q Preemption) int {
-	return cmp.Or(falseFirst(p.HasData, q.HasData), cmp.Compare(p.Priority, q.Priority), cmp.Compare(p.Stops, q.Stops),
-		cmp.Compare(p.Shortfall, q.Shortfall), cmp.Compare(q.Score, p.Score))
+	order, _ := p.compareLoss(q)
+	return cmp.Or(order, cmp.Compare(q.Score, p.Score))
+}
+
+// compareLoss compares the offers without their scores. It also returns a clause that says why the worse one is worse, or "".
+func (p Preemption) compareLoss(q Preemption) (order int, why string) {
+	for _, rule := range []struct {
+		order int
+		why   string
+	}{
+		{falseFirst(p.HasData, q.HasData), "which would stop a task with data"},
+		{cmp.Compare(p.Priority, q.Priority), "which would stop a higher priority"},
+		{falseFirst(p.IsLast, q.IsLast), "which would stop the last task of a service"},
+		{cmp.Compare(p.Repeats, q.Repeats), "which would preempt the same task again"},
+		{cmp.Compare(p.Stops, q.Stops), "which would stop more tasks"},
+		{cmp.Compare(p.Shortfall, q.Shortfall), shortOfMemory},
+	} {
+		if rule.order != 0 {
+			return rule.order, rule.why
+		}
+	}
+	return 0, ""
 }
 
 // lacksOnlyRoom reports whether b could take the claim, after so many other new instances, if it stopped tasks. No task is stopped for its
@@ -82,6 +108,7 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 		return nil
 	}
 	c.bid.Scores = slices.Clone(c.bid.Scores)
+	c.bid.LaterTerms = slices.Clone(c.bid.LaterTerms)
 	claim := c.claim(c.call.Slots[0])
 	candidates := c.bidder.victims()
 	wanted := min(len(c.call.Slots)-len(c.ownOldSlots()), c.instances+maxPreemptions)
@@ -93,8 +120,11 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 		}
 		candidates = rest
 		c.used = c.used.Sub(RoomOf(chosen...))
-		c.addScore()
+		terms := c.addScore()
 		p := PreemptionOf(chosen)
+		if len(offers) < maxRecordPreemptions {
+			p.Terms = terms
+		}
 		p.Score = c.bid.Scores[c.instances-1]
 		p.Volumes = c.bid.volumes()
 		p.Shortfall = Shortfall(c.call.Size, c.bidder.Ledger.capacity.Sub(c.used).Add(claim.Resources).Memory-c.bidder.Use.total())
@@ -145,17 +175,39 @@ func (a *Auction) allocatePreempting() (placed []Placement) {
 		if len(able) == 0 {
 			continue
 		}
-		best := slices.MinFunc(able, func(x, y *bidder) int {
+		slices.SortFunc(able, func(x, y *bidder) int {
 			p, q := offers(x)[0], offers(y)[0]
 			return cmp.Or(cmp.Compare(q.Volumes, p.Volumes), zones[x.Zone]-zones[y.Zone], p.Compare(q),
 				cmp.Compare(tieBreak(a.lot.Seed, x.ID), tieBreak(a.lot.Seed, y.ID)))
 		})
-		p := &offers(best)[0]
-		placed = append(placed, Placement{Slot: slot, Node: best.ID, Score: p.Score, Preemption: p})
+
+		best := able[0]
+		p := Placement{Slot: slot, Node: best.ID, Score: offers(best)[0].Score, Preemption: &offers(best)[0]}
+		if len(able) > 1 {
+			second := offers(able[1])[0]
+			p.RunnerUp = able[1].ID
+			p.RunnerUpScore = second.Score
+			p.Outranked = p.Preemption.outranks(second, zones[best.Zone] != zones[able[1].Zone])
+		}
+		placed = append(placed, p)
+
 		taken[best]++
 		if zones != nil {
 			zones[best.Zone]++
 		}
 	}
 	return placed
+}
+
+// outranks returns a clause that says why q has lost against p whatever their scores, or "". ByZone says that the zones of their nodes
+// have different numbers of instances.
+func (p Preemption) outranks(q Preemption, byZone bool) string {
+	switch {
+	case p.Volumes != q.Volumes:
+		return lacksVolumes
+	case byZone:
+		return "whose zone has more tasks of the job"
+	}
+	_, why := p.compareLoss(q)
+	return why
 }

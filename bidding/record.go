@@ -11,6 +11,9 @@ import (
 // of them could be thousands.
 const maxRecordScores = 16
 
+// maxRecordPreemptions is how many offers to preempt an auction record keeps of a bid.
+const maxRecordPreemptions = 4
+
 // Record returns the auction record as of now: whom the auction asked, what they bid, and what it awarded. The
 // best bid comes first.
 func (a *Auction) Record(now time.Time) api.Sheet {
@@ -74,6 +77,13 @@ func (b *bidder) recordBid(size api.Bytes) api.SheetBid {
 		TookMS:    milliseconds(b.took),
 		Overfills: len(b.bid.Scores) > len(b.bid.StopFirst) && size > b.bid.Spare,
 	}
+	for _, values := range b.bid.LaterTerms[:min(maxRecordScores-1, len(b.bid.LaterTerms))] {
+		line.LaterTerms = append(line.LaterTerms, values[:min(len(values), len(line.Terms))])
+	}
+	for _, p := range b.bid.Preemptions[:min(maxRecordPreemptions, len(b.bid.Preemptions))] {
+		line.Preemptions = append(line.Preemptions, api.SheetPreemption{Score: p.Score, Terms: p.Terms, Stops: p.Names, Priority: p.Priority})
+	}
+
 	if line.Refusal == nil {
 		line.Refusal = b.refusal()
 	}
@@ -102,6 +112,7 @@ func (a *Auction) recordRow(p Placement) api.SheetRow {
 		Outcome:       "silent", // until answered
 	}
 	if p.Preemption != nil {
+		r.Preempts = true
 		r.Reason = p.Preemption.String()
 	}
 	if b := a.bidders[p.RunnerUp]; b != nil {

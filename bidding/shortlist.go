@@ -198,6 +198,7 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 	}
 	if call.Size > 0 {
 		s.unreserved = c.Use.total() + call.excess()
+		s.busy = c.Use.CPUs
 	}
 	fit, spread := s.fit(), s.spread()
 	return (2*fit + 2*spread*s.siblingsTerm()) / (2 + 2*spread)

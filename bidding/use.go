@@ -8,14 +8,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// This file has what auctions make of the memory in use. It orders offers and refuses none, since only reservations are promised.
+// This file has what auctions make of the memory and CPU in use. It orders offers and refuses none, since only reservations are promised.
 
-// Use is the memory that is in use on a node beyond what its tasks have reserved.
+// Use is what is in use on a node beyond what its tasks have reserved.
 type Use struct {
 	Excess api.Bytes // of tasks
 	Other  api.Bytes // of programs outside orch, as far as they take from the node's capacity
 	// Unsized counts the new tasks whose size is neither stated nor measured yet.
 	Unsized int
+	// CPUs is what tasks and other programs have kept busy for a while.
+	CPUs api.CPUs
 }
 
 // presumedShare is how much of a node's spare memory each unsized task is presumed to take. A share suits machines of any size, and
@@ -67,6 +69,20 @@ func (c *Candidate) estimateFitting(call *Call) int {
 
 // describeUse returns the figures behind the term "fit" of b's bid, or "" if they are just the reservations.
 func (b *Bidder) describeUse(call *Call) string {
+	memory := b.describeMemory(call)
+	if b.Use.CPUs == 0 || call.Job.Pack {
+		return memory
+	}
+
+	cpus := fmt.Sprintf("%s of %s CPUs busy without a reservation", b.Use.CPUs, b.Ledger.capacity.CPUs)
+	if memory == "" {
+		return cpus
+	}
+	return memory + ", " + cpus
+}
+
+// describeMemory is the part of [Bidder.describeUse] about memory.
+func (b *Bidder) describeMemory(call *Call) string {
 	if b.Use.total()+b.presumed()+call.excess() == 0 {
 		return ""
 	}

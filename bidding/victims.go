@@ -13,6 +13,8 @@ type Victim struct {
 	Priority int  // the highest of the tasks
 	HasData  bool // one of the tasks has data on the node, so it cannot run elsewhere
 	Leaving  bool // the tasks are being stopped already, so their room costs nothing
+	IsLast   bool // a service would be left without a task
+	Repeats  int  // how often one of the tasks has been preempted lately
 }
 
 // RoomOf returns what the victims have reserved.
@@ -27,7 +29,13 @@ func RoomOf(victims ...Victim) (sum api.Resources) {
 
 // compareLoss is negative if a node would rather stop v than w.
 func compareLoss(v, w Victim) int {
-	return cmp.Or(falseFirst(w.Leaving, v.Leaving), falseFirst(v.HasData, w.HasData), cmp.Compare(v.Priority, w.Priority))
+	return cmp.Or(
+		falseFirst(w.Leaving, v.Leaving),
+		falseFirst(v.HasData, w.HasData),
+		cmp.Compare(v.Priority, w.Priority),
+		falseFirst(v.IsLast, w.IsLast),
+		cmp.Compare(v.Repeats, w.Repeats),
+	)
 }
 
 // falseFirst orders false before true.
@@ -43,8 +51,9 @@ func falseFirst(a, b bool) int {
 
 // ChooseVictims divides the candidates into those to stop so that lack is freed, and the rest. It reports false if all of them are too few.
 //
-// A task with data is chosen only for what those without cannot free, and likewise a higher priority after the lower ones. Among equals it
-// takes those that free most of what lacks, then the smallest, then the first. None of the chosen could be spared.
+// A task with data is chosen only for what those without cannot free. Likewise, a higher priority comes after the lower ones, a service's
+// last task after the others, and a task that was preempted lately after those that were not. Among equals it takes those that free most
+// of what lacks, then the smallest, then the first. None of the chosen could be spared.
 func ChooseVictims(lack api.Resources, candidates []Victim) (chosen, rest []Victim, ok bool) {
 	if !lack.Fits(RoomOf(candidates...)) {
 		return nil, candidates, false

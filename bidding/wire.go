@@ -90,12 +90,16 @@ func (b Bid) Check() error {
 		return fmt.Errorf("%d scores for %d slots", len(b.Scores), len(b.StopFirst))
 	case len(b.Preemptions) > maxPreemptions:
 		return fmt.Errorf("%d offers to preempt (at most %d)", len(b.Preemptions), maxPreemptions)
-	case slices.ContainsFunc(b.Preemptions, func(p Preemption) bool { return p.Score < 0 || p.Score > 1 || len(p.Names) > maxNames }):
+	case slices.ContainsFunc(b.Preemptions, Preemption.isOutOfRange):
 		return errors.New("an offer to preempt is out of range")
 	case len(b.Terms) > maxTerms:
 		return fmt.Errorf("%d terms (at most %d)", len(b.Terms), maxTerms)
 	}
 	return nil
+}
+
+func (p Preemption) isOutOfRange() bool {
+	return p.Score < 0 || p.Score > 1 || len(p.Names) > maxNames || len(p.Terms) > maxTerms
 }
 
 // Check implements [Message].

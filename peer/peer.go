@@ -90,6 +90,7 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	p.Monitor = monitor.New(s, p.Network, p.quarantine, transfers)
 	p.Manager = storage.New(s, p.Network.Tunnel(), p.Monitor)
 	p.loop = loop.New(s, p.Manager, p.Network, transfers)
+	p.loop.BeforeReady = p.Monitor.SampleBeforeBidding
 	p.Executor = taskexec.New(s)
 	p.Keeper = floating.New(s)
 	p.Requests = requests.New(s, requests.Parts{

@@ -3,6 +3,7 @@ package scenarios_test
 import (
 	"bufio"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -70,8 +71,11 @@ func newPythonSite(b *testing.B, flavor dockertest.Flavor, binary string) *pytho
 	for i := range 3 {
 		s.nodes = append(s.nodes, net.machineWith(flavor, fmt.Sprint("n", i), fmt.Sprintf("203.0.113.%d/24", 10+i)))
 	}
+
+	bin := b.TempDir()
+	must(b, os.Symlink(binary, filepath.Join(bin, "orch")))
 	for _, m := range append(s.nodes, s.laptop) {
-		m.env = append(m.env, "PATH="+filepath.Dir(binary)+":"+m.Path())
+		m.env = append(m.env, "PATH="+bin+":"+m.Path())
 	}
 
 	first := s.nodes[0]

@@ -42,6 +42,8 @@ func (j jobRow) Class() string {
 	switch {
 	case j.Idle():
 		return "off"
+	case j.InProgress() && !j.Sick && len(j.Alerts.Rows) == 0:
+		return "busy"
 	case j.Status.State == api.JobDegraded, j.Status.State == api.JobFailed, j.Sick, j.Alerts.has(api.AlertTaskCrashing):
 		return "bad"
 	case j.Status.State == api.JobUpdating:
@@ -61,6 +63,8 @@ func (j jobRow) Word() string {
 		return "crashing"
 	case j.Status.State == api.JobUpdating && j.Update.Canary > 0:
 		return "canary"
+	case j.InProgress():
+		return "in progress"
 	}
 	return string(j.Status.State)
 }

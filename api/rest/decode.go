@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -184,13 +185,31 @@ func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
 		case isJob && key == "project":
 			add(&d.planned, at, "is not in this version; the label orch.project is the project of a job")
 		case !known:
-			add(&d.unknown, at, "is not a known field%s", didYouMean(key, names))
+			add(&d.unknown, at, "is not a known field%s", cmp.Or(nestedField(v.Type(), key), didYouMean(key, names)))
 		case string(items[key]) == "null":
 			empty(v.FieldByIndex(index))
 		default:
 			d.value(items[key], v.FieldByIndex(index), at)
 		}
 	}
+}
+
+// nestedField returns a question like that of didYouMean if a struct within t has a field named key, and otherwise "".
+func nestedField(t reflect.Type, key string) string {
+	name := func(f reflect.StructField) string {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		return name
+	}
+
+	for _, outer := range reflect.VisibleFields(t) {
+		if outer.Type.Kind() != reflect.Struct || outer.Anonymous {
+			continue
+		}
+		if slices.ContainsFunc(reflect.VisibleFields(outer.Type), func(f reflect.StructField) bool { return key != "" && name(f) == key }) {
+			return fmt.Sprintf(`; did you mean "%s": {"%s": ...}?`, name(outer), key)
+		}
+	}
+	return ""
 }
 
 // empty sets a field that is null in the body: a list or map becomes empty, and other fields keep

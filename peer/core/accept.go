@@ -103,6 +103,9 @@ func (c *Core) acceptedRecord(
 	if old != nil && old.Hash == j.Hash && (old.State == api.Failed || w.Now.Sub(old.Crashes.Last) < record.SteadyAfter) {
 		a.Crashes = old.Crashes
 	}
+	if old != nil && old.Preemptions.Recent(w.Now) > 0 {
+		a.Preemptions = old.Preemptions
+	}
 	if !j.Spec.StopFirst() {
 		a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0
 		if !v.StopFirst {

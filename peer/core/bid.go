@@ -51,7 +51,7 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 		b.Found = nil
 	}
 	use := c.useInScores(now)
-	knowsUse := use.Excess+use.Other > 0 || w.KnowsUse()
+	knowsUse := use.Excess+use.Other > 0 || use.CPUs > 0 || w.KnowsUse()
 	if knowsUse {
 		b.Use = use
 	}

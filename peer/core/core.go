@@ -128,7 +128,7 @@ type Core struct {
 	memory       map[record.SlotKey]*world.Memory // what auctions have shown about each slot; shared with Worlds until it is written
 	auctions     map[string]bool                  // jobs with an auction of this node under way; shared like memory
 	awards       *bidding.LatestSeq               // the latest awards that this node has received
-	waiting      waiting                          // the tasks for which this node may keep room
+	waiting      waiting                          // the tasks that wait for a node
 	callers      map[caller]time.Time             // when each auctioneer last called for bids for a job that must not run twice
 	preparing    map[preparationKey]*preparation  // the fetch of a job's image before an award
 	failures     map[string]*recentFailures       // by job: its tasks that failed here lately
@@ -162,7 +162,6 @@ func New(cfg Config) *Core {
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		preparing: map[preparationKey]*preparation{}, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{},
 		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, driverFaults: map[string]string{},
-		waiting:   waiting{kept: map[record.SlotKey]keeping{}},
 		viewState: viewState{catchUp: newCatchUp(booted, cfg.Started, catchUpPatience), off: map[api.NodeID]bool{}},
 	}
 	c.volumes = volumes.New(volumes.Config{

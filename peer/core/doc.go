@@ -49,7 +49,7 @@
 //	the loop         core.go, table.go, tick.go, flow.go, slots.go, edit.go
 //	membership       ready.go, current.go, member.go, nodes.go, tags.go, clock.go, leave.go
 //	odd machines     clone.go, engines.go, lost_table.go
-//	as coordinator   auction.go, retry.go, stepin.go, release.go, once.go, schedule.go
+//	as coordinator   auction.go, queue.go, retry.go, stepin.go, release.go, once.go, schedule.go
 //	as bidder        bid.go, ledger.go, prepare.go, accept.go, preempt.go, kept.go
 //	own tasks        start.go, spec.go, containers.go, report.go, reclaim.go
 //	their data       pins.go, mounts.go, volumes.go
@@ -58,5 +58,5 @@
 //
 // In a partition both sides keep a job running, so a task can run twice until the partition heals. A job can ask for "freeze" instead,
 // and a batch job without restarts runs each task at most once: see [record.Awarder]. It is not possible to place several tasks all
-// together or not at all, and a large task can wait long while small ones take what becomes free.
+// together or not at all.
 package core

@@ -1,8 +1,6 @@
 package core
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -13,81 +11,93 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-const (
-	// keepFor is how long a node keeps room while batch tasks end. One of them may run for days, so the node then takes other tasks for as
-	// long, before it tries again.
-	keepFor = 10 * time.Minute
-	// keepFreeFor is how long a node keeps room that is all free. A task that has not come by then waits for something else.
-	keepFreeFor = 30 * time.Second
-)
-
-// waiting is what a node remembers of the tasks that wait for a node.
-type waiting struct {
-	jobs []string                   // those that had unserved slots at the last tick, sorted
-	kept map[record.SlotKey]keeping // the slots for which this node has kept room
-}
-
-// keeping says for how long a node has kept room for one slot.
-type keeping struct {
-	since     time.Time
-	freeSince time.Time // since when all of the room is free; zero if it is not
-}
-
-// noteWaiting lists the jobs with unserved slots, so that a bid need not examine the others, and forgets slots that wait no more.
-func (c *Core) noteWaiting(w *world.World) {
-	jobs := map[string]bool{}
-	for k, m := range w.Memory {
-		if m.Vacancy != nil {
-			jobs[k.Job] = true
-		}
-	}
-	c.waiting.jobs = slices.Sorted(maps.Keys(jobs))
-	maps.DeleteFunc(c.waiting.kept, func(k record.SlotKey, _ keeping) bool { return w.VacancyOf(k) == nil })
-}
-
-// keep notes that this node is the one to keep room for t, and reports whether it does so now.
-func (q *waiting) keep(t world.Waiter, now time.Time) bool {
-	before := q.kept[t.Key]
-	k := keeping{since: cmp.Or(before.since, now)}
-	if t.Fits {
-		k.freeSince = cmp.Or(before.freeSince, now)
-	}
-	q.kept[t.Key] = k
-	if t.Fits {
-		return now.Sub(k.freeSince).Abs() < keepFreeFor
-	}
-	return now.Sub(k.since).Abs()%(2*keepFor) < keepFor
-}
-
-// keptFrom returns the room that this node withholds from slot k of a job with that spec, and from the other slots of its auction. The
+// keptFrom returns the capacity that this node withholds from slot k of a job with that spec, and from the other slots of its auction. The
 // table need not have the job.
 func (c *Core) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.KeptRoom) {
 	if !slices.ContainsFunc(c.waiting.jobs, func(name string) bool { return name != k.Job }) || w.Bug.KeepsNoRoom() {
 		return nil
 	}
-	first := !record.LifecycleOf(spec).Batch
+
+	asker := asker{priority: spec.Priority, class: world.ClassOf(spec)}
+	isDown := asker.class == world.ClassService
 	if j := c.index.Jobs[k.Job]; j != nil && j.Incarnation() == k.Incarnation {
 		if isReplaced(w, j, k) {
 			return nil
 		}
-		first = w.IsDown(j)
+		isDown = isDown && w.IsDown(j)
 	}
-	waiters := w.WaitersBefore(spec, c.waiting.jobs)
-	hasOwnRoom := slices.ContainsFunc(waiters, func(t world.Waiter) bool { return t.Key.Job == k.Job && t.Fits && t.Node != c.cfg.ID })
-	for _, t := range waiters {
-		if t.Node != c.cfg.ID || t.Key.Job == k.Job || c.cannotStart(t.Job, w.Now) || !c.waiting.keep(t, w.Now) {
+
+	q := w.QueueForBid(c.waiting.jobs, k.Job)
+	asker.locate(q, k.Job, c.cfg.ID)
+	for at, t := range q.Waiters {
+		if t.Seat.Node != c.cfg.ID || t.Key.Job == k.Job || c.cannotStart(t.Job, w.Now) {
 			continue
 		}
-		room := bidding.Kept{Task: t.Key.String(), Resources: t.Job.Spec.Resources}
-		if t.Job.Spec.Priority > spec.Priority {
-			room.Why = reason.New(reason.KeptByPriority, t.Job.Spec.Priority).String()
-		} else {
-			room.Why = reason.New(reason.KeptForService).String()
-			room.ExceptFirst = first && !hasOwnRoom
+		if room, ok := asker.yieldsTo(t, at); ok {
+			room.ExceptFirst = room.ExceptFirst && isDown && !asker.fitsElsewhere
+			kept = append(kept, room)
 		}
-		kept = append(kept, room)
 	}
 	return kept
+}
+
+// An asker is the job for which a node bids, with its place in the queue.
+type asker struct {
+	priority int
+	class    world.Class
+
+	listed        bool // it has waiters in the queue; it has none if its record has yet to arrive
+	firstUnseated int  // the index of its first waiter that cannot have capacity now; 0 if all can
+	last          int  // the index of its last waiter
+	fitsElsewhere bool // one of its waiters has free capacity on another node
+}
+
+// locate finds the place of the named job in q, for a bid of the node self.
+func (a *asker) locate(q *world.Queue, job string, self api.NodeID) {
+	found := q.Overflows // then there is capacity for all, as far as the queue shows
+	for at, t := range q.Waiters {
+		if t.Key.Job != job {
+			continue
+		}
+
+		a.listed = true
+		a.last = at
+		a.fitsElsewhere = a.fitsElsewhere || t.Seat.Fits && t.Seat.Node != self
+		if !t.Seat.Ready && !found {
+			a.firstUnseated = at
+			found = true
+		}
+	}
+}
+
+// yieldsTo returns the capacity that the asker has to leave for the waiter t of another job, which is at that index of the queue.
+//
+// A higher priority, a repair and a reservation always keep their seats. Other waiters do so only if there is too little capacity for both, so that the
+// seats do not distort the placement in a cluster that has enough.
+func (a *asker) yieldsTo(t *world.Waiter, at int) (room bidding.Kept, yields bool) {
+	room = bidding.Kept{Task: t.Key.String(), Resources: t.Job.Spec.Resources}
+	priority := t.Job.Spec.Priority
+	switch {
+	case priority > a.priority:
+		room.Why = reason.New(reason.KeptByPriority, priority).String()
+		return room, true
+	case priority < a.priority, t.Class > a.class:
+		return room, false
+	case t.Class == world.ClassGlobal && a.class != world.ClassGlobal:
+		room.Why = reason.New(reason.KeptForGlobal).String()
+		return room, true
+	case t.Class == world.ClassDown:
+		room.Why = reason.New(reason.KeptForService).String()
+		room.ExceptFirst = true
+		return room, true
+	}
+
+	room.Resources = t.Seat.Held
+	room.Why = reason.New(reason.KeptByOrder).String()
+	if !a.listed {
+		return room, !t.Seat.Ready && t.Class < a.class
+	}
+	return room, at < a.firstUnseated || !t.Seat.Ready && at < a.last
 }
 
 // isReplaced reports whether the next attempt at slot k of j follows a task that runs, or that was released for it. No room is kept from
@@ -111,7 +121,7 @@ func (c *Core) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedSlot, no
 		return
 	}
 	w := c.view(now)
-	keepers := w.Keepers(j, c.waiting.jobs)
+	keepers := keepersOf(w, j, c.waiting.jobs)
 	for _, left := range unplaced {
 		if j.Lifecycle().Global {
 			left = ofOwnNode(left)
@@ -123,6 +133,22 @@ func (c *Core) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedSlot, no
 			v.RoomComes = true
 		}
 	}
+}
+
+// keepersOf returns the nodes that keep their capacity for slots of j while other tasks end, by slot number. Jobs names the jobs that have
+// unserved slots. Batch work of the usual priority has none: it is expected to wait.
+func keepersOf(w *world.World, j *record.Job, jobs []string) map[int]api.NodeID {
+	if world.ClassOf(&j.Spec) == world.ClassBatch && j.Spec.Priority <= 0 {
+		return nil
+	}
+
+	keepers := map[int]api.NodeID{}
+	for _, t := range w.QueueForBid(jobs, j.Spec.Name).Waiters {
+		if t.Key.Job == j.Spec.Name && t.Seat.Node != "" && (!t.Seat.Fits || w.HasEndingTasks(t.Seat.Node, j)) {
+			keepers[t.Key.Slot] = t.Seat.Node
+		}
+	}
+	return keepers
 }
 
 // whyRoomComes says which node is making room for an unplaced slot, or returns nil. Keeper is the node that keeps room for it by the
@@ -139,5 +165,5 @@ func whyRoomComes(w *world.World, left bidding.UnplacedSlot, keeper api.NodeID) 
 	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // earlier releases keep no room
 		return nil
 	}
-	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(keepFor.Minutes()))
+	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(world.ReserveFor.Minutes()))
 }

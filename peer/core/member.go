@@ -112,6 +112,7 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 		m.Cordoned = old.Cordoned
 		m.Given = old.Given
 		m.OtherMemory = c.otherMemoryToRecord(old.OtherMemory)
+		m.BusyCPUs = c.busyCPUsToRecord(old.BusyCPUs, now)
 		m.Labels = c.labels(old.Given)
 		m.Address = c.addressToRecord(old.Address)
 		if m.Same(old) {

@@ -39,6 +39,7 @@ func (c *Core) preempt(victims []bidding.Victim, j *record.Job, k record.SlotKey
 			a.Earlier = nil // it stops too, and must not be started again
 		}
 		a.State = api.Stopping
+		a.Preemptions = a.Preemptions.With(k.Job, now)
 		a.SetReason(reason.New(reason.Preempted, c.cfg.Name, k, j.Spec.Priority))
 	}
 	for _, v := range victims {

@@ -171,9 +171,13 @@ func (c *Core) noteStay(k record.SlotKey, m *world.Memory, left bidding.Unplaced
 }
 
 // noteRoom ends the backoff of unplaced or unmoved slots that a node may take now, since it has more room or has changed otherwise. It
-// also has unserved slots tried again soon if some node still has room: if many wait when resources become free, all but one may have
-// come too late, and something may be left.
-func (c *Core) noteRoom(w *world.World) {
+// also has unserved slots tried again soon if some node still has room, since the last auction may have come too early. A job that the
+// queue blocks is not woken: [noteSeat] does that when its turn comes.
+func (c *Core) noteRoom(w *world.World, q *world.Queue) {
+	if w.Bug.IgnoresFreedRoom() {
+		return
+	}
+
 	better := c.noteOffers(w)
 	fits := map[string]bool{} // by job, or by slot
 	for k, m := range c.memory {
@@ -182,19 +186,19 @@ func (c *Core) noteRoom(w *world.World) {
 		if j == nil || !waits && !w.Now.Before(m.MoveAt) {
 			continue
 		}
-		for n, what := range better {
-			if (what == world.OtherOffer || v == nil || v.WaitsForRoom) && w.MayTake(n, j, k) {
-				m := c.memoryOf(k)
-				m.MoveAt = w.Now
-				if waits {
-					m.Vacancy.RetryAt, waits = w.Now, false
-				}
-				break
-			}
-		}
-		if !waits || v.RoomAt.IsZero() || w.Now.Before(v.RoomAt) {
+
+		isBlocked := waits && q.Blocks(k.Job) && !w.Bug.AuctionsByName()
+		if isBlocked && v.WaitsForRoom {
 			continue
 		}
+		if mayTakeNow(w, better, j, k) {
+			c.wake(k, isBlocked, w.Now)
+			continue
+		}
+		if !waits || isBlocked || v.RoomAt.IsZero() || w.Now.Before(v.RoomAt) {
+			continue
+		}
+
 		of := k.Job
 		if j.Lifecycle().Global {
 			of = k.String() // only its own node can take the slot
@@ -205,6 +209,29 @@ func (c *Core) noteRoom(w *world.World) {
 		if fits[of] {
 			c.memoryOf(k).Vacancy.RetryAt = w.Now
 		}
+	}
+}
+
+// mayTakeNow reports whether one of the nodes whose offers have become better may take slot k of j because of that.
+func mayTakeNow(w *world.World, better map[*world.Node]world.OfferChange, j *record.Job, k record.SlotKey) bool {
+	v := w.VacancyOf(k)
+	for n, what := range better {
+		if (what == world.OtherOffer || v == nil || v.WaitsForRoom) && w.MayTake(n, j, k) {
+			return true
+		}
+	}
+	return false
+}
+
+// wake ends the pauses of slot k. If the queue blocks it, it goes on waiting, but now only for its turn.
+func (c *Core) wake(k record.SlotKey, isBlocked bool, now time.Time) {
+	m := c.memoryOf(k)
+	m.MoveAt = now
+	switch {
+	case isBlocked:
+		m.Vacancy.WaitsForRoom = true
+	case m.Vacancy != nil && now.Before(m.Vacancy.RetryAt):
+		m.Vacancy.RetryAt = now
 	}
 }
 

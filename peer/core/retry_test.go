@@ -14,15 +14,18 @@ func TestWhatEndsThePauseOfAWaitingTask(t *testing.T) {
 	tag := func(name, value string) func(*members.Member) {
 		return func(m *members.Member) { m.Tags[name] = value }
 	}
+	room := func(free string) func(*members.Member) {
+		return func(m *members.Member) { m.Tags["c"], m.Tags["f"] = "80000/200000", free }
+	}
 	for name, tt := range map[string]struct {
 		change func(*members.Member) // of another node, which had 1,000 MiB free
 		wakes  bool                  // the tasks need 9,216 MiB
 	}{
 		"nothing":                        {func(*members.Member) {}, false},
 		"a little more room":             {tag("f", "1000/1500"), false},
-		"enough room":                    {tag("f", "1000/9500"), true},
-		"enough room, but too few cores": {tag("f", "10/9500"), false},
-		"enough room, without a driver":  {func(m *members.Member) { m.Tags["f"], m.Tags["d"] = "1000/9500", "" }, false},
+		"enough room":                    {room("70000/190000"), true},
+		"enough room, but too few cores": {func(m *members.Member) { m.Tags["c"], m.Tags["f"] = "10/200000", "10/190000" }, false},
+		"enough room, without a driver":  {func(m *members.Member) { room("70000/190000")(m); m.Tags["d"] = "" }, false},
 	} {
 		f := nodetest.NewFleet(t, 4, 40, 20)
 		tried := 0
@@ -34,7 +37,6 @@ func TestWhatEndsThePauseOfAWaitingTask(t *testing.T) {
 		}
 		n := &f.Nodes[2]
 		n.Tags = maps.Clone(n.Tags)
-		n.Tags["c"] = "8000/16384"
 		tt.change(n)
 		if auctions := look(f); auctions > 0 != tt.wakes {
 			t.Errorf("%s: the node holds %d auctions, want some: %v", name, auctions, tt.wakes)

@@ -39,7 +39,6 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) })
 	c.publishValues(w)
 	c.collectValues(w)
-	c.noteRoom(w)
 	c.noteEmpty(w)
 	c.volumes.UpdateQuorums(w)
 	c.noteLeaving(w)
@@ -108,8 +107,13 @@ func (c *Core) plan(w *world.World) []action.Action {
 		c.memoryOf(k).Vacancy = v
 	}
 	w.Memory = c.memory
-	c.noteWaiting(w)
-	return plan.Plan(w)
+
+	queue := c.noteQueue(w)
+	c.noteRoom(w, queue)
+	w.Memory = c.memory
+	actions := c.inQueueOrder(w, queue, plan.Plan(w))
+	w.Memory = c.memory
+	return actions
 }
 
 // localState returns the input of the reconciler: this node's slots and containers. It also forgets stop requests for containers that are

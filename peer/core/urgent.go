@@ -29,7 +29,8 @@ func (c *Core) IsUrgent(r gossip.Record) bool {
 		return c.hasPartIn(e.Job)
 	case e.Slot != nil:
 		j, followed := c.index.Jobs[e.Slot.Key.Job], len(c.index.Sidecars[e.Slot.Key.Job]) > 0
-		if followed || e.Slot.Involves(c.cfg.ID) {
+		freesCapacity := e.Slot.State.Final() && len(c.waiting.jobs) > 0
+		if followed || freesCapacity || e.Slot.Involves(c.cfg.ID) {
 			return true
 		}
 		return !e.Slot.IsFirst() && (j == nil || c.hasPartIn(j))

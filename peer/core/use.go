@@ -38,6 +38,7 @@ type useState struct {
 	sampledAt time.Time
 	tasks     map[string]peakHold // by container
 	other     peakHold
+	cpu       cpuHistory
 }
 
 // A peakHold makes a figure follow measurements: up at once, and down after shrinkAfter.
@@ -131,6 +132,7 @@ func (c *Core) useInScores(now time.Time) bidding.Use {
 	}
 	use := c.memoryUse(now)
 	use.Unsized = c.unsizedTasks(now)
+	use.CPUs = c.busyCPUs(now)
 	return use
 }
 

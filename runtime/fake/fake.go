@@ -37,6 +37,7 @@ type Behaviour struct {
 	HangStop  bool          // it cannot be stopped, and Stop returns only when its context ends
 
 	Memory api.Bytes // its working set
+	CPUs   api.CPUs  // what it keeps busy
 	Kept   []string  // the VOLUME directories of its image
 	Output []string  // the lines that it writes to stdout when it starts
 }

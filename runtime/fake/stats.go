@@ -14,7 +14,8 @@ func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[st
 	out := map[string]runtime.Stats{}
 	for _, r := range running {
 		if c := d.containers[r.ID]; c != nil && c.State == runtime.Running {
-			out[r.ID] = runtime.Stats{At: time.Now(), Memory: c.behaviour.Memory}
+			busy := time.Duration(c.behaviour.CPUs.Cores() * float64(time.Since(c.StartedAt)))
+			out[r.ID] = runtime.Stats{At: time.Now(), CPU: busy, Memory: c.behaviour.Memory}
 		}
 	}
 	return out, ctx.Err()

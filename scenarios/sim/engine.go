@@ -114,6 +114,8 @@ func (e *engine) run(c *runtime.Container, spec runtime.Spec, now time.Time) *ru
 		exits(2*time.Second, 10*time.Second, 0)
 	case spec.Labels.Job == "batchlong":
 		exits(50*time.Second, 60*time.Second, 0)
+	case isQueued(spec.Labels.Job):
+		exits(2*time.Second, 6*time.Second, 0)
 	case spec.Labels.Job == "once":
 		exits(2*time.Second, 30*time.Second, 3*s.rng.IntN(2))
 	case batch(spec.Labels.Job):

@@ -13,7 +13,8 @@ import (
 )
 
 // jobNames are the jobs that the operator uses. specOf says what kind of job each is.
-var jobNames = append(slices.Concat(mixedNames, networkJobs), jobScheduled, jobReplicated, jobFailover, jobUrgent)
+var jobNames = append(slices.Concat(mixedNames, networkJobs), jobScheduled, jobReplicated, jobFailover, jobUrgent,
+	jobEarly, jobLarge, jobLate, jobProject, jobMail)
 
 // mixedNames are the jobs that random mixes may use, since they run without any other job.
 var mixedNames = []string{"web", "api", "freeze", "batch", "roll", "once", "batchlong", "patient", "data", "vault",
@@ -75,6 +76,7 @@ func specOf(name string, replicas, version int) api.Job {
 		j.Volumes = []api.Volume{{Type: "bind", Source: "/srv/data", Target: "/data"}}
 	}
 	prioritySpec(&j)
+	queueSpec(&j)
 	placedSpec(&j)
 	sidecarSpec(&j)
 	return j

@@ -25,6 +25,7 @@ func (v *Violation) Error() string { return v.Rule + ": " + v.What }
 type oracle struct {
 	violation   *Violation
 	acked       []ack
+	startsOf    map[string]int                     // by job
 	wrote       map[string]gossip.Stamp            // the last write to each job, acknowledged or not
 	ackedBy     map[string]string                  // the writer of each acknowledged version of a job
 	removals    []gossip.Record                    // all removals of jobs, acknowledged or not
@@ -64,6 +65,7 @@ type oracle struct {
 
 func newOracle() oracle {
 	return oracle{
+		startsOf:    map[string]int{},
 		worked:      map[string]bool{},
 		broke:       map[string]time.Duration{},
 		ran:         map[string]string{},
@@ -120,6 +122,7 @@ func (s *Sim) instances(slot string) (out []*runtime.Container) {
 // started checks what must hold whenever a container starts.
 func (s *Sim) started(h *host, c *runtime.Container) {
 	h.counts(&s.starts, 1)
+	s.startsOf[c.Labels.Job]++
 	s.note("start", h.name, c.Labels.Task().String())
 	var used api.Resources
 	for _, o := range h.engine.containers {

@@ -294,22 +294,6 @@ func neverStopFirst(l *reconcile.State) {
 	}
 }
 
-// ignoreFreedRoom is a planted bug: a core waits out the backoff of a pending slot even if room has become free.
-func ignoreFreedRoom(*core.Core) core.Faults {
-	until := map[record.SlotKey]time.Time{}
-	return core.Faults{World: func(w *world.World) {
-		for k, m := range w.Memory {
-			if m.Vacancy == nil {
-				continue
-			}
-			if m.Vacancy.RetryAt.After(until[k]) {
-				until[k] = m.Vacancy.RetryAt
-			}
-			m.Vacancy.RetryAt = until[k]
-		}
-	}}
-}
-
 // provenAtOnce is a planted bug: a node takes a new instance for proven as soon as it runs, without a trial period.
 func provenAtOnce(l *reconcile.State) {
 	for k, a := range l.Slots {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script fills the cluster with one job. Then it changes the job, so that old instances have to stop before new ones start, or it
@@ -28,6 +29,6 @@ var _ = register(Script{
 			core.Faults{Bidder: func(b *bidding.Bidder) { b.OldInstances = nil }}).from(1),
 		plant("beside-anyway", "a new copy that needs the room of the old one waits until the old one is gone",
 			core.Faults{Local: neverStopFirst}).from(1),
-		{Name: "deaf-to-room", Rule: "a slot that waits for room is tried again when there is more", Plant: ignoreFreedRoom},
+		plant("deaf-to-room", "a slot that waits for room is tried again when there is more", core.Faults{Bug: planted.IgnoresFreedRoom}),
 	},
 })

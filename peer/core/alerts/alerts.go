@@ -44,7 +44,8 @@ func present(in Input, away absences, events []Event) []api.Alert {
 	all := append([]api.Alert{}, aboutNodes(in, away)...)
 	all = append(all, slices.Concat(aboutReceivers(in.World), aboutAddresses(in), aboutDomains(in), aboutProjects(in.World))...)
 	ofJobs := withFailingRequests(in, aboutJobsAndData(in, events))
-	return append(all, slices.DeleteFunc(ofJobs, func(a api.Alert) bool { return away.covers(in.World, a) })...)
+	ofJobs = slices.DeleteFunc(ofJobs, func(a api.Alert) bool { return away.covers(in.World, a) })
+	return append(all, mergeWaitingJobs(in.World, ofJobs)...)
 }
 
 // arrange gives each of all its beginning, and sorts them.
@@ -83,7 +84,8 @@ func section(kind api.AlertKind) int {
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
 		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertBetweenReleases, api.AlertCanaryWaiting,
-		api.AlertServiceDown, api.AlertDomainFailing, api.AlertDomainLocked, api.AlertTaskTwice, api.AlertRunSlow:
+		api.AlertServiceDown, api.AlertDomainFailing, api.AlertDomainLocked, api.AlertTaskTwice, api.AlertRunSlow,
+		api.AlertTaskPreempted, api.AlertQueueStuck:
 		return 2
 	}
 	return 0

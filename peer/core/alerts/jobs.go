@@ -20,13 +20,15 @@ func aboutJobsAndData(in Input, events []Event) []api.Alert {
 	for _, e := range events {
 		out = append(out, e.Alert)
 	}
+	queue := &batchQueue{w: in.World}
 	for _, j := range in.World.Index.Jobs {
 		if isActive(j) {
-			ofTasks := aboutTasks(in, j)
+			ofTasks := aboutTasks(in, j, queue)
 			if len(ofTasks) == 0 { // else they say why
 				ofTasks = slices.Concat(aboutUpdate(in.World, j), aboutSlowRun(in.World, j))
 			}
 			out = append(out, ofTasks...)
+			out = append(out, aboutPreemptions(in.World, j)...)
 			out = append(out, aboutCanaries(in.World, j)...)
 		}
 	}

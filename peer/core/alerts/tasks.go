@@ -24,7 +24,7 @@ const (
 
 // aboutTasks returns the alerts about the tasks that j wants now. Each task counts for one kind at most, and the alert of a kind
 // describes the first such task.
-func aboutTasks(in Input, j *record.Job) (out []api.Alert) {
+func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
 	var counts []int
 	w, wanted := in.World, 0
 	for i := range w.Wanted(j) {
@@ -34,7 +34,7 @@ func aboutTasks(in Input, j *record.Job) (out []api.Alert) {
 		if a := w.Slots(k); kind == "" && relapses(w, j, a) { // that lasts for hours, and must hide nothing worse
 			kind, since = api.AlertTaskCrashing, a.Crashes.First
 		}
-		if kind == "" {
+		if kind == "" || kind == api.AlertTaskUnserved && queue.willServe(j, k) {
 			continue
 		}
 		at := slices.IndexFunc(out, func(a api.Alert) bool { return a.Kind == kind })

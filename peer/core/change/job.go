@@ -48,9 +48,10 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 			return nil, nil
 		}
 		next := e.nextOf(old, now)
-		// A batch job never changes. Its tasks may have run to their end, so another
-		// specification begins a new incarnation.
-		if keeps := old.KeepsRun(&spec); keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
+
+		// The tasks of a batch job may have run to their end, so another specification begins a new incarnation.
+		keeps := old.KeepsRun(&spec)
+		if keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
 			next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{})
 			if !record.LifecycleOf(&spec).Scheduled {
 				next.Timer = record.Timer{}

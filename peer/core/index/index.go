@@ -16,6 +16,8 @@ import (
 type Index struct {
 	// Jobs has the jobs by name, also removed ones.
 	Jobs map[string]*record.Job
+	// jobNames has the keys of Jobs in order, so that no tick has to sort them.
+	jobNames []string
 	// Sidecars has, by the name of a job, the sorted names of the jobs that join its network namespace.
 	Sidecars map[string][]string
 	// Unreadable has the jobs whose latest record cannot be decoded, by name.

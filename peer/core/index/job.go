@@ -2,6 +2,7 @@ package index
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -16,13 +17,17 @@ func (x *Index) Job(name string) *record.Job { return x.Jobs[name] }
 
 // SortedJobs lists the jobs that are not removed, by name.
 func (x *Index) SortedJobs() []*record.Job {
-	out := make([]*record.Job, 0, len(x.Jobs))
-	for _, j := range x.Jobs {
-		if !j.Removed {
+	names := x.jobNames
+	if len(names) != len(x.Jobs) { // a preview has added a job to its copy of the index
+		names = slices.Sorted(maps.Keys(x.Jobs))
+	}
+
+	out := make([]*record.Job, 0, len(names))
+	for _, name := range names {
+		if j := x.Jobs[name]; !j.Removed {
 			out = append(out, j)
 		}
 	}
-	slices.SortFunc(out, record.CompareJobs)
 	return out
 }
 
@@ -142,6 +147,7 @@ func (x *Index) setJob(name string, j *record.Job) {
 		}
 	}
 	delete(jobs, name)
+	x.listJobName(name, j != nil)
 	if j == nil {
 		return
 	}
@@ -150,5 +156,23 @@ func (x *Index) setJob(name string, j *record.Job) {
 		sidecars := Own(x.Owned, &x.Sidecars)
 		sidecars[of] = append(slices.Clone(sidecars[of]), name)
 		slices.Sort(sidecars[of])
+	}
+}
+
+// listJobName adds a name to x.jobNames, or removes it. Like the maps, the list is copied first if a view may share it.
+func (x *Index) listJobName(name string, exists bool) {
+	at, isListed := slices.BinarySearch(x.jobNames, name)
+	if isListed == exists {
+		return
+	}
+
+	if !x.Owned[&x.jobNames] {
+		x.jobNames = slices.Clone(x.jobNames)
+		x.Owned[&x.jobNames] = true
+	}
+	if exists {
+		x.jobNames = slices.Insert(x.jobNames, at, name)
+	} else {
+		x.jobNames = slices.Delete(x.jobNames, at, at+1)
 	}
 }

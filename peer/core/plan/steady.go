@@ -14,8 +14,9 @@ import (
 const steadyFor = 10 * time.Second
 
 // Steady remembers the jobs about which no node has anything to do, so that a tick examines only those that have changed. A job is steady
-// if it is a replicated service without data and sidecars, and all its tasks run as they should on ready nodes.
-// It stays so until its record, one of its slots or one of these nodes changes. The zero value is ready to use.
+// if it is a replicated service without data and sidecars, and all its tasks run as they should on ready nodes, or if it is a batch job
+// without data whose tasks are all complete. It stays so until its record, one of its slots or one of these nodes changes. The zero
+// value is ready to use.
 type Steady struct {
 	jobs  map[string]steadyJob
 	nodes map[api.NodeID]ownerState // as of the last call of Unsteady
@@ -90,9 +91,13 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 func isSteady(w *world.World, j *record.Job) (owners []api.NodeID, ok bool) {
 	kind := j.Lifecycle()
 	mayBeTied := len(j.Spec.Volumes) > 0 || j.Spec.NetworkOf() != "" || world.SharesAnonymous(&j.Spec)
-	if kind.Global || kind.Batch || kind.AtMostOnce || mayBeTied {
+	if kind.Global || mayBeTied {
 		return nil, false
 	}
+	if kind.Batch || kind.AtMostOnce {
+		return nil, isFinished(w, j)
+	}
+
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
 		a := w.Slots(k)
@@ -102,4 +107,19 @@ func isSteady(w *world.World, j *record.Job) (owners []api.NodeID, ok bool) {
 		owners = append(owners, a.Owner())
 	}
 	return owners, true
+}
+
+// isFinished reports whether all tasks of the batch job j are complete, and no schedule runs them again.
+func isFinished(w *world.World, j *record.Job) bool {
+	if j.Lifecycle().Scheduled || becomesAwarder(w, j) {
+		return false
+	}
+
+	for i := range w.Wanted(j) {
+		k := j.Slot(i)
+		if a := w.Slots(k); a == nil || a.State != api.Complete || !a.IsCurrent(j) || w.VacancyOf(k) != nil {
+			return false
+		}
+	}
+	return true
 }

@@ -9,7 +9,31 @@ const (
 	TrustsOldBids
 	KeepsNoRoom
 	ForeseesNoRivals
+	AuctionsByName
+	SharesNoBatchCapacity
+	ReservesNoNode
+	SkipsNoWaiter
+	PreemptsLastTasks
+	IgnoresFreedRoom
 )
+
+// IgnoresFreedRoom reports whether a slot waits out its backoff although capacity has become free.
+func (b Bug) IgnoresFreedRoom() bool { return b == IgnoresFreedRoom }
+
+// PreemptsLastTasks reports whether the last task of a service is as good a victim as any other.
+func (b Bug) PreemptsLastTasks() bool { return b == PreemptsLastTasks }
+
+// AuctionsByName reports whether freed capacity wakes all waiting jobs, and their auctions are held in the order of their names.
+func (b Bug) AuctionsByName() bool { return b == AuctionsByName }
+
+// SharesNoBatchCapacity reports whether batch work is ordered by age alone, whatever its project.
+func (b Bug) SharesNoBatchCapacity() bool { return b == SharesNoBatchCapacity }
+
+// ReservesNoNode reports whether small tasks take all capacity that frees, while a larger one waits at the head of the queue.
+func (b Bug) ReservesNoNode() bool { return b == ReservesNoNode }
+
+// SkipsNoWaiter reports whether a waiter keeps its seat for ever, although it does not use it.
+func (b Bug) SkipsNoWaiter() bool { return b == SkipsNoWaiter }
 
 // IgnoresUse reports whether a node bids as if only reserved memory were in use.
 func (b Bug) IgnoresUse() bool { return b == IgnoresUse }

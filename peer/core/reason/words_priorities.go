@@ -22,6 +22,17 @@ const (
 const (
 	KeptByPriority Code = "which has priority %d"
 	KeptForService Code = "whose service has no running task"
+	KeptForGlobal  Code = "which can run on no other node"
+	KeptByOrder    Code = "which is ahead in the queue"
+)
+
+// InQueue is why a batch task waits for which no auction was held, since the table shows no capacity for it.
+const InQueue Code = "waiting in the queue for free capacity"
+
+// The alerts about the queue and about preemptions.
+const (
+	QueueStuck     Code = "%d batch jobs cannot start. The oldest: %s"
+	OftenPreempted Code = "%s has been preempted %d times, last for %s: raise its priority, or add capacity"
 )
 
 // What a node does for a task that no node has taken yet. Users get both with [KindAwaitsRoom].

@@ -113,6 +113,8 @@ type Assignment struct {
 
 	// Crashes is the latest series of crashes of the slot's task.
 	Crashes Crashes `json:"crashes,omitzero"`
+	// Preemptions is the latest series of preemptions of the slot's task.
+	Preemptions Preemptions `json:"preemptions,omitzero"`
 
 	// The next four fields say what the sentences in Reason, AuctionReason, MigrationError and ReplicationError mean. Nodes decide by
 	// them, and not by the sentences. Only the setters below change a sentence, so that its kind always fits.

@@ -61,10 +61,14 @@ func (j *Job) HasRun(due, now time.Time) bool {
 	return missed && !began.Before(due) && !began.After(now)
 }
 
-// KeepsRun reports whether a job that has or gets a schedule can change to spec within its current incarnation. Then the current
-// run goes on as it is, and the next one uses spec.
+// KeepsRun reports whether a batch job can change to spec within its current incarnation, so that the current run goes on. That is so if
+// only its priority changes, or if it has or gets a schedule: then the next run uses spec.
 func (j *Job) KeepsRun(spec *api.Job) bool {
 	old := &j.Spec
+	if old.Priority != spec.Priority && old.ChangesOnlyPriority(*spec) {
+		return true
+	}
+
 	sameTasks := old.Type == spec.Type && old.Replicas == spec.Replicas && old.Once() == spec.Once()
 	hasRun := j.Lifecycle().Scheduled && !j.Timer.Waits
 	return sameTasks && (LifecycleOf(spec).Scheduled || hasRun)

@@ -50,6 +50,8 @@ type Member struct {
 	GPUs   int    `json:"gpus,omitempty"` // how many GPUs the node's containers can use
 	// OtherMemory is roughly how much of the node's capacity programs outside orch take.
 	OtherMemory api.Bytes `json:"other_memory,omitempty"`
+	// BusyCPUs is roughly what is kept busy on the node without a reservation. It is 0 while bids do not count that.
+	BusyCPUs api.CPUs `json:"busy_cpus,omitempty"`
 
 	ID      api.NodeID   `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
@@ -71,7 +73,7 @@ func (m *Member) stamp() *gossip.Stamp { return &m.Stamp }
 func (m *Member) Same(o *Member) bool {
 	return m.Name == o.Name && m.Address == o.Address && m.OS == o.OS && m.Arch == o.Arch && m.Removed == o.Removed &&
 		m.Draining == o.Draining && m.DrainBy.Equal(o.DrainBy) && m.Cordoned == o.Cordoned && m.Engine == o.Engine && m.GPUs == o.GPUs &&
-		m.OtherMemory == o.OtherMemory && maps.Equal(m.Labels, o.Labels) && maps.Equal(m.Given, o.Given)
+		m.OtherMemory == o.OtherMemory && m.BusyCPUs == o.BusyCPUs && maps.Equal(m.Labels, o.Labels) && maps.Equal(m.Given, o.Given)
 }
 
 // Record encodes the member for the table.

@@ -62,6 +62,9 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 	}
 	s.Reason = cmp.Or(failed, waits).String()
 	showSchedule(w, j, &s)
+	if s.State == api.JobRunning && s.Running > 1 {
+		s.OnlyNode = w.NeedlessOnlyNode(j)
+	}
 	if j.Lifecycle().Global && s.Wanted == 0 {
 		s.State, s.Reason = api.JobPending, reason.New(reason.NobodyMay).String()
 	}

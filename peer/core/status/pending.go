@@ -47,7 +47,7 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 			continue
 		}
 		stale := w.WhySlotStale(j, k) != nil
-		if m.Vacancy != nil && (m.Vacancy.AuctionID != "" || stale) {
+		if m.Vacancy != nil && (m.Vacancy.AuctionID != "" || m.Vacancy.Why != "" || stale) {
 			why := WhyWaits(w, j, k)
 			out[i] = Pending{Why: why.String(), Code: why.Kind().Public(), AuctionID: m.Vacancy.AuctionID, Stale: stale}
 		} else if m.Stay == (world.Stay{}) {

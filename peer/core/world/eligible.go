@@ -3,6 +3,7 @@ package world
 import (
 	"slices"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -53,4 +54,28 @@ func (w *World) hasRoom(n *Node, j *record.Job, k record.SlotKey) bool {
 	}
 	a := w.Slots(k)
 	return a != nil && (a.Owner() == n.ID || a.Earlier != nil && a.Earlier.Node == n.ID)
+}
+
+// NeedlessOnlyNode returns the name of the node that has all tasks of the service j, if the job does not pack and another node suits it.
+// Otherwise it returns "".
+func (w *World) NeedlessOnlyNode(j *record.Job) string {
+	if j.Lifecycle().Batch || j.Spec.Pack {
+		return ""
+	}
+
+	var only api.NodeID
+	for i := range w.Wanted(j) {
+		a := w.Slots(j.Slot(i))
+		if a == nil || only != "" && a.Owner() != only {
+			return ""
+		}
+		only = a.Owner()
+	}
+
+	for id, n := range w.Nodes {
+		if id != only && w.suits(n, j, j.Slot(0)) {
+			return w.NameOf(only)
+		}
+	}
+	return ""
 }

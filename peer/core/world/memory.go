@@ -3,6 +3,7 @@ package world
 import (
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -34,7 +35,7 @@ type Vacancy struct {
 	Patience time.Duration // how long after Since the slot is left to the nodes that rank higher
 
 	// This node's auctions in which no node took the slot.
-	Tries        int       // how many auctions failed
+	Tries        int       // how many auctions failed since the slot last got a seat
 	Why          string    // why the last auction failed
 	RoomComes    bool      // Why says which node is making room for the slot
 	AuctionID    string    // the id of the last auction
@@ -42,6 +43,13 @@ type Vacancy struct {
 	WaitsForRoom bool      // a node that gains free resources may be able to take the slot
 	RoomAt       time.Time // from this time on, a node that seems to have room ends the pause; zero if more than room was lacking
 	HeardAt      time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
+
+	// The slot's seat in the [Queue].
+	ReadyOn       api.NodeID // the node that had capacity for the slot at the last tick, or ""
+	ReservedSince time.Time  // when the slot first had a seat that was not free; zero if it never had
+	UnusedSince   time.Time  // since when its seat has been free; zero if it is not
+	SkippedUntil  time.Time  // the queue goes on without the slot's job until then
+	Skips         int        // how often it has done so
 
 	// This node's requests to the nodes that rank higher, whether one of them takes care of the slot.
 	AskAt       time.Time // no request before this time

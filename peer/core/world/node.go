@@ -53,6 +53,7 @@ type Node struct {
 	// drains also those of jobs that do not run.
 	MovesByVolume  bool
 	MovesAnonymous bool // the node records anonymous volumes, and migrates them with their tasks
+	MeasuresCPU    bool // the bids of the node can count the CPU in use
 	Zone           string
 	Drivers        []string // the drivers that work on the node
 	Fault          string   // the drivers that do not work and why, as "driver: why; driver: why"

@@ -130,9 +130,29 @@ func (w *World) victimOf(attempts []*record.Assignment) bidding.Victim {
 		if a.State != api.Stopping {
 			v.Leaving = false
 			v.Priority = max(v.Priority, j.Spec.Priority)
+			v.IsLast = v.IsLast || w.isLastTask(j, a)
+			v.Repeats = max(v.Repeats, a.Preemptions.Recent(w.Now))
+
 			hasAnonymous := a.AnonymousVolumes != "" || w.AnonymousOf(j.ForSlot(k.Slot), k) != nil
 			v.HasData = v.HasData || hasAnonymous || w.DataHolders(j.ForSlot(k.Slot), k) != nil
 		}
 	}
 	return v
+}
+
+// isLastTask reports whether a is the task that the service j loses last if its node preempts. That is its oldest, unless another node
+// has one.
+func (w *World) isLastTask(j *record.Job, a *record.Assignment) bool {
+	if j.Lifecycle().Batch || w.Bug.PreemptsLastTasks() {
+		return false
+	}
+
+	for k, other := range w.Index.Slots[j.Spec.Name] {
+		serves := k.Incarnation == j.Incarnation() && other.State.Live() && w.Node(other.Owner()).Up()
+		isOlder := cmp.Or(other.AcceptedAt.Compare(a.AcceptedAt), k.Compare(a.Key)) < 0
+		if serves && (other.Owner() != a.Owner() || isOlder) {
+			return false
+		}
+	}
+	return true
 }

@@ -9,21 +9,148 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Each job has its own coordinator, so no node has a queue of all waiting tasks. But every node sees them in the table, puts them into the
-// same order, and works out the same node for each. That node keeps the room from tasks that need it less. Nodes whose tables differ may
-// keep room twice or not at all for a moment, which costs only time.
+// Each job has its own coordinator, so no node owns a queue of all waiting tasks. But every node sees them in the table, puts them into the
+// same order, and gives each the same seat: the node whose capacity is meant for it. Coordinators auction the tasks that have a seat, and
+// bidders keep a seat from the tasks behind it. Nodes whose tables differ may disagree for a moment, which costs only time.
 
-// maxWaiters bounds the work for one bid. No room is kept for tasks that come later in the order.
+// maxWaiters limits the waiters of one job, and the seats of all, and so the work for one tick or bid.
 const maxWaiters = 256
 
-// A Waiter is an unserved slot for which a node keeps room.
+// A Class orders the waiting tasks of one priority. The lowest comes first.
+type Class int
+
+// The classes.
+const (
+	ClassGlobal      Class = iota // the task has no other node
+	ClassDown                     // it would be the only running task of its service
+	ClassService                  // any other task of a service
+	ClassInteractive              // a clock or a person waits for it: a scheduled run, a pre_start step or an attended command
+	ClassBatch                    // other batch work, which projects share
+)
+
+// ClassOf returns the class of the tasks of spec, without regard to whether the service is down.
+func ClassOf(spec *api.Job) Class {
+	switch kind := record.LifecycleOf(spec); {
+	case kind.Global:
+		return ClassGlobal
+	case !kind.Batch:
+		return ClassService
+	case kind.Scheduled, spec.Attended, spec.Labels[api.LabelPreStartOf] != "":
+		return ClassInteractive
+	}
+	return ClassBatch
+}
+
+// A Waiter is an unserved slot that would start if a node took it.
 type Waiter struct {
 	Job   *record.Job // in the version for the slot
 	Key   record.SlotKey
-	First bool // it would be the only running task of its service
+	Class Class
+	Seat  Seat
 
-	Node api.NodeID
-	Fits bool // the room is free already; otherwise tasks have yet to end
+	// For ClassBatch: the share of the cluster that its project has before it starts, and when that project last started a task.
+	share     float64
+	lastStart int64
+
+	last bool // it comes after the others of its priority and class
+}
+
+// Compare is negative if t comes before other. Jobs of the same millisecond are ordered by a hash, so that no name is ever favoured.
+func (t *Waiter) Compare(other *Waiter) int {
+	order := cmp.Or(
+		cmp.Compare(other.Job.Spec.Priority, t.Job.Spec.Priority),
+		cmp.Compare(t.Class, other.Class),
+		compareBool(t.last, other.last),
+		cmp.Compare(t.share, other.share),
+		cmp.Compare(t.lastStart, other.lastStart),
+		cmp.Compare(t.Key.Incarnation, other.Key.Incarnation),
+	)
+	if order != 0 {
+		return order
+	}
+	return cmp.Or(cmp.Compare(Rendezvous(t.Key.Job, ""), Rendezvous(other.Key.Job, "")), t.Key.Compare(other.Key))
+}
+
+// compareBool orders false before true.
+func compareBool(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// A Queue has the waiters of the whole cluster, in the order in which they get capacity.
+type Queue struct {
+	Waiters []*Waiter
+	// Overflows says that there are more than maxWaiters seats. Capacity is then plentiful, and the waiters beyond have no seat yet.
+	Overflows bool
+
+	first map[string]*Waiter // by job
+	ready map[string]bool    // the jobs of which a waiter has a seat that is ready
+}
+
+// Queue returns the queue of the named jobs, which are those with unserved slots. It reads Index.Reserved, so w must not be a snapshot.
+func (w *World) Queue(jobs []string) *Queue { return w.queue(jobs, "") }
+
+// QueueForBid is like [World.Queue], for a bid or an award of the job named own. That job is about to choose its node, so if it is down, it
+// leaves the other services that are down their choice. It is never skipped.
+func (w *World) QueueForBid(jobs []string, own string) *Queue {
+	if _, listed := slices.BinarySearch(jobs, own); !listed {
+		jobs = append(slices.Clip(jobs), own)
+	}
+	return w.queue(jobs, own)
+}
+
+func (w *World) queue(jobs []string, own string) *Queue {
+	q := &Queue{first: make(map[string]*Waiter, len(jobs)), ready: map[string]bool{}}
+	for _, name := range jobs {
+		j := w.Index.Job(name)
+		if j == nil {
+			continue
+		}
+
+		waiters := w.waitersOf(j)
+		if len(waiters) == 0 || name != own && w.IsSkipped(waiters[0].Key) {
+			continue
+		}
+		waiters[0].last = name == own && waiters[0].Class == ClassDown
+		q.first[name] = waiters[0]
+		q.Waiters = append(q.Waiters, waiters...)
+	}
+
+	slices.SortFunc(q.Waiters, (*Waiter).Compare)
+	if !w.Bug.SharesNoBatchCapacity() && w.shareBetweenProjects(q.Waiters) {
+		slices.SortStableFunc(q.Waiters, (*Waiter).Compare)
+	}
+
+	q.Overflows = w.seatAll(q.Waiters)
+	for _, t := range q.Waiters {
+		if t.Seat.Ready {
+			q.ready[t.Key.Job] = true
+		}
+	}
+	return q
+}
+
+// Blocks reports whether the named job waits in the queue, and none of its tasks can have capacity now.
+func (q *Queue) Blocks(job string) bool { return q.first[job] != nil && !q.ready[job] }
+
+// First returns the foremost waiter of j. For a job that is not in the queue, as during an update, it returns one that stands for the
+// job's place in the order.
+func (q *Queue) First(j *record.Job) *Waiter {
+	if t := q.first[j.Spec.Name]; t != nil {
+		return t
+	}
+	return &Waiter{Job: j, Key: j.Slot(0), Class: ClassOf(&j.Spec)}
+}
+
+// IsSkipped reports whether the queue goes on without slot k and its job, since it has left free capacity unused.
+func (w *World) IsSkipped(k record.SlotKey) bool {
+	v := w.VacancyOf(k)
+	return v != nil && w.Now.Before(v.SkippedUntil)
 }
 
 // IsDown reports whether j is a service none of whose tasks runs or starts.
@@ -39,180 +166,101 @@ func (w *World) IsDown(j *record.Job) bool {
 	return true
 }
 
-// WaitersBefore returns the unserved slots of the named jobs that come before an ordinary task of spec, the neediest first: by
-// priority, and then one task of each service that is down. It leaves out those for which no node will have room. The job of spec
-// comes last, since it is about to choose its nodes, and has to leave some for the others.
-//
-// It reads Index.Reserved, so w must not be a snapshot.
-func (w *World) WaitersBefore(spec *api.Job, jobs []string) []Waiter {
-	var queue, own []Waiter
-	for _, name := range jobs {
-		switch j := w.Job(name); {
-		case j == nil:
-		case name == spec.Name:
-			own = w.waitersOf(j, false)
-		case j.Spec.Priority >= spec.Priority:
-			queue = append(queue, w.waitersOf(j, j.Spec.Priority > spec.Priority)...)
-		}
-	}
-	if len(queue) == 0 {
+// waitersOf returns the slots of j that wait for a node, in ascending order.
+func (w *World) waitersOf(j *record.Job) (waiters []*Waiter) {
+	if !w.mayStart(j) {
 		return nil
 	}
-	return w.newSeating().seatAll(queue, own)
-}
 
-// Keepers returns the nodes that keep room for slots of j while other tasks end, by slot number. Jobs names the jobs that have unserved
-// slots. As for [World.WaitersBefore], w must not be a snapshot.
-func (w *World) Keepers(j *record.Job, jobs []string) map[int]api.NodeID {
-	s := w.newSeating()
-	queue := w.waitersOf(j, w.outranksAny(&j.Spec))
-	if len(queue) == 0 || len(s.endingFor(j)) == 0 {
-		return nil
-	}
-	for _, name := range jobs {
-		if other := w.Job(name); other != nil && name != j.Spec.Name && other.Spec.Priority >= j.Spec.Priority {
-			queue = append(queue, w.waitersOf(other, other.Spec.Priority > j.Spec.Priority)...)
-		}
-	}
-	keepers := map[int]api.NodeID{}
-	for _, t := range s.seatAll(queue, nil) {
-		_, tasksEnd := s.endingFor(j)[t.Node]
-		if t.Key.Job == j.Spec.Name && tasksEnd {
-			keepers[t.Key.Slot] = t.Node
-		}
-	}
-	return keepers
-}
-
-// urgency is higher for a waiter that comes earlier.
-func (t Waiter) urgency() int {
-	if t.First {
-		return 2*t.Job.Spec.Priority + 1
-	}
-	return 2 * t.Job.Spec.Priority
-}
-
-// waitersOf returns all slots of j that wait for a node, or only the first of a service that is down.
-func (w *World) waitersOf(j *record.Job, all bool) (waiters []Waiter) {
-	first := w.IsDown(j)
+	class := ClassOf(&j.Spec)
 	for i := range w.Wanted(j) {
-		if !first && !all || len(waiters) == maxWaiters {
+		if len(waiters) == maxWaiters {
 			break
 		}
 		if k := j.Slot(i); w.awaitsNode(j, k) {
-			waiters = append(waiters, Waiter{Job: j.ForSlot(i), Key: k, First: first})
-			first = false
+			waiters = append(waiters, &Waiter{Job: j.ForSlot(i), Key: k, Class: class})
 		}
+	}
+
+	if len(waiters) > 0 && class == ClassService && w.IsDown(j) {
+		waiters[0].Class = ClassDown
 	}
 	return waiters
 }
 
-// awaitsNode reports whether nothing serves slot k of j, and it would start if a node took it.
+// mayStart reports whether j has all that it needs, except a node.
+func (w *World) mayStart(j *record.Job) bool {
+	hasNoAwarder := j.Lifecycle().AtMostOnce && !w.Node(j.Awarder.Node).IsAwarderOf(j)
+	return !hasNoAwarder && w.WhyNoSecret(j) == nil
+}
+
+// IsInQueue reports whether slot k of j would start if a node took it, and its last attempt has not failed.
+func (w *World) IsInQueue(j *record.Job, k record.SlotKey) bool {
+	a := w.Slots(k)
+	return (a == nil || a.State != api.Failed) && w.awaitsNode(j, k) && w.mayStart(j)
+}
+
+// awaitsNode reports whether nothing serves slot k of j, and it does not pause after a failure.
 func (w *World) awaitsNode(j *record.Job, k record.SlotKey) bool {
 	if w.Condition(j, k) != Unserved || w.Earlier(j, k) != nil {
 		return false
 	}
 	a := w.Slots(k)
 	pauses := a != nil && a.State == api.Failed && a.IsCurrent(j) && w.Now.Sub(w.Changed(k)) < bidding.Backoff(a.Failures, 0.5)
-	return !pauses && w.WhyNoSecret(j) == nil
+	return !pauses
 }
 
-// seating gives nodes to waiters, one after the other.
-type seating struct {
-	w      *World
-	seated map[api.NodeID][]Waiter
-	ending map[string]map[api.NodeID]api.Resources // by waiting job, see endingFor
+// A projectLoad is what the batch tasks of a project have of the cluster. Jobs without a project count as one.
+type projectLoad struct {
+	reserved  api.Resources
+	lastStart int64 // in Unix ms
 }
 
-func (w *World) newSeating() *seating {
-	return &seating{w: w, seated: map[api.NodeID][]Waiter{}, ending: map[string]map[api.NodeID]api.Resources{}}
-}
-
-// seatAll seats queue, the neediest first, and then last. It returns the waiters that got a node.
-func (s *seating) seatAll(queue, last []Waiter) []Waiter {
-	slices.SortFunc(queue, func(a, b Waiter) int {
-		return cmp.Or(b.urgency()-a.urgency(), cmp.Compare(a.Key.Incarnation, b.Key.Incarnation), a.Key.Compare(b.Key))
-	})
-	var out []Waiter
-	for _, waiter := range slices.Concat(queue[:min(len(queue), maxWaiters)], last) {
-		if s.seat(&waiter) {
-			out = append(out, waiter)
+// shareBetweenProjects gives each batch waiter the share of the cluster that its project will have when its turn comes, by the scarcer
+// resource. Sorting by that interleaves the projects. The waiters have to be sorted by age. It reports whether there are several projects.
+func (w *World) shareBetweenProjects(waiters []*Waiter) bool {
+	loads := map[string]*projectLoad{}
+	for _, t := range waiters {
+		if project := t.Job.Spec.Project(); t.Class == ClassBatch && loads[project] == nil {
+			loads[project] = &projectLoad{}
 		}
 	}
-	return out
-}
-
-// seat sets the node of t, and reports whether there is one. Of the nodes on which t will fit, it is the one that has most of the room
-// free. So a node that has begun to keep room stays the choice.
-func (s *seating) seat(t *Waiter) bool {
-	need := t.Job.Spec.Resources
-	var best float64
-	var bestTie uint64
-	for id, n := range s.w.Nodes {
-		free := n.Capacity.Sub(s.w.Index.Reserved[id].Resources)
-		for _, before := range s.seated[id] {
-			free = free.Sub(before.Job.Spec.Resources)
-		}
-		covered, tie := bidding.Covered(need, free), Rendezvous(t.Key.Job, id)
-		if t.Node != "" && cmp.Or(cmp.Compare(covered, best), cmp.Compare(tie, bestTie)) < 0 {
-			continue
-		}
-		willFit := need.Fits(free) || need.Fits(free.Add(s.endingFor(t.Job)[id]))
-		if willFit && s.suits(n, t) {
-			best, bestTie = covered, tie
-			t.Node, t.Fits = id, need.Fits(free)
-		}
-	}
-	if t.Node == "" {
+	if len(loads) < 2 {
 		return false
 	}
-	s.seated[t.Node] = append(s.seated[t.Node], *t)
+	w.addBatchLoads(loads)
+
+	var total api.Resources
+	for _, n := range w.Nodes {
+		total = total.Add(n.Capacity)
+	}
+
+	for _, t := range waiters {
+		if t.Class != ClassBatch {
+			continue
+		}
+		load := loads[t.Job.Spec.Project()]
+		t.share = max(float64(load.reserved.CPUs)/float64(max(1, total.CPUs)), float64(load.reserved.Memory)/float64(max(1, total.Memory)))
+		t.lastStart = load.lastStart
+		load.reserved = load.reserved.Add(t.Job.Spec.Resources)
+	}
 	return true
 }
 
-// suits reports whether the table shows nothing but room that would keep n from taking t.
-func (s *seating) suits(n *Node, t *Waiter) bool {
-	w, j := s.w, t.Job
-	if !w.suits(n, j, t.Key) || api.Lacks(j.Spec.Access().Needs(), n.Allow) != "" || w.whyPortTaken(n, j) != nil {
-		return false
-	}
-	most := j.Spec.MaxPerNode
-	if len(j.Spec.HostPorts()) > 0 {
-		most = 1
-	}
-	return most == 0 || s.tasksOf(j, n.ID) < most
-}
-
-// tasksOf counts the tasks of j that a node has, or keeps room for.
-func (s *seating) tasksOf(j *record.Job, id api.NodeID) (count int) {
-	for _, a := range s.w.Index.Slots[j.Spec.Name] {
-		if a.Owner() == id && a.State.Live() {
-			count++
+// addBatchLoads adds the batch tasks of the table to the loads of their projects.
+func (w *World) addBatchLoads(loads map[string]*projectLoad) {
+	for name, slots := range w.Index.Slots {
+		j := w.Index.Jobs[name]
+		if j == nil || ClassOf(&j.Spec) != ClassBatch || loads[j.Spec.Project()] == nil {
+			continue
 		}
-	}
-	for _, t := range s.seated[id] {
-		if t.Key.Job == j.Spec.Name {
-			count++
-		}
-	}
-	return count
-}
 
-// endingFor returns for each node the room that a task of waiting can count on: that of batch tasks, of tasks that are stopping, and of
-// those that it may preempt.
-func (s *seating) endingFor(waiting *record.Job) map[api.NodeID]api.Resources {
-	if room := s.ending[waiting.Spec.Name]; room != nil {
-		return room
-	}
-	room := map[api.NodeID]api.Resources{}
-	for name, j := range s.w.Index.Jobs {
-		for k, a := range s.w.Index.Slots[name] {
-			reserved := k.Incarnation == j.Incarnation() && (a.State.Live() || a.State == api.Stopping)
-			if reserved && (j.Lifecycle().Batch || s.w.givesWay(j, a, &waiting.Spec)) {
-				room[a.Owner()] = room[a.Owner()].Add(j.SpecFor(a).Resources)
+		load := loads[j.Spec.Project()]
+		for _, a := range slots {
+			load.lastStart = max(load.lastStart, a.AcceptedAt.UnixMilli())
+			if a.State.Live() && w.Node(a.Owner()).Up() {
+				load.reserved = load.reserved.Add(j.Spec.Resources)
 			}
 		}
 	}
-	s.ending[waiting.Spec.Name] = room
-	return room
 }

@@ -55,6 +55,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.SetsAside = tags[TagKeeps] != ""
 	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
 	n.MovesAnonymous = n.MovesByVolume && tags[TagKeeps] != "2"
+	n.MeasuresCPU = n.MovesAnonymous // both came with 0.6.0, and the tags have no room for another one
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// This file says what the table knows of the memory in use. It orders bids, and is no room: only reservations make a node refuse.
+// This file says what the table knows of the memory and CPU in use. It orders bids, and is no room: only reservations make a node refuse.
 
 // CountsUse reports whether scores count the memory in use. They do not while a node runs release 0.4.0 or an earlier one, which bids by
 // reservations alone and would win every auction.
@@ -19,7 +19,17 @@ func (w *World) CountsUse() bool {
 	return true
 }
 
-// KnowsUse reports whether some live node uses memory beyond its reservations.
+// CountsCPU is like [World.CountsUse] for the CPU in use, which releases up to 0.5.0 do not measure.
+func (w *World) CountsCPU() bool {
+	for _, n := range w.Nodes {
+		if n.Alive && !n.MeasuresCPU {
+			return false
+		}
+	}
+	return true
+}
+
+// KnowsUse reports whether some live node uses more than its reservations.
 func (w *World) KnowsUse() bool {
 	for _, n := range w.Nodes {
 		if n.Alive && n.Use() != (bidding.Use{}) {
@@ -83,7 +93,13 @@ func (w *World) WorkingSetOf(j *record.Job) api.Bytes {
 }
 
 // Use returns what is in use on the node beyond reservations.
-func (n *Node) Use() bidding.Use { return bidding.Use{Excess: n.Excess, Other: n.OtherMemory()} }
+func (n *Node) Use() bidding.Use {
+	use := bidding.Use{Excess: n.Excess, Other: n.OtherMemory()}
+	if n.Record != nil {
+		use.CPUs = n.Record.BusyCPUs
+	}
+	return use
+}
 
 // MemoryInUse returns the sizes of the node's tasks, plus what other programs take of its capacity. It may exceed the capacity.
 func (n *Node) MemoryInUse() api.Bytes {

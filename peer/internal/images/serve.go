@@ -125,7 +125,7 @@ func (i *Images) Push(ctx context.Context, node peer.ID, name string, image runt
 		err := s.Receive(&a)
 		switch {
 		case err != nil:
-			return err
+			return fmt.Errorf("the connection to the node was lost: %w", err)
 		case a.Error != "":
 			return fmt.Errorf("%.300s", a.Error)
 		case a.Done:

@@ -42,6 +42,8 @@ type Network interface {
 type Loop struct {
 	Auctioneer *auctions.Auctioneer
 	Left       chan struct{} // gets a value when this node is leaving, and no task or volume keeps it any more
+	// BeforeReady is called just before the node becomes ready, and so before its first bid. It has to be set before Run.
+	BeforeReady func(context.Context)
 
 	state *state.State
 	cfg   *state.Config      // that of state

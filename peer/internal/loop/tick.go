@@ -89,6 +89,9 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 	})
 	if becomesReady {
 		stored := l.storeMembership(ctx) // the disk may be slow, and others need the core
+		if stored == nil {
+			l.BeforeReady(ctx)
+		}
 		l.update(func(c *core.Core) {
 			now = time.Now()
 			c.Begin(now, stored)

@@ -77,7 +77,7 @@ func (m *Monitor) Run(ctx context.Context, held func() []alerts.Condition) error
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() error { return m.watch(ctx, own) })
 	work.Go(func() error { return m.Notifier.Run(ctx) })
-	work.Go(func() error { return m.sampleMemory(ctx) })
+	work.Go(func() error { return m.sampleUse(ctx) })
 	m.images.run(ctx, m.state.View)
 	return work.Wait()
 }

@@ -35,7 +35,7 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 	image, err := d.FindImage(ctx, push.Image)
 	if errors.Is(err, runtime.ErrNoImage) {
 		return api.Errorf(api.ImageNotFound, "node %s has no image %s", rq.cfg.Name, push.Image).
-			WithHint("build it there, or ask the node that has it")
+			WithHint("build it there, or ask the node that has it. From another computer: docker save %s | ssh NODE docker load", push.Image)
 	}
 	if err == nil {
 		err = d.NameImage(ctx, image, push.Image) // from now on, jobs name this image by its ID too

@@ -21,8 +21,8 @@ func Lines(s api.Sheet, task int) []string {
 	lines := []string{fmt.Sprintf("auction %s by %s, %s, asked %d of %d, %s ms (call %s, award %s)      score = weighted mean, each term 0..1",
 		s.ID, cmp.Or(s.AuctioneerName, s.Auctioneer.Short()), output.Count(len(s.Slots), "task"), len(s.Bids), s.Known,
 		output.Number(s.TotalMS), output.Number(s.CallMS), output.Number(s.AwardMS))}
-	s.Bids = winnerFirst(s, task)
-	lines = append(lines, bids(s, task).Lines()...)
+	offers := offersFor(s, task)
+	lines = append(lines, bids(s, task, offers).Lines()...)
 	lines = append(lines, awards(s, task)...)
 	var not []string
 	for _, n := range s.NotAsked {
@@ -31,31 +31,24 @@ func Lines(s api.Sheet, task int) []string {
 	if len(not) > 0 {
 		lines = append(lines, "not asked: "+strings.Join(not, ", "))
 	}
-	return lines
+	return append(lines, legend(termsOf(offers))...)
 }
 
-// winnerFirst returns the bids with that of the node which won the task in front. If an
-// auction places several tasks, that need not be the best bid.
-func winnerFirst(s api.Sheet, task int) []api.SheetBid {
-	for _, a := range s.Awards {
-		i := slices.IndexFunc(s.Bids, func(b api.SheetBid) bool { return b.Node == a.Node })
-		if a.Slot == task && a.Outcome == "accepted" && i >= 0 {
-			return slices.Concat(s.Bids[i:i+1], s.Bids[:i], s.Bids[i+1:])
-		}
-	}
-	return s.Bids
-}
-
-// bids returns the table of bids, with a row for each node that was asked and a column for each term of the score.
-func bids(s api.Sheet, task int) *output.Table {
-	var terms []api.Term // all that occur, in the order of the bids
-	for _, b := range s.Bids {
-		for _, t := range b.Terms {
-			if !slices.ContainsFunc(terms, func(o api.Term) bool { return o.Name == t.Name }) {
+// termsOf returns one of each term that occurs in the offers, in their order.
+func termsOf(offers []offer) (terms []api.Term) {
+	for _, o := range offers {
+		for _, t := range o.terms {
+			if !slices.ContainsFunc(terms, func(known api.Term) bool { return known.Name == t.Name }) {
 				terms = append(terms, t)
 			}
 		}
 	}
+	return terms
+}
+
+// bids returns the table of bids, with a row for each node that was asked and a column for each term of the score.
+func bids(s api.Sheet, task int, offers []offer) *output.Table {
+	terms := termsOf(offers)
 	t := &output.Table{Header: []string{"NODE", "RESULT", "SCORE"}}
 	for _, term := range terms {
 		name := strings.ToUpper(term.Name)
@@ -65,63 +58,53 @@ func bids(s api.Sheet, task int) *output.Table {
 		t.Header = append(t.Header, name)
 	}
 	t.Header = append(t.Header, "NOTE")
-	for place, b := range s.Bids {
-		result, score := result(s, task, place)
-		row := []string{cmp.Or(b.NodeName, b.Node.Short()), result, score}
+
+	for place, o := range offers {
+		score := "-"
+		if o.hasScore {
+			score = fmt.Sprintf("%.3f", o.score)
+		}
+
+		row := []string{cmp.Or(o.bid.NodeName, o.bid.Node.Short()), result(s, task, o, place), score}
 		for _, term := range terms {
 			value := "-"
-			if i := slices.IndexFunc(b.Terms, func(o api.Term) bool { return o.Name == term.Name }); i >= 0 {
-				value = fmt.Sprintf("%.2f", b.Terms[i].Value)
+			if i := slices.IndexFunc(o.terms, func(t api.Term) bool { return t.Name == term.Name }); i >= 0 {
+				value = fmt.Sprintf("%.2f", o.terms[i].Value)
 			}
 			row = append(row, value)
 		}
-		t.Add(append(row, note(b))...)
+		t.Add(append(row, note(o))...)
 	}
 	return t
 }
 
-// result returns the outcome of s.Bids[place], such as "won", "refused" or "2nd", and its score. If the node won exactly one task,
-// the score is that of the award, and otherwise that of its first bid.
-func result(s api.Sheet, task, place int) (result, score string) {
-	b := s.Bids[place]
+// result returns the outcome of the offer at that place of the table, such as "won", "refused" or "2nd".
+func result(s api.Sheet, task int, o offer, place int) string {
 	won := 0
-	var others []int // tasks that it won besides the one that is asked about
+	failed := ""
 	for _, a := range s.Awards {
-		accepted := a.Outcome == "accepted"
 		switch {
-		case a.Node != b.Node:
-		case task >= 0 && a.Slot != task:
-			if accepted {
-				others = append(others, a.Slot)
-			}
-		case accepted:
+		case a.Node != o.bid.Node, task >= 0 && a.Slot != task:
+		case a.Outcome == "accepted":
 			won++
-			score = fmt.Sprintf("%.3f", a.Score)
-		case result == "":
-			result = a.Outcome + " the award"
+		case failed == "":
+			failed = a.Outcome + " the award"
 		}
 	}
+
 	switch {
 	case won > 1:
-		result = fmt.Sprintf("won %d", won)
+		return fmt.Sprintf("won %d", won)
 	case won == 1:
-		result = "won"
-	case result == "" && len(b.Scores) == 0:
-		result = "refused"
-	case result == "" && len(others) > 1:
-		result = fmt.Sprintf("won %d others", len(others))
-	case result == "" && len(others) == 1:
-		result = "won " + api.TaskID{Job: s.Job, Index: others[0]}.Slot()
-	case result == "":
-		result = ordinal(place + 1)
+		return "won"
+	case failed != "":
+		return failed
+	case o.hasScore:
+		return ordinal(place + 1)
+	case o.wonBefore > 0:
+		return "no offer left"
 	}
-	switch {
-	case len(b.Scores) == 0:
-		score = "-"
-	case won != 1:
-		score = fmt.Sprintf("%.3f", b.Scores[0])
-	}
-	return result, score
+	return "refused"
 }
 
 // ordinal formats n as "1st", "2nd" or "23rd".
@@ -140,18 +123,20 @@ func ordinal(n int) string {
 	return strconv.Itoa(n) + suffix
 }
 
-// note returns the remarks on a bid: the notes of its terms, and why the node refused or limited it.
-func note(b api.SheetBid) string {
-	var notes []string
-	for _, t := range b.Terms {
+// note returns the remarks on an offer: the notes of its terms, and why the node refused or limited its bid.
+func note(o offer) string {
+	notes := slices.Clone(o.notes)
+	for _, t := range o.terms {
 		if t.Note != "" {
 			notes = append(notes, t.Note)
 		}
 	}
+
+	b := o.bid
 	if b.StopFirst {
 		notes = append(notes, "would first stop the old task")
 	}
-	if b.Refusal != nil {
+	if b.Refusal != nil && !o.preempts {
 		why := b.Refusal.Reason + Retry(*b.Refusal)
 		if len(b.Scores) > 0 {
 			why = fmt.Sprintf("no more than %d: %s", len(b.Scores), why)
@@ -159,6 +144,29 @@ func note(b api.SheetBid) string {
 		notes = append(notes, why)
 	}
 	return strings.Join(notes, "; ")
+}
+
+// meanings says what each term of a score measures.
+var meanings = map[string]string{
+	"fit":      "the free share of CPU or memory, whichever is scarcer, less what is in use (with --pack: the used share)",
+	"balance":  "how evenly CPU and memory are reserved",
+	"siblings": "1 / (1 + tasks of this job on the node)",
+	"zone":     "1 in the zone with the fewest tasks of this job",
+	"image":    "1 if the node has the image",
+	"start":    "1 if no other tasks are starting there",
+	"failures": "1 / (1 + recent failures of this job there)",
+	"volumes":  "the share of the job's volumes that the node has",
+	"gpus":     "GPUs / (GPUs + tasks that use them)",
+}
+
+// legend returns the lines that explain the terms.
+func legend(terms []api.Term) (lines []string) {
+	for _, t := range terms {
+		if meaning := meanings[t.Name]; meaning != "" {
+			lines = append(lines, fmt.Sprintf("  %-9s %s", strings.ToUpper(t.Name), meaning))
+		}
+	}
+	return lines
 }
 
 // Retry returns a suffix for the reason of a refusal that says how long it holds, such as " (until room is made)". It returns "" if
@@ -174,10 +182,10 @@ func Retry(r api.Refusal) string {
 }
 
 // awards returns a line for each award of the task, or of all tasks if task is -1, with its node and outcome. It returns none for a
-// single accepted award of one task, since the table of bids shows that.
+// single accepted award of one task that the scores have decided, since the table of bids shows that.
 func awards(s api.Sheet, task int) []string {
 	list := slices.DeleteFunc(slices.Clone(s.Awards), func(a api.SheetRow) bool { return task >= 0 && a.Slot != task })
-	if task >= 0 && len(list) == 1 && list[0].Outcome == "accepted" {
+	if task >= 0 && len(list) == 1 && list[0].Outcome == "accepted" && wonByScore(list[0]) {
 		return nil
 	}
 	var lines []string
@@ -195,3 +203,5 @@ func awards(s api.Sheet, task int) []string {
 	}
 	return lines
 }
+
+func wonByScore(a api.SheetRow) bool { return a.Outranked == "" && a.RunnerUpScore <= a.Score }

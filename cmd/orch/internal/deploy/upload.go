@@ -63,7 +63,7 @@ func (d *command) distributeImage(ctx context.Context, c cli.Client, image, serv
 // uploadNewLayers uploads an image without the layers that the node has, and reports whether that has worked. It does not if the node has
 // none of them, runs an earlier release, or needs them after all. The whole image has to be sent then, which also reports any lasting error.
 func (d *command) uploadNewLayers(ctx context.Context, c cli.Client, load api.ImageLoad) bool {
-	present, err := d.presentLayers(ctx, c, load.ID)
+	present, all, err := d.presentLayers(ctx, c, load.ID)
 	if err != nil || present == 0 {
 		return false
 	}
@@ -75,44 +75,55 @@ func (d *command) uploadNewLayers(ctx context.Context, c cli.Client, load api.Im
 	defer file.Close()
 	_ = os.Remove(file.Name()) // so that nothing is left if the command is killed
 
-	return upload(ctx, c, load, func(w io.Writer) error { return d.saveWithoutLayers(ctx, w, load.ID, present, file) }) == nil
+	archive, err := d.saveTo(ctx, load.ID, file)
+	if err != nil {
+		return false
+	}
+	if uploadWithout(ctx, c, load, archive, present) == nil {
+		return true
+	}
+
+	// After a change was reverted, the node has all layers. But it may have got the top one from another node, in another compression.
+	return present == all && all > 1 && uploadWithout(ctx, c, load, archive, all-1) == nil
 }
 
-// presentLayers returns how many of the lowest layers of the local image id the node has.
-func (d *command) presentLayers(ctx context.Context, c cli.Client, id string) (int, error) {
+// presentLayers returns how many of the lowest layers of the local image id the node has, and how many the image has.
+func (d *command) presentLayers(ctx context.Context, c cli.Client, id string) (present, all int, err error) {
 	counter, err := cli.As[api.ImageLayerCounter](c)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	content, err := d.imageContent(ctx, id)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 
 	layers, err := counter.CountImageLayers(ctx, api.ImageLayers{Layers: content.Layers})
-	return layers.Present, err
+	return layers.Present, len(content.Layers), err
 }
 
-// saveWithoutLayers writes an archive of the image id without its lowest count layers to w. It keeps the whole archive in temp meanwhile.
-func (d *command) saveWithoutLayers(ctx context.Context, w io.Writer, id string, count int, temp *os.File) error {
-	if err := d.dockerTo(ctx, nil, nil, temp, "save", id); err != nil {
-		return err
+// saveTo saves the local image id to a file, and returns the archive in it.
+func (d *command) saveTo(ctx context.Context, id string, file *os.File) (*oci.Archive, error) {
+	if err := d.dockerTo(ctx, nil, nil, file, "save", id); err != nil {
+		return nil, err
 	}
-	info, err := temp.Stat()
+	info, err := file.Stat()
 	if err != nil {
-		return err
+		return nil, err
 	}
+	return oci.ReadArchive(file, info.Size())
+}
 
-	archive, err := oci.ReadArchive(temp, info.Size())
-	if err != nil {
-		return err
-	}
+// uploadWithout uploads an archive without its lowest count layers.
+func uploadWithout(ctx context.Context, c cli.Client, load api.ImageLoad, archive *oci.Archive, count int) error {
 	partial, _, err := archive.WithoutLayers(count)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(w, partial)
-	return err
+	return upload(ctx, c, load, func(w io.Writer) error {
+		_, err := io.Copy(w, partial)
+		return err
+	})
 }
 
 // distribute has the node that answers transfer an image to all other nodes. If that node lacks the image, as when deploy runs on a

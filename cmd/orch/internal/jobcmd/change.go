@@ -89,6 +89,9 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 			if ch.verb == "update" && w.Job.Priority != w.before.Job.Priority {
 				jobview.WarnOfBarePriority(ctx, ch.env, c, jobview.ReserveByUpdate, w.Job)
 			}
+			if ch.verb == "scale" && !ch.detach {
+				jobview.WarnOfOneNode(ctx, ch.env, c, w.Job.Name)
+			}
 			jobview.WarnOfPorts(ctx, ch.env, c, w.Job)
 			jobview.WarnOfOpenDomains(ctx, ch.env, c, w.Job)
 			if !ch.detach {

@@ -22,13 +22,15 @@ func NewImageCommand(env *cli.Env) *cobra.Command {
 func newImagePushCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "push IMAGE [NODE...]",
-		Short: "Hand an image of this machine to all nodes, or to some",
-		Long: `Hand an image of this machine's Docker engine to all nodes, or to some. Then orch run IMAGE
-runs it anywhere, and no registry is needed. To make an image: docker build -t app:1 .
+		Short: "Copy an image from the node that answers to the others",
+		Long: `Copy an image from the Docker engine of the node that answers to all other nodes, or to
+some. Then orch run IMAGE runs it anywhere, and no registry is needed. To make an image, run
+docker build -t app:1 . on that node. From a computer that is not a node, use orch deploy
+with a build section, or first run docker save app:1 | ssh NODE docker load.
 
 After a new build, push the image again, and orch update JOB --image IMAGE replaces the
-tasks that run the old one. A node that was away gets the image from another one when it
-needs it.`,
+tasks that run the old one. For a job with --pull never, use orch restart JOB instead. A
+node that was away gets the image from another one when it needs it.`,
 		Example: `  orch image push app:1
   orch image push app:1 vps2 vps3
   orch run --name app app:1`,

@@ -108,6 +108,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	warnOfFlags(r.env, &r.spec)
+	warn(r.env, r.spec.BatchWarnings(job))
 	if job.Name == "" {
 		job.Name = jobspec.DefaultName(job, randomLetters(4))
 	}

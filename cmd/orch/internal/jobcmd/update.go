@@ -72,9 +72,10 @@ goes on, or orch rollback goes back. Until then, further updates reach only the 
 To take an image that was pushed under the same name, give --image with that name. If there
 is no new one, nothing changes, and update says so.
 
---replicas and labels restart no task. --constraint and --max-per-node move those that
-run where they may not. A batch job starts over. One with a schedule does not: its
-next run has the new version, and what runs now goes on.
+--replicas, --priority and labels restart no task of a service. --constraint and
+--max-per-node move those that run where they may not. A batch job starts over, unless
+only its priority changes. One with a schedule does not: its next run has the new version,
+and what runs now goes on.
 
 If somebody else changes the same field of the job at the same time, update ends with
 exit code 4 and overwrites nothing.`,
@@ -177,6 +178,9 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 	if err := cmp.Or(err, u.checkCanaries(job)); err != nil {
 		return api.Written{}, err
 	}
+	warn(u.env, u.spec.BatchWarnings(job))
+	warnOfStartingOver(u.env, old, job)
+
 	w, err := u.replace(ctx, c, old, job)
 	var stale *api.Error
 	if errors.As(err, &stale) && stale.Code == api.Stale && stale.Current != nil {
@@ -206,6 +210,19 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		fmt.Fprintf(u.env.Stderr, "warning: %s\n", output.Clean(w.Refused))
 	}
 	return w, nil
+}
+
+// warnOfStartingOver says so if replacing old by job repeats tasks of a batch job that have begun.
+func warnOfStartingOver(env *cli.Env, old, job api.Job) {
+	s := old.Status
+	if old.Type != api.BatchJob || old.Schedule != "" || job.Schedule != "" || s == nil || old.ChangesOnlyPriority(job) {
+		return
+	}
+
+	if begun := s.Running + s.Complete; begun > 0 {
+		fmt.Fprintf(env.Stderr, "warning: this update starts the batch job %s over, which repeats %s (%d complete, %d running). "+
+			"Only a change of --priority keeps the run\n", old.Name, output.Count(begun, "task"), s.Complete, s.Running)
+	}
 }
 
 // replace writes job in place of old.
@@ -244,8 +261,11 @@ func (u *updateCommand) noteNoCanaries(job api.Job) {
 // unchanged returns the message for an update that has changed nothing, with the reason if --image was given.
 func (u *updateCommand) unchanged(job api.Job) string {
 	switch {
-	case !u.changed("image"), job.Digest == "" && (job.Pull == "never" || !job.CanPin()):
+	case !u.changed("image"), job.Digest == "" && !job.CanPin():
 		return job.Name + " has not changed: it was like this already"
+	case job.Digest == "" && job.Pull == "never":
+		return fmt.Sprintf("%s has not changed, and its tasks keep the image that they started with: a job with --pull never is not "+
+			"pinned to one image. After a new build of %s, run orch restart %[1]s", job.Name, job.Image)
 	case job.Digest == "":
 		return fmt.Sprintf("%s has not changed. It is not known which image %s is now, so each node runs what it has of that name",
 			job.Name, job.Image)

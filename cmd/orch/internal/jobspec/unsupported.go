@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
@@ -55,3 +56,20 @@ func (f *Flags) warn(given, text string) {
 // Warnings returns a line for each flag or option that [Flags.Job] and [Flags.Change] have ignored, and for doubtful lines of
 // --env-file.
 func (f *Flags) Warnings() []string { return f.warnings }
+
+// BatchWarnings returns a line for each given flag that does not do what it seems to, if job is a batch job.
+func (f *Flags) BatchWarnings(job api.Job) (lines []string) {
+	if job.Type != api.BatchJob {
+		return nil
+	}
+
+	if restart := valueOf[string](f, "restart"); strings.HasPrefix(restart, "on-failure:") {
+		lines = append(lines, "--restart "+restart+" counts only the restarts on one node: after these, a batch task is placed again "+
+			"until it succeeds. Use --restart no to run it once")
+	}
+	if f.set.Changed("max-parallel") {
+		lines = append(lines, "--max-parallel concerns only updates: a batch job runs as many tasks at once as fit. "+
+			"Limit them with --max-per-node or --cpus")
+	}
+	return lines
+}

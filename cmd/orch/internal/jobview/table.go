@@ -102,9 +102,17 @@ func StatusText(job api.Job) string {
 	if s == nil {
 		return "-"
 	}
+
 	text := string(s.State)
-	switch s.State {
-	case api.JobRunning, api.JobComplete, api.JobStopped, api.JobRemoving, api.JobScheduled:
+	if job.InProgress() {
+		text = "in progress"
+	}
+	if progress := s.Progress(); progress != "" {
+		text += ", " + progress
+	}
+
+	isAsWanted := []api.JobState{api.JobRunning, api.JobComplete, api.JobStopped, api.JobRemoving, api.JobScheduled}
+	if job.InProgress() || slices.Contains(isAsWanted, s.State) {
 		return text
 	}
 	if s.Reason != "" {

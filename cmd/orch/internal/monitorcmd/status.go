@@ -156,7 +156,7 @@ func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []
 	_, err = fmt.Fprintf(s.env.Stdout, "Nodes  %s\nJobs   %s\n\n%s\n", overview.Nodes(nodes), overview.Jobs(jobs),
 		strings.Join(overview.Alerts(s.env.Now(), alerts, limit), "\n"))
 	if err == nil {
-		_, err = fmt.Fprint(s.env.Stdout, receiversOff(ctx, c), riskyLossLine(ctx, c), suggestRebalance(ctx, c, nodes))
+		_, err = fmt.Fprint(s.env.Stdout, receiversOff(ctx, c), riskyLossLine(ctx, c), suggestRebalance(ctx, c, nodes, jobs))
 	}
 	return err
 }

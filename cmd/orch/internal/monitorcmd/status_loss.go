@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -18,7 +19,7 @@ func riskyLossLine(ctx context.Context, c cli.Client) string {
 	if err != nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, suggestWait)
+	ctx, cancel := context.WithTimeout(ctx, jobview.SuggestionWait)
 	defer cancel()
 	losses, _ := forecaster.RiskyLosses(ctx)
 	if len(losses) == 0 {

@@ -30,17 +30,30 @@ func Nodes(nodes []api.Node) string {
 	return tally(names, string(api.NodeReady))
 }
 
-// Jobs returns how many jobs have which state, such as "9 running, 2 scheduled, 1 degraded (web)".
+// Jobs returns how many jobs have which state, such as "9 running, 2 scheduled, 1 degraded (web)". While batch tasks wait, it adds how
+// far the batch jobs are.
 func Jobs(jobs []api.Job) string {
+	const inProgress = "in progress"
 	names := map[string][]string{}
+	var complete, waiting int
 	for _, j := range jobs {
 		state := "unknown"
 		if j.Status != nil {
 			state = string(j.Status.State)
+			complete += j.Status.Complete
+			waiting += j.Status.Waiting
+		}
+		if j.InProgress() {
+			state = inProgress
 		}
 		names[state] = append(names[state], j.Name)
 	}
-	return tally(names, string(api.JobRunning), string(api.JobScheduled), string(api.JobComplete))
+
+	text := tally(names, string(api.JobRunning), inProgress, string(api.JobScheduled), string(api.JobComplete))
+	if waiting > 0 {
+		text += fmt.Sprintf("; batch tasks: %d complete, %d waiting", complete, waiting)
+	}
+	return text
 }
 
 // tally counts the names of each state. The usual states come first, and only the others have some of their names.
@@ -78,7 +91,7 @@ func urgency(a api.Alert) int {
 		api.AlertTaskTwice, api.AlertCertificateMissing, api.AlertConnectionsRefused, api.AlertPortClosed:
 		return 2
 	case api.AlertDiskLow, api.AlertCopyMissing, api.AlertCopyDamaged, api.AlertCopyOld, api.AlertCopyBlocked, api.AlertRunFailed,
-		api.AlertRunMissed, api.AlertMemoryLow:
+		api.AlertRunMissed, api.AlertMemoryLow, api.AlertTaskPreempted, api.AlertQueueStuck:
 		return 3
 	}
 	if !a.Dismissible {

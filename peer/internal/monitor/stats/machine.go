@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -19,6 +20,25 @@ func MachineMemory(proc fs.FS) (total, available api.Bytes) {
 	arc := figures(proc, "spl/kstat/zfs/arcstats", 2)
 	total = kib["MemTotal:"] << 10
 	return total, min(total, free<<10+max(0, arc["size"]-arc["c_min"]))
+}
+
+// clockTick is the unit of /proc/stat, which is the same on all architectures that Go supports.
+const clockTick = 10 * time.Millisecond
+
+// MachineCPU returns how many cores the machine whose /proc is proc has, and for how long they have been idle in total, which includes
+// waiting for disks. Both are 0 if the system does not tell.
+func MachineCPU(proc fs.FS) (cores int, idle time.Duration) {
+	const idleColumn, waitColumn = 4, 5
+	idleTicks := figures(proc, "stat", idleColumn)
+	waitTicks := figures(proc, "stat", waitColumn)
+
+	for name, ticks := range idleTicks {
+		if strings.HasPrefix(name, "cpu") && name != "cpu" {
+			cores++
+			idle += time.Duration(ticks+waitTicks[name]) * clockTick
+		}
+	}
+	return cores, idle
 }
 
 // figures returns the numbers in one column of a file, by the first word of their lines. A file that cannot be read has none.

@@ -1,0 +1,177 @@
+package core
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file applies [world.Queue] at each tick: it wakes the slots that have got a seat, skips those that do not use theirs, and holds
+// auctions in the order of the queue. kept.go applies it to bids.
+
+const (
+	// unusedLimit is how long a waiter may leave free capacity unused. Its coordinator may be old, stale or absent.
+	unusedLimit = 30 * time.Second
+	// firstSkip is how long the queue then goes on without it. Each further skip is four times as long, up to maxSkipGrowth times, so that
+	// many waiters that cannot start do not block the queue in turn.
+	firstSkip     = time.Minute
+	maxSkipGrowth = 4
+
+	// Timed retries of batch work that has no seat find nothing unless the table is wrong. So a node holds at most probeBurst of them at
+	// once, and then one in probeEvery. It puts the others off by up to probeDelay.
+	probeBurst = 16
+	probeEvery = 5 * time.Second
+	probeDelay = time.Minute
+)
+
+// waiting is what a node remembers of the tasks that wait for a node.
+type waiting struct {
+	jobs     []string         // those that had unserved slots at the last tick, sorted
+	seated   []record.SlotKey // the slots that had a seat at the last tick
+	probesAt time.Time        // when the probes so far are paid off, at one in probeEvery
+}
+
+// mayProbe reports whether this node may hold one more auction for a job that has no seat, and counts it if so.
+func (q *waiting) mayProbe(now time.Time) bool {
+	debt := q.probesAt.Sub(now)
+	if debt < 0 || debt > 2*probeBurst*probeEvery { // the clock may have been set back
+		debt = 0
+	}
+	if debt >= probeBurst*probeEvery {
+		return false
+	}
+
+	q.probesAt = now.Add(debt + probeEvery)
+	return true
+}
+
+// noteQueue returns the queue of this tick, and notes its seats in the vacancies.
+func (c *Core) noteQueue(w *world.World) *world.Queue {
+	jobs := map[string]bool{}
+	for k, m := range w.Memory {
+		if m.Vacancy != nil {
+			jobs[k.Job] = true
+		}
+	}
+	c.waiting.jobs = slices.Sorted(maps.Keys(jobs))
+	q := w.Queue(c.waiting.jobs)
+
+	before := c.waiting.seated
+	c.waiting.seated = nil
+	hasSeat := map[record.SlotKey]bool{}
+	for _, t := range q.Waiters {
+		if t.Seat.Node != "" && w.VacancyOf(t.Key) != nil {
+			hasSeat[t.Key] = true
+			c.waiting.seated = append(c.waiting.seated, t.Key)
+			noteSeat(c.memoryOf(t.Key).Vacancy, t, w)
+		}
+	}
+
+	for _, k := range before {
+		if !hasSeat[k] && w.VacancyOf(k) != nil {
+			v := c.memoryOf(k).Vacancy
+			v.ReadyOn = ""
+			v.UnusedSince = time.Time{}
+		}
+	}
+	return q
+}
+
+// noteSeat updates the vacancy of the waiter t, which has a seat.
+func noteSeat(v *world.Vacancy, t *world.Waiter, w *world.World) {
+	now := w.Now
+	if !t.Seat.Fits {
+		v.ReservedSince = cmp.Or(v.ReservedSince, now)
+	}
+
+	// The table does not show containers that are still being stopped, but gossip does.
+	isFree := t.Seat.Fits && t.Job.Spec.Resources.Fits(w.Node(t.Seat.Node).Free)
+	switch {
+	case !isFree:
+		v.UnusedSince = time.Time{}
+	case v.UnusedSince.IsZero():
+		v.UnusedSince = now
+	case now.Sub(v.UnusedSince).Abs() >= unusedLimit && !w.Bug.SkipsNoWaiter():
+		v.SkippedUntil = now.Add(firstSkip << (2 * min(v.Skips, maxSkipGrowth)))
+		v.Skips++
+	}
+
+	wasReadyOn := v.ReadyOn
+	v.ReadyOn = ""
+	if !t.Seat.Ready {
+		return
+	}
+	v.ReadyOn = t.Seat.Node
+	if v.ReadyOn == wasReadyOn || !v.WaitsForRoom || w.Bug.IgnoresFreedRoom() {
+		return
+	}
+
+	// The capacity is new, so earlier failures say nothing. A lower rank gives the coordinator the usual time to use it.
+	v.RetryAt = time.Time{}
+	v.Tries = 0
+	if soon := now.Add(v.Patience); v.AskAt.After(soon) {
+		v.AskAt = soon
+	}
+}
+
+// inQueueOrder returns the actions of the scheduler with the auctions in the order of the queue, since a node holds only a few at once. It
+// leaves out the auctions and the requests to higher ranks that [Core.putOff] has delayed.
+func (c *Core) inQueueOrder(w *world.World, q *world.Queue, actions []action.Action) []action.Action {
+	if w.Bug.AuctionsByName() {
+		return actions
+	}
+
+	var auctions []action.Auction
+	var others []action.Action
+	for _, a := range actions {
+		switch a := a.(type) {
+		case action.Auction:
+			auctions = append(auctions, a)
+		case action.AskHigher:
+			if !c.isBacklog(w, q, a.Job, a.Slots) {
+				others = append(others, a)
+				continue
+			}
+			c.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) { v.AskAt = until })
+		default:
+			others = append(others, a)
+		}
+	}
+	slices.SortFunc(auctions, func(a, b action.Auction) int {
+		return q.First(c.index.Jobs[a.Job]).Compare(q.First(c.index.Jobs[b.Job]))
+	})
+
+	for _, a := range auctions {
+		if a.Move || !c.isBacklog(w, q, a.Job, a.Slots) || c.waiting.mayProbe(w.Now) {
+			others = append(others, a)
+			continue
+		}
+		c.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) {
+			v.RetryAt = until
+			v.Why = cmp.Or(v.Why, reason.New(reason.InQueue).String())
+		})
+	}
+	return others
+}
+
+// isBacklog reports whether the slots are batch work that waits only for its turn.
+func (c *Core) isBacklog(w *world.World, q *world.Queue, job string, slots []int) bool {
+	j := c.index.Jobs[job]
+	return q.Blocks(job) && world.ClassOf(&j.Spec) == world.ClassBatch && w.LacksOnlyCapacity(j, j.Slot(slots[0]))
+}
+
+// putOff calls delay with the vacancy of each slot and the time of its next try. A seat ends that wait.
+func (c *Core) putOff(job string, slots []int, now time.Time, delay func(v *world.Vacancy, until time.Time)) {
+	until := now.Add(probeDelay/2 + time.Duration(c.cfg.Random()*float64(probeDelay/2)))
+	for _, i := range slots {
+		v := c.memoryOf(c.index.Jobs[job].Slot(i)).Vacancy
+		v.WaitsForRoom = true
+		delay(v, until)
+	}
+}

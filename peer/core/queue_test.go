@@ -1,0 +1,87 @@
+package core_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// enqueue creates a batch job of one task, a millisecond after the previous one.
+func enqueue(f *nodetest.Fleet, name string, cpus api.CPUs, priority int) api.Job {
+	spec := api.NewJob()
+	spec.Name = name
+	spec.Driver = "fake"
+	spec.Type = api.BatchJob
+	spec.Resources.CPUs = cpus
+	spec.Priority = priority
+
+	f.Now = f.Now.Add(time.Millisecond)
+	nodetest.Create(f.T, f.Core, f.Table, spec, f.Now)
+	return spec
+}
+
+// emptyNode returns a cluster of one node that runs nothing.
+func emptyNode(t *testing.T, bug planted.Bug) *nodetest.Fleet {
+	f := nodetest.NewFleet(t, 1, 0, 0)
+	f.Plant(core.Faults{Bug: bug})
+	f.Nodes[0].Tags = maps.Clone(f.Nodes[0].Tags)
+	f.Nodes[0].Tags[world.TagFree] = f.Nodes[0].Tags[world.TagCapacity]
+	return f
+}
+
+// A node holds only a few auctions at once, so their order decides who waits.
+func TestAuctionsFollowTheQueue(t *testing.T) {
+	for bug, wantInOrder := range map[planted.Bug]bool{0: true, planted.AuctionsByName: false} {
+		f := emptyNode(t, bug)
+		want := []string{"urgent", "web"} // every fleet has the service web
+		for i := 9; i > 0; i-- {
+			want = append(want, enqueue(f, fmt.Sprint("batch-", i), 100, 0).Name)
+		}
+		enqueue(f, "urgent", 100, 5)
+
+		var got []string
+		for _, a := range nodetest.Tick(f.Core, f.Now.Add(time.Second)) {
+			if auction, ok := a.(action.Auction); ok {
+				got = append(got, auction.Job)
+			}
+		}
+		if slices.Equal(got, want) != wantInOrder {
+			t.Errorf("with bug %d: got the auctions %v, want them in the order %v: %t", bug, got, want, wantInOrder)
+		}
+	}
+}
+
+// No auction is held here, as if the coordinator of the head were absent.
+func TestWaiterThatLeavesCapacityUnusedIsSkipped(t *testing.T) {
+	for bug, wantSkipped := range map[planted.Bug]bool{0: true, planted.SkipsNoWaiter: false} {
+		f := emptyNode(t, bug)
+		enqueue(f, "head", 7000, 0)
+		next := enqueue(f, "next", 7000, 0)
+		bidsAfter := func(seconds int) bool {
+			for range seconds {
+				f.Now = f.Now.Add(time.Second)
+				nodetest.Tick(f.Core, f.Now)
+			}
+			call := bidding.Call{Wire: wire.MaxVersion, Job: next, Incarnation: f.Job("next").Incarnation(), Slots: []int{0}}
+			return len(f.Bid("other", call, core.LocalFacts{}, f.Now).Scores) > 0
+		}
+
+		if bidsAfter(25) {
+			t.Errorf("with bug %d: the node bids for the second job after 25 s, want it to keep its capacity for the first", bug)
+		}
+		if got := bidsAfter(10); got != wantSkipped {
+			t.Errorf("with bug %d: the node bids for the second job after 35 s: got %t, want %t", bug, got, wantSkipped)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package record
+
+import "time"
+
+// A series of preemptions ends after twice the mean time between them, within these limits. The longer one applies after the first
+// preemption, and covers a job that runs every night.
+const (
+	minPreemptionCalm = 10 * time.Minute
+	maxPreemptionCalm = 36 * time.Hour
+)
+
+// Preemptions describes a series of preemptions of one slot's task.
+type Preemptions struct {
+	Count int       `json:"count"`
+	First time.Time `json:"first"`
+	Last  time.Time `json:"last"`
+	For   string    `json:"for"` // the job for which the task was last stopped
+}
+
+// Recent returns the length of the series, or 0 if it has ended by now.
+func (p Preemptions) Recent(now time.Time) int {
+	calm := maxPreemptionCalm
+	if p.Count > 1 {
+		meanGap := p.Last.Sub(p.First) / time.Duration(p.Count-1)
+		calm = min(max(2*meanGap, minPreemptionCalm), maxPreemptionCalm)
+	}
+
+	if now.Sub(p.Last).Abs() >= calm {
+		return 0
+	}
+	return p.Count
+}
+
+// With returns the series after one more preemption for the named job.
+func (p Preemptions) With(job string, now time.Time) Preemptions {
+	if p.Recent(now) == 0 {
+		p = Preemptions{First: now}
+	}
+
+	p.Count++
+	p.Last = now
+	p.For = job
+	return p
+}

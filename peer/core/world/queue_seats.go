@@ -1,0 +1,227 @@
+package world
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// ReserveFor is how long a node reserves its capacity for a waiter while batch tasks end. One of them may run for days, so the node then
+// takes other tasks for as long, before it tries again.
+const ReserveFor = 10 * time.Minute
+
+// A Seat is the capacity that is meant for a waiter. The auction may still choose another node.
+type Seat struct {
+	Node  api.NodeID    // "" if the waiter has no seat
+	Fits  bool          // the capacity is free
+	Ready bool          // it is free, or the task may preempt others for it. Otherwise it is reserved while batch tasks end
+	Held  api.Resources // the part that is free already
+}
+
+// seating gives seats to waiters, one after the other.
+type seating struct {
+	w       *World
+	free    map[api.NodeID]api.Resources // what the seats so far leave; negative where one counts on tasks to end
+	most    api.Resources                // no node has more free
+	seated  map[jobOnNode]int
+	coming  map[int]*comingRoom // by the priority of the waiter
+	hasHead bool                // a waiter has had its turn to reserve a node
+}
+
+type jobOnNode struct {
+	job  string
+	node api.NodeID
+}
+
+// comingRoom is the capacity that a waiter can count on beyond what is free, by node.
+type comingRoom struct {
+	preemptible map[api.NodeID]api.Resources
+	ending      map[api.NodeID]api.Resources // the preemptible tasks, batch tasks and those that are stopping
+}
+
+// seatAll sets the seats of the waiters, which are sorted. It reports whether it has stopped at maxWaiters seats.
+func (w *World) seatAll(waiters []*Waiter) (overflows bool) {
+	if len(waiters) == 0 {
+		return false
+	}
+
+	s := &seating{w: w, free: map[api.NodeID]api.Resources{}, seated: map[jobOnNode]int{}, coming: map[int]*comingRoom{}}
+	for id, n := range w.Nodes {
+		if n.Alive {
+			s.free[id] = n.Capacity.Sub(w.Index.Reserved[id].Resources)
+		}
+	}
+	s.updateMost()
+
+	seats := 0
+	for _, t := range waiters {
+		if seats == maxWaiters {
+			return true
+		}
+		if s.seat(t) {
+			seats++
+		}
+	}
+	return false
+}
+
+func (s *seating) updateMost() {
+	s.most = api.Resources{}
+	for _, free := range s.free {
+		s.most = s.most.Max(free)
+	}
+}
+
+// seat sets the seat of t, and reports whether there is one.
+func (s *seating) seat(t *Waiter) bool {
+	need := t.Job.Spec.Resources
+	var node api.NodeID
+	if need.Fits(s.most) {
+		node = s.bestNode(t, nil)
+	}
+	fits := node != ""
+
+	if !fits && len(s.comingFor(t).preemptible) > 0 {
+		node = s.bestNode(t, s.comingFor(t).preemptible)
+	}
+	ready := node != ""
+
+	if !ready {
+		node = s.reserve(t)
+	}
+	if node == "" || !fits && s.w.pausesReserving(t.Key) {
+		return false
+	}
+
+	free := s.free[node].Max(api.Resources{})
+	held := api.Resources{CPUs: min(need.CPUs, free.CPUs), Memory: min(need.Memory, free.Memory)}
+	t.Seat = Seat{Node: node, Fits: fits, Ready: ready, Held: held}
+
+	s.free[node] = s.free[node].Sub(need)
+	s.seated[jobOnNode{t.Key.Job, node}]++
+	s.updateMost()
+	return true
+}
+
+// reserve returns the node that keeps its capacity for t while other tasks end, or "". Repairs may each have one. Of all other waiters
+// only the first may, so that smaller tasks can use the remaining nodes.
+func (s *seating) reserve(t *Waiter) api.NodeID {
+	isRepair := t.Class <= ClassDown
+	if !isRepair && (s.hasHead || s.w.Bug.ReservesNoNode()) || len(s.comingFor(t).ending) == 0 {
+		return ""
+	}
+
+	node := s.bestNode(t, s.comingFor(t).ending)
+	s.hasHead = s.hasHead || node != "" && !isRepair
+	return node
+}
+
+// pausesReserving reports whether slot k has had capacity reserved for so long that other tasks get their turn.
+func (w *World) pausesReserving(k record.SlotKey) bool {
+	v := w.VacancyOf(k)
+	return v != nil && !v.ReservedSince.IsZero() && w.Now.Sub(v.ReservedSince).Abs()%(2*ReserveFor) >= ReserveFor
+}
+
+// bestNode returns a node on which t fits once it has the coming capacity too, or "". It is the one that has most of what t needs free. So
+// a node that has begun to reserve its capacity stays the choice.
+func (s *seating) bestNode(t *Waiter, coming map[api.NodeID]api.Resources) (best api.NodeID) {
+	need := t.Job.Spec.Resources
+	var bestCovered float64
+	var bestTie uint64
+	for id, free := range s.free {
+		if !need.Fits(free.Add(coming[id])) {
+			continue
+		}
+
+		covered, tie := bidding.Covered(need, free), Rendezvous(t.Key.Job, id)
+		isBetter := best == "" || cmp.Or(cmp.Compare(covered, bestCovered), cmp.Compare(tie, bestTie)) > 0
+		if isBetter && s.suits(s.w.Nodes[id], t) {
+			best, bestCovered, bestTie = id, covered, tie
+		}
+	}
+	return best
+}
+
+// suits reports whether the table shows nothing but capacity that would keep n from taking t.
+func (s *seating) suits(n *Node, t *Waiter) bool {
+	w, j := s.w, t.Job
+	if !w.suits(n, j, t.Key) || api.Lacks(j.Spec.Access().Needs(), n.Allow) != "" || w.whyPortTaken(n, j) != nil {
+		return false
+	}
+	most := j.Spec.MaxPerNode
+	if len(j.Spec.HostPorts()) > 0 {
+		most = 1
+	}
+	return most == 0 || s.tasksOf(j, n.ID) < most
+}
+
+// tasksOf counts the tasks of j that a node has, or has seats for.
+func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
+	count := s.seated[jobOnNode{j.Spec.Name, id}]
+	for _, a := range s.w.Index.Slots[j.Spec.Name] {
+		if a.Owner() == id && a.State.Live() {
+			count++
+		}
+	}
+	return count
+}
+
+// comingFor returns the capacity that t can count on.
+func (s *seating) comingFor(t *Waiter) *comingRoom {
+	priority := t.Job.Spec.Priority
+	if s.coming[priority] == nil {
+		s.coming[priority] = s.w.comingRoom(priority)
+	}
+	return s.coming[priority]
+}
+
+// comingRoom returns the capacity that a task of that priority can count on.
+func (w *World) comingRoom(priority int) *comingRoom {
+	room := &comingRoom{preemptible: map[api.NodeID]api.Resources{}, ending: map[api.NodeID]api.Resources{}}
+	spec := &api.Job{Priority: priority}
+	preempts := w.outranksAny(spec)
+
+	for name, slots := range w.Index.Slots {
+		j := w.Index.Jobs[name]
+		for k, a := range slots {
+			isReserved := j != nil && k.Incarnation == j.Incarnation() && (a.State.Live() || a.State == api.Stopping)
+			if !isReserved {
+				continue
+			}
+
+			givesWay := w.givesWay(j, a, spec)
+			if givesWay && preempts {
+				room.preemptible[a.Owner()] = room.preemptible[a.Owner()].Add(j.SpecFor(a).Resources)
+			}
+			if givesWay || j.Lifecycle().Batch {
+				room.ending[a.Owner()] = room.ending[a.Owner()].Add(j.SpecFor(a).Resources)
+			}
+		}
+	}
+	return room
+}
+
+// HasEndingTasks reports whether a node has tasks whose capacity a task of j can count on.
+func (w *World) HasEndingTasks(node api.NodeID, j *record.Job) bool {
+	_, has := w.comingRoom(j.Spec.Priority).ending[node]
+	return has
+}
+
+// LacksOnlyCapacity reports whether some node could take slot k of j if it had no other tasks.
+func (w *World) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
+	return w.FitsBeside(j, k, nil)
+}
+
+// FitsBeside reports whether some node could take slot k of j if it had only the given reservations.
+func (w *World) FitsBeside(j *record.Job, k record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
+	for id, n := range w.Nodes {
+		fits := j.Spec.Resources.Fits(n.Capacity.Sub(reserved[id]))
+		if fits && w.suits(n, j, k) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == "" {
+			return true
+		}
+	}
+	return false
+}
