@@ -20,7 +20,7 @@ LINT      = $(TOOL) golangci-lint
 # here: two cores run thousands of nodes.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
-.PHONY: help build dist quick test test-all test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build dist quick test test-all test-stores test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -47,6 +47,9 @@ test: build ## also virtual clusters, and a short run of real nodes on loopback
 
 test-all: build ## also seeded runs, engines, machines, browser and race detector (AFTER=test leaves out what make test runs)
 	@$(SUITE) -after '$(AFTER)' test-all
+
+test-stores: build ## images between several image stores, with a registry, and after an upgrade of Docker (needs root and docker-registry)
+	@$(SUITE) stores
 
 test-vm: ## the package on a real kernel: Debian 13 in QEMU (needs root, debootstrap and qemu-system-x86)
 	@$(SUITE) vm

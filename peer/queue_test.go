@@ -2,6 +2,7 @@ package peer_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -238,5 +239,42 @@ func TestRepeatedPreemptionRaisesAnAlert(t *testing.T) {
 		c.Within(2*time.Minute, "the task ends", n.JobState("long", api.JobComplete))
 		c.Pass(10 * time.Second)
 		wantAlerts(t, n, "after the task has ended")
+	})
+}
+
+func TestAuctionRecordHasTheTermsOfLaterReplicas(t *testing.T) {
+	onFourCPUs(t, 2, func(t *testing.T, c *peertest.Cluster) {
+		c.Run(time.Minute, workers(6))
+		for _, bid := range peertest.LastAuction(t, c.Nodes[0], "worker.5").Bids {
+			if got, want := len(bid.LaterTerms), len(bid.Scores)-1; got != want || want == 0 {
+				t.Fatalf("%s: got the terms of %d later scores, want %d", bid.NodeName, got, want)
+			}
+			for i, values := range bid.LaterTerms {
+				var sum, weight float64
+				for at, term := range bid.Terms {
+					sum += values[at] * term.Weight
+					weight += term.Weight
+				}
+				if got, want := sum/weight, bid.Scores[i+1]; math.Abs(got-want) > 0.0001 {
+					t.Errorf("%s, score %d: got terms with the mean %.4f, want %.4f", bid.NodeName, i+2, got, want)
+				}
+			}
+		}
+	})
+}
+
+func TestServiceOnOneNodeSaysSo(t *testing.T) {
+	onFourCPUs(t, 1, func(_ *testing.T, c *peertest.Cluster) {
+		onlyNodeIs := func(want string) func() string {
+			return peertest.JobIs(c.Nodes[:1], "worker", func(j api.Job) bool { return j.Status.OnlyNode == want })
+		}
+		c.Run(time.Minute, workers(2))
+		c.Holds("one node is all there is", onlyNodeIs(""))
+
+		c.Add(fourCPUs).Start()
+		c.Within(time.Minute, "the job names its node", onlyNodeIs("n0"))
+		c.Scale(c.Nodes[0], "worker", 3)
+		c.Settle(time.Minute, c.Nodes...)
+		c.Holds("a task runs elsewhere", onlyNodeIs(""))
 	})
 }

@@ -80,7 +80,7 @@ var areas = []area{
 		"TestYear TestSeeds TestDockerCarry TestDockerCopies TestDockerVerify"),
 	newArea("peer/backup/ cmd/orch/internal/clustercmd/", "TestBackupOfLastRelease TestAStolenMachine"),
 	newArea("peer/internal/images/ runtime/docker/internal/image/ runtime/oci/",
-		"TestDockerImageStores TestDockerImageFailover TestImagesAreCopied"),
+		"TestDockerDeployFromALaptop TestDockerImageFailover TestImagesAreCopied"),
 	newArea("peer/internal/network/ peer/core/domains/ runtime/gateway/", "TestDockerDomainOptions TestDockerRequestLog"),
 	newArea("peer/internal/floating/ peer/core/addresses/ peer/lan/", "TestFloatingAddressOnOneMachine"),
 	newArea("peer/internal/monitor/ peer/core/alerts/ peer/core/notices/", "TestAlertsOfJobs TestStatsAndMetrics"),

@@ -99,6 +99,13 @@ var groups = []group{
 		repeats: func(t test) bool { return (t.group == "units" || t.group == "parts") && raceable(t) },
 	},
 	{
+		name: "stores", about: "clusters of several image stores, a registry, and an upgrade of Docker", // only in make test-stores
+		docker: dockertest.DefaultFlavor(),
+		owns: func(t test) bool {
+			return t.is("scenarios", "TestDockerImageStores", "TestDockerImageFromRegistry", "TestDockerEngineUpgrade")
+		},
+	},
+	{
 		name: "vm", about: "the package on a real kernel, in QEMU", // in no target: only make test-vm runs it
 		owns:  func(t test) bool { return t.uses["systemdtest.BootVM"] },
 		flags: []string{"-vm"},

@@ -68,8 +68,8 @@ func TestTargetsLeaveNoGroupOut(t *testing.T) {
 		return all
 	}
 	got, want := append(names("test", ""), names("test-all", "test")...), names("test-all", "")
-	if !slices.Equal(got, want) || len(want) != len(groups)-1 {
-		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all groups but vm in both", got, want)
+	if !slices.Equal(got, want) || len(want) != len(groups)-2 {
+		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all groups but stores and vm in both", got, want)
 	}
 	if _, err := choose("tset", ""); err == nil {
 		t.Error("a target that does not exist is no error")

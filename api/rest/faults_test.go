@@ -69,6 +69,7 @@ func TestBadRequests(t *testing.T) {
 		{"deep", jobs(strings.Repeat("[", 20000)), 400, api.BadRequest, "depth"},
 		{"unknown field", field(`"replica":3`), 400, api.UnknownField, "#/replica is not a known field; did you mean replicas?"},
 		{"names its version", field(`"replica":3`), 400, api.UnknownField, "orch 0.1.0"},
+		{"nested field", field(`"cpus":1`), 400, api.UnknownField, `did you mean "resources": {"cpus": ...}?`},
 		{"other case", field(`"Replicas":3`), 400, api.UnknownField, "did you mean replicas?"},
 		{"unknown and far", field(`"zzzzzz":3`), 400, api.UnknownField, "#/zzzzzz is not a known field"},
 		{"unknown nested", field(`"resources":{"cpu":1,"mem":1}`), 400, api.UnknownField, "did you mean cpus?"},

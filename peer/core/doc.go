@@ -50,7 +50,7 @@
 //	membership       ready.go, current.go, member.go, nodes.go, tags.go, clock.go, leave.go
 //	odd machines     clone.go, engines.go, lost_table.go
 //	as coordinator   auction.go, queue.go, retry.go, stepin.go, release.go, once.go, schedule.go
-//	as bidder        bid.go, ledger.go, prepare.go, accept.go, preempt.go, kept.go
+//	as bidder        bid.go, ledger.go, prepare.go, accept.go, preempt.go, kept.go, use.go, use_cpu.go
 //	own tasks        start.go, spec.go, containers.go, report.go, reclaim.go
 //	their data       pins.go, mounts.go, volumes.go
 //

@@ -72,8 +72,8 @@ func (a *asker) locate(q *world.Queue, job string, self api.NodeID) {
 
 // yieldsTo returns the capacity that the asker has to leave for the waiter t of another job, which is at that index of the queue.
 //
-// A higher priority, a repair and a reservation always keep their seats. Other waiters do so only if there is too little capacity for both, so that the
-// seats do not distort the placement in a cluster that has enough.
+// A higher priority, a repair and a reservation always keep their seats. Other waiters do so only if there is too little capacity for both,
+// so that the seats do not distort the placement in a cluster that has enough.
 func (a *asker) yieldsTo(t *world.Waiter, at int) (room bidding.Kept, yields bool) {
 	room = bidding.Kept{Task: t.Key.String(), Resources: t.Job.Spec.Resources}
 	priority := t.Job.Spec.Priority

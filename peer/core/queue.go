@@ -16,10 +16,8 @@ import (
 // auctions in the order of the queue. kept.go applies it to bids.
 
 const (
-	// unusedLimit is how long a waiter may leave free capacity unused. Its coordinator may be old, stale or absent.
-	unusedLimit = 30 * time.Second
-	// firstSkip is how long the queue then goes on without it. Each further skip is four times as long, up to maxSkipGrowth times, so that
-	// many waiters that cannot start do not block the queue in turn.
+	// firstSkip is how long the queue goes on without a waiter that has left free capacity unused. Each further skip is four times as long,
+	// up to maxSkipGrowth times, so that many waiters that cannot start do not block the queue in turn.
 	firstSkip     = time.Minute
 	maxSkipGrowth = 4
 
@@ -97,7 +95,7 @@ func noteSeat(v *world.Vacancy, t *world.Waiter, w *world.World) {
 		v.UnusedSince = time.Time{}
 	case v.UnusedSince.IsZero():
 		v.UnusedSince = now
-	case now.Sub(v.UnusedSince).Abs() >= unusedLimit && !w.Bug.SkipsNoWaiter():
+	case now.Sub(v.UnusedSince).Abs() >= world.UnusedLimit && !w.Bug.SkipsNoWaiter():
 		v.SkippedUntil = now.Add(firstSkip << (2 * min(v.Skips, maxSkipGrowth)))
 		v.Skips++
 	}
@@ -154,7 +152,7 @@ func (c *Core) inQueueOrder(w *world.World, q *world.Queue, actions []action.Act
 		}
 		c.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) {
 			v.RetryAt = until
-			v.Why = cmp.Or(v.Why, reason.New(reason.InQueue).String())
+			v.Why = reason.New(reason.InQueue).String()
 		})
 	}
 	return others

@@ -9,11 +9,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -82,6 +84,24 @@ func TestWaiterThatLeavesCapacityUnusedIsSkipped(t *testing.T) {
 		}
 		if got := bidsAfter(10); got != wantSkipped {
 			t.Errorf("with bug %d: the node bids for the second job after 35 s: got %t, want %t", bug, got, wantSkipped)
+		}
+	}
+}
+
+// The award of a task that runs at most once is recorded on other nodes before its node accepts it.
+func TestRecordedAwardKeepsItsCapacity(t *testing.T) {
+	f := emptyNode(t, 0)
+	enqueue(f, "once", 7000, 0)
+	enqueue(f, "next", 7000, 0)
+	j, node := f.Job("once"), f.Nodes[0].ID
+	note := record.Assignment{
+		State: record.Awarded, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: node, Writer: node + ".b1"},
+	}
+	nodetest.Learn(t, f.Core, f.Table, &note, f.Now)
+
+	for after, want := range map[time.Duration]bool{time.Second: true, world.UnusedLimit: false} {
+		if got := f.World(f.Now.Add(after)).Queue([]string{"next"}).Blocks("next"); got != want {
+			t.Errorf("%v after the award, the next job has to wait: got %t, want %t", after, got, want)
 		}
 	}
 }

@@ -307,7 +307,7 @@ func TestSameMember(t *testing.T) {
 			field.SetString("x")
 		case bool:
 			field.SetBool(!v)
-		case int, api.Bytes:
+		case int, api.Bytes, api.CPUs:
 			field.SetInt(1)
 		case time.Time:
 			field.Set(reflect.ValueOf(coretest.Now))

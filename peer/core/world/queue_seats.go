@@ -13,6 +13,9 @@ import (
 // takes other tasks for as long, before it tries again.
 const ReserveFor = 10 * time.Minute
 
+// UnusedLimit is how long a waiter may leave free capacity unused. Its coordinator may be old, stale or absent.
+const UnusedLimit = 30 * time.Second
+
 // A Seat is the capacity that is meant for a waiter. The auction may still choose another node.
 type Seat struct {
 	Node  api.NodeID    // "" if the waiter has no seat
@@ -54,6 +57,7 @@ func (w *World) seatAll(waiters []*Waiter) (overflows bool) {
 			s.free[id] = n.Capacity.Sub(w.Index.Reserved[id].Resources)
 		}
 	}
+	s.takeAwarded()
 	s.updateMost()
 
 	seats := 0
@@ -66,6 +70,24 @@ func (w *World) seatAll(waiters []*Waiter) (overflows bool) {
 		}
 	}
 	return false
+}
+
+// takeAwarded takes the capacity of the tasks that run at most once and whose awards are being recorded. They wait no more, and the table
+// does not count them for their nodes yet.
+func (s *seating) takeAwarded() {
+	w := s.w
+	for name, slots := range w.Index.Slots {
+		for k, a := range slots {
+			if a.State != record.Awarded || w.Now.Sub(w.Changed(k)) >= UnusedLimit {
+				continue
+			}
+
+			free, isAlive := s.free[a.Owner()]
+			if j := w.Index.Jobs[name]; isAlive && j != nil && j.Incarnation() == k.Incarnation {
+				s.free[a.Owner()] = free.Sub(j.Spec.Resources)
+			}
+		}
+	}
 }
 
 func (s *seating) updateMost() {

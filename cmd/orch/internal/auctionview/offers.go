@@ -3,7 +3,6 @@ package auctionview
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -93,7 +92,10 @@ func offerAt(b api.SheetBid, earlier []api.SheetRow, award api.SheetRow) offer {
 	if wonBefore > 0 {
 		o.notes = append(o.notes, fmt.Sprintf("after winning %s", output.Count(wonBefore, "other task")))
 	}
-	if len(o.terms) > 0 && math.Abs(mean(o.terms)-o.score) > 0.001 {
+	if b.Node == award.RunnerUp && award.Outranked == "" && award.RunnerUpScore == award.Score {
+		o.notes = append(o.notes, "equal scores are ordered at random")
+	}
+	if len(o.terms) > 0 && mean(o.terms) > o.score+0.001 {
 		o.notes = append(o.notes, fmt.Sprintf("lowered from %.3f to its previous score, or since the node has filled up", mean(o.terms)))
 	}
 	return o

@@ -31,7 +31,7 @@ func Lines(s api.Sheet, task int) []string {
 	if len(not) > 0 {
 		lines = append(lines, "not asked: "+strings.Join(not, ", "))
 	}
-	return append(lines, legend(termsOf(offers))...)
+	return lines
 }
 
 // termsOf returns one of each term that occurs in the offers, in their order.
@@ -159,9 +159,9 @@ var meanings = map[string]string{
 	"gpus":     "GPUs / (GPUs + tasks that use them)",
 }
 
-// legend returns the lines that explain the terms.
-func legend(terms []api.Term) (lines []string) {
-	for _, t := range terms {
+// Legend returns the lines that explain the terms in the table of [Lines].
+func Legend(s api.Sheet, task int) (lines []string) {
+	for _, t := range termsOf(offersFor(s, task)) {
 		if meaning := meanings[t.Name]; meaning != "" {
 			lines = append(lines, fmt.Sprintf("  %-9s %s", strings.ToUpper(t.Name), meaning))
 		}

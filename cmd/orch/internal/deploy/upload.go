@@ -84,7 +84,12 @@ func (d *command) uploadNewLayers(ctx context.Context, c cli.Client, load api.Im
 	}
 
 	// After a change was reverted, the node has all layers. But it may have got the top one from another node, in another compression.
-	return present == all && all > 1 && uploadWithout(ctx, c, load, archive, all-1) == nil
+	if present == all && all > 1 && uploadWithout(ctx, c, load, archive, all-1) == nil {
+		return true
+	}
+
+	d.say("%s could not complete the image from the layers that it has, so all of it is sent", d.self.Name)
+	return false
 }
 
 // presentLayers returns how many of the lowest layers of the local image id the node has, and how many the image has.

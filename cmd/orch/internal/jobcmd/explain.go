@@ -181,6 +181,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c cli.Client, id strin
 	if len(t.History) > 1 || t.Task.Restarts > 0 && len(t.History) > 0 {
 		lines = appendHistory(lines, historyText(t.History, e.env.Now()))
 	}
+	lines = append(lines, auctionview.Legend(last, t.Task.Index)...)
 	lines = append(lines, e.isolationLines(story)...)
 	if err := e.printLines(lines); err != nil || !e.all {
 		return err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 )
@@ -19,5 +20,13 @@ func TestMachineMemory(t *testing.T) {
 		if got := fmt.Sprint(stats.MachineMemory(proc)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+}
+
+func TestMachineCPU(t *testing.T) {
+	const text = "cpu  30 0 20 700 50 0 0\ncpu0 10 0 10 300 50 0 0\ncpu1 20 0 10 400 0 0 0\nintr 1 2 3 4 5 6\n"
+	cores, idle := stats.MachineCPU(fstest.MapFS{"stat": {Data: []byte(text)}})
+	if want := 7500 * time.Millisecond; cores != 2 || idle != want {
+		t.Errorf("got %d cores that were idle for %v, want 2 and %v", cores, idle, want)
 	}
 }
