@@ -55,6 +55,8 @@ type Cluster struct {
 	Profile  string         `json:"profile"`  // the timing of gossip: "lan" or "fast"
 	Versions map[string]int `json:"versions"` // for each version of orch, how many live nodes run it
 	Alarms   []Alarm        `json:"alarms"`   // what needs somebody's attention
+	// CA is the certificate, as PEM, with which clients check the API of the nodes. It is not a secret.
+	CA string `json:"ca,omitempty"`
 }
 
 // NodeCount counts nodes.

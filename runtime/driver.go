@@ -165,6 +165,9 @@ type Container struct {
 
 	Address netip.Addr // its address in the network of OpenNetwork; zero if it is not in that network
 	Listens []uint16   // the TCP ports on which it listens at Address, sorted; nil if they are not known
+	// OnDefaultBridge reports that the container runs in the engine's default network, since that of OpenNetwork was missing when it
+	// started. No filter applies to it.
+	OnDefaultBridge bool
 
 	Network string // identifies its network namespace while it runs: containers with the same value share one; "" if not known
 

@@ -131,8 +131,11 @@ func (f *fleet) actOnNamedCluster(t *testing.T) {
 	f.laptop.Must(t, "orch cluster restore named.orch")
 	for _, command := range []string{"orch token", "orch token --api", "orch token --ca", "orch cluster backup wrong.orch"} {
 		exitsWith(t, f.laptop, https+command, 4, "does not show that it is of the cluster")
+	}
+	for _, command := range []string{"orch token", "orch token --api", "orch cluster backup wrong.orch"} {
 		exitsWith(t, f.laptop, https+"ORCH_TOKEN="+token+" "+command, 4, "is a node of cluster")
 	}
+	exitsWith(t, f.laptop, https+"ORCH_TOKEN="+token+" orch token --ca", 0, "BEGIN CERTIFICATE")
 	exitsWith(t, f.laptop, https+"orch join second", 2, "not an address of this machine")
 	refusal := exitsWith(t, f.laptop, "ORCH_API=ssh://root@first orch token", 4)
 	exitsWith(t, f.laptop, regexp.MustCompile(`ssh \S+ orch token`).FindString(refusal), 0, token)

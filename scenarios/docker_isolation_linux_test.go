@@ -34,6 +34,29 @@ func TestDockerIsolation(t *testing.T) {
 	}
 }
 
+// A task that starts while Docker has no address range for the node's network runs on the default bridge, where no filter applies.
+func TestDockerIsolationNamesUnfilteredTasks(t *testing.T) {
+	t.Parallel()
+	ctx := deadline(t, 3*patience)
+	m := newNetwork(t).machine("a", "203.0.113.1/24")
+	m.Stop()
+	m.Configure(`{"bip": "198.51.100.1/24", "default-address-pools": [{"base": "192.0.2.0/24", "size": 24}]}`)
+	m.Start()
+	haveImage(t, m.Host(), "tiny:1")
+	m.must("docker network create all-addresses")
+	m.begin(ctx, "orch start")
+	m.shows(ctx, "orch nodes", "ready")
+	m.must("orch run --name early --pull never --stop-timeout 1s --update-monitor 0s tiny:1 echo 7")
+
+	m.must("docker network rm all-addresses")
+	m.stopAgent()
+	m.agent(ctx, "orch start")
+	m.refuses(ctx, t, "orch network isolate --yes", "default bridge", "orch restart early")
+
+	m.must("orch restart early")
+	m.must("orch network isolate --yes")
+}
+
 func newIsolationRig(ctx context.Context, t *testing.T) *isolationRig {
 	lan := newNetwork(t)
 	r := &isolationRig{t: t, a: lan.machine("a", "203.0.113.1/24"), b: lan.machine("b", "203.0.113.2/24")}

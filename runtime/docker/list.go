@@ -13,6 +13,7 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
@@ -174,6 +175,7 @@ func fromSummary(s container.Summary, labels runtime.Labels, before cachedContai
 		c.PID = before.PID
 		c.StartedAt = before.StartedAt
 		c.Address = before.Address
+		c.OnDefaultBridge = before.OnDefaultBridge
 		c.Network = before.Network
 		c.Health = before.Health
 		c.HealthReport = before.HealthReport
@@ -185,6 +187,7 @@ func fromSummary(s container.Summary, labels runtime.Labels, before cachedContai
 		c.FinishedAt = time.Now()
 		c.Reason = s.Status
 		c.Address = netip.Addr{}
+		c.OnDefaultBridge = false
 		c.Network = ""
 		c.Health = ""
 		c.HealthReport = ""
@@ -274,6 +277,7 @@ func containerOf(labels runtime.Labels, in container.InspectResponse) runtime.Co
 		c.PID = s.Pid
 		if in.NetworkSettings != nil {
 			c.Address = addressIn(in.NetworkSettings.Networks, labels)
+			c.OnDefaultBridge = in.NetworkSettings.Networks[network.NetworkBridge] != nil
 		}
 		if s.Paused {
 			c.Reason = runtime.Paused

@@ -37,8 +37,19 @@ func (p part) domainEntries() (entries []string) {
 	return entries
 }
 
-// domains sets the domains of the job. The option auth names a secret of the file, or else one of the cluster.
+// domains sets the domains of the job, and warns of what suggests others.
 func (p part) domains() {
+	if entries := p.parseDomains(); entries == 0 {
+		p.suggestDomain()
+	}
+	if slices.ContainsFunc(p.job.Domains, func(d api.Domain) bool { return d.ReachesTasks() && !d.Guarded() }) {
+		p.warnOfAccessRules()
+	}
+}
+
+// parseDomains sets the domains of the job, and returns how many the file lists. The option auth names a secret of the file, or else one
+// of the cluster.
+func (p part) parseDomains() int {
 	entries := p.domainEntries()
 	for _, entry := range entries {
 		d, err := api.ParseDomain(entry)
@@ -49,12 +60,7 @@ func (p part) domains() {
 		d.Auth = cmp.Or(p.Project.Secrets[d.Auth].Name, d.Auth)
 		p.job.Domains = append(p.job.Domains, d)
 	}
-	if len(entries) == 0 {
-		p.suggestDomain()
-	}
-	if slices.ContainsFunc(p.job.Domains, func(d api.Domain) bool { return d.ReachesTasks() && !d.Guarded() }) {
-		p.warnOfAccessRules()
-	}
+	return len(entries)
 }
 
 // accessRule matches the labels by which Traefik or Caddy may keep clients out. Any middleware of a router counts, since it may be

@@ -128,6 +128,7 @@ func MakeFor(p *Project, deployed Deployed) Plan {
 		m.plan.Disabled = append(m.plan.Disabled, JobName(p.Name, name))
 	}
 	m.plan.WantedHere = m.volumesWantedHere()
+	m.inheritGuards()
 	m.values()
 	m.keepMounts()
 	return m.plan

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -45,10 +47,30 @@ func (n *Network) CanFilter(ctx context.Context) error {
 	defer cancel()
 	for {
 		err := n.filter.driver.CanFilter()
+		if err == nil {
+			return checkAllFiltered(state.Get(n.state, (*core.Core).Listing).Containers)
+		}
 		if !errors.Is(err, runtime.ErrNetworkNotOpen) || !timing.Sleep(ctx, checkEvery) {
 			return err
 		}
 	}
+}
+
+// checkAllFiltered returns an error that names the jobs with containers which the filter would not cover, or nil.
+func checkAllFiltered(containers []action.Container) error {
+	var jobs []string
+	for _, h := range containers {
+		if h.OnDefaultBridge {
+			jobs = append(jobs, h.Labels.Job)
+		}
+	}
+	if len(jobs) == 0 {
+		return nil
+	}
+
+	slices.Sort(jobs)
+	names := strings.Join(slices.Compact(jobs), " ")
+	return fmt.Errorf("some tasks run on Docker's default bridge, where they cannot be isolated: replace them with orch restart %s", names)
 }
 
 // Enforces reports whether isolation has taken effect on this node.

@@ -30,6 +30,12 @@ func (rq *Requests) Cluster(context.Context) (api.Cluster, error) {
 			c.Versions[n.Version]++
 		}
 	}
+
+	issuer, err := rq.cfg.Secret.Issuer()
+	if err != nil {
+		return c, err
+	}
+	c.CA = string(issuer.Root())
 	return c, nil
 }
 

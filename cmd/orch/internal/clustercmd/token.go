@@ -21,17 +21,33 @@ func NewTokenCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the token that lets a machine join",
 		Long: `Print the token that lets a machine join. It comes from the data directory of this machine.
 If ORCH_API or a context names another cluster, the command refuses, unless you give
---data-dir.`,
+--data-dir. With --ca it asks that cluster, since the certificate is no secret.`,
 		Example: `  (umask 077; orch token > token)          # a file that only you can read
   orch token --ca > ca.pem; curl --cacert ca.pem -H "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			var remoteCA string
 			err := tryInTurn(env, cmd, func(t cli.Target, address string) error {
-				return checkSameCluster(cmd.Context(), env, t, address, dataDir, tokenAdvice(address))
+				err := checkSameCluster(cmd.Context(), env, t, address, dataDir, tokenAdvice(address, ca, forAPI))
+				if err == nil || !ca {
+					return err
+				}
+
+				named, _ := askCluster(cmd.Context(), env, t, address) // if that fails too, the first error has the advice
+				remoteCA = named.CA
+				if remoteCA == "" {
+					return err
+				}
+				return nil
 			})
 			if err != nil {
 				return err
 			}
+			if remoteCA != "" {
+				_, err = fmt.Fprint(env.Stdout, remoteCA)
+				return err
+			}
+
 			secret, ok, err := readSecret(dataDir)
 			if err != nil {
 				return err
@@ -65,14 +81,22 @@ If ORCH_API or a context names another cluster, the command refuses, unless you 
 	return cmd
 }
 
-// tokenAdvice says how to get the token of the cluster at address.
-func tokenAdvice(address string) string {
+// tokenAdvice says how to run the command for the cluster at address. It keeps the flags, without which that would print the secret.
+func tokenAdvice(address string, ca, forAPI bool) string {
+	command := "orch token"
+	switch {
+	case ca:
+		command += " --ca"
+	case forAPI:
+		command += " --api"
+	}
+
 	target, overSSH := strings.CutPrefix(address, ssh.Scheme)
 	if !overSSH {
-		return "run orch token on a node of that cluster"
+		return "run " + command + " on a node of that cluster"
 	}
 	if strings.Contains(target, ":") { // ssh takes a port only in a URL
 		target = address
 	}
-	return "run ssh " + target + " orch token"
+	return "run ssh " + target + " " + command
 }

@@ -84,6 +84,7 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 				return output.List[api.Job]{}, err
 			}
 			if ch.verb == "remove" { // there is nothing left to ask for
+				jobview.WarnOfLostGuards(ctx, ch.env, c, w.before.Job)
 				return output.One(w.Job)
 			}
 			if ch.verb == "update" && w.Job.Priority != w.before.Job.Priority {

@@ -35,7 +35,7 @@ func WarnOfOpenDomains(ctx context.Context, env *cli.Env, c cli.Client, jobs ...
 // WarnOfLostGuards says on stderr which domains of the jobs, as they were before a write, are now served without a guard that they had.
 // It asks the node, since a domain can move to another job, or have the guards of one. If the request fails, it prints nothing.
 func WarnOfLostGuards(ctx context.Context, env *cli.Env, c cli.Client, before ...api.Job) {
-	var had, served, own []api.Domain
+	var had, served, concerned []api.Domain
 	for _, j := range before {
 		had = append(had, j.Domains...)
 	}
@@ -49,13 +49,15 @@ func WarnOfLostGuards(ctx context.Context, env *cli.Env, c cli.Client, before ..
 	for _, site := range all {
 		for _, r := range site.Routes {
 			served = append(served, r.Domain)
-			if slices.ContainsFunc(before, func(j api.Job) bool { return j.Name == r.Job }) {
-				own = append(own, r.Domain)
+			isOwn := slices.ContainsFunc(before, func(j api.Job) bool { return j.Name == r.Job })
+			mayHaveInherited := r.Domain.Allow != api.AllowAll
+			if isOwn || mayHaveInherited {
+				concerned = append(concerned, r.Domain)
 			}
 		}
 	}
 	var lines []string
-	for _, d := range slices.Concat(had, own) {
+	for _, d := range slices.Concat(had, concerned) {
 		was, _ := api.MatchDomain(had, d.Name, d.Path)
 		now, ok := api.MatchDomain(served, d.Name, d.Path)
 		if lost := lostGuards(was, now); ok && len(lost) > 0 {
