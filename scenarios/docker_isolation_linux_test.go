@@ -54,7 +54,7 @@ func TestDockerIsolationNamesUnfilteredTasks(t *testing.T) {
 	m.refuses(ctx, t, "orch network isolate --yes", "default bridge", "orch restart early")
 
 	m.must("orch restart early")
-	m.must("orch network isolate --yes")
+	m.shows(ctx, "orch network isolate --yes 2>&1", "the cluster is isolated") // once the old container has stopped
 }
 
 func newIsolationRig(ctx context.Context, t *testing.T) *isolationRig {

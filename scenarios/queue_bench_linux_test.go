@@ -123,7 +123,7 @@ func backlogCounts(ctx context.Context, b *testing.B, l *lab.Lab) map[string]flo
 }
 
 // BenchmarkLargeTable measures how long a new job takes until it runs on five nodes, with 500 and with 5,000 other jobs in the table.
-// These have no tasks, since the machine could not run as many.
+// These are batch jobs that have finished, since the machine could not run as many tasks.
 func BenchmarkLargeTable(b *testing.B) {
 	onBothBuilds(b, roomy(), func(b *testing.B, cfg lab.Config) {
 		for b.Loop() {
@@ -143,7 +143,16 @@ func BenchmarkLargeTable(b *testing.B) {
 
 // latencyBeside grows the table from one number of jobs to another, and returns the median time until a new job runs.
 func latencyBeside(ctx context.Context, b *testing.B, l *lab.Lab, from, to int) time.Duration {
-	submitMany(ctx, b, l, from, to, func(i int) api.Job { return sleeper(fmt.Sprint("idle-", i), 0) })
+	submitMany(ctx, b, l, from, to, func(i int) api.Job {
+		j := sleeper(fmt.Sprint("done-", i), 1)
+		j.Type = api.BatchJob
+		j.Command = []string{"true"}
+		return j
+	})
+	for i := from; i < to; i++ {
+		_, _, err := l.Nodes()[0].Service().WaitJob(ctx, fmt.Sprint("done-", i), api.GoalComplete)
+		must(b, err)
+	}
 	time.Sleep(5 * time.Second) // until the nodes have compared their tables
 
 	var times []time.Duration

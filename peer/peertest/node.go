@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"testing/synctest"
 	"time"
@@ -232,7 +233,8 @@ func (n *Node) Wait() {
 // awaitEnd waits until the last agent on n has ended.
 func (n *Node) awaitEnd() {
 	if !n.endsWithin(10 * time.Minute) {
-		panic("the agent of " + n.Name + " does not end") // shows what it waits for
+		debug.SetTraceback("all") // so that the panic shows what the agent waits for
+		panic("the agent of " + n.Name + " does not end")
 	}
 }
 
