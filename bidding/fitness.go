@@ -37,7 +37,7 @@ type fitnessInput struct {
 // and u is m plus the share that is in use without a reservation:
 //
 //	fit       ×2  1 - max(c, u): the free share of the scarcer one, which spreads tasks,
-//	              times the share of the CPUs that is not busy without a reservation.
+//	              less up to half of that for CPUs that are busy without a reservation.
 //	              max(c, u) for a job that packs.
 //	balance   ×1  1 - |c - m|: a node that is full in one and empty in the other is wasted.
 //	siblings  ×2  1 / (1 + instances of the job here). Not for a job that packs.
@@ -101,16 +101,17 @@ func (s *fitnessInput) fit() float64 {
 	return s.headroom()
 }
 
-// leastIdle is the share of its CPUs that a saturated node counts as idle. So memory still orders nodes that are all saturated.
-const leastIdle = 1.0 / 8
+// busyWeight is the part of its headroom that a node loses if its CPUs are saturated. With more, a busy node would push two tasks of a
+// service onto one node, and memory would no longer order nodes that are all saturated.
+const busyWeight = 0.5
 
-// headroom returns the free share of the scarcer resource, reduced by the share of the CPUs that is busy without a reservation.
+// headroom returns the free share of the scarcer resource, reduced for the CPUs that are busy without a reservation.
 func (s *fitnessInput) headroom() float64 {
-	idle := 1.0
-	if s.busy > 0 {
-		idle = max(leastIdle, 1-fraction(float64(s.busy), float64(s.capacity.CPUs)))
+	free := 1 - s.load()
+	if s.busy == 0 {
+		return free
 	}
-	return (1 - s.load()) * idle
+	return free * (1 - busyWeight*fraction(float64(s.busy), float64(s.capacity.CPUs)))
 }
 
 // load returns the used share of the scarcer resource.

@@ -35,6 +35,9 @@ func TestClusterBidsCountLastingCPUUse(t *testing.T) {
 			t.Errorf("the losing bid: got %q, want %q in it", got, want)
 		}
 
+		c.Run(time.Minute, unsized("pair", 2, nil))
+		c.Holds("a service is still spread", peertest.Running(1, "pair", busy))
+
 		c.Run(time.Minute, unsized("pinned", 1, busy)) // the use refuses no bid
 	})
 }

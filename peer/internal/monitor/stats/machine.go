@@ -25,9 +25,17 @@ func MachineMemory(proc fs.FS) (total, available api.Bytes) {
 // clockTick is the unit of /proc/stat, which is the same on all architectures that Go supports.
 const clockTick = 10 * time.Millisecond
 
+// hostPIDNamespace is the fixed name that Linux gives to its first PID namespace.
+const hostPIDNamespace = "pid:[4026531836]"
+
 // MachineCPU returns how many cores the machine whose /proc is proc has, and for how long they have been idle in total, which includes
-// waiting for disks. Both are 0 if the system does not tell.
+// waiting for disks. Both are 0 if the system does not tell. So they are in a container, which sees the load of all its neighbours.
 func MachineCPU(proc fs.FS) (cores int, idle time.Duration) {
+	namespace, err := fs.ReadLink(proc, "self/ns/pid")
+	if err == nil && namespace != hostPIDNamespace {
+		return 0, 0
+	}
+
 	const idleColumn, waitColumn = 4, 5
 	idleTicks := figures(proc, "stat", idleColumn)
 	waitTicks := figures(proc, "stat", waitColumn)

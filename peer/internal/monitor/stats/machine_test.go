@@ -2,9 +2,9 @@ package stats_test
 
 import (
 	"fmt"
+	"io/fs"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 )
@@ -25,8 +25,10 @@ func TestMachineMemory(t *testing.T) {
 
 func TestMachineCPU(t *testing.T) {
 	const text = "cpu  30 0 20 700 50 0 0\ncpu0 10 0 10 300 50 0 0\ncpu1 20 0 10 400 0 0 0\nintr 1 2 3 4 5 6\n"
-	cores, idle := stats.MachineCPU(fstest.MapFS{"stat": {Data: []byte(text)}})
-	if want := 7500 * time.Millisecond; cores != 2 || idle != want {
-		t.Errorf("got %d cores that were idle for %v, want 2 and %v", cores, idle, want)
+	for namespace, want := range map[string]string{"pid:[4026531836]": "2 7.5s", "pid:[4026532201]": "0 0s"} {
+		proc := fstest.MapFS{"stat": {Data: []byte(text)}, "self/ns/pid": {Data: []byte(namespace), Mode: fs.ModeSymlink}}
+		if got := fmt.Sprint(stats.MachineCPU(proc)); got != want {
+			t.Errorf("in %s: got the cores and idle time %q, want %q", namespace, got, want)
+		}
 	}
 }
