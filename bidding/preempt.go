@@ -71,9 +71,9 @@ func (p Preemption) compareLoss(q Preemption) (order int, why string) {
 		order int
 		why   string
 	}{
-		{falseFirst(p.HasData, q.HasData), "which would stop a task with data"},
+		{FalseFirst(p.HasData, q.HasData), "which would stop a task with data"},
 		{cmp.Compare(p.Priority, q.Priority), "which would stop a higher priority"},
-		{falseFirst(p.IsLast, q.IsLast), "which would stop the last task of a service"},
+		{FalseFirst(p.IsLast, q.IsLast), "which would stop the last task of a service"},
 		{cmp.Compare(p.Repeats, q.Repeats), "which would preempt the same task again"},
 		{cmp.Compare(p.Stops, q.Stops), "which would stop more tasks"},
 		{cmp.Compare(p.Shortfall, q.Shortfall), shortOfMemory},

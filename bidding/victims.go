@@ -30,16 +30,16 @@ func RoomOf(victims ...Victim) (sum api.Resources) {
 // compareLoss is negative if a node would rather stop v than w.
 func compareLoss(v, w Victim) int {
 	return cmp.Or(
-		falseFirst(w.Leaving, v.Leaving),
-		falseFirst(v.HasData, w.HasData),
+		FalseFirst(w.Leaving, v.Leaving),
+		FalseFirst(v.HasData, w.HasData),
 		cmp.Compare(v.Priority, w.Priority),
-		falseFirst(v.IsLast, w.IsLast),
+		FalseFirst(v.IsLast, w.IsLast),
 		cmp.Compare(v.Repeats, w.Repeats),
 	)
 }
 
-// falseFirst orders false before true.
-func falseFirst(a, b bool) int {
+// FalseFirst orders false before true.
+func FalseFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0

@@ -150,8 +150,11 @@ func latencyBeside(ctx context.Context, b *testing.B, l *lab.Lab, from, to int) 
 		return j
 	})
 	for i := from; i < to; i++ {
-		_, _, err := l.Nodes()[0].Service().WaitJob(ctx, fmt.Sprint("done-", i), api.GoalComplete)
+		job, reached, err := l.Nodes()[0].Service().WaitJob(ctx, fmt.Sprint("done-", i), api.GoalComplete)
 		must(b, err)
+		if !reached {
+			b.Fatalf("%s: got %+v, want it complete", job.Name, job.Status)
+		}
 	}
 	time.Sleep(5 * time.Second) // until the nodes have compared their tables
 

@@ -305,6 +305,14 @@ func TestCanaries(t *testing.T) {
 	shows(t, d, "?job=shop-db", `"tag">canary`, "at its canaries")
 }
 
+func TestProgressOfABatchJob(t *testing.T) {
+	d := newDeployed()
+	d.job.Type = api.BatchJob
+	d.job.Status = &api.Status{State: api.JobDegraded, Wanted: 100, Running: 2, Pending: 58, Complete: 40, Waiting: 58}
+	shows(t, d, "", `busy">in progress</span> 40 complete, 58 waiting`)
+	shows(t, d, "?job=shop-db", "<dt>Progress</dt><dd>40 complete, 58 waiting</dd>")
+}
+
 func TestRuns(t *testing.T) {
 	d := newDeployed()
 	d.job.Type, d.job.Schedule, d.job.TimeZone = api.BatchJob, "0 3 * * *", "Europe/Berlin"

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -50,7 +51,7 @@ func (c *Core) busyCPUs(now time.Time) api.CPUs {
 		return 0
 	}
 
-	least := slices.MinFunc(h.spans, func(a, b cpuSpan) int { return int(a.busy - b.busy) }).busy
+	least := slices.MinFunc(h.spans, func(a, b cpuSpan) int { return cmp.Compare(a.busy, b.busy) }).busy
 	step := max(1, c.cfg.Capacity.CPUs/busySteps)
 	busy := min(least, c.cfg.Capacity.CPUs) / step * step
 	if busy == 0 || !c.view(now).CountsCPU() {

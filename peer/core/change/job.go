@@ -2,6 +2,7 @@ package change
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -35,8 +36,12 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		if err := cmp.Or(settleSchedule(&spec, &old.Spec), e.changesVolume(&spec, &old.Spec)); err != nil {
 			return nil, err
 		}
+		keepsSecrets := onlyReprioritizes(old, spec)
 		if err := e.resolveVersions(ch, &spec, &old.Spec); err != nil {
 			return nil, err
+		}
+		if keepsSecrets {
+			spec.Secrets = old.Spec.Secrets
 		}
 		if !o.Knows(max(api.FormatThree, spec.Format())) { // fields that an older client does not know were kept, and may not fit the rest
 			if err := spec.Validate(); err != nil {
@@ -70,6 +75,21 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		return next, nil
 	}
 	return ch
+}
+
+// onlyReprioritizes reports whether spec, as a client has sent it, asks for nothing but another priority for the batch job old. The job
+// then keeps the versions of its secrets, since a secret that was rotated meanwhile would start it over.
+func onlyReprioritizes(old *record.Job, spec api.Job) bool {
+	kind := old.Lifecycle()
+	if !kind.Batch || kind.Scheduled || spec.Priority == old.Spec.Priority || len(spec.Secrets) != len(old.Spec.Secrets) {
+		return false
+	}
+
+	spec.Secrets = slices.Clone(spec.Secrets)
+	for i, had := range old.Spec.Secrets {
+		spec.Secrets[i].Version = cmp.Or(spec.Secrets[i].Version, had.Version)
+	}
+	return old.Spec.ChangesOnlyPriority(spec)
 }
 
 // firstVersion returns the first version of a job that a user creates. Old is the removed job of that name, or nil.

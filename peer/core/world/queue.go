@@ -60,7 +60,7 @@ func (t *Waiter) Compare(other *Waiter) int {
 	order := cmp.Or(
 		cmp.Compare(other.Job.Spec.Priority, t.Job.Spec.Priority),
 		cmp.Compare(t.Class, other.Class),
-		compareBool(t.last, other.last),
+		bidding.FalseFirst(t.last, other.last),
 		cmp.Compare(t.share, other.share),
 		cmp.Compare(t.lastStart, other.lastStart),
 		cmp.Compare(t.Key.Incarnation, other.Key.Incarnation),
@@ -69,17 +69,6 @@ func (t *Waiter) Compare(other *Waiter) int {
 		return order
 	}
 	return cmp.Or(cmp.Compare(Rendezvous(t.Key.Job, ""), Rendezvous(other.Key.Job, "")), t.Key.Compare(other.Key))
-}
-
-// compareBool orders false before true.
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }
 
 // A Queue has the waiters of the whole cluster, in the order in which they get capacity.

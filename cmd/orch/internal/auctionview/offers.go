@@ -42,7 +42,15 @@ func offersFor(s api.Sheet, task int) []offer {
 
 	award := s.Awards[at]
 	rank := func(o offer) int {
-		return slices.Index([]bool{o.bid.Node == award.Node, o.bid.Node == award.RunnerUp, o.hasScore, true}, true)
+		switch {
+		case o.bid.Node == award.Node:
+			return 0
+		case o.bid.Node == award.RunnerUp:
+			return 1
+		case o.hasScore:
+			return 2
+		}
+		return 3
 	}
 	slices.SortStableFunc(offers, func(a, b offer) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(b.score, a.score)) })
 	return offers
@@ -96,7 +104,7 @@ func offerAt(b api.SheetBid, earlier []api.SheetRow, award api.SheetRow) offer {
 		o.notes = append(o.notes, "equal scores are ordered at random")
 	}
 	if len(o.terms) > 0 && mean(o.terms) > o.score+0.001 {
-		o.notes = append(o.notes, fmt.Sprintf("lowered from %.3f to its previous score, or since the node has filled up", mean(o.terms)))
+		o.notes = append(o.notes, fmt.Sprintf("lowered from %.3f: a later task never scores higher, and a node may have filled up", mean(o.terms)))
 	}
 	return o
 }
