@@ -150,12 +150,27 @@ func (c *Core) inQueueOrder(w *world.World, q *world.Queue, actions []action.Act
 			others = append(others, a)
 			continue
 		}
+		why := whyQueued(w, q, a.Job).String()
 		c.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) {
 			v.RetryAt = until
-			v.Why = reason.New(reason.InQueue).String()
+			v.Why = why
 		})
 	}
 	return others
+}
+
+// whyQueued says why the named job waits without an auction. It names a reservation for another job, as that node's refusal would: users
+// see free capacity there.
+func whyQueued(w *world.World, q *world.Queue, job string) *reason.Reason {
+	for _, t := range q.Waiters {
+		if t.Key.Job == job {
+			break
+		}
+		if t.Seat.Node != "" && !t.Seat.Ready && t.Seat.Held.CPUs > 0 {
+			return reason.New(reason.BehindReservation, w.NameOf(t.Seat.Node), t.Key)
+		}
+	}
+	return reason.New(reason.InQueue)
 }
 
 // isBacklog reports whether the slots are batch work that waits only for its turn.

@@ -44,3 +44,6 @@ const (
 // UpdateStopsNone says how an update gets the room of tasks with a lower priority. The facts are the node, and twice the job.
 const UpdateStopsNone Code = "an update does not preempt: scale down a job of a lower priority on %s, " +
 	"or accept a pause and let it preempt with orch stop %s, then orch restart %s"
+
+// BehindReservation replaces [InQueue] while a node reserves its capacity for another task.
+const BehindReservation Code = "waiting in the queue: %s keeps its room for %s"
