@@ -142,14 +142,14 @@ func runDir(file string) string {
 // missing and how to allow it, or "" if nothing is missing.
 func Lacks(needs, allowed []string) string {
 	if slices.Contains(needs, NoNetworkVolumes) && slices.Contains(allowed, NoNetworkVolumes) {
-		return "allows no volumes on NFS and CIFS (its --allow has " + NoNetworkVolumes + ")"
+		return "allows no volumes on NFS and CIFS (its --allow or ORCH_ALLOW has " + NoNetworkVolumes + ")"
 	}
 	missing := slices.DeleteFunc(slices.Clone(needs),
 		func(what string) bool { return slices.Contains(allowed, what) || what == NoNetworkVolumes })
 	if len(missing) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("does not allow %s (add that to its --allow)", strings.Join(missing, ","))
+	return fmt.Sprintf("does not allow %s (add that to its --allow or ORCH_ALLOW)", strings.Join(missing, ","))
 }
 
 // validateProcessAccess refuses the fields that give a container access to its node in a job of the driver process.

@@ -28,6 +28,7 @@ const (
 
 	AlertAgentCrashed  AlertKind = "agent_crashed"   // the agent of a node has crashed or was killed, and was started again
 	AlertReloadFailed  AlertKind = "reload_failed"   // a new agent did not start at a reload, so the next restart may fail too
+	AlertNotIsolated   AlertKind = "not_isolated"    // a node of an isolated cluster runs containers that it cannot filter
 	AlertNoMemoryLimit AlertKind = "no_memory_limit" // the engine of a node runs tasks without their limits of memory
 
 	AlertNodeNotReady    AlertKind = "node_not_ready"   // the agent of a member runs, and does not become ready

@@ -69,6 +69,33 @@ func (d Domain) checkGuards() error {
 	return d.checkForwardAuth()
 }
 
+// AuthJob returns the one of jobs that ForwardAuth names, for a domain of the given project, or nil. The name of another project's service
+// has to include that project, so that nobody can step in for a missing service and let clients in.
+func (d Domain) AuthJob(project string, jobs []*Job) *Job {
+	if d.ForwardAuth == "" {
+		return nil
+	}
+
+	name, _, _ := d.AuthService()
+	short, in, _ := strings.Cut(name, ".")
+	inProject := func(j *Job) bool { return cmp.Or(j.Project(), DefaultProject) == cmp.Or(in, project, DefaultProject) }
+	isAlias := func(alias string) bool { return alias != "" && strings.ToLower(alias) == short }
+
+	for _, means := range []func(*Job) bool{
+		func(j *Job) bool { return inProject(j) && j.Name == short },
+		func(j *Job) bool { return inProject(j) && j.NameInProject() == short },
+		func(j *Job) bool {
+			return inProject(j) && (slices.ContainsFunc(j.Aliases, isAlias) || isAlias(j.Hostname))
+		},
+		func(j *Job) bool { return j.Name == name && j.NameInProject() != name },
+	} {
+		if at := slices.IndexFunc(jobs, func(j *Job) bool { return j.Type != BatchJob && means(j) }); at >= 0 {
+			return jobs[at]
+		}
+	}
+	return nil
+}
+
 func (d Domain) checkForwardAuth() error {
 	if d.ForwardAuth == "" {
 		if d.AuthHeaders != "" || d.AuthPrefix != "" || d.AuthSignIn != "" {

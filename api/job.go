@@ -16,6 +16,10 @@ const LabelOrigin = "orch.origin"
 // LabelBuild is the label that says from what the image of a job was built, as a hash.
 const LabelBuild = "orch.build"
 
+// LabelFormerAuthPorts is the label with the ports, separated by spaces, that forward-auth named for a service before a deploy changed
+// them. The deploy may update the service before the domains, so its update must not wait for these ports.
+const LabelFormerAuthPorts = "orch.former-auth-ports"
+
 // MaxPriority is the highest [Job.Priority], and its negative the lowest.
 const MaxPriority = 1000
 

@@ -58,6 +58,7 @@ type ProjectRelease struct {
 	Time     time.Time         `json:"time"`              // when it began
 	By       string            `json:"by,omitempty"`      // the name of the token, or else who the client says it is
 	Commit   string            `json:"commit,omitempty"`  // of the git checkout that was deployed
+	Subject  string            `json:"subject,omitempty"` // the first line of that commit's message
 	BackTo   int               `json:"back_to,omitempty"` // of a rollback: the release that it went back to
 	Found    bool              `json:"found,omitempty"`   // no deploy has made it: the next one found the jobs like this
 	Services []ReleasedService `json:"services"`
@@ -168,6 +169,7 @@ type ProjectLock struct {
 type ReleaseBegin struct {
 	Deploy   string            `json:"deploy"` // as for the lock
 	Commit   string            `json:"commit,omitempty"`
+	Subject  string            `json:"subject,omitempty"` // of the commit; earlier releases refuse the field
 	BackTo   int               `json:"back_to,omitempty"` // of a rollback: the release that it goes back to
 	Services []DeployedService `json:"services"`          // those to be written; the other jobs of the project are taken as they are
 }
@@ -222,6 +224,7 @@ func (b ReleaseBegin) Validate() error {
 	var bad fieldErrors
 	checkDeployID(&bad, b.Deploy)
 	checkDeployText(&bad, "commit", b.Commit)
+	checkDeployText(&bad, "subject", b.Subject)
 	if b.BackTo < 0 {
 		bad.add("back_to", "is not the number of a release")
 	}

@@ -15,6 +15,8 @@ type StatsFilter struct {
 	Names   []string // jobs, tasks ("web.3") and attempts ("web.3@2")
 	Project string
 	Node    string // id, short id or name
+	// Versions asks only for Stats.Versions, for which nodes need not measure. Earlier releases refuse it.
+	Versions bool
 }
 
 // Stats is what running tasks use.
@@ -23,6 +25,18 @@ type Stats struct {
 	Missing []MissingStats `json:"missing"` // by the name of the node
 	// Canaries has an entry for each selected job that has canaries and a domain, by name.
 	Canaries []CanaryStats `json:"canaries,omitempty"`
+	// Versions has, if they were asked for, the requests of the selected jobs by version. Nodes of earlier releases count none.
+	Versions []VersionStats `json:"versions,omitempty"`
+}
+
+// VersionStats counts the latest requests that the tasks of one version of a job got at its domains, up to 100 from each node. It leaves
+// out those that ended with 503 or 504, which maintenance pages and long polls cause too.
+type VersionStats struct {
+	Job          string `json:"job"`
+	TemplateHash string `json:"template_hash"`
+	Total        int    `json:"total"`
+	Errors       int    `json:"errors"` // those with a status from 500 on
+	Recent       int    `json:"recent"` // those of the last ten seconds
 }
 
 // CanaryStats compares the canaries of a job with its other tasks, by the requests at its domains. Each node counts from the time at

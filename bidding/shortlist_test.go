@@ -32,7 +32,7 @@ func TestShortlistLeavesOutUnfitNodes(t *testing.T) {
 		{"starting", func(c *bidding.Candidate) { c.State = "starting" }},
 		{"not ready", func(c *bidding.Candidate) { c.State = "" }},
 		{"no driver process", func(c *bidding.Candidate) { c.Drivers = []string{"docker"} }},
-		{"does not allow privileged (add that to its --allow)", func(c *bidding.Candidate) { c.Allow = []string{"devices"} }},
+		{"does not allow privileged (add that to its --allow or ORCH_ALLOW)", func(c *bidding.Candidate) { c.Allow = []string{"devices"} }},
 		{"too small: 32MiB of memory, 64MiB needed", func(c *bidding.Candidate) { c.Capacity.Memory = 32 << 20 }},
 		{"too small: 0.1 cpus, 0.25 needed", func(c *bidding.Candidate) { c.Capacity.CPUs = 100 }},
 	}

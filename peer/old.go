@@ -2,8 +2,10 @@ package peer
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/relay"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/reload"
@@ -25,6 +27,13 @@ func (p *Peer) Linger(ctx context.Context) *Old {
 	p.old.Store(old)
 	p.Network.Linger(ctx)
 	return old
+}
+
+// Node returns what the successor has to know of the node, whose given boots have ended.
+func (o *Old) Node(boots []string) reload.Node {
+	denials, since := o.peer.Network.Denials()
+	slices.SortFunc(denials, func(a, b api.Denial) int { return b.Last.Compare(a.Last) })
+	return reload.Node{Boots: boots, Peers: o.Peers, Denials: denials[:min(len(denials), reload.MaxDenials)], DenialsSince: since}
 }
 
 // Retire leaves new connections to the successor, and returns the listeners for it.

@@ -92,7 +92,7 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	p.loop = loop.New(s, p.Manager, p.Network, transfers)
 	p.loop.BeforeReady = p.Monitor.SampleBeforeBidding
 	p.Executor = taskexec.New(s)
-	p.Keeper = floating.New(s)
+	p.Keeper = floating.New(s, p.Network.ClosedPorts)
 	p.Requests = requests.New(s, requests.Parts{
 		Auctioneer: p.loop.Auctioneer, Images: transfers, Monitor: p.Monitor, Network: p.Network, Quarantine: p.quarantine,
 	})

@@ -28,10 +28,13 @@ func TestGuideToDeploying(t *testing.T) {
 	f.laptop.Write(t, "/root/shop/migrate", `#!/bin/sh
 read -r PGPASSWORD <$DB_PASSWORD_FILE && export PGPASSWORD
 exec psql -h $DB_HOST -U postgres -c 'create table if not exists runs (n int); insert into runs values (1)'`)
-	f.laptop.Must(t, "chmod +x shop/migrate && git init -q shop")
+	f.laptop.Copy(t, "/bin/busybox", "/root/shop/busybox")
+	f.laptop.Write(t, "/root/shop/curl", "#!/bin/sh\nexec /busybox wget -qO- $2") // the image has no curl
+	f.laptop.Must(t, "chmod +x shop/curl shop/migrate && git init -q shop")
 	f.laptop.Must(t, "git config --global user.name test && git config --global user.email test@laptop")
 	commit := func(command string) {
-		f.laptop.Write(t, "/root/shop/Dockerfile", "FROM postgres:17\nCOPY tiny migrate /\nENTRYPOINT []\nCMD "+command)
+		f.laptop.Write(t, "/root/shop/Dockerfile",
+			"FROM postgres:17\nCOPY tiny migrate busybox /\nCOPY curl /usr/bin/\nENTRYPOINT []\nCMD "+command)
 		f.laptop.Must(t, "cd shop && git add -A && git commit -qm version")
 	}
 

@@ -45,6 +45,17 @@ const changes = {
       act: (image) => send('PUT', path, to(image), { 'If-Match': `"${job.etag}"` }),
     };
   },
+  async promote(of) {
+    const path = 'v1/jobs/' + of.job, job = await get(path);
+    if (job.template_hash !== of.template || !job.update.canary) throw new Error(`${of.job} has changed. Check it again before you promote it.`);
+    const promoted = { ...job, update: { ...job.update, canary: 0, paused: false } };
+    // The body has every field that the node has sent, so it can claim the format that knows canaries.
+    const headers = { 'If-Match': `"${job.etag}"`, 'Orch-Digest': 'keep', 'Orch-Format': '5' };
+    return {
+      title: 'Promote ' + of.job, button: 'Promote', about: 'The remaining tasks are updated to the version of the canary.',
+      command: () => `orch promote ${of.job}`, act: () => send('PUT', path, promoted, headers),
+    };
+  },
   run: (of) => ({
     title: `Run ${of.job} now`, button: 'Run now',
     about: 'All its tasks run again, and a run that still goes on is ended.' + (of.schedule ? ' Its schedule goes on, also if the job was stopped.' : ''),

@@ -16,6 +16,7 @@ type clusterView struct {
 	Nodes    []column
 	Waiting  []taskRow // tasks without a node
 	Projects []project
+	Canaries []canary
 
 	Only       string // the project to which the view is limited, or ""
 	Releases   []release
@@ -69,6 +70,12 @@ func (c column) CPUs() amount {
 func (c column) Memory() amount {
 	used := c.Capacity.Memory - c.Free.Memory
 	return amount{gibibytes(used), gibibytes(c.Capacity.Memory), percent(int64(used), int64(c.Capacity.Memory))}
+}
+
+// UsedDisk is how much of the node's disk is in use, in GiB. The node has to have a Disk.
+func (c column) UsedDisk() amount {
+	used := c.Disk.Size - c.Disk.Free
+	return amount{gibibytes(used), gibibytes(c.Disk.Size), percent(int64(used), int64(c.Disk.Size))}
 }
 
 // Away reports whether the node has failed or left, so that its free resources are not known.
@@ -143,6 +150,7 @@ func (p *Page) cluster(ctx context.Context, r request) (view, error) {
 	rows := taskRows(tasks, r.alerts)
 	c := clusterView{Alerts: r.alerts.where(f.passesAlert).first(headlineAlerts), Nodes: columns(nodes, rows, usage, r.alerts),
 		Projects: projects(f.Jobs, tasks, nodes, r.alerts, p.images(ctx), viewerOf(ctx)), Only: f.Project}
+	c.Canaries = p.canariesIn(ctx, c.Projects)
 	for _, t := range rows {
 		if t.Task.Node == "" {
 			c.Waiting = append(c.Waiting, t)

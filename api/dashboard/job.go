@@ -36,6 +36,9 @@ func (j jobView) MayRollBack() bool {
 	return slices.ContainsFunc(j.Versions, func(v version) bool { return v.MayRoll })
 }
 
+// Canaries returns the job if its update waits to be promoted.
+func (j jobView) Canaries() []canary { return canariesOf(j.Uses, j.jobRow) }
+
 // HasUse reports whether the use of any task is known.
 func (j jobView) HasUse() bool { return len(j.Uses.of) > 0 }
 

@@ -26,6 +26,8 @@ type release struct {
 	Project  string
 	MayRoll  bool     // the viewer may go back to it
 	WithData []string // the services that have data and another image now, for which a rollback offers --with-image
+
+	rolledBack bool // it was never good, and the next release is a rollback
 }
 
 // releasesOf returns the releases of a project that has these jobs, newest first.
@@ -61,6 +63,9 @@ func (p *Page) releasesOf(ctx context.Context, project string, jobs []api.Job) (
 		if len(whole) > 0 { // or else it was dropped meanwhile
 			all = append(all, newRelease(whole[0], project, jobs, hasData, viewerOf(ctx)))
 		}
+	}
+	for i := 1; i < len(all); i++ {
+		all[i].rolledBack = all[i].State == api.ReleaseInterrupted && all[i-1].BackTo != 0
 	}
 	if len(all) > 0 && !slices.ContainsFunc(all[0].Services, func(s api.ReleasedService) bool { return !s.Active }) {
 		all[0].MayRoll = false // the project is there already
@@ -101,6 +106,14 @@ var releaseClasses = map[api.ReleaseState]string{
 
 // Class returns the CSS class for the state of r.
 func (r release) Class() string { return releaseClasses[r.State] }
+
+// Word returns the state of r as the dashboard words it.
+func (r release) Word() string {
+	if r.rolledBack {
+		return "rolled back"
+	}
+	return string(r.State)
+}
 
 // Link returns the address of the view of r.
 func (r release) Link() string {

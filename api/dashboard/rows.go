@@ -2,7 +2,9 @@ package dashboard
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -26,6 +28,13 @@ func newJobRow(j api.Job, tasks []api.Task, nodes []api.Node, alerts alertList, 
 		MayChange: who.Has(j), MayRun: who.mayRun(j)}
 	row.Health, row.Sick = health(tasks)
 	return row
+}
+
+// UserLabels returns the labels of the job without those that orch sets for itself.
+func (j jobRow) UserLabels() map[string]string {
+	labels := maps.Clone(j.Labels)
+	maps.DeleteFunc(labels, func(key, _ string) bool { return strings.HasPrefix(key, "orch.") })
+	return labels
 }
 
 // Idle reports whether the job is stopped, or waits for its first run.
@@ -73,7 +82,7 @@ func (j jobRow) Word() string {
 func health(tasks []api.Task) (text string, sick bool) {
 	counts := map[string]int{}
 	for _, t := range tasks {
-		if t.Health != "" {
+		if t.Health != "" && t.State == api.Running && t.Unknown == "" { // other tasks have only the result of their last check
 			counts[t.Health]++
 		}
 	}

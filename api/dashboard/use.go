@@ -22,8 +22,9 @@ func (u taskUse) CPUs() string { return fmt.Sprintf("%.2f", u.CPUPercent/100) }
 
 // uses has what running tasks use, by attempt.
 type uses struct {
-	of      map[string]*taskUse
-	Missing []string // sentences that say why some or all are not known
+	of       map[string]*taskUse
+	canaries []api.CanaryStats
+	Missing  []string // sentences that say why some or all are not known
 }
 
 // uses asks what the tasks use that f selects.
@@ -38,6 +39,7 @@ func (p *Page) uses(ctx context.Context, f api.StatsFilter) (u uses) {
 	if err != nil {
 		return uses{Missing: []string{"What tasks use is not known: " + period(err.Error())}}
 	}
+	u.canaries = stats.Canaries
 	u.of = map[string]*taskUse{}
 	for _, t := range stats.Tasks {
 		u.of[t.Attempt] = &taskUse{t}

@@ -40,7 +40,7 @@ func (p *Page) versionsOf(ctx context.Context, job api.Job) (all []version, err 
 		v := version{Generation: g, Job: job.Name, Written: g.Time, Spec: spec}
 		v.Shadowed = taken[g.Generation] || g.State == "void"
 		differs := g.State != "current" && len(spec.Differs(job)) > 0
-		v.MayRoll = differs && who.Has(job) && who.mayRun(spec)
+		v.MayRoll = differs && g.State != "failed" && who.Has(job) && who.mayRun(spec)
 		taken[g.Generation] = taken[g.Generation] || !v.Shadowed
 		all = append(all, v)
 	}
@@ -103,10 +103,7 @@ func (v version) Word() string {
 
 // Warning returns what to know before going back to v, or "".
 func (v version) Warning() string {
-	switch {
-	case v.State == "failed":
-		return "This version has failed: " + period(v.Reason)
-	case v.Unproven:
+	if v.Unproven {
 		return "No task has ever run well with this version."
 	}
 	return ""

@@ -150,8 +150,29 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-func TestWayBackToAFailedVersion(t *testing.T) {
-	shows(t, newDeployed(), "?job=shop-db", `data-number="2" data-warning="This version has failed`, `data-number="1" data-warning=""`)
+func TestNoRollbackToAFailedVersion(t *testing.T) {
+	shows(t, newDeployed(), "?job=shop-db", "Roll back to version 1")
+	lacks(t, newDeployed(), "?job=shop-db", "Roll back to version 2")
+}
+
+func TestNothingThatIsDownLooksHealthy(t *testing.T) {
+	d := newDeployed()
+	d.task.Task.Health = "healthy"
+	shows(t, d, "", `class="seen partial"`, "healthy")
+	d.task.Task.State = api.Lost
+	lacks(t, d, "", "healthy")
+}
+
+func (*deployed) VolumeSizes(context.Context, api.NodeID) (map[string]api.Bytes, error) {
+	return map[string]api.Bytes{"shop_data": 3 << 30}, nil
+}
+
+func TestSizesAndLabels(t *testing.T) {
+	d := newDeployed()
+	d.job.Labels[api.LabelBuild] = "1234"
+	d.job.Labels["team"] = "sales"
+	shows(t, d, "?job=shop-db", "<dt>team</dt>", "3 GiB")
+	lacks(t, d, "?job=shop-db", api.LabelBuild)
 }
 
 func TestUnknownVersions(t *testing.T) {
@@ -171,6 +192,7 @@ func TestUnknownVersions(t *testing.T) {
 func TestVersionsWithTheSameNumber(t *testing.T) {
 	d := newDeployed()
 	d.versions[2].Generation = 3
+	d.states[1] = "replaced"
 	shows(t, d, "?job=shop-db", `version=3"`, `data-version="2"`, `version=3.7"`, `data-version="1-`+storedHash)
 	shows(t, d, "?spec=shop-db&version=3.7", `id="spec"`, "db:1")
 	if page := viewOf(t, dashboard.New(d, nil), reader, "?job=shop-db"); strings.Contains(page, storedHash) {
@@ -301,7 +323,7 @@ func TestCanaries(t *testing.T) {
 	d.versions[0].Update.Canary, d.task.Task.Canary = 1, true
 	d.job = d.versions[0]
 	d.job.Status.State = api.JobUpdating
-	shows(t, d, "", "<i>canary</i>", `busy">canary`)
+	shows(t, d, "", "1 update to promote", `data-do="promote"`, "<i>canary</i>", `busy">canary`)
 	shows(t, d, "?job=shop-db", `"tag">canary`, "at its canaries")
 }
 

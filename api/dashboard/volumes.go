@@ -3,9 +3,11 @@ package dashboard
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
 // volumesView shows all named volumes, or the one with the name Only.
@@ -25,7 +27,10 @@ type volume struct {
 }
 
 // A place is a volume, or a copy of it, on one node.
-type place struct{ api.VolumeCopy }
+type place struct {
+	api.VolumeCopy
+	Size string // "" if it is not known
+}
 
 // Word says what the data on this node are for.
 func (p place) Word() string {
@@ -65,6 +70,7 @@ func (p *Page) volumes(ctx context.Context, r request) (view, error) {
 		Alerts:  r.alerts.where(func(a api.Alert) bool { return a.Volume != "" && f.passesAlert(a) }).first(headlineAlerts),
 		Volumes: slices.DeleteFunc(byName(all, r.alerts), func(v volume) bool { return !f.passes(v.Jobs...) }),
 	}
+	p.addSizes(ctx, v.Volumes)
 	return view{Title: "Volumes", Tab: "volumes", Name: "volumes.html", Data: v, Filter: f}, err
 }
 
@@ -72,6 +78,7 @@ func (p *Page) volume(ctx context.Context, r request) (view, error) {
 	name := r.Get("volume")
 	all, err := p.service.Volume(ctx, name)
 	v := volumesView{Only: name, Alerts: r.alerts.where(func(a api.Alert) bool { return a.Volume == name }), Volumes: byName(all, r.alerts)}
+	p.addSizes(ctx, v.Volumes)
 	return view{Title: name, Tab: "volumes", Name: "volumes.html", Data: v}, err
 }
 
@@ -86,7 +93,48 @@ func (p *Page) volumesOf(ctx context.Context, job api.Job, alerts alertList) []v
 	if err != nil {
 		return nil
 	}
-	return byName(slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return !slices.Contains(c.Jobs, job.Name) }), alerts)
+	volumes := byName(slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return !slices.Contains(c.Jobs, job.Name) }), alerts)
+	p.addSizes(ctx, volumes)
+	return volumes
+}
+
+// A volumeSizer is a service that measures the named volumes of a node.
+type volumeSizer interface {
+	VolumeSizes(ctx context.Context, node api.NodeID) (map[string]api.Bytes, error)
+}
+
+var sizeSource = optional.Interface[volumeSizer]{Missing: "this node does not measure volumes"}
+
+// addSizes sets the sizes that the nodes report in time.
+func (p *Page) addSizes(ctx context.Context, volumes []volume) {
+	source, err := sizeSource.Of(p.service)
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, extraWait)
+	defer cancel()
+
+	byNode := map[api.NodeID][]*place{}
+	for _, v := range volumes {
+		for i, at := range v.Places {
+			if !at.Copy {
+				byNode[at.Node] = append(byNode[at.Node], &v.Places[i])
+			}
+		}
+	}
+
+	var calls sync.WaitGroup
+	for node, places := range byNode {
+		calls.Go(func() {
+			sizes, _ := source.VolumeSizes(ctx, node) // the page does without them
+			for _, at := range places {
+				if bytes, known := sizes[at.Name]; known {
+					at.Size = size(bytes)
+				}
+			}
+		})
+	}
+	calls.Wait()
 }
 
 // byName groups the entries of a list of volumes, in which those of one name follow each other.
@@ -100,7 +148,7 @@ func byName(all []api.VolumeCopy, alerts alertList) (volumes []volume) {
 			volumes = append(volumes, volume{Name: c.Name, Jobs: c.Jobs, Alerted: alerted[c.Name]})
 		}
 		v := &volumes[len(volumes)-1]
-		v.Places = append(v.Places, place{c})
+		v.Places = append(v.Places, place{VolumeCopy: c})
 	}
 	return volumes
 }

@@ -13,10 +13,13 @@ import (
 
 var statsReader = optional.Interface[api.StatsReader]{Missing: "this server does not measure tasks"}
 
+var versionsParam = parameter{name: "versions", schema: schema{Type: "boolean"},
+	about: "count the latest requests by version, in place of what tasks use"}
+
 var getStats = jsonRoute((*Server).stats, route{
 	id: "getStats", method: "GET", path: "/v1/stats",
 	rights: allRoles,
-	query:  []parameter{nameParam, projectParam, nodeParam},
+	query:  []parameter{nameParam, projectParam, nodeParam, versionsParam},
 	fails:  slices.Concat(taskErrors, nodeErrors, []api.Code{api.NewerRelease, api.NotSupported}),
 	about:  "the CPU, memory, network and disk that running tasks use now, and the nodes that do not say; name=web,db.0",
 })
@@ -35,6 +38,10 @@ func (s *Server) stats(_ http.ResponseWriter, r *http.Request) (api.Stats, error
 	if names := q.Get("name"); names != "" {
 		f.Names = strings.Split(names, ",")
 	}
+	f.Versions, err = boolParameter(q, "versions")
+	if err != nil {
+		return api.Stats{}, err
+	}
 	return reader.Stats(r.Context(), f)
 }
 
@@ -45,6 +52,9 @@ func (c *Client) Stats(ctx context.Context, f api.StatsFilter) (api.Stats, error
 		if value != "" {
 			q.Set(key, value)
 		}
+	}
+	if f.Versions {
+		q.Set("versions", "true")
 	}
 	return getStats.call(ctx, c, request{query: q})
 }

@@ -28,7 +28,7 @@ func exampleTarget() object {
 }
 
 func (f *fake) Stats(_ context.Context, which api.StatsFilter) (api.Stats, error) {
-	return oneStats(), f.call("stats ", fmt.Sprintf("%q", which))
+	return oneStats(), f.call("stats ", fmt.Sprintf("%#v", which))
 }
 
 func (f *fake) ClusterMetrics(context.Context) ([]byte, error) { return []byte("orch_alerts 0\n"), nil }
@@ -44,7 +44,7 @@ func TestContractStats(t *testing.T) {
 			equal(t, "stats", got, oneStats())
 			equal(t, "error", err, nil)
 			f.mu.Lock()
-			equal(t, "the call", f.calls[len(f.calls)-1], fmt.Sprintf("stats %q", which))
+			equal(t, "the call", f.calls[len(f.calls)-1], fmt.Sprintf("stats %#v", which))
 			f.mu.Unlock()
 		}
 	})

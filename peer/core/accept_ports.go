@@ -25,10 +25,11 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	hash, listens, ok := servingInstance(old)
 	if !ok || old.OwesPort(j) {
 		a.RequiredPorts, a.RequiredTargets = old.RequiredPorts, old.RequiredTargets
+		a.RequireAuth(w.Index.AuthPorts(j), old.RequiredAuth)
 		a.PortsDeferred = a.RequiresPorts() && (deferred || old.PortsDeferred)
 		return
 	}
-	requirePorts(j, a, hash, listens)
+	requirePorts(w.Index, j, a, hash, listens)
 	if deferred {
 		deferPorts(w.Index, j, a, hash, listens)
 	}
@@ -42,19 +43,21 @@ func (c *Core) settlePorts(old, a *record.Assignment) {
 	case j == nil || a.OwesPort(j):
 	case a.Good() || a.State == api.Complete:
 		a.RequiredPorts, a.RequiredTargets = "", ""
+		a.RequiredAuth = ""
 		a.PortsDeferred = false
 	case old.Good() && a.State == api.Stopping && !a.IsCurrent(j):
 		next := j.ForSlot(a.Key.Slot)
-		requirePorts(next, a, old.Hash, old.Listens)
+		requirePorts(c.index, next, a, old.Hash, old.Listens)
 		deferPorts(c.index, next, a, old.Hash, old.Listens)
 	}
 }
 
 // requirePorts notes in a which ports a task of j needs to take over the clients of an instance with that template hash and open ports.
-func requirePorts(j *record.Job, a *record.Assignment, hash, listens string) {
+func requirePorts(x *index.Index, j *record.Job, a *record.Assignment, hash, listens string) {
 	before := cmp.Or(j.SpecOf(hash), &j.Spec)
 	a.KeepDomainPort(before, listens)
 	a.RequireDomains(j, before, listens)
+	a.RequireAuth(x.AuthPorts(j), listens)
 	a.RequiredPorts = servedPorts(before, listens)
 }
 

@@ -130,7 +130,6 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 	}
 	if c.options.LAN {
 		cfg.LAN = c.LAN.machineOf(a, nd.Addr())
-		cfg.HoldsAnyway = c.options.Tunnels
 	}
 	if n.Configure != nil {
 		n.Configure(&cfg)

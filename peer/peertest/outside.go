@@ -13,6 +13,7 @@ import (
 // keepInside keeps an agent that runs the mesh and orders certificates away from the real network.
 func keepInside(cfg *peer.Config) {
 	cfg.NoDomains = true
+	cfg.NoRealPorts = true
 	cfg.PublishOn = netip.MustParseAddr("127.0.0.1")
 	cfg.Authority = OutsideService(http.NotFound)
 	cfg.LookupIP = func(context.Context, string, string) ([]netip.Addr, error) {

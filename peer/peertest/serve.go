@@ -3,6 +3,8 @@ package peertest
 import (
 	"context"
 	"net"
+	"net/http"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
@@ -44,4 +46,27 @@ func (a *Agent) serve(s api.Service) rest.DialFunc {
 		_ = server.Close()
 	}()
 	return func(ctx context.Context) (net.Conn, error) { return local.Dial(ctx, "tcp", l.Addr().String()) }
+}
+
+// Visit sends a GET for an http URL to the agent's proxy of domains, and returns the status, or 0 if there is no response. It needs
+// Options.Tunnels. Tasks do not answer, and a domain with to= would use the real network, so the domain should be a redirect.
+func (a *Agent) Visit(url string) int {
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		a.ServeDomains(server, api.HTTPPort)
+		return client, nil
+	}}
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return 0
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return 0
+	}
+	defer response.Body.Close()
+	return response.StatusCode
 }

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // folder has the files of this package in the data directory: the socket of the agent, and a file for each old one.
@@ -25,7 +28,14 @@ const maxMessage = 64 << 10
 type Node struct {
 	Boots []string `json:"boots,omitempty"` // those that have ended, and so are no twins
 	Peers int      `json:"peers,omitempty"` // with how many other nodes it was connected
+
+	// Denials are the connections that isolation cuts or would cut, counted since DenialsSince. Some may stay open in the old agent.
+	Denials      []api.Denial `json:"denials,omitempty"`
+	DenialsSince time.Time    `json:"denials_since,omitzero"`
 }
+
+// MaxDenials is how many denials fit into a message.
+const MaxDenials = 250
 
 // Listeners are TCP ports of the machine, by the address for which they were opened.
 type Listeners map[string]*net.TCPListener

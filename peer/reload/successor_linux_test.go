@@ -69,7 +69,7 @@ func TestHandover(t *testing.T) {
 }
 
 func TestMessagesKeepTheirSpelling(t *testing.T) {
-	got, err := json.Marshal(message{Node{[]string{"b1"}, 2}, 3, ":80"})
+	got, err := json.Marshal(message{Node{Boots: []string{"b1"}, Peers: 2}, 3, ":80"})
 	if want := `{"boots":["b1"],"peers":2,"pid":3,"listener":":80"}`; string(got) != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}

@@ -64,7 +64,7 @@ func healthOf(in container.InspectResponse) (runtime.Health, string) {
 func withPingHint(report string) string {
 	low := strings.ToLower(report)
 	if strings.Contains(low, "ping:") && (strings.Contains(low, "not permitted") || strings.Contains(low, "permission denied")) {
-		report += "; the node does not let containers ping: add net-raw to its --allow"
+		report += "; the node does not let containers ping: add net-raw to its --allow or ORCH_ALLOW"
 	}
 	return report
 }

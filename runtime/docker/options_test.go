@@ -146,9 +146,9 @@ func TestCapabilities(t *testing.T) {
 		{"admin", "capabilities", []string{"NET_ADMIN"}, nil, netAdmin},
 		{"raw", "net-raw", []string{"NET_RAW"}, nil, netRaw},
 		{"rawdrop", "net-raw", nil, []string{"NET_RAW"}, usual},
-		{"refused", "net-raw", []string{"NET_ADMIN"}, nil, "does not allow capabilities (add that to its --allow)"},
-		{"norawadd", "capabilities", []string{"NET_RAW"}, nil, "does not allow net-raw (add that to its --allow)"},
-		{"all", "", []string{"ALL"}, nil, "does not allow capabilities,net-raw (add that to its --allow)"},
+		{"refused", "net-raw", []string{"NET_ADMIN"}, nil, "does not allow capabilities (add that to its --allow or ORCH_ALLOW)"},
+		{"norawadd", "capabilities", []string{"NET_RAW"}, nil, "does not allow net-raw (add that to its --allow or ORCH_ALLOW)"},
+		{"all", "", []string{"ALL"}, nil, "does not allow capabilities,net-raw (add that to its --allow or ORCH_ALLOW)"},
 	} {
 		d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Allow: strings.Fields(tt.allow)})
 		spec := r.spec(tt.what, "cat", "/proc/self/status")

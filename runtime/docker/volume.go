@@ -93,7 +93,7 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 	})
 	if err == nil && !permitted {
 		err = errors.New("this node has a volume of that name that orch has not made: to let tasks use it, add " + api.AllowHostMounts +
-			" to its --allow")
+			" to its --allow or ORCH_ALLOW")
 	}
 	return out, err
 }

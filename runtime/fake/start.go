@@ -160,6 +160,9 @@ func (d *Driver) run(c *container) {
 		return
 	}
 	c.State, c.StartedAt = runtime.Running, time.Now()
+	if c.behaviour.Listens != nil {
+		c.Listens = c.behaviour.Listens
+	}
 	for _, line := range c.behaviour.Output {
 		c.output = append(c.output, api.LogLine{Time: c.StartedAt, Stream: "stdout", Line: line})
 	}

@@ -26,6 +26,7 @@ const (
 	checkDone     check = "done"     // exit code 0 means that what was asked is so
 	checkEmpty    check = "empty"    // after a drain or a leave with exit code 0, no job needs a volume on the machine
 	checkRefusal  check = "refusal"  // a refusal or a dry run has changed nothing
+	checkGuarded  check = "guarded"  // a client without a password gets no protected path from a machine that is up to date
 	checkScript   check = "script"   // what a script expects by itself
 )
 

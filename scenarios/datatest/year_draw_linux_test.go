@@ -122,6 +122,9 @@ func (y *year) drawAll() {
 	themes := y.rand.Uint64() | 1<<always
 	priorities := y.priorityDice()
 	networks := y.networkDice()
+	if y.seed%3 == 1 {
+		y.storePasswords()
+	}
 	for i := range uint64(*yearSteps) {
 		y.drawAddress(i)
 		d := y.dice(rand.New(rand.NewPCG(y.seed, 1+i))) // a step that goes another way changes no later draw

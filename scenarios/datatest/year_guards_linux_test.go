@@ -1,11 +1,17 @@
 package datatest
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -18,12 +24,82 @@ func (y *year) domainDice(i uint64) dice {
 	return dice{Rand: rand.New(rand.NewPCG(y.seed, stream+i))}
 }
 
-// withDomains gives domains to some of the services that steps write. They lead elsewhere, since the tasks of a year need not listen,
-// and no node of a year serves them.
+// withDomains gives domains to some of the services that steps write. They lead elsewhere, since the tasks of a year need not listen.
+// Only the paths of door.lan are visited.
 func (d dice) withDomains(steps string) string {
 	const site = " --domain ${1}.lan,to=https://192.0.2.1"
-	return serviceWrite.ReplaceAllString(steps, "${0}"+d.of("", site, site+",tls,header=Server:", site+",allow=private",
-		site+" --domain ${1}.lan/admin,to=http://192.0.2.2,strip,allow=10.0.0.0/8"))
+	const door = " --domain door.lan/${1},redirect=inside.lan,http"
+	domains := d.of("", site, site+",tls,header=Server:", site+",allow=private",
+		site+" --domain ${1}.lan/admin,to=http://192.0.2.2,strip,allow=10.0.0.0/8")
+	if domains != "" {
+		domains += d.of("", door, door+",auth=users", door+",auth=users")
+	}
+	return serviceWrite.ReplaceAllString(steps, "${0}"+domains)
+}
+
+// storePasswords creates the secret of the protected domains, and turns their check on.
+func (y *year) storePasswords() {
+	hash, err := bcrypt.GenerateFromPassword([]byte("password"), bcrypt.MinCost)
+	if err == nil {
+		err = y.asked().Agent.SetSecret(context.Background(), "users", append([]byte("ann:"), hash...))
+	}
+	if err != nil {
+		y.report(checkScript, "cannot store the passwords: %v", err)
+	}
+	y.protected = map[string]time.Time{}
+}
+
+// checkGuarded visits the paths of door.lan without a password. A path that all machines have protected has to stay closed on each machine
+// that is up to date, until a command names it without the guard.
+func (y *year) checkGuarded() {
+	if y.protected == nil {
+		return
+	}
+
+	lately := time.Now().Add(-10 * time.Second)
+	for _, service := range serviceNames {
+		path := "door.lan/" + service
+		if y.mayHaveOpened(path, y.protected[path]) {
+			delete(y.protected, path)
+		}
+
+		allAsk := y.calmSince(lately)
+		for _, m := range y.machines {
+			if m.gone || m.Agent == nil || m.Agent.Dead() || m.troubledSince(lately) {
+				continue
+			}
+
+			status := m.Agent.Visit("http://" + path)
+			allAsk = allAsk && status == http.StatusUnauthorized
+			if _, isProtected := y.protected[path]; isProtected && status == http.StatusPermanentRedirect {
+				y.report(checkGuarded, "%s serves %s without a password", m, path)
+			}
+		}
+		if allAsk {
+			y.protected[path] = time.Now()
+		}
+	}
+}
+
+// mayHaveOpened reports whether a command that has run since then has asked for the path without a password.
+func (y *year) mayHaveOpened(path string, since time.Time) bool {
+	isOpen := func(domain string) bool { return strings.HasPrefix(domain, path) && !strings.Contains(domain, "auth=") }
+	return slices.ContainsFunc(y.history, func(c *call) bool {
+		return !c.ended.Before(since) && slices.ContainsFunc(c.values("--domain"), isOpen)
+	})
+}
+
+func TestScriptWithARollbackToAnOpenDomain(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		const door = "--domain door.lan/a,redirect=inside.lan,http"
+		y.storePasswords()
+		y.do("orch run --name a %s a:1", door).want(0)
+		y.do("orch update a %s,auth=users", door).want(0)
+		y.do("wait 30s")
+		y.expect("the path is protected", func() bool { return len(y.protected) == 1 })
+		y.do("orch update a --domain other.lan,redirect=inside.lan").want(0)
+		y.do("orch rollback a 1").want(0, "keeps the guards")
+	})
 }
 
 // domainsDiffer names a domain that c has asked for and j lacks, or a guard that j has lost although c names no domain. It returns ""

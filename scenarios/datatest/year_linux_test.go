@@ -93,18 +93,19 @@ func (y *year) drawOrReplay() {
 type year struct {
 	*cluster
 	ledger
-	played   []string
-	calls    []*call // commands that run, or whose end has not been judged
-	history  []*call // all commands of the operator, in the order in which they began
-	last     *call   // the command that has ended last
-	dialers  map[*peertest.Agent]rest.DialFunc
-	releases map[int]release // the good ones, by their numbers
-	story    transcript
-	watched  time.Time // when the copies were last looked at
-	receiver receiver
-	client   client
-	census   census
-	failed   []check // with -keep-going, the checks that have failed
+	played    []string
+	calls     []*call // commands that run, or whose end has not been judged
+	history   []*call // all commands of the operator, in the order in which they began
+	last      *call   // the command that has ended last
+	dialers   map[*peertest.Agent]rest.DialFunc
+	releases  map[int]release // the good ones, by their numbers
+	story     transcript
+	watched   time.Time // when the copies were last looked at
+	receiver  receiver
+	client    client
+	census    census
+	protected map[string]time.Time // by URL: since when all machines have asked for a password
+	failed    []check              // with -keep-going, the checks that have failed
 }
 
 // A finding is a check that has failed. It ends a year by a panic, so that a shorter year can be tried without failing the test.

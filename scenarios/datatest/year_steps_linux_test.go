@@ -46,6 +46,7 @@ func (y *year) do(format string, args ...any) (c *call) {
 	}
 	y.wait(2 * time.Second)
 	y.checkKept()
+	y.checkGuarded()
 	return c
 }
 

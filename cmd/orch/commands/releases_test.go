@@ -45,6 +45,7 @@ type releaseRig struct {
 
 func withReleases(t *testing.T, nodes int, file string, test func(*testing.T, *releaseRig)) {
 	o := peertest.Options{Nodes: nodes, Driver: "docker", Volumes: strings.Contains(file, "volumes:"), OwnOracle: true, Silent: true}
+	o.Tunnels = strings.Contains(file, "redirect=")
 	peertest.Test(t, o, func(t *testing.T, c *peertest.Cluster) {
 		r := &releaseRig{Cluster: c, file: file}
 		for _, n := range c.Nodes {

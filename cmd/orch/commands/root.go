@@ -48,6 +48,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		if err := cli.CheckDockerVariables(env, cmd); err != nil {
 			return err
 		}
+		cli.KeepTargetInHints(env, cmd)
 		when, _ := cmd.Flags().GetString("color")
 		return cli.CheckChoice("--color", when, "auto", "always", "never")
 	}

@@ -159,8 +159,13 @@ func (m *maker) values() {
 			used[d.Auth] = d.Auth != ""
 		}
 	}
+	m.plan.External = map[string]Finding{}
 	add := func(kind, key string, o types.FileObjectConfig) {
-		if bool(o.External) || !used[o.Name] {
+		if !used[o.Name] {
+			return
+		}
+		if o.External {
+			m.plan.External[o.Name] = Finding{Where: m.where([]string{kind, key}), Key: kind + "." + key}
 			return
 		}
 		v := Value{Name: o.Name, File: o.File, Content: []byte(o.Content)}

@@ -21,6 +21,7 @@ type Plan struct {
 	Disabled []string  // the jobs of services that belong to a profile which is not asked for
 	NodeDir  NodeDir   // where the paths are that Services mount; the zero value means this machine
 	Values   []Value
+	External map[string]Finding // where the files declare each external secret or config that Services use, without a Text
 	Findings []Finding
 
 	// WantedHere has the named volumes of disabled services that write to a path of the project's node, as a backup does. Those services

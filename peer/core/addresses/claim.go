@@ -8,6 +8,7 @@
 // then that kernel answers probes, and nobody else takes the address early.
 //
 // A node that drains probes later than the others. While it holds the address, it offers it, and yields when one of them asks.
+// A node that refuses connections which another would accept does the same, see [Deference].
 //
 // If the LAN is cut, each side has a holder. When the two meet, one yields at once if its router has lately failed to answer. Otherwise
 // they yield after two seconds, and probes decide anew.

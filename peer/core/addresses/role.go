@@ -29,6 +29,7 @@ type Role struct {
 	Hears     MAC              `json:"hears,omitempty"` // the other machine that announces the address
 	Rival     MAC              `json:"rival,omitempty"` // one that uses it without announcing it, or although this node holds it
 	RivalFor  time.Duration    `json:"rival_for,omitempty"`
+	Service   Service          `json:"service,omitzero"`
 }
 
 // Role returns the role of the node, without the names of node and interface.

@@ -54,6 +54,9 @@ type (
 	// FailedReload says that the last successor of the agent did not start.
 	FailedReload struct{}
 
+	// UnfilteredJobs names, in words, the jobs with containers that are not isolated although the cluster is.
+	UnfilteredJobs struct{ Jobs string }
+
 	// UnlimitedMemory names, in words, the jobs whose limits of memory the engine drops.
 	UnlimitedMemory struct{ Jobs string }
 

@@ -18,6 +18,8 @@ const (
 	minSpells = 3               // from which on a fault comes and goes
 	flapTotal = 2 * time.Minute // how long an alert that comes and goes has to have lasted in all
 	flapCalm  = 5 * time.Minute // how long it has to stay away to end
+
+	manyAbsences = 5 // from which on a node comes and goes, however short they are
 )
 
 // A History is what one node has seen in the last hour. It finds what no single instant shows: alerts that come and go, and services
@@ -83,7 +85,7 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 			p.hash = j.Hash
 		}
 		p.note(h.looked, w.Now)
-		if p.flaps(w.Now, flapTotal) {
+		if p.isFlapping(w.Now) {
 			all[i].Message = reason.New(reason.ComesAndGoes, a.Message, len(p.spells)).String()
 		}
 	}
@@ -93,7 +95,7 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 		}
 	}
 	for id, p := range h.alerts {
-		if !there[id] && p.flaps(w.Now, flapTotal) {
+		if !there[id] && p.isFlapping(w.Now) {
 			a := p.alert
 			a.Message = reason.New(reason.CameAndWent, a.Message, len(p.spells)).String()
 			a.Dismissible = false // no event is left to dismiss
@@ -101,6 +103,14 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 		}
 	}
 	return all
+}
+
+// isFlapping reports whether the alert comes and goes. Each failure of a node interrupts its tasks, so many count even if they are short.
+func (p *pastAlert) isFlapping(now time.Time) bool {
+	if p.alert.Kind == api.AlertNodeAway && len(p.spells) >= manyAbsences {
+		return p.flaps(now, 0)
+	}
+	return p.flaps(now, flapTotal)
 }
 
 // canFlap reports whether alerts of that kind can end and begin again by themselves within minutes.

@@ -144,3 +144,26 @@ func TestUnplacedRunsDoNotComeAndGo(t *testing.T) {
 	c.watch(10 * time.Second)
 	c.saw("when a run begins", "run_missed")
 }
+
+func TestNodeWithManyShortAbsences(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	alive := slices.Clone(c.Others)
+	var history alerts.History
+	isListedAfter := func(d time.Duration) bool {
+		c.Wait(d)
+		all := history.List(alerts.Input{World: c.World(c.Now)})
+		return slices.ContainsFunc(all, func(a api.Alert) bool { return a.Kind == api.AlertNodeAway })
+	}
+
+	c.Wait(time.Minute)
+	var got []bool
+	for range 6 {
+		c.SetAway("n2")
+		isListedAfter(15 * time.Second)
+		copy(c.Others, alive)
+		got = append(got, isListedAfter(6*time.Second))
+	}
+	if want := []bool{false, false, false, false, true, true}; !slices.Equal(got, want) {
+		t.Errorf("after each return, the alert is listed: got %v, want %v", got, want)
+	}
+}

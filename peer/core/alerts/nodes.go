@@ -154,6 +154,9 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 		case FailedReload:
 			message = reason.New(reason.ReloadFailed, a.Node)
 			a.Command = reason.ShowAgentLog
+		case UnfilteredJobs:
+			message = reason.New(reason.NotIsolated, f.Jobs, a.Node)
+			a.Command = reason.ShowTasksOn + argument(w, n)
 		case UnlimitedMemory:
 			message = reason.New(reason.MemoryUnlimited, a.Node, f.Jobs)
 			a.Command = reason.ShowTasksOn + argument(w, n)

@@ -47,7 +47,7 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 	jobs := make(map[string]*traffic, len(totals))
 	for name, total := range totals {
 		j := w.Index.Jobs[name]
-		if j == nil || !isActive(j) {
+		if j == nil || !isActive(j) && !servesWithoutTasks(j) {
 			continue
 		}
 		t := r.jobs[name]
@@ -58,7 +58,7 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 		if total.All > t.total.All {
 			r.servedAt = w.Now
 		}
-		if shouldAnswer(w, name) || servesWithoutTasks(w.Index.Jobs[name]) { // else the failures have an alert that says more
+		if shouldAnswer(w, name) || servesWithoutTasks(j) { // else the failures have an alert that says more
 			t.current.All += total.All - t.total.All
 			t.current.Failed += total.Failed - t.total.Failed
 		}
@@ -127,7 +127,7 @@ func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 			continue
 		}
 		message := reason.New(reason.RequestsFail, name, inWords(servedDomains(j)), inWords(nodes[name]))
-		a := ofJob(api.AlertDomainFailing, j, slices.MinFunc(began[name], time.Time.Compare), message, reason.RunLogs)
+		a := ofJob(api.AlertDomainFailing, j, slices.MinFunc(began[name], time.Time.Compare), message, reason.RunRequestLog)
 		a.Node = slices.Min(nodes[name]) // while that is away, the alert is only out of sight
 		all = append(all, a)
 	}

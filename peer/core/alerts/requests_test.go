@@ -1,6 +1,7 @@
 package alerts_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,7 +57,7 @@ func TestAlertOfFailingRequests(t *testing.T) {
 				continue
 			}
 			got += "!"
-			c.Says(c.Wants(name, "domain_failing/app"), "for app at shop.lan have failed on n1", "orch logs app")
+			c.Says(c.Wants(name, "domain_failing/app"), "for app at shop.lan have failed on n1", "orch logs --requests app")
 		}
 		if got[1:] != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got[1:], tt.want)
@@ -72,4 +73,24 @@ func TestFailingRequestsWithACauseAreOneAlert(t *testing.T) {
 	}
 	c.Runs(runtime.Unhealthy)
 	c.Wants("when it does not", "task_unhealthy/app")
+}
+
+func TestAlertOfAFailingOutsideServer(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	c.AddApp(func(j *api.Job) {
+		j.Replicas = 0
+		j.Domains = []api.Domain{{Name: "nas.lan", To: "http://192.0.2.1"}}
+	})
+
+	var requests alerts.Requests
+	var got []api.Alert
+	for minute := range uint64(5) {
+		c.Wait(time.Minute)
+		w := c.World(c.Now)
+		found := requests.Observe(w, map[string]alerts.RequestCount{"app": {All: 9 * minute, Failed: 9 * minute}})
+		got = alerts.List(alerts.Input{World: w, Reports: map[api.NodeID][]alerts.Condition{w.Self: found}})
+	}
+	if !slices.ContainsFunc(got, func(a api.Alert) bool { return a.ID == "domain_failing/app" }) {
+		t.Errorf("got %v, want domain_failing/app", got)
+	}
 }

@@ -66,6 +66,10 @@ func (f QuarantinedJobs) encode() Encoded {
 	return Encoded{Kind: api.AlertJobsSetAside, Detail: f.Jobs}
 }
 
+func (f UnfilteredJobs) encode() Encoded {
+	return Encoded{Kind: api.AlertNotIsolated, Detail: f.Jobs}
+}
+
 func (f UnlimitedMemory) encode() Encoded {
 	return Encoded{Kind: api.AlertNoMemoryLimit, Detail: f.Jobs}
 }
@@ -185,6 +189,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertTableFull:          func(Encoded) Fact { return FullTable{} },
 	api.AlertReloadFailed:       func(Encoded) Fact { return FailedReload{} },
 	api.AlertJobsSetAside:       func(e Encoded) Fact { return QuarantinedJobs{e.Detail} },
+	api.AlertNotIsolated:        func(e Encoded) Fact { return UnfilteredJobs{e.Detail} },
 	api.AlertNoMemoryLimit:      func(e Encoded) Fact { return UnlimitedMemory{e.Detail} },
 	api.AlertNodeCutOff:         func(e Encoded) Fact { return BrokenLink{api.NodeID(e.Subject), e.Detail} },
 	api.AlertPathMTU:            func(e Encoded) Fact { return NarrowPath{api.NodeID(e.Subject)} },

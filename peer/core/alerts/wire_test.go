@@ -35,6 +35,7 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"jobs_unreadable","detail":"a, b"}
 {"kind":"memory_low","detail":"1/20 a (9B), b (8B)"}
 {"kind":"no_memory_limit","detail":"a, b"}
+{"kind":"not_isolated","detail":"a, b"}
 {"kind":"node_away"}
 {"kind":"node_cut_off","subject":"id","detail":"boot"}
 {"kind":"only_relay","subject":"dialable a2zzzzzz v1zzzzzz"}
@@ -79,6 +80,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.MissingImage{Image: "db:1"}},
 			{Fact: alerts.LowMemory{Free: 1, Size: 20, Users: "a (9B), b (8B)"}},
 			{Fact: alerts.UnlimitedMemory{Jobs: "a, b"}},
+			{Fact: alerts.UnfilteredJobs{Jobs: "a, b"}},
 			{Fact: alerts.BrokenLink{To: "id", Boot: "boot"}},
 			{Fact: alerts.FullTable{}},
 			{Fact: alerts.RefusedConnections{Service: "web"}},

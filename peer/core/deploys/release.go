@@ -25,6 +25,7 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 	r := e.newRelease(b.Deploy)
 	r.Deploy, r.Deployer = b.Deploy, e.w.Index.ProjectLocks[e.Name].Deployer
 	r.Commit, r.BackTo = b.Commit, b.BackTo
+	r.Subject = b.Subject
 	for _, s := range b.Services {
 		r.Services = append(r.Services, record.ReleasedService{DeployedService: s})
 	}

@@ -103,7 +103,7 @@ func (p *Project) List() []api.ProjectRelease {
 	for _, r := range slices.Backward(p.releases) {
 		shown := api.ProjectRelease{
 			Number: r.Number, State: p.state(r), Time: r.Began, By: r.Deployer, Commit: r.Commit, BackTo: r.BackTo, Found: r.Deploy == "",
-			Services: []api.ReleasedService{},
+			Subject: r.Subject, Services: []api.ReleasedService{},
 		}
 		for _, s := range r.Services {
 			if _, known := active[s.Job]; !known {

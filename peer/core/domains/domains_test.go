@@ -356,3 +356,16 @@ func FuzzRecords(f *testing.F) {
 		}
 	})
 }
+
+func TestChallengesAreExpectedOnlyForAnOrder(t *testing.T) {
+	c := newCluster(t)
+	c.job("shop", "", "shop.example.org")
+	id := c.begins()
+	during := c.name(id).ExpectsChallenge()
+	c.issues(id)
+	after := c.name(id).ExpectsChallenge()
+	c.next(time.Hour)
+	if renewing := c.name(id).ExpectsChallenge(); !during || after || !renewing {
+		t.Errorf("got %t during the order, %t after it and %t at the renewal, want true, false and true", during, after, renewing)
+	}
+}

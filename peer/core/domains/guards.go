@@ -141,3 +141,23 @@ func whyNoLogin(r Route, services map[string]api.NamedService) *reason.Reason {
 	}
 	return nil
 }
+
+// WhyLoginFails returns a reason if the login service of r has run for a while, and none of its tasks listens on the port of forward-auth.
+// It returns nil for a service without running tasks, which has alerts of its own.
+func WhyLoginFails(w *world.World, r Route) (why *reason.Reason) {
+	login := w.Index.Jobs[r.AuthJob]
+	if !r.Runs || login == nil || login.Spec.NetworkOf() != "" {
+		return nil
+	}
+
+	_, port, _ := r.Domain.AuthService()
+	for _, a := range w.Index.Slots[r.AuthJob] {
+		switch {
+		case a.Earlier != nil, a.State == api.Running && slices.Contains(record.ParsePorts(a.Listens), port):
+			return nil
+		case a.Good() && w.Now.Sub(a.StartedAt) >= record.ListenWait:
+			why = reason.New(reason.LockedByAuthPort, r.Domain.Name+r.Domain.Path, r.AuthJob, port)
+		}
+	}
+	return why
+}

@@ -117,6 +117,11 @@ func allowedAt(o record.Order, now time.Time) time.Time {
 // IsDue reports whether some node should order a certificate now.
 func (n Name) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry()) }
 
+// ExpectsChallenge reports whether some node may be ordering a certificate for the name. That node's clock may be ahead of this one's.
+func (n Name) ExpectsChallenge() bool {
+	return n.Order().Tries > 0 || !n.World.Now.Add(time.Minute).Before(n.dueAt())
+}
+
 // Turn returns how many nodes come before this one for the next try, or -1 if it takes no turn. Each try passes the turn on, since a
 // failure may be that of the node.
 func (n Name) Turn() int {

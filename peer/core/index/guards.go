@@ -1,8 +1,10 @@
 package index
 
 import (
+	"slices"
+
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // AuthJob returns the name of the job that the forward-auth of d means in a project, or "".
@@ -11,8 +13,27 @@ func (x *Index) AuthJob(project string, d api.Domain) string {
 	for _, j := range x.SortedJobs() {
 		specs = append(specs, &j.Spec)
 	}
-	if service := rights.AuthService(project, d, specs); service != nil {
+	if service := d.AuthJob(project, specs); service != nil {
 		return service.Name
 	}
 	return ""
+}
+
+// AuthPorts returns the ports at which served domains query login for forward-auth.
+func (x *Index) AuthPorts(login *record.Job) (ports []int) {
+	former := record.ParsePorts(login.Spec.Labels[api.LabelFormerAuthPorts])
+	for _, j := range x.SortedJobs() {
+		for _, d := range j.Spec.Domains {
+			if d.ForwardAuth == "" || !j.Serves(d) {
+				continue
+			}
+
+			_, port, _ := d.AuthService()
+			isChanging := j.Spec.Project() == login.Spec.Project() && slices.Contains(former, port)
+			if !isChanging && !slices.Contains(ports, port) && x.AuthJob(j.Spec.Project(), d) == login.Spec.Name {
+				ports = append(ports, port)
+			}
+		}
+	}
+	return ports
 }

@@ -126,6 +126,7 @@ func (c *cluster) world(n *node) *world.World {
 	w := &world.World{Self: n.id, Now: c.now.Add(n.clock), Index: n.index, Nodes: map[api.NodeID]*world.Node{}}
 	for i, o := range c.nodes {
 		w.Nodes[o.id] = &world.Node{ID: o.id, Name: fmt.Sprint("n", i), Member: true, Alive: n.reaches(o), State: world.StateReady}
+		w.Nodes[o.id].Undialable = i > 0 // the first node is their relay
 		w.Nodes[o.id].Boot = fmt.Sprint(o.boots)
 	}
 	if n.stale {

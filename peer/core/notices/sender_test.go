@@ -529,3 +529,21 @@ func BenchmarkPoll(b *testing.B) {
 		})
 	}
 }
+
+func TestNoAllClearForARelayWhoseUserHasDied(t *testing.T) {
+	c := newCluster(t, 3, api.ReceiverJSON)
+	c.alerts = []api.Alert{{ID: "relay", Kind: api.AlertOnlyRelay, About: "node n0", Node: "n0"}}
+	c.pass(5 * minute)
+
+	c.nodes[2].kill()
+	c.lasts(10 * minute)
+	if got, want := c.transcript(), "2m0s n0 +relay"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+
+	c.nodes[2].boot()
+	c.lasts(10 * minute)
+	if got := c.transcript(); !strings.HasSuffix(got, "-relay") {
+		t.Errorf("got %s, want an all-clear once the node is back without the alert", got)
+	}
+}

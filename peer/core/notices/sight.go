@@ -31,6 +31,9 @@ func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert) {
 		missing = min(missing, v.looked.Sub(at))
 	}
+	if n.Alert.Kind == api.AlertOnlyRelay { // the relay may only be idle because the nodes behind it have failed
+		missing = min(missing, v.looked.Sub(v.relayedAwayAt))
+	}
 	return missing
 }
 

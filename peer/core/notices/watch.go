@@ -14,20 +14,21 @@ import (
 // A watch is what one node has seen of the alerts. It goes by that node's clock alone, and not by their Since, which may come from
 // any other.
 type watch struct {
-	times  Times
-	began  time.Time             // the first look of those that have followed each other without a gap
-	looked time.Time             // the last look
-	stale  time.Time             // the last look at which the view of this node was not current
-	seen   map[string]*sighting  // by the id of the alert; also of those that have ended lately
-	listed []*sighting           // those of seen, in the order of the list of alerts, and then those that have ended
-	awayAt map[string]time.Time  // by name: when a member was last away or starting
-	openAt map[string]time.Time  // by the id of the alert: since when this node has known of an open notice
-	boots  map[api.NodeID]string // of all nodes
-	booted time.Time             // when one of these was last new
-	cutOff string                // the id of the alert that this node misses most members, or ""
-	cutAt  time.Time             // since when there is a cutOff, if there is one
-	cutTo  time.Time             // the last look with a cutOff
-	flaky  *sighting             // of that alert, while it is listed although the members are back; or nil
+	times         Times
+	began         time.Time             // the first look of those that have followed each other without a gap
+	looked        time.Time             // the last look
+	stale         time.Time             // the last look at which the view of this node was not current
+	seen          map[string]*sighting  // by the id of the alert; also of those that have ended lately
+	listed        []*sighting           // those of seen, in the order of the list of alerts, and then those that have ended
+	awayAt        map[string]time.Time  // by name: when a member was last away or starting
+	relayedAwayAt time.Time             // when a member behind NAT was last away
+	openAt        map[string]time.Time  // by the id of the alert: since when this node has known of an open notice
+	boots         map[api.NodeID]string // of all nodes
+	booted        time.Time             // when one of these was last new
+	cutOff        string                // the id of the alert that this node misses most members, or ""
+	cutAt         time.Time             // since when there is a cutOff, if there is one
+	cutTo         time.Time             // the last look with a cutOff
+	flaky         *sighting             // of that alert, while it is listed although the members are back; or nil
 }
 
 // A sighting is what a node has seen of one alert.
@@ -108,6 +109,9 @@ func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 		v.boots[id] = n.Boot
 		if n.IsMember() && (!n.Up() || n.State == world.StateStarting) {
 			v.awayAt[w.NameOf(id)] = w.Now
+			if n.Undialable || n.Via != "" {
+				v.relayedAwayAt = w.Now
+			}
 		}
 	}
 }

@@ -21,3 +21,7 @@ const RedirectLoops Code = "%s redirects for ever, unless a job has the domain %
 
 // TryBringBack is the hint for a write that has to wait for an absent node.
 const TryBringBack = "start that node; orch node rm %s forgets one that is gone for good"
+
+// LateAuthPort is why the update of a login service has failed.
+const LateAuthPort Code = "did not listen on 0.0.0.0:%d within its start timeout, and forward-auth needs that port. " +
+	"To use another port, change forward-auth first"

@@ -70,6 +70,7 @@ const (
 // The commands that alerts name. They are plain format strings, whose verb is for a job, task, node or volume.
 const (
 	RunExplain    = "orch explain %s"
+	RunRequestLog = "orch logs --requests %s"
 	RunLogs       = "orch logs %s"
 	RunTasks      = "orch ps --all --no-trunc %s"
 	RunInspect    = "orch inspect %s"

@@ -115,3 +115,6 @@ const (
 
 // FilterFault begins the fault of a driver that cannot enforce networks. Nodes gossip a fault as text, so it keeps its spelling.
 const FilterFault = "networks cannot be isolated"
+
+// NotIsolated is the alert about containers that the filter of an isolated cluster does not cover.
+const NotIsolated Code = "tasks of %s on %s are not isolated, because they run on Docker's default bridge. Restart these jobs"

@@ -66,6 +66,9 @@ func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.
 	if d := a.MissingDomain(spec); d.Port != 0 {
 		return reason.New(reason.LateDomainPort, d.Port, d.Name+d.Path)
 	}
+	if port := a.MissingAuthPort(); port != 0 {
+		return reason.New(reason.LateAuthPort, port)
+	}
 	if port := a.MissingPort(spec); port != 0 {
 		return reason.New(reason.LatePort, port)
 	}

@@ -139,6 +139,8 @@ type Assignment struct {
 	RequiredPorts string `json:"answered,omitempty"`
 	// RequiredTargets is the same for domains: the container ports to which those lead that the old instance serves.
 	RequiredTargets string `json:"required_targets,omitempty"`
+	// RequiredAuth is the same for the container ports at which the old instance answers for forward-auth.
+	RequiredAuth string `json:"required_auth,omitempty"`
 	// PortsDeferred says that the attempt becomes good without those ports, and only its update waits for them. See
 	// [Assignment.DeferPorts].
 	PortsDeferred bool `json:"ports_deferred,omitempty"`

@@ -7,26 +7,25 @@ import (
 )
 
 // RequiresPorts reports whether the attempt has to listen on some port for the clients of the old instance.
-func (a *Assignment) RequiresPorts() bool { return a.RequiredPorts != "" || a.RequiredTargets != "" }
+func (a *Assignment) RequiresPorts() bool {
+	return a.RequiredPorts != "" || a.RequiredTargets != "" || a.RequiredAuth != ""
+}
 
 // DeferPorts takes the required ports out of the trial of the attempt, and leaves them to its update, which waits without a limit. That is
 // for a task that starts after the old one has stopped, and may have to convert data for hours; and for one whose ports may be those of
 // sidecars, which follow only a good task. Only domains and ingress ports of spec stay required, and only if keep accepts their target.
 func (a *Assignment) DeferPorts(spec *api.Job, keep func(target int) bool) {
-	var published, targets []uint16
+	var published []uint16
 	required := ParsePorts(a.RequiredPorts)
 	for _, p := range spec.Ports {
 		if p.Ingress() && IsTCP(p) && slices.Contains(required, p.Published) && keep(TargetOf(p)) {
 			published = append(published, uint16(p.Published))
 		}
 	}
-	for _, port := range ParsePorts(a.RequiredTargets) {
-		if keep(port) {
-			targets = append(targets, uint16(port))
-		}
-	}
+
 	a.RequiredPorts = formatPorts(published)
-	a.RequiredTargets = formatPorts(targets)
+	a.RequiredTargets = filterPorts(a.RequiredTargets, keep)
+	a.RequiredAuth = filterPorts(a.RequiredAuth, keep)
 	a.PortsDeferred = a.RequiresPorts()
 }
 

@@ -76,6 +76,21 @@ func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
 	return api.Domain{}
 }
 
+// RequireAuth sets a.RequiredAuth to those of the ports for forward-auth that are among the open ports of the old instance.
+func (a *Assignment) RequireAuth(ports []int, listens string) {
+	a.RequiredAuth = filterPorts(listens, func(port int) bool { return slices.Contains(ports, port) })
+}
+
+// MissingAuthPort returns a port of a.RequiredAuth on which the attempt does not listen yet, or 0.
+func (a *Assignment) MissingAuthPort() int {
+	for _, port := range ParsePorts(a.RequiredAuth) {
+		if !slices.Contains(ParsePorts(a.Listens), port) {
+			return port
+		}
+	}
+	return 0
+}
+
 // DomainPortsOnNode returns the ports that the domains of j name, if its container c is in the network of its node. Such a task publishes
 // nothing, so only they say where it listens. Ports 80 and 443 are left out, since the proxy would reach itself there. The job may be nil.
 func (j *Job) DomainPortsOnNode(c *runtime.Container) (ports []uint16) {

@@ -49,6 +49,17 @@ func formatPorts(ports []uint16) string {
 	return strings.Join(words, " ")
 }
 
+// filterPorts returns the ports of a list such as "80 443" that keep accepts.
+func filterPorts(list string, keep func(port int) bool) string {
+	var kept []uint16
+	for _, port := range ParsePorts(list) {
+		if keep(port) {
+			kept = append(kept, uint16(port))
+		}
+	}
+	return formatPorts(kept)
+}
+
 // ParsePorts parses a list of ports such as "80 443", as in Assignment.Listens. It skips words that are no port, which a later
 // release may write.
 func ParsePorts(listens string) []int {
@@ -82,7 +93,7 @@ func (a *Assignment) MissingPort(spec *api.Job) int {
 			return TargetOf(p)
 		}
 	}
-	return a.MissingDomain(spec).Port
+	return cmp.Or(a.MissingDomain(spec).Port, a.MissingAuthPort())
 }
 
 // IsTCP reports whether p is a TCP port, as it is by default.

@@ -38,6 +38,7 @@ type ProjectRelease struct {
 	Began    time.Time         `json:"began"`
 	Deployer string            `json:"deployer,omitempty"`
 	Commit   string            `json:"commit,omitempty"`
+	Subject  string            `json:"subject,omitempty"`
 	BackTo   int               `json:"back_to,omitempty"`
 	Services []ReleasedService `json:"services"`
 

@@ -51,6 +51,8 @@ func TestVerdicts(t *testing.T) {
 	type images = []catalog.Held
 	never, inProject := web(""), web("a")
 	never.Pull, inProject.Labels = "never", map[string]string{api.LabelProject: "shop"}
+	updating := never
+	updating.Updating = true
 	for name, c := range map[string]struct {
 		job      catalog.Job
 		images   images
@@ -67,11 +69,12 @@ func TestVerdicts(t *testing.T) {
 		"no digest, pulled":        {web(""), images{held("n1", "1", 1, "app:latest @a web")}, false, "a", "current"},
 		"no digest, one task old": {web(""), images{held("n1", "1", 2, "@b web"), held("n2", "2", 1, "@a web")}, false, "b",
 			"outdated " + update},
-		"no digest, between runs":   {web(""), images{held("n1", "1", 1, "app:latest @a")}, false, "b", "outdated " + update},
-		"no digest, a node is away": {web(""), images{held("n1", "1", 1, "app:latest @a web")}, true, "a", "unknown n2 is away"},
-		"no digest and no image":    {web(""), nil, false, "a", notHere},
-		"never pulled":              {never, images{held("n1", "1", 1, "app:latest @a web")}, false, "b", "current"},
-		"a stranger has the name":   {web("1"), images{held("n1", "1", 1, tag)}, false, "b", "current"},
+		"no digest, between runs":     {web(""), images{held("n1", "1", 1, "app:latest @a")}, false, "b", "outdated " + update},
+		"no digest, a node is away":   {web(""), images{held("n1", "1", 1, "app:latest @a web")}, true, "a", "unknown n2 is away"},
+		"no digest and no image":      {web(""), nil, false, "a", notHere},
+		"an old task beside a canary": {updating, images{held("n1", "1", 1, "app:old web"), held("n1", "2", 2, tag+" web")}, false, "", "current"},
+		"never pulled":                {never, images{held("n1", "1", 1, "app:latest @a web")}, false, "b", "current"},
+		"a stranger has the name":     {web("1"), images{held("n1", "1", 1, tag)}, false, "b", "current"},
 		"built again elsewhere": {web("1"), images{held("n1", "1", 1, tag), held("n2", "2", 2, tag)}, false, "",
 			push + "n2, then " + update},
 		"a node missed the push":  {web("2"), images{held("n1", "1", 1, tag), held("n2", "2", 2, tag)}, false, "", "current"},

@@ -12,7 +12,8 @@ import (
 // A Job is one whose image has a tag.
 type Job struct {
 	api.Job
-	Owners []api.NodeID // the nodes that have its tasks
+	Owners   []api.NodeID // the nodes that have its tasks
+	Updating bool         // some tasks still run another version
 }
 
 // blank returns what is known of the image of j without asking anybody.
@@ -34,11 +35,13 @@ type comparison struct {
 func (s Stock) compare(j Job) comparison {
 	c := comparison{job: j, name: parseName(j.Image)}
 	pinned := name{digest: j.Digest}
+	// The images of old tasks say nothing about the job's tag, and the tag of a build always means the same image.
+	byTasks := j.Digest == "" && !j.Updating && j.BuildID() == ""
 	for _, h := range s.Images {
 		if h.is(c.name) {
 			c.tagged = append(c.tagged, h)
 		}
-		if h.is(pinned) || j.Digest == "" && slices.Contains(h.Jobs, j.Name) {
+		if h.is(pinned) || byTasks && slices.Contains(h.Jobs, j.Name) {
 			c.running = append(c.running, h)
 		}
 	}

@@ -35,6 +35,7 @@ type claimant struct {
 	endings    chan Ending
 	ended      chan struct{}
 	report     atomic.Pointer[report]
+	deference  atomic.Pointer[addresses.Deference]
 
 	// Only the claimant's goroutine uses these.
 	nodeState string
@@ -66,6 +67,7 @@ func startClaimant(s *state.State, ip netip.Addr, nodeState string) *claimant {
 		nodeStates: make(chan string), endings: make(chan Ending), ended: make(chan struct{}),
 	}
 	c.report.Store(&report{role: notHeard})
+	c.deference.Store(&addresses.Deference{})
 	go c.run()
 	return c
 }
@@ -146,12 +148,23 @@ func (c *claimant) look() {
 	}
 	if c.port != nil {
 		c.claim.HasRouter = link.Router.IsValid()
-		c.do(c.claim.SetDraining(c.drains(), time.Now()))
+		c.do(c.claim.SetDraining(c.defers(c.claim.Holds()), time.Now()))
 	}
 }
 
-func (c *claimant) drains() bool {
-	return c.nodeState == world.StateDraining || c.nodeState == world.StateLeaving
+// defers reports whether the node wants the address only if no other node does.
+func (c *claimant) defers(holds bool) bool {
+	switch {
+	case isDraining(c.nodeState):
+		return true
+	case holds:
+		return c.deference.Load().AsHolder
+	}
+	return c.deference.Load().AsStandby
+}
+
+func isDraining(nodeState string) bool {
+	return nodeState == world.StateDraining || nodeState == world.StateLeaving
 }
 
 func (c *claimant) open() {
@@ -159,7 +172,7 @@ func (c *claimant) open() {
 	if c.why != nil {
 		return
 	}
-	c.claim = addresses.NewClaim(c.link.MAC, c.drains(), time.Now())
+	c.claim = addresses.NewClaim(c.link.MAC, c.defers(c.link.Assigned), time.Now())
 	if c.link.Assigned {
 		c.do(c.claim.Take(time.Now()))
 	}

@@ -39,15 +39,16 @@ const (
 
 // A Keeper is the part of a node that holds floating addresses. It implements [api.AddressKeeper].
 type Keeper struct {
-	state *state.State
+	state       *state.State
+	closedPorts func() int
 
 	mu        sync.Mutex // guards claimants
 	claimants map[netip.Addr]*claimant
 }
 
-// New returns the keeper of a node, and registers its RPC handler.
-func New(s *state.State) *Keeper {
-	k := &Keeper{state: s, claimants: map[netip.Addr]*claimant{}}
+// New returns the keeper of a node, and registers its RPC handler. ClosedPorts counts the ports that the agent cannot open.
+func New(s *state.State, closedPorts func() int) *Keeper {
+	k := &Keeper{state: s, closedPorts: closedPorts, claimants: map[netip.Addr]*claimant{}}
 	rpc.AddressRoles.Handle(s.RPC, k.serveRoles)
 	return k
 }
@@ -59,6 +60,7 @@ func (k *Keeper) KeepAddresses() (stop func(Ending)) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var following sync.WaitGroup
+	following.Go(func() { k.watchService(ctx) })
 	following.Go(func() {
 		for ctx.Err() == nil {
 			seen := k.state.Revisions.Of("")
@@ -115,9 +117,12 @@ func (k *Keeper) serveRoles(context.Context, rpc.Empty) (rpc.AddressRolesRespons
 	if k.state.Config.LAN == nil {
 		return rpc.AddressRolesResponse{Cannot: "is part of a lab, which leaves the machine's interfaces alone"}, nil
 	}
+	own := k.ownService()
 	roles := map[netip.Addr]addresses.Role{}
 	for ip, c := range k.all() {
-		roles[ip] = c.report.Load().at(time.Now())
+		role := c.report.Load().at(time.Now())
+		role.Service = own
+		roles[ip] = role
 	}
 	return rpc.AddressRolesResponse{Roles: roles}, nil
 }
@@ -136,7 +141,7 @@ var errNotReady = errors.New("is not ready")
 // whyUnfit returns why clients of a floating address would not be served by a node in that state, or nil.
 func whyUnfit(cfg *state.Config, nodeState string) error {
 	switch {
-	case cfg.HoldsAnyway:
+	case cfg.NoRealPorts:
 	case cfg.PublishOn.IsValid() && !cfg.PublishOn.IsUnspecified():
 		return errors.New("has --publish-on")
 	case cfg.NoDomains:

@@ -61,6 +61,7 @@ func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *ima
 	rpc.Report.Handle(s.RPC, m.serveReport)
 	rpc.Usage.Handle(s.RPC, m.serveUsage)
 	rpc.Stats.HandleStream(s.RPC, m.serveStats)
+	rpc.VersionStats.HandleStream(s.RPC, m.serveVersionStats)
 	rpc.Metrics.HandleStream(s.RPC, m.serveMetrics)
 	return m
 }

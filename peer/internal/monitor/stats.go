@@ -36,7 +36,14 @@ func (m *Monitor) Stats(ctx context.Context, f api.StatsFilter) (api.Stats, erro
 	if err != nil {
 		return api.Stats{}, err
 	}
-	out := api.Stats{Tasks: []api.TaskStats{}, Missing: []api.MissingStats{}, Canaries: withCanaries(w, f)}
+
+	out := api.Stats{Tasks: []api.TaskStats{}, Missing: []api.MissingStats{}}
+	if f.Versions {
+		out.Versions = m.versionStats(ctx, w, f, req)
+		return out, nil
+	}
+
+	out.Canaries = withCanaries(w, f)
 	var mu sync.Mutex // guards out
 	var calls sync.WaitGroup
 	for _, n := range nodes {

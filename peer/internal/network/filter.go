@@ -48,7 +48,7 @@ func (n *Network) CanFilter(ctx context.Context) error {
 	for {
 		err := n.filter.driver.CanFilter()
 		if err == nil {
-			return checkAllFiltered(state.Get(n.state, (*core.Core).Listing).Containers)
+			return n.checkAllFiltered()
 		}
 		if !errors.Is(err, runtime.ErrNetworkNotOpen) || !timing.Sleep(ctx, checkEvery) {
 			return err
@@ -57,20 +57,24 @@ func (n *Network) CanFilter(ctx context.Context) error {
 }
 
 // checkAllFiltered returns an error that names the jobs with containers which the filter would not cover, or nil.
-func checkAllFiltered(containers []action.Container) error {
-	var jobs []string
-	for _, h := range containers {
+func (n *Network) checkAllFiltered() error {
+	jobs := n.unfilteredJobs()
+	if len(jobs) == 0 {
+		return nil
+	}
+	return fmt.Errorf("some tasks run on Docker's default bridge, where they cannot be isolated. "+
+		"Let batch jobs finish, or replace the tasks with orch restart %s", strings.Join(jobs, " "))
+}
+
+// unfilteredJobs returns the sorted names of the jobs with containers outside the network that the filter covers.
+func (n *Network) unfilteredJobs() (jobs []string) {
+	for _, h := range state.Get(n.state, (*core.Core).Listing).Containers {
 		if h.OnDefaultBridge {
 			jobs = append(jobs, h.Labels.Job)
 		}
 	}
-	if len(jobs) == 0 {
-		return nil
-	}
-
 	slices.Sort(jobs)
-	names := strings.Join(slices.Compact(jobs), " ")
-	return fmt.Errorf("some tasks run on Docker's default bridge, where they cannot be isolated: replace them with orch restart %s", names)
+	return slices.Compact(jobs)
 }
 
 // Enforces reports whether isolation has taken effect on this node.

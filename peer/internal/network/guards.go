@@ -96,6 +96,9 @@ func (n *Network) whyLocked(w *world.World, s domains.Site) string {
 			service, _, _ := d.AuthService()
 			all = append(all, reason.New(reason.LockedByLogin, d.Name+d.Path, service).String())
 		}
+		if why := domains.WhyLoginFails(w, r); why != nil {
+			all = append(all, why.String())
+		}
 	}
 	return reason.Join(all...)
 }

@@ -9,7 +9,6 @@ package network
 import (
 	"context"
 	"io"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -67,6 +65,9 @@ func New(s *state.State, host *p2p.Config) (*Network, error) {
 	n.filter = filter{driver: state.DriverWith[runtime.NetworkDriver](s), stale: make(chan struct{}, 1), policy: n.loadPolicy()}
 	n.mesh = mesh.Open(n.meshConfig())
 	n.mesh.SetPolicy(n.filter.policy)
+	if old := n.cfg.Predecessor; old != nil {
+		n.mesh.InheritDenials(old.Denials, old.DenialsSince)
+	}
 	rpc.Isolation.HandleStream(s.RPC, n.serveIsolation)
 	rpc.ClosedPorts.Handle(s.RPC, n.serveClosedPorts)
 	if host == nil {
@@ -104,7 +105,7 @@ func (n *Network) meshConfig() mesh.Config {
 		Dial:        n.dialTask,
 		DialSession: n.dialSession,
 		Join:        joinConns,
-		Domains:     func(c net.Conn, port int) { n.proxy.Serve(c, port == api.HTTPSPort) },
+		Domains:     n.ServeDomains,
 		Log:         n.log,
 	}
 	if d := n.filter.driver; d != nil {

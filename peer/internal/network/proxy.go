@@ -1,6 +1,7 @@
 package network
 
 import (
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,7 +19,7 @@ import (
 func (n *Network) setDomains(w *world.World, services []api.NamedService) map[int]string {
 	sites := domains.Sites(w)
 	n.certifier.Set(w, sites)
-	if n.cfg.NoDomains {
+	if n.cfg.NoDomains && !n.cfg.NoRealPorts {
 		return nil
 	}
 	table := httpproxy.Table{Trusted: w.Index.DomainSettings.TrustedNetworks(), Links: n.retiredLinks.all()}
@@ -39,8 +40,14 @@ func (n *Network) setDomains(w *world.World, services []api.NamedService) map[in
 		table.Sites = append(table.Sites, site)
 	}
 	n.proxy.Set(table)
+	if n.cfg.NoDomains {
+		return nil
+	}
 	return domains.Ports(sites)
 }
+
+// ServeDomains takes over the connection of a client to a port of the domains.
+func (n *Network) ServeDomains(c net.Conn, port int) { n.proxy.Serve(c, port == api.HTTPSPort) }
 
 // routeOf returns r with those of the tasks of its job that are ready for it.
 func routeOf(w *world.World, r domains.Route, tasks []api.ServiceTask) httpproxy.Route {
@@ -55,9 +62,15 @@ func routeOf(w *world.World, r domains.Route, tasks []api.ServiceTask) httpproxy
 	case r.Runs:
 		route.To, _ = url.Parse(d.To) // after an error, the route leads nowhere
 	}
-	if j := w.Job(r.Job); j.HasCanaries() {
+
+	j := w.Job(r.Job)
+	route.Versions = map[httpproxy.Task]string{}
+	for _, t := range route.Tasks {
+		route.Versions[t] = versionOf(w, j, t.Attempt)
+	}
+	if j.HasCanaries() {
 		route.Trial = j.Hash
-		route.Canaries = slices.DeleteFunc(slices.Clone(route.Tasks), func(t httpproxy.Task) bool { return !isCanary(w, j, t.Attempt) })
+		route.Canaries = slices.DeleteFunc(slices.Clone(route.Tasks), func(t httpproxy.Task) bool { return route.Versions[t] != j.Hash })
 	}
 	return route
 }
@@ -85,18 +98,21 @@ func headersOf(d api.Domain) http.Header {
 	return h
 }
 
-// isCanary reports whether the named attempt, which may be the earlier instance of its slot, runs the current version of j.
-func isCanary(w *world.World, j *record.Job, attempt string) bool {
+// versionOf returns the template hash of the named attempt at a task of j, which may be the earlier instance of its slot, or "".
+func versionOf(w *world.World, j *record.Job, attempt string) string {
 	id, err := api.ParseTaskID(attempt)
 	a := w.Slots(j.Slot(id.Index))
 	switch {
 	case err != nil || a == nil:
-		return false
+		return ""
 	case a.Earlier != nil && a.Earlier.Epoch == id.Epoch:
-		return a.Earlier.Hash == j.Hash
+		return a.Earlier.Hash
 	}
-	return a.Hash == j.Hash
+	return a.Hash
 }
+
+// VersionStats returns the latest requests that this node has passed on, for each job and version, in any order.
+func (n *Network) VersionStats() []api.VersionStats { return n.proxy.VersionStats() }
 
 // CanaryStats returns the requests that this node has passed on for each job with canaries, in any order.
 func (n *Network) CanaryStats() []api.CanaryStats { return n.proxy.CanaryStats() }

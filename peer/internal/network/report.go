@@ -2,6 +2,7 @@ package network
 
 import (
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 )
@@ -14,7 +15,18 @@ func (n *Network) Conditions() []alerts.Condition {
 			out = append(out, alerts.Condition{Fact: alerts.ClosedPort{Job: job, Port: port, Why: why}})
 		}
 	}
+	if jobs := n.unfilteredJobs(); len(jobs) > 0 && n.IsIsolated() {
+		out = append(out, alerts.Condition{Fact: alerts.UnfilteredJobs{Jobs: reason.List(jobs).String()}})
+	}
 	return out
+}
+
+// ClosedPorts counts the ingress ports and ports of domains that this node has failed to open.
+func (n *Network) ClosedPorts() (count int) {
+	for _, ports := range n.mesh.Unopened() {
+		count += len(ports)
+	}
+	return count
 }
 
 // ServiceStats returns the counts of the connections that this node has carried, by job.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/catalog"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -51,13 +52,23 @@ func (rq *Requests) OutdatedImages(ctx context.Context, refresh bool) (api.Image
 	var jobs []catalog.Job
 	for _, spec := range lastingJobs(w) {
 		if spec.CanPin() {
-			jobs = append(jobs, catalog.Job{Job: *spec, Owners: w.NodesOfJob(spec.Name)})
+			jobs = append(jobs, catalog.Job{Job: *spec, Owners: w.NodesOfJob(spec.Name), Updating: hasOldTasks(w, w.Job(spec.Name))})
 		}
 	}
 	if refresh {
 		return rq.checker.Refresh(ctx, jobs)
 	}
 	return rq.checker.Remembered(jobs), nil
+}
+
+// hasOldTasks reports whether a task of j may still run another version.
+func hasOldTasks(w *world.World, j *record.Job) bool {
+	for _, a := range w.Index.Slots[j.Spec.Name] {
+		if !a.State.Final() && (a.Hash != j.Hash || a.Replaces != "") {
+			return true
+		}
+	}
+	return false
 }
 
 // askRegistry returns the digest that the registry has for the tag of an image.

@@ -48,17 +48,27 @@ type logReader struct {
 	options api.LogOptions
 	each    func(api.LogLine) error
 
-	events  chan logEvent
-	readers sync.WaitGroup
-	merge   logMerge
-	begun   map[string]*logSource // by run
-	latest  map[string]*logSource // by log: the run that began last
-	more    bool                  // the named tasks may run again
-	seen    string                // revision of the named tasks when they were last looked at
-	skipped int                   // how often it has not changed since
-	anyRead bool                  // a source could be read, so faults are sent between its lines
-	faults  []api.LogLine         // not sent yet: if no source can be read, they are the error
+	events   chan logEvent
+	readers  sync.WaitGroup
+	merge    logMerge
+	begun    map[string]*logSource     // by run
+	latest   map[string]*logSource     // by log: the run that began last
+	attempts map[attemptKey]*logSource // by attempt: likewise
+	began    time.Time
+	more     bool          // the named tasks may run again
+	seen     string        // revision of the named tasks when they were last looked at
+	skipped  int           // how often it has not changed since
+	anyRead  bool          // a source could be read, so faults are sent between its lines
+	faults   []api.LogLine // not sent yet: if no source can be read, they are the error
 }
+
+// An attemptKey identifies an attempt even after its slot's record has ceased to name its container.
+type attemptKey struct {
+	id          api.TaskID
+	incarnation int64
+}
+
+func (t logTask) attempt() attemptKey { return attemptKey{t.id, t.incarnation} }
 
 // A logEvent is a line of a source, or its end. If it is neither, it says that the node of the source has responded.
 type logEvent struct {
@@ -78,10 +88,14 @@ func (rq *Requests) Logs(ctx context.Context, names []string, o api.LogOptions, 
 }
 
 func (rq *Requests) newLogReader(catalog logCatalog, o api.LogOptions, each func(api.LogLine) error) *logReader {
-	o.Project = "" // the catalog has it
+	o.Project = ""                                       // the catalog has it
+	if !o.Until.IsZero() && o.Until.Before(time.Now()) { // there is nothing to follow, and the deadline would cut the old lines short
+		o.Follow = false
+	}
 	return &logReader{
 		catalog: catalog, node: rq.cfg.Name, options: o, each: each,
 		events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{},
+		attempts: map[attemptKey]*logSource{}, began: time.Now(),
 	}
 }
 
@@ -303,27 +317,57 @@ func (r *logReader) startNew(ctx context.Context) error {
 	}
 	for _, t := range tasks {
 		old := r.begun[t.run]
+		if old != nil { // a rollback gives a container that still runs a new attempt
+			r.attempts[t.attempt()] = old
+		}
 		unread := old == nil || old.away && t.alive
 		if t.run == "" || len(r.merge.open) >= maxSources || !unread {
 			continue
 		}
-		o := r.laterOptions()
-		before := cmp.Or(old, r.latest[t.log])
-		switch {
-		case before == nil:
-		case old == nil && slices.Contains(r.merge.open, before):
+
+		before := r.sourceBefore(t)
+		if old == nil && slices.Contains(r.merge.open, before) {
 			r.seen = "" // look again soon
 			continue
-		case !before.last.IsZero():
-			o.Since = before.last.Add(1)
-		case old == nil && before.answered && t.started.Add(-startNoted).After(o.Since): // no line of the earlier run was asked for
-			o.Since = t.started.Add(-startNoted)
 		}
-		if err := r.start(ctx, t, o); err != nil {
+		if err := r.start(ctx, t, r.optionsAfter(before, t)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// sourceBefore returns the source that has last read the log of t, or nil.
+func (r *logReader) sourceBefore(t logTask) *logSource {
+	if s := cmp.Or(r.begun[t.run], r.latest[t.log]); s != nil {
+		return s
+	}
+
+	// While the next attempt starts, the last one is known only by its epoch.
+	if s := r.attempts[t.attempt()]; s != nil && t.id.Job != "" && (t.log == "" || s.task.log == "") {
+		return s
+	}
+	return nil
+}
+
+// optionsAfter returns the options for reading those lines of t that the source before, which may be nil, has neither read nor skipped.
+func (r *logReader) optionsAfter(before *logSource, t logTask) api.LogOptions {
+	o := r.laterOptions()
+	var since time.Time
+	switch {
+	case before == nil:
+	case !before.last.IsZero():
+		since = before.last.Add(1)
+	case before.answered && t.started.After(before.task.started) && before.task.log != "": // the container has restarted
+		since = t.started.Add(-startNoted)
+	case r.options.Tail == 0:
+		since = r.began
+	}
+
+	if since.After(o.Since) {
+		o.Since = since
+	}
+	return o
 }
 
 // laterOptions returns the options for a source that appears while the caller follows.
@@ -340,10 +384,11 @@ func (r *logReader) laterOptions() api.LogOptions {
 // start starts to read one run. If its node is dead, it says so at once.
 func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) error {
 	s := &logSource{task: t, taken: make(chan struct{}, 1), until: time.Now().Add(sourceWait)}
-	if old := cmp.Or(r.begun[t.run], r.latest[t.log]); old != nil {
+	if old := r.sourceBefore(t); old != nil {
 		s.resumed, s.last = r.begun[t.run] != nil, old.last
 	}
 	r.begun[t.run] = s
+	r.attempts[t.attempt()] = s
 	if t.log != "" {
 		r.latest[t.log] = s
 	}

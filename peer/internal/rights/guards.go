@@ -6,27 +6,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// AuthService returns the one of jobs that the forward-auth of d means in a project, or nil. The name of another project's service has
-// to include that project, so that nobody can step in for a missing service and let clients in.
-func AuthService(project string, d api.Domain, jobs []*api.Job) *api.Job {
-	name, _, _ := d.AuthService()
-	short, in, _ := strings.Cut(name, ".")
-	in = cmp.Or(in, project, api.DefaultProject)
-	for _, means := range []func(*api.Job) bool{
-		func(j *api.Job) bool { return projectOf(j) == in && j.Name == short },
-		func(j *api.Job) bool { return projectOf(j) == in && j.NameInProject() == short },
-		func(j *api.Job) bool { return projectOf(j) == in && slices.Contains(aliases(j), short) },
-		func(j *api.Job) bool { return j.Name == name && j.NameInProject() != name },
-	} {
-		if at := slices.IndexFunc(jobs, func(j *api.Job) bool { return !record.LifecycleOf(j).Batch && means(j) }); at >= 0 {
-			return jobs[at]
-		}
-	}
-	return nil
-}
 
 // mayUseOptions returns a Forbidden error unless the token who may use the server, the secret and the service that d, a domain of next,
 // names. Its projects may go on with what an admin has given them.
@@ -62,7 +42,7 @@ func (c *Cluster) mayAsk(who api.Token, next *api.Job, d api.Domain) bool {
 			jobs = append(jobs, j.Versions[0])
 		}
 	}
-	if service := AuthService(next.Project(), d, jobs); service != nil {
+	if service := d.AuthJob(next.Project(), jobs); service != nil {
 		return who.Has(*service) || api.Attachment{Networks: next.Networks()}.Reaches(api.Attachment{Networks: service.Networks()})
 	}
 	name, _, _ := d.AuthService() // a deploy may be about to create it

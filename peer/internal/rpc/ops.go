@@ -28,6 +28,8 @@ var (
 	ReplicaState = Op[VolumesRequest, ReplicaStateResponse]{name: "copied", protocol: dataProtocol}
 	// ListReplicas returns the snapshot times of a node's replicas of a volume group, or of all its replicas if no volume is named.
 	ListReplicas = Op[VolumesRequest, VolumesResponse]{name: "copies", protocol: dataProtocol}
+	// VolumeSizes returns the sizes of the named volumes that a node has, as far as it has measured them.
+	VolumeSizes = Op[Empty, VolumeSizesResponse]{name: "volume-sizes", protocol: dataProtocol}
 	// ListSnapshots returns the earlier snapshots that a node's replica of one volume can restore.
 	ListSnapshots = Op[VolumesRequest, VolumesResponse]{name: "past", protocol: dataProtocol}
 	// ReplicateNow asks the primary of one volume to update the caller's replica at once.
@@ -92,6 +94,8 @@ var (
 	Usage = Op[Empty, UsageResponse]{name: "usage", protocol: readProtocol}
 	// Stats lists what the running tasks of a node use.
 	Stats = Op[StatsRequest, StatsResponse]{name: "stats", protocol: readProtocol}
+	// VersionStats lists the latest requests that a node has passed on, by job and version.
+	VersionStats = Op[StatsRequest, VersionStatsResponse]{name: "version-stats", protocol: readProtocol}
 	// Metrics returns the metrics of a node for Prometheus.
 	Metrics = Op[Empty, MetricsResponse]{name: "metrics", protocol: readProtocol}
 	// ClosedPorts asks a node which ingress ports it cannot open.

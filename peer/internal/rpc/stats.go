@@ -19,3 +19,13 @@ type StatsResponse struct {
 type MetricsResponse struct {
 	Text []byte `json:"text,omitempty"`
 }
+
+// VersionStatsResponse has some of the counts that [VersionStats] asks for.
+type VersionStatsResponse struct {
+	Versions []api.VersionStats `json:"versions,omitempty"`
+}
+
+// VolumeSizesResponse answers [VolumeSizes].
+type VolumeSizesResponse struct {
+	Sizes map[string]api.Bytes `json:"sizes,omitempty"` // by volume
+}

@@ -77,7 +77,7 @@ type Config struct {
 	Now         func() time.Time // the wall clock that gives replicas of volumes their snapshot times
 	MaxRecords  int              // how many records the table takes
 	Bug         planted.Bug      // a rule that the core breaks
-	HoldsAnyway bool             // PublishOn and NoDomains only keep real ports closed, and do not rule out floating addresses
+	NoRealPorts bool             // PublishOn and NoDomains only keep real ports closed, and rule out neither floating addresses nor the proxy
 	Host        host.Host
 	Transport   memberlist.Transport
 	Dial        presence.DialFunc

@@ -62,6 +62,7 @@ type Manager struct {
 	views     views
 	mounted   atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
 	inspector *inspector
+	sizes     volumeSizes
 
 	mountsMu     sync.Mutex // held while Mounted is written to disk; taken before the core
 	engineMu     sync.Mutex // held while the id of the container engine is read or written; taken before the core
@@ -115,6 +116,7 @@ func (m *Manager) registerHandlers() {
 	rpc.RequestLeases.Handle(e, m.serveLeaseRequests)
 	rpc.ReplicaState.Handle(e, m.serveReplicaState)
 	rpc.ListReplicas.Handle(e, m.serveListReplicas)
+	rpc.VolumeSizes.Handle(e, m.serveVolumeSizes)
 	rpc.ListSnapshots.Handle(e, m.serveListSnapshots)
 	rpc.ReplicateNow.Handle(e, m.serveReplicateNow)
 	rpc.Promote.Handle(e, m.servePromote)

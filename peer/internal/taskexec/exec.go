@@ -142,11 +142,14 @@ func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient
 		x.noteProgram(k, false)
 	}
 	end, err := run(ctx, container, q.Exec, c)
+	if errors.Is(err, runtime.ErrLeftRunning) {
+		log.WithError(err).Warn("the command goes on without its client")
+	}
 	switch {
 	case err == nil && q.Exec.Main && end.ExitCode == 0:
 		x.noteProgram(k, true)
-	case errors.Is(err, runtime.ErrLeftRunning):
-		log.WithError(err).Warn("the command goes on without its client")
+	case err != nil && x.state.Ctx.Err() != nil: // the driver's error would blame the engine
+		return end, api.Errorf(api.NodeUnreachable, "the agent of node %s was stopped or reloaded while the command ran", x.state.Config.Name)
 	case errors.Is(err, runtime.ErrNotFound):
 		return end, gone
 	}

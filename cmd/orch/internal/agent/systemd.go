@@ -80,7 +80,7 @@ func (a *agent) handOver(ctx context.Context) bool {
 	a.detachDrivers()
 	staying, end := reload.Stay(ctx, a.dir, a.node.Boot, a.node.to.secret)
 	a.ended = append(a.ended, a.node.Boot)
-	node := reload.Node{Boots: a.ended[max(0, len(a.ended)-maxEnded):], Peers: h.old.Peers}
+	node := h.old.Node(a.ended[max(0, len(a.ended)-maxEnded):])
 	own := reload.NewPredecessor(node, func() (reload.Listeners, error) { return h.old.Retire(staying), nil })
 	a.draining.Go(func() {
 		defer end()

@@ -85,6 +85,7 @@ func WithClient(env *Env, cmd *cobra.Command, do func(context.Context, Client) e
 		return err
 	}
 	err = do(cmd.Context(), c)
+	err = adviseOnName(env, cmd, c, err)
 	fmt.Fprint(env.Stderr, viewWarning(c)+plainWarning(c))
 	CloseClient(c)
 	return adviseOnContext(env, cmd, err)

@@ -11,10 +11,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
 // completionTimeout is how long shell completion waits for names from the cluster.
 const completionTimeout = time.Second
+
+// loginTimeout is added to completionTimeout if the cluster is reached through SSH.
+const loginTimeout = 5 * time.Second
 
 // A NameKind is a kind of name that an argument or a flag takes, and that a shell can complete from the cluster.
 type NameKind int
@@ -176,7 +180,13 @@ func CompleteFrom(env *Env, how cobra.ShellCompDirective, list func(context.Cont
 			return nil, how
 		}
 		defer CloseClient(c)
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
+
+		timeout := completionTimeout
+		target, _ := FindTarget(env, cmd) // Dial has succeeded with it
+		if slices.ContainsFunc(target.Addresses, func(address string) bool { return strings.HasPrefix(address, ssh.Scheme) }) {
+			timeout += loginTimeout
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 		defer cancel()
 		return offer(list(ctx, c), args, typed), how
 	}

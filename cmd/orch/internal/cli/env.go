@@ -55,6 +55,7 @@ type Env struct {
 	NoCompletion bool
 
 	logins    logins
+	hints     *hintWriter                   // nil unless a flag has chosen the cluster
 	notice    atomic.Pointer[func() string] // returns the line of AnnounceContext
 	announced sync.Once
 	answering atomic.Pointer[string] // the address of a context that was last found in its cluster

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -77,7 +78,7 @@ func DidYouMean(prefix, word string, cmd *cobra.Command) string {
 	if len(word) < 3 {
 		cmd.SuggestionsMinimumDistance = 1
 	}
-	similar := cmd.SuggestionsFor(word)
+	similar := slices.Compact(cmd.SuggestionsFor(word)) // cobra lists a command twice if its SuggestFor matches too
 	if word == "" || len(similar) == 0 || len(similar) > 3 {
 		return ""
 	}

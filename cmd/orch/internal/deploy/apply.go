@@ -160,6 +160,9 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 		return nil
 	}
 	err = j.UntilReached(ctx, old)
+	if err == nil {
+		return d.checkRequests(ctx, c, s, w)
+	}
 	if errors.Is(err, exit.Status(exit.Failed)) && s.Job.Type == api.ServiceJob && endedWell(ctx, c, s.Job.Name) {
 		fmt.Fprintf(screen, "%s ended by itself, without an error. If it is to run only once, write restart: on-failure in the file\n",
 			s.Job.Name)

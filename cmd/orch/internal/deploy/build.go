@@ -63,7 +63,7 @@ func (b Build) Run(env *cli.Env, cmd *cobra.Command) error {
 		note := builtNote{OfFiles: ofFiles[i], Hash: hashOf(s), Platform: d.platformOf(s)}
 		id, err := d.build(ctx, s)
 		if err == nil && b.Push && s.Job.Image != s.Job.Name {
-			err = d.dockerTo(ctx, nil, nil, env.Stderr, "push", s.Job.Image)
+			err = d.dockerTo(ctx, nil, nil, env.RawStderr(), "push", s.Job.Image)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)

@@ -62,6 +62,7 @@ type command struct {
 	plan       compose.Plan
 	dir        string               // the project's directory
 	jobs       map[string]api.Job   // the project's jobs that the cluster has already, by name
+	others     []api.Job            // the jobs outside the project
 	self       api.Node             // the node that answers the requests; zero until a step needs it
 	host       api.Node             // the node whose paths the services mount: that of the plan's NodeDir, or else self
 	remote     bool                 // self is not this machine, as on a laptop or in CI
@@ -84,6 +85,7 @@ type command struct {
 
 	lock      *projectLock                   // nil if no release is recorded
 	commit    string                         // of the git checkout with the files
+	subject   string                         // of that commit
 	described map[string]api.DeployedService // by job: what the release says of its service
 	releases  []api.ProjectRelease           // of the project, once the command has ended its own
 
@@ -171,7 +173,7 @@ codes are those of orch run.`,
 	f.IntVar(&d.canary, "canary", 0,
 		"replace only `N` tasks of each changed service that has more, and wait for orch promote; 0 replaces all")
 	f.BoolVarP(&d.detach, "detach", "d", false, "wait only for services on which others depend")
-	f.BoolVar(&d.atomic, "atomic", false, "go back to the last good release if a service fails or the time is up")
+	f.BoolVar(&d.atomic, "atomic", false, "go back to the last good release if a service fails, answers only with errors, or the time is up")
 	WithImageFlag(cmd, &d.withImage, "--atomic")
 	f.Var(&d.timeout, "timeout", "how long to wait for each service; 0 waits for ever")
 	cmd.ValidArgsFunction = d.completeArguments
@@ -218,6 +220,7 @@ func (d *command) deploy(ctx context.Context, cmd *cobra.Command, c cli.Client) 
 		return err
 	}
 	d.printCopies()
+	d.warnOfDowntime()
 	for _, job := range d.plan.Jobs() {
 		jobview.WarnOfDayFields(d.env, job.Schedule)
 	}
@@ -245,6 +248,9 @@ func (d *command) deploy(ctx context.Context, cmd *cobra.Command, c cli.Client) 
 	before := slices.Collect(maps.Values(d.jobs))
 	err := d.applyAsRelease(ctx, cmd, c)
 	jobview.WarnOfLostGuards(ctx, d.env, c, before...)
+	if d.prune {
+		jobview.WarnOfLostLogins(ctx, d.env, c, before...)
+	}
 	jobs := d.plan.Jobs()
 	jobview.WarnOfBarePriority(ctx, d.env, c, reserve, jobs...)
 	if err != nil {
@@ -295,7 +301,9 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 		d.say("warning: give the project another name with -p. With this one, no container could reach hosts of the internet such as %s, which means a service", name)
 	}
 	d.keepCopies()
+	d.noteFormerAuthPorts()
 	steps := []func(context.Context, cli.Client) error{
+		d.checkExternalSecrets,
 		d.nameAnonymous,
 		d.checkPlatforms,
 		d.findNetworkOwners,
@@ -314,6 +322,7 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 		d.checkWrites,
 		d.checkPaths,
 		d.checkData,
+		d.warnOfMisfits,
 	}
 	for _, step := range steps {
 		if err := step(ctx, c); err != nil {
@@ -333,10 +342,13 @@ func (d *command) readJobs(ctx context.Context, c cli.Client) error {
 		return fmt.Errorf("cannot %s %s: %w", d.purpose, d.plan.Project, err)
 	}
 	d.jobs = map[string]api.Job{}
+	d.others = nil
 	for _, job := range all {
 		own := job.Labels[api.LabelProject] == d.plan.Project
 		if own {
 			d.jobs[job.Name] = job
+		} else {
+			d.others = append(d.others, job)
 		}
 		if !own && d.plan.Has(job.Name) {
 			return api.Errorf(api.JobExists, "there is a job %s already that does not belong to the project %s", job.Name, d.plan.Project).

@@ -264,7 +264,7 @@ func (d *command) dockerTo(ctx context.Context, env []string, stdin io.Reader, s
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin = stdin
 	cmd.Stdout = stdout
-	cmd.Stderr = d.env.Stderr
+	cmd.Stderr = d.env.RawStderr()
 	cmd.Env = slices.Concat(d.env.Environ(), env)
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("docker %s: %w", args[0], err)

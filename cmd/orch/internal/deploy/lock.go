@@ -152,5 +152,12 @@ func explainOldNode(c cli.Client, err error) error {
 // whoAmI returns the user and the machine that run the command, such as "ann@laptop".
 func whoAmI(env *cli.Env) string {
 	host, _ := os.Hostname() // the user alone will do
-	return strings.Trim(cmp.Or(env.Getenv("SUDO_USER"), env.Getenv("USER"))+"@"+host, "@")
+
+	// In CI, the account is that of the runner, and a variable names the person who has triggered the job.
+	for _, key := range []string{"GITHUB_ACTOR", "GITLAB_USER_LOGIN", "CIRCLE_USERNAME", "BUILDKITE_BUILD_CREATOR", "SUDO_USER", "USER"} {
+		if user := env.Getenv(key); user != "" {
+			return strings.TrimSuffix(user+"@"+host, "@")
+		}
+	}
+	return host
 }

@@ -93,9 +93,9 @@ func (d *command) notHere(ctx context.Context, c cli.Client, s *compose.Service)
 		need = fmt.Sprintf("start on this machine, which has %s of its volume %s", s.Adopts[0].Directory(), s.Adopts[0].Source)
 	}
 	return api.Errorf(api.Invalid, "%s has to %s. But the node that answers, %s, is another machine", s.Name, need, d.self.Name).
-		WithHint("name a node and the directory of the project there: write %s: %s at the top of the file, or add --node-directory %[2]s. "+
-			"Or run orch deploy on a node, or use named volumes. "+
-			"A directory of the project that all services mount with :ro is sent from here",
+		WithHint("for code or configuration, add :ro to all mounts of the directory, and orch sends its files to the nodes. "+
+			"For data, use a named volume, or a directory on a node, which starts empty: "+
+			"write %s: %s at the top of the file, or add --node-directory %[2]s. Or deploy from a node",
 			compose.NodeDirKey, d.likelyNodeDir(ctx, c, s))
 }
 

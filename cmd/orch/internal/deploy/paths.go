@@ -183,7 +183,7 @@ func (p hostPath) notSent() string {
 	if !hasFiles(p.original) {
 		return ""
 	}
-	return fmt.Sprintf(". The files in %s of this machine are not sent", p.original)
+	return fmt.Sprintf(". The files in %s of this machine are not sent, unless you mount it with :ro", p.original)
 }
 
 func hasFiles(dir string) bool {

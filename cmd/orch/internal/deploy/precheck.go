@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -60,4 +61,56 @@ func notAdmin(ctx context.Context, c cli.Client) bool {
 	defer cancel()
 	_, err := c.Tokens(ctx) // only admins may list them
 	return api.CodeOf(err) == api.Forbidden
+}
+
+// checkExternalSecrets fails if the deploy would wait for a service that mounts a secret which the cluster lacks. Otherwise the secret can
+// be created later, so it only warns.
+func (d *command) checkExternalSecrets(ctx context.Context, c cli.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+
+	for _, name := range slices.Sorted(maps.Keys(d.plan.External)) {
+		users := slices.DeleteFunc(d.plan.Jobs(), func(j api.Job) bool { return !j.UsesSecret(name) })
+		if _, err := c.Secret(ctx, name); api.CodeOf(err) != api.SecretNotFound || len(users) == 0 {
+			continue
+		}
+
+		missing := d.plan.External[name]
+		missing.Text = fmt.Sprintf("the external secret %q does not exist", name)
+		if d.detach || !slices.ContainsFunc(users, startsAtOnce) {
+			d.say("warning: %s. Tasks wait until you create it: orch secret create %s FILE", missing, name)
+			continue
+		}
+		return api.Errorf(api.SecretNotFound, "cannot deploy %s, and nothing was changed: %s", d.plan.Project, missing).
+			WithHint("check the name with orch secret ls, or create it: orch secret create %s FILE", name)
+	}
+	return nil
+}
+
+// startsAtOnce reports whether job gets tasks as soon as it is written.
+func startsAtOnce(job api.Job) bool {
+	return job.Schedule == "" && (job.Replicas > 0 || job.Type == api.GlobalJob)
+}
+
+// warnOfMisfits warns of the services that no node could run even if it were empty. A suitable node may be about to join, so the deploy
+// continues.
+func (d *command) warnOfMisfits(ctx context.Context, c cli.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot list nodes: %w", err)
+	}
+
+	for _, s := range d.plan.Services {
+		allowed := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return s.Job.Misfit(n.Traits()) != "" })
+		switch {
+		case !startsAtOnce(s.Job) || len(nodes) == 0:
+		case len(allowed) == 0:
+			d.say("warning: %s cannot start: no node meets its constraints (%s: %s)", s.Name, nodes[0].Name, s.Job.Misfit(nodes[0].Traits()))
+		case !slices.ContainsFunc(allowed, func(n api.Node) bool { return s.Job.Resources.Fits(n.Capacity) }):
+			d.say("warning: %s cannot start: it reserves more CPUs or memory than any suitable node has", s.Name)
+		}
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -34,9 +35,10 @@ func (d *command) applyAsRelease(ctx context.Context, cmd *cobra.Command, c cli.
 }
 
 func (d *command) beginRelease(ctx context.Context) error {
-	begin := api.ReleaseBegin{Deploy: d.lock.deploy, Commit: d.commit}
+	begin := api.ReleaseBegin{Deploy: d.lock.deploy, Commit: d.commit, Subject: d.subject}
 	if d.purpose == toRollBack {
 		begin.BackTo, begin.Commit = d.target.Number, d.target.Commit
+		begin.Subject = d.target.Subject
 	}
 	for _, s := range d.plan.Services {
 		begin.Services = append(begin.Services, d.described[s.Job.Name])
@@ -44,6 +46,10 @@ func (d *command) beginRelease(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	_, err := d.lock.BeginRelease(ctx, d.plan.Project, begin)
+	if api.CodeOf(err) == api.UnknownField { // the node runs an earlier release
+		begin.Subject = ""
+		_, err = d.lock.BeginRelease(ctx, d.plan.Project, begin)
+	}
 	return err
 }
 
@@ -98,6 +104,7 @@ func (d *command) undo(ctx context.Context, cmd *cobra.Command, c cli.Client) er
 // describe notes what the files say of the services, before builds rename their images.
 func (d *command) describe() {
 	d.commit = commitOf(d.dir)
+	d.subject = subjectOf(d.dir)
 	d.described = map[string]api.DeployedService{}
 	for _, s := range d.plan.Services {
 		described := api.DeployedService{Name: s.Name, Job: s.Job.Name, Image: s.Job.Image, DependsOn: map[string]string{}}
@@ -122,6 +129,19 @@ func commitOf(dir string) string {
 		return ""
 	}
 	return strings.TrimSpace(string(out))
+}
+
+// subjectOf returns the subject of the commit of the git checkout that has dir, or "".
+func subjectOf(dir string) string {
+	root := checkoutOf(dir)
+	if root == "" {
+		return ""
+	}
+	out, err := exec.Command("git", "--git-dir", filepath.Join(root, ".git"), "log", "-1", "--no-show-signature", "--format=%s").Output()
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%.100s", strings.TrimSpace(string(out))) // 100 characters fit the API's limit in any script
 }
 
 // Releases lists the releases of a project. It fails if there is no such project, or if the node keeps no releases.

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -74,11 +75,45 @@ func (d *command) rollBack(ctx context.Context, cmd *cobra.Command, c cli.Client
 	if d.dryRun {
 		return d.printDryRun(ctx, cmd, c)
 	}
-	d.say("%s goes back to release %d", d.plan.Project, d.target.Number)
 	if err := d.stopFailing(ctx, c); err != nil {
 		return err
 	}
+	if d.skipsRollback(ctx, c) {
+		return nil
+	}
+
+	d.say("%s goes back to release %d", d.plan.Project, d.target.Number)
+	defer jobview.WarnOfLostGuards(ctx, d.env, c, d.storedJobs()...)
 	return d.applyAsRelease(ctx, cmd, c)
+}
+
+// skipsRollback reports whether the target still runs after a failed deploy, so that there is nothing to roll back. If so, it tells the
+// user, who may have meant the release before.
+func (d *command) skipsRollback(ctx context.Context, c cli.Client) bool {
+	needsWrite := func(job api.Job) bool {
+		now := d.jobs[job.Name]
+		isWell := now.Status != nil && now.Status.State == api.JobRunning || now.Schedule != ""
+		return !isWell || len(job.Differs(now)) > 0
+	}
+	if d.atomic || len(d.orphans()) > 0 || slices.ContainsFunc(d.plan.Jobs(), needsWrite) {
+		return false
+	}
+
+	all, err := Releases(ctx, c, d.plan.Project, api.ReleaseQuery{})
+	if err != nil || len(all) == 0 {
+		return false
+	}
+	good := stillRunning(all, d.storedJobs())
+	if good == nil || good.Number != d.target.Number {
+		return false
+	}
+
+	d.say("%s already runs release %d, so there is nothing to roll back", d.plan.Project, good.Number)
+	at := slices.IndexFunc(all, func(r api.ProjectRelease) bool { return r.Number == good.Number })
+	if earlier := wayBack(all[at:]); earlier != 0 {
+		d.say("To return to the release before it: orch rollback -p %s %d", d.plan.Project, earlier)
+	}
+	return true
 }
 
 // checkRollback reads d.target, makes d.plan of it, and fails if the cluster lacks something that it needs.

@@ -55,6 +55,7 @@ func (d *command) planRollback(facts rollbackFacts) error {
 			d.plan.Disabled = append(d.plan.Disabled, name)
 		}
 	}
+	d.keepLogins(facts.history)
 	orderServices(d.plan.Services, d.target.Services)
 	return d.checkImagesOfData()
 }
@@ -102,7 +103,8 @@ func (d *command) planService(s *rollbackService, history releaseHistory) {
 	if jobspec.KeepCopies(&job, now) || job.Copies > s.target.Copies {
 		d.say("%s keeps the copies of its data: orch update %s --copies %d ends them", s.name, job.Name, s.target.Copies)
 	}
-	if jobspec.KeepGuards(&job, now, d.storedJobs()...) {
+	restored := jobspec.RestoreGuards(&job, d.laterDomains(history))
+	if jobspec.KeepGuards(&job, now, d.storedJobs()...) || restored {
 		d.say(jobspec.KeptGuards, job.Name)
 	}
 	if warning := jobspec.UnpinnedWarning(job, now); warning != "" {

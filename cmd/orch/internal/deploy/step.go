@@ -63,8 +63,13 @@ func runStep(ctx context.Context, w *progress.Waiter, job api.Job) (stepEnd, err
 // awaitStep waits for the end of the run that the stored job stands for, and prints why if it does not succeed. A task on a node that is
 // out of reach has not ended. An attended job succeeds once its container runs.
 func awaitStep(ctx context.Context, w *progress.Waiter, job api.Job) (stepEnd, error) {
-	watch := &stepWatch{w: w, job: job, placedAt: w.Now()}
+	watch := &stepWatch{w: w, job: job, placedAt: w.Now(), output: newStepOutput(ctx, w)}
 	err := w.Poll(ctx, watch.poll)
+	if err == nil && watch.end != stepMayRun {
+		watch.output.drain()
+	}
+	printed := watch.output.stop()
+
 	name := job.Name
 	switch {
 	case err != nil:
@@ -73,7 +78,9 @@ func awaitStep(ctx context.Context, w *progress.Waiter, job api.Job) (stepEnd, e
 		return stepMayRun, api.Errorf(api.Stale, "%s was started again by somebody meanwhile", name).WithHint("deploy again")
 	case watch.end == stepFailed:
 		tell(w, "%s has not succeeded (%s). orch logs %[1]s", name, watch.state)
-		w.PrintFailure(ctx, name)
+		if !printed {
+			w.PrintFailure(ctx, name)
+		}
 		return stepFailed, exit.Status(exit.Failed)
 	case watch.end == stepUnplaced:
 		tell(w, "no node takes %s (%s)", name, watch.state)
@@ -100,6 +107,7 @@ type stepWatch struct {
 	placedAt time.Time // when a node last had a task of it, or the wait began
 	state    string    // how its first task stands that is not complete
 	end      stepEnd
+	output   *stepOutput // nil prints none
 }
 
 // poll reads the tasks of the step, and reports whether s.end is final.
@@ -117,6 +125,12 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
 		return false, err
 	}
+	for _, t := range tasks {
+		if s.output != nil && !s.job.Attended && t.Life == s.job.CreatedAt.UnixMilli() {
+			s.output.follow(t)
+		}
+	}
+
 	calledOff := removed || progress.Status{Job: job}.Stopped()
 	done, active, pending := s.count(tasks, calledOff)
 	switch {

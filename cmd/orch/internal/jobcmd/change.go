@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -79,12 +80,14 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 		}
 
 		write := func(ctx context.Context, name string) (jobWritten, error) { return ch.begin(ctx, cmd, c, name) }
+		var changed []api.Job
+		defer func() { ch.warnOfAccess(ctx, c, changed) }()
 		finish := func(w jobWritten) (output.List[api.Job], error) {
+			changed = append(changed, w.before.Job)
 			if err := ch.await(ctx, w); err != nil {
 				return output.List[api.Job]{}, err
 			}
 			if ch.verb == "remove" { // there is nothing left to ask for
-				jobview.WarnOfLostGuards(ctx, ch.env, c, w.before.Job)
 				return output.One(w.Job)
 			}
 			if ch.verb == "update" && w.Job.Priority != w.before.Job.Priority {
@@ -103,6 +106,17 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 		}
 		return cli.ChangeAll(ctx, ch.verb, names, out, write, finish)
 	})
+}
+
+// warnOfAccess warns of the domains that the command has opened or locked, even if it has failed to wait for the tasks. Before has the
+// changed jobs as they were.
+func (ch *jobChange) warnOfAccess(ctx context.Context, c cli.Client, before []api.Job) {
+	if ch.verb == "remove" || ch.verb == "roll back" {
+		jobview.WarnOfLostGuards(ctx, ch.env, c, before...)
+	}
+	if len(before) > 0 && slices.Contains([]string{"remove", "stop", "scale"}, ch.verb) {
+		jobview.WarnOfLostLogins(ctx, ch.env, c, before...)
+	}
 }
 
 // begin makes the change to the named job, and does not wait for its tasks.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,10 +15,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
-// referToCompose has cmd name the command of orch compose, if it is used in the directory of a project as that one would be. The result
+// referToCompose has cmd name the right command, if it is used in the directory of a project as docker compose would be. The result
 // of cmd stays that of docker.
 func referToCompose(env *cli.Env, cmd *cobra.Command) {
 	run := cmd.RunE
@@ -35,7 +33,7 @@ func referToCompose(env *cli.Env, cmd *cobra.Command) {
 			warnOfStartInProject(env, cmd)
 			return run(cmd, args)
 		}
-	case "orch logs", "orch stop", "orch restart":
+	case "orch logs", "orch stop", "orch restart", "orch rm", "orch rollback", "orch history":
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			err := run(cmd, args)
 			if len(args) == 0 && !cmd.Flags().Changed("project") {
@@ -54,7 +52,7 @@ func hintAtAllServices(env *cli.Env, cmd *cobra.Command, err error) {
 		return
 	}
 	if project := cli.LocalProject(cmd.Context(), env); project != "" {
-		usage.Hint = fmt.Sprintf("for all services of the project %s: orch compose %s", project, cmd.Name())
+		usage.Hint = fmt.Sprintf("for all services of the project %s: %s", project, cli.CommandLine(cmd, "-p", project))
 	}
 }
 
@@ -88,18 +86,8 @@ func composeRunLine(cmd *cobra.Command, args []string) string {
 	if hasOthers {
 		line = append(line, "FLAGS")
 	}
-	line = append(line, cli.Texts(args, shellWord)...)
+	line = append(line, cli.Texts(args, cli.ShellWord)...)
 	return strings.Join(line, " ")
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// shellWord returns word as one has to type it in a shell.
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return ssh.Quote(word)
 }
 
 // warnOfStartInProject prints a warning if orch start is typed without flags in the directory of a project.

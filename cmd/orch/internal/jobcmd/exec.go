@@ -144,7 +144,7 @@ func (e *execCommand) inTask(ctx context.Context, c cli.Client, name string) err
 	defer restore()
 	ctx, control, done := e.forwardSignals(ctx)
 	defer done()
-	end, err := c.Exec(ctx, name, e.exec, api.ExecClient{Stdin: e.env.Stdin, Stdout: e.env.Stdout, Stderr: e.env.Stderr, Control: control})
+	end, err := c.Exec(ctx, name, e.exec, api.ExecClient{Stdin: e.env.Stdin, Stdout: e.env.Stdout, Stderr: e.env.RawStderr(), Control: control})
 	restore()
 	if e.exec.Detach && api.CodeOf(err) == api.UnknownField {
 		err = api.Errorf(api.NewerRelease, "the node runs an earlier release of orch, which cannot detach a command").

@@ -102,6 +102,7 @@ func releasePrinter(env *cli.Env) output.Printer[api.ProjectRelease] {
 			{Head: "CHANGED", Key: "changed", Cell: releaseChangesText},
 			{Head: "ACTIVE", Key: "active", Wide: true, Cell: activeText},
 			{Head: "MISSING", Key: "missing", Wide: true, Cell: func(r api.ProjectRelease) string { return strings.Join(r.Missing, " ") }},
+			{Head: "SUBJECT", Key: "subject", Cell: func(r api.ProjectRelease) string { return cmp.Or(r.Subject, "-") }},
 		},
 	}
 }

@@ -86,7 +86,11 @@ func rollBack(ctx context.Context, ch *jobChange, c cli.Client, name, which stri
 		job.Replicas = now.Replicas
 	}
 	kept := jobspec.KeepCopies(&job, now)
-	if jobspec.KeepGuards(&job, now) {
+	restored, err := restoreGuards(ctx, c, &job, now, old.Generation)
+	if err != nil {
+		return api.Written{}, err
+	}
+	if jobspec.KeepGuards(&job, now) || restored {
 		fmt.Fprintf(ch.env.Stderr, jobspec.KeptGuards+"\n", name)
 	}
 	if ch.preview.DryRun {
@@ -98,6 +102,30 @@ func rollBack(ctx context.Context, ch *jobChange, c cli.Client, name, which stri
 		noteKeptCopies(ch.env, now, old.Copies)
 	}
 	return w, err
+}
+
+// restoreGuards calls [jobspec.RestoreGuards] with the versions after the given one that the node remembers.
+func restoreGuards(ctx context.Context, c cli.Client, job *api.Job, now api.Job, version uint64) (bool, error) {
+	if len(job.Domains) == 0 {
+		return false, nil
+	}
+	history, err := c.History(ctx, job.Name)
+	if err != nil {
+		return false, err
+	}
+
+	later := []api.Job{now}
+	for _, g := range history {
+		if g.Generation <= version {
+			continue
+		}
+		spec, err := c.Generation(ctx, job.Name, g.ETag)
+		if err != nil && api.CodeOf(err) != api.JobNotFound {
+			return false, err
+		}
+		later = append(later, spec)
+	}
+	return jobspec.RestoreGuards(job, later), nil
 }
 
 // earlierVersion returns the version which of the named job or, for "", the last good one before the current.

@@ -22,5 +22,28 @@ func KeepGuards(job *api.Job, now api.Job, others ...api.Job) bool {
 	return !slices.Equal(job.Domains, before)
 }
 
+// RestoreGuards gives the names that a rollback to job serves again the guards that they had last. Later has the versions after job,
+// starting with the current one. It reports whether that has changed job.
+func RestoreGuards(job *api.Job, later []api.Job) (changed bool) {
+	named := func(j api.Job, name string) []api.Domain {
+		return slices.DeleteFunc(slices.Clone(j.Domains), func(d api.Domain) bool { return d.Name != name })
+	}
+
+	for _, d := range job.Domains {
+		last := slices.IndexFunc(later, func(j api.Job) bool { return len(named(j, d.Name)) > 0 })
+		if last <= 0 { // [KeepGuards] covers the names of the current version
+			continue
+		}
+
+		old := named(*job, d.Name)
+		if guarded := api.KeepGuards(old, named(later[last], d.Name)); !slices.Equal(guarded, old) {
+			others := slices.DeleteFunc(slices.Clone(job.Domains), func(o api.Domain) bool { return o.Name == d.Name })
+			job.Domains = slices.Concat(others, guarded)
+			changed = true
+		}
+	}
+	return changed
+}
+
 // KeptGuards is the note for a job that [KeepGuards] has changed. It takes the name of the job.
 const KeptGuards = "%s keeps the guards of its domains: orch update %[1]s --domain, or a deploy, changes them"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -92,4 +93,31 @@ func domainNames(jobs []api.Job) (names []string) {
 		}
 	}
 	return names
+}
+
+// WarnOfLostLogins warns of each domain whose login service is one of the given jobs, as they were before a write, and is now stopped or
+// removed. If the request fails, it prints nothing.
+func WarnOfLostLogins(ctx context.Context, env *cli.Env, c cli.Client, before ...api.Job) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	all, err := c.Jobs(ctx)
+	if err != nil {
+		return
+	}
+
+	active := map[string]bool{}
+	all = slices.DeleteFunc(all, func(j api.Job) bool { return j.Status != nil && j.Status.State == api.JobStopped })
+	for _, j := range all {
+		active[j.Name] = true
+	}
+	served := jobspec.LoginUses(all) // another job may have taken over the name of the service
+	ended := slices.DeleteFunc(slices.Clone(before), func(j api.Job) bool { return active[j.Name] })
+
+	for _, use := range jobspec.LoginUses(slices.Concat(all, ended)) {
+		isServed := slices.ContainsFunc(served, func(o jobspec.LoginUse) bool { return o.Job == use.Job && o.Domain == use.Domain })
+		if active[use.Job] && !isServed {
+			fmt.Fprintf(env.Stderr, "warning: %s now rejects all requests, because %s is its login service\n",
+				output.Clean(use.Domain.Name+use.Domain.Path), use.Login)
+		}
+	}
 }

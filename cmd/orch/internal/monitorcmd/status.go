@@ -53,6 +53,9 @@ that the node could not tell.`,
 				return &exit.UsageError{Text: "orch status shows the whole cluster, and takes names only with --dismiss",
 					Hint: "orch ps " + output.Clean(args[0]) + " shows the tasks of one job"}
 			}
+			if target, _ := cli.FindTarget(env, cmd); target.Context != nil && s.format.Format == "table" {
+				fmt.Fprintf(env.Stderr, "Using context %q\n", target.Context.Name)
+			}
 			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error { return s.run(ctx, c, args) })
 		},
 	}
@@ -154,9 +157,9 @@ func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []
 		limit = len(alerts)
 	}
 	_, err = fmt.Fprintf(s.env.Stdout, "Nodes  %s\nJobs   %s\n\n%s\n", overview.Nodes(nodes), overview.Jobs(jobs),
-		strings.Join(overview.Alerts(s.env.Now(), alerts, limit), "\n"))
+		s.env.WithTarget(strings.Join(overview.Alerts(s.env.Now(), alerts, limit), "\n")))
 	if err == nil {
-		_, err = fmt.Fprint(s.env.Stdout, receiversOff(ctx, c), riskyLossLine(ctx, c), suggestRebalance(ctx, c, nodes, jobs))
+		_, err = fmt.Fprint(s.env.Stdout, s.env.WithTarget(receiversOff(ctx, c)+riskyLossLine(ctx, c)+suggestRebalance(ctx, c, nodes, jobs)))
 	}
 	return err
 }

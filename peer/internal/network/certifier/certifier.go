@@ -174,11 +174,16 @@ func (c *Certifier) Certificate(site string) (cert *tls.Certificate) {
 	return cert
 }
 
-// Challenge returns the answer to the ACME challenge at a path of the named site. It returns false for other paths, and for sites whose
-// certificates orch does not order: their tasks may order their own.
+// Challenge returns the answer to the ACME challenge at a path of the named site. It returns false for other paths, and while orch orders
+// no certificate for the site: its tasks may order their own.
 func (c *Certifier) Challenge(site, path string) (answer string, ok bool) {
 	answer, ok = c.checker.Account.Answer(path)
-	if !ok || c.current.Load().sources[site].kind != api.SourceAuthority {
+	if !ok {
+		return "", false
+	}
+
+	s, found := domains.Find(c.current.Load().sites, site)
+	if !found || s.Source != api.SourceAuthority || !c.name(c.state.View(), s).ExpectsChallenge() {
 		return "", false
 	}
 	return answer, true

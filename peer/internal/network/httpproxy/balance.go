@@ -123,7 +123,7 @@ func (x *exchange) try(r *http.Request, to *route, backends []*backend) (*http.R
 	link, errs := balancer.Dial(r.Context(), choice, func(ctx context.Context, b *backend) (io.ReadWriteCloser, error) {
 		c, err := b.dial(ctx)
 		if err != nil && ctx.Err() == nil {
-			to.countTry(b, true)
+			to.countTry(b, http.StatusServiceUnavailable)
 		}
 		return c, err
 	})
@@ -152,7 +152,7 @@ func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Us
 	resp, err := b.roundTrip(r, &trip{body: x.bodyFor(b), fresh: fresh, unpooled: x.repeated, use: use})
 	if err == nil {
 		use.Answer()
-		to.countTry(b, resp.StatusCode >= http.StatusInternalServerError)
+		to.countTry(b, resp.StatusCode)
 		return resp, nil
 	}
 	defer x.release()
@@ -162,17 +162,17 @@ func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Us
 	switch status, _ := x.verdict(r.Context(), err); {
 	case errors.Is(err, errNoConnection), errors.Is(err, errRefused) && x.refusals < maxRefusals:
 	case status == http.StatusGatewayTimeout:
-		to.countTry(b, true)
+		to.countTry(b, status)
 	case status != http.StatusBadGateway: // the task is not to blame
 	case errors.Is(err, errStale):
 		b.reuse.noteLost()
-		to.countTry(b, true)
+		to.countTry(b, status)
 		if len(to.backends) > 1 && b.tag != x.stuckTo { // the only task for a client is dialed again without a pause
 			x.failed = append(x.failed, b)
 		}
 	default:
 		use.Fail()
-		to.countTry(b, true)
+		to.countTry(b, status)
 		x.failed = append(x.failed, b)
 	}
 	return nil, err

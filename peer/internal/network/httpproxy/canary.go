@@ -1,6 +1,7 @@
 package httpproxy
 
 import (
+	"net/http"
 	"slices"
 	"sync"
 
@@ -28,7 +29,11 @@ func (c *counter) trialFor(r Route) *trial {
 }
 
 // countTry counts a request that was sent to b. One that is repeated counts for each task, or the repeat would hide a canary's failure.
-func (r *route) countTry(b *backend, failed bool) {
+func (r *route) countTry(b *backend, status int) {
+	if log := r.versions[b]; log != nil {
+		log.add(status)
+	}
+
 	t := r.trial
 	if t == nil {
 		return
@@ -40,7 +45,7 @@ func (r *route) countTry(b *backend, failed bool) {
 		count = &t.stats.Canary
 	}
 	count.Total++
-	if failed {
+	if status >= http.StatusInternalServerError {
 		count.Failed++
 	}
 }

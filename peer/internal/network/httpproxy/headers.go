@@ -83,15 +83,20 @@ func strip(r *http.Request, prefix string) {
 
 // addHeaders gives an answer the headers of the route, and the cookies of the exchange.
 func (x *exchange) addHeaders(h http.Header) {
-	for key, values := range x.route.Headers {
+	setHeaders(h, x.route.Headers)
+	for _, cookie := range x.cookies {
+		h.Add("Set-Cookie", cookie)
+	}
+}
+
+// setHeaders replaces headers in h with those of a route. An empty value deletes a header.
+func setHeaders(h, ofRoute http.Header) {
+	for key, values := range ofRoute {
 		if slices.Contains(values, "") {
 			delete(h, key)
 		} else {
 			h[key] = slices.Clip(values)
 		}
-	}
-	for _, cookie := range x.cookies {
-		h.Add("Set-Cookie", cookie)
 	}
 }
 

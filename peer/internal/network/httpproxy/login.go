@@ -62,6 +62,7 @@ func (p *Proxy) askLogin(r *http.Request, x *exchange) bool {
 	}
 	deleteHopHeaders(resp.Header)
 	maps.Copy(h, resp.Header)
+	setHeaders(h, headersForLogin(x.route.Headers))
 	x.outcome.Status = resp.StatusCode
 	limitBody(x.writer, r)
 	x.writer.WriteHeader(resp.StatusCode)
@@ -106,12 +107,28 @@ func describeRequest(h http.Header, r *http.Request) {
 
 // signInURL returns the page at which the client of r signs in, with the way back in the parameter rd.
 func (x *exchange) signInURL(r *http.Request) string {
-	back := url.QueryEscape(x.client.scheme() + "://" + canonicalHost(r.Host) + withQuery(rawPath(r.URL), r.URL))
 	page := x.route.Guards.Login.SignIn
+	back := withQuery(escapeRest(rawPath(r.URL)), r.URL)
+
+	// Without an allowlist, oauth2-proxy accepts only a path. But browsers read a path with two leading slashes as another host.
+	if !strings.HasPrefix(page, "/") || strings.HasPrefix(back, "//") {
+		back = x.client.scheme() + "://" + canonicalHost(r.Host) + back
+	}
+
+	back = url.QueryEscape(back)
 	if strings.Contains(page, "?") {
 		return page + "&rd=" + back
 	}
 	return page + "?rd=" + back
+}
+
+// headersForLogin returns those response headers of a route that also apply to its login service. Login pages must never be cached because
+// the site's content may be.
+func headersForLogin(ofRoute http.Header) http.Header {
+	h := ofRoute.Clone()
+	h.Del("Cache-Control")
+	h.Del("Expires")
+	return h
 }
 
 // deleteHopHeaders deletes the headers about a connection, and about how a body is sent on it.
@@ -134,6 +151,7 @@ func withLoginRoutes(routes []Route) []Route {
 		case at < 0:
 			all = append(all, Route{
 				Path: login.Prefix, Job: r.Job, Runs: login.Runs, Tasks: login.Tasks, Guards: Guards{Allow: r.Guards.Allow}, isLogin: true,
+				Headers: headersForLogin(r.Headers),
 			})
 		case !all[at].isLogin:
 		case all[at].Guards.Allow == nil || r.Guards.Allow == nil:

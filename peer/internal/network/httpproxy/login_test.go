@@ -95,7 +95,7 @@ func TestLoginServices(t *testing.T) {
 		},
 		"oauth2-proxy as for Caddy": {
 			mockOAuth2Proxy, Login{URI: "/oauth2/auth", Prefix: "/oauth2", SignIn: "/oauth2/sign_in"},
-			"Location: /oauth2/sign_in?rd=" + back, "X-Auth-Request-User",
+			"Location: /oauth2/sign_in?rd=" + url.QueryEscape("/a%2Fb?c=d"), "X-Auth-Request-User",
 		},
 		"oauth2-proxy as for Traefik": {mockOAuth2Proxy, Login{URI: "/", Prefix: "/oauth2"}, "sign in for " + back, "X-Auth-Request-User"},
 	} {
@@ -163,5 +163,32 @@ func TestLoginPrefixKeepsAllow(t *testing.T) {
 		r.is("alone", r.get(shop+"oauth2/start"), "403")
 		r.routes(inner, guarded(to("/b"), Guards{Login: login}))
 		r.is("beside a route for all", r.get(shop+"oauth2/start"), "200 login")
+	})
+}
+
+func TestLoginResponsesHaveTheHeadersOfTheSite(t *testing.T) {
+	virtual(t, 100, func(_ *testing.T, r *rig) {
+		r.task("login", mockOAuth2Proxy)
+		route := guarded(to("", "web"), Guards{Login: &Login{URI: "/", Prefix: "/oauth2", Runs: true, Tasks: to("", "login").Tasks}})
+		route.Headers = http.Header{"X-Frame-Options": {"DENY"}, "Cache-Control": {"public"}}
+		r.routes(route)
+		for _, path := range []string{"/", "/oauth2/callback"} {
+			got := r.literal("shop.test", path)
+			r.is(path, got, "X-Frame-Options: DENY")
+			r.lacks(path, got, "public")
+		}
+	})
+}
+
+func TestChallengesOfTasks(t *testing.T) {
+	const challenge = "/.well-known/acme-challenge/of-the-task"
+	virtual(t, 100, func(_ *testing.T, r *rig) {
+		r.task("web", mirror)
+		r.set(Site{"shop.test", false, []Route{to("", "web")}})
+		r.is("a challenge", r.literal("shop.test", challenge), "200 OK")
+		r.is("another path", r.literal("shop.test", challenge+"/../../../admin"), "308 Permanent")
+
+		r.set(Site{"shop.test", false, []Route{guarded(to("", "web"), Guards{Basic: &BasicAuth{}})}})
+		r.is("with a guard", r.literal("shop.test", challenge), "308 Permanent")
 	})
 }

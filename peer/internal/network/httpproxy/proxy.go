@@ -24,6 +24,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -218,13 +219,22 @@ func (p *Proxy) handle(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case x.route != nil && x.route.redirects() && !x.route.Guards.exist():
 		x.redirect(r, x.redirectTarget(r))
-	case !x.site.plain && !x.client.https:
+	case !x.site.plain && !x.client.https && !x.route.takesChallenge(r):
 		x.redirect(r, "https://"+hostName(r.Host)+r.URL.RequestURI())
 	case x.route == nil:
 		x.refuse(r, http.StatusNotFound, "no job has this path")
 	default:
 		p.serveRoute(r, x)
 	}
+}
+
+// challengePath matches the path of an ACME HTTP-01 challenge.
+var challengePath = regexp.MustCompile(`^/\.well-known/acme-challenge/[\w-]+$`)
+
+// takesChallenge reports whether req is an ACME challenge that the tasks of r get over plain HTTP. A guarded route takes none, since it
+// would ask for a password without TLS. The route may be nil.
+func (r *route) takesChallenge(req *http.Request) bool {
+	return r != nil && !r.Guards.exist() && req.Method == http.MethodGet && challengePath.MatchString(req.URL.Path)
 }
 
 // serveRoute answers a request that has a route.

@@ -21,9 +21,10 @@ type Requests struct {
 
 // A counter keeps the figures of one job.
 type counter struct {
-	job    string
-	trial  *trial        // guarded by the mutex of the Proxy
-	logged *rate.Limiter // bounds the lines about failed requests, which strangers can cause
+	job      string
+	trial    *trial        // guarded by the mutex of the Proxy
+	versions []*versionLog // likewise; the one that was last in use comes last
+	logged   *rate.Limiter // bounds the lines about failed requests, which strangers can cause
 
 	mu sync.Mutex
 	Requests

@@ -40,7 +40,8 @@ type Route struct {
 	Tasks    []Task // those that are ready
 	// Trial names the version that the job's canaries run, or is "". Their requests are counted anew when it changes.
 	Trial    string
-	Canaries []Task // those of Tasks that run that version
+	Canaries []Task          // those of Tasks that run that version
+	Versions map[Task]string // the template hash of each of Tasks
 
 	Guards       Guards
 	RedirectPath string      // replaces Path in the URL to which clients are sent, or is ""
@@ -80,6 +81,7 @@ type route struct {
 	counter  *counter
 	trial    *trial // nil if the job has no canaries
 	canaries []*backend
+	versions map[*backend]*versionLog
 }
 
 // Set replaces the table. Requests that are under way go on.
@@ -87,7 +89,7 @@ func (p *Proxy) Set(t Table) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := &routing{sites: make(map[string]*site, len(t.Sites)), trusted: t.Trusted, outdated: make(chan struct{})}
-	build := builder{Proxy: p, table: t, ready: map[backendKey]bool{}, counted: map[string]*counter{}}
+	build := builder{Proxy: p, table: t, ready: map[backendKey]bool{}, counted: map[string]*counter{}, logged: map[*versionLog]bool{}}
 	bySite, byJob := distrusts(t.Sites)
 	for _, s := range t.Sites {
 		made := &site{name: s.Name, plain: s.Plain}
@@ -103,6 +105,11 @@ func (p *Proxy) Set(t Table) {
 		}
 	}
 	p.counters = build.counted
+	for _, c := range p.counters {
+		for _, v := range c.versions {
+			v.idle = !build.logged[v]
+		}
+	}
 	close(p.routing.Swap(next).outdated)
 	maps.DeleteFunc(p.backends, func(key backendKey, b *backend) bool {
 		switch {
@@ -123,6 +130,7 @@ type builder struct {
 	table   Table
 	ready   map[backendKey]bool
 	counted map[string]*counter
+	logged  map[*versionLog]bool
 }
 
 // route returns r, a route of the named site, in the form that requests need.
@@ -130,7 +138,7 @@ func (b builder) route(site string, r Route) *route {
 	if b.counted[r.Job] == nil {
 		b.counted[r.Job] = cmp.Or(b.counters[r.Job], newCounter(r.Job))
 	}
-	to := &route{Route: r, counter: b.counted[r.Job], terms: r.Guards.fingerprint()}
+	to := &route{Route: r, counter: b.counted[r.Job], terms: r.Guards.fingerprint(), versions: map[*backend]*versionLog{}}
 	to.loose, _ = loosePath(r.Path) // if it fails, so does that of each request
 	if r.Strip || r.isLogin {
 		to.terms += " " + r.Path
@@ -153,6 +161,11 @@ func (b builder) route(site string, r Route) *route {
 		}
 		b.ready[key] = true
 		to.backends = append(to.backends, b.backends[key])
+		if hash := r.Versions[key.Task]; hash != "" {
+			log := to.counter.versionLog(hash)
+			to.versions[b.backends[key]] = log
+			b.logged[log] = true
+		}
 		if slices.Contains(r.Canaries, key.Task) {
 			to.canaries = append(to.canaries, b.backends[key])
 		}

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -76,9 +77,30 @@ func (m *Mesh) SetPolicy(p Policy) {
 
 // Denials returns the tries between jobs that still share no network, in no order, and since when they are counted.
 func (m *Mesh) Denials() ([]api.Denial, time.Time) {
-	m.enforcer.mu.Lock()
-	defer m.enforcer.mu.Unlock()
-	return slices.Collect(maps.Values(m.enforcer.denials)), m.enforcer.since
+	e := m.enforcer
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	// A pooled connection may date from a time when its jobs shared a network, so that it was never counted.
+	policy := e.policy.Load()
+	for jobs := range e.admitted {
+		if _, counted := e.denials[*jobs]; !counted && !policy.Isolated && policy.separates(*jobs) {
+			e.denials[*jobs] = api.Denial{From: jobs.from, To: jobs.to, Count: 1, Last: time.Now().UTC()}
+		}
+	}
+	return slices.Collect(maps.Values(e.denials)), e.since
+}
+
+// InheritDenials continues the count of the previous agent, which has begun at since. Agents of earlier releases hand over nothing.
+func (m *Mesh) InheritDenials(denials []api.Denial, since time.Time) {
+	e := m.enforcer
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	e.since = cmp.Or(since, e.since)
+	for _, d := range denials {
+		e.denials[pair{d.From, d.To}] = d
+	}
 }
 
 // count counts one try, if the policy separates the jobs.

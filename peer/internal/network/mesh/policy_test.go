@@ -205,3 +205,20 @@ func TestAddressOfDeadTaskGivesNoAccess(t *testing.T) {
 		t.Errorf("once the task is known: got %q, want %q", got, want)
 	}
 }
+
+func TestPooledConnectionCountsAfterAReload(t *testing.T) {
+	open := func(network string) mesh.Policy { return mesh.Policy{Jobs: webOn(network).Jobs} }
+	old := startEnforcing(t)
+	old.SetPolicy(open("back"))
+	old.hold()
+	old.SetPolicy(open("front"))
+	old.awaitDenials("shop-web shop-db 1")
+
+	next := mesh.Open(mesh.Config{File: filepath.Join(t.TempDir(), "services.json"), Log: testkit.Quiet()})
+	want, since := old.Denials()
+	next.InheritDenials(want, since)
+	next.SetPolicy(open("front"))
+	if got, gotSince := next.Denials(); !slices.Equal(got, want) || !gotSince.Equal(since) {
+		t.Errorf("got %v since %v, want %v since %v", got, gotSince, want, since)
+	}
+}

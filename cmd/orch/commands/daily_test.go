@@ -1,0 +1,152 @@
+package commands_test
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
+)
+
+const loneWeb = `
+name: shop
+services:
+  web:
+    image: app:${TAG:-1}
+`
+
+func TestFollowedLogsRepeatNothingInADeploy(t *testing.T) {
+	for tail, want := range map[int]string{-1: "app:1 app:2 app:bad app:3", 0: "app:2 app:bad app:3"} {
+		t.Run(fmt.Sprint(tail), func(t *testing.T) {
+			withReleases(t, 2, loneWeb, func(t *testing.T, r *releaseRig) {
+				r.Play(func(s runtime.Spec) fake.Behaviour {
+					return fake.Behaviour{
+						StartTakes: 2 * time.Second, Output: []string{s.Image}, Ends: s.Image == "app:bad", RunFor: time.Second, ExitCode: 1,
+					}
+				})
+				r.do("deploy", exit.Done)
+				read, _ := r.FollowLogs(t.Context(), r.Nodes[0], api.LogOptions{Tail: tail}, "shop-web")
+				r.Pass(time.Second)
+
+				r.do("TAG=2 deploy", exit.Done)
+				r.do("TAG=bad deploy", exit.Failed)
+				r.do("TAG=3 deploy", exit.Done)
+				if got := read(); got != want {
+					t.Errorf("got the lines %q, want %q", got, want)
+				}
+
+				read, end := r.FollowLogs(t.Context(), r.Nodes[0], api.LogOptions{Tail: -1, Until: time.Now().Add(-time.Second)}, "shop-web")
+				if err := <-end; err != nil || read() != "app:3" {
+					t.Errorf("until a past time: got %q and %v, want app:3", read(), err)
+				}
+			})
+		})
+	}
+}
+
+func TestDeployShowsTheOutputOfPreStart(t *testing.T) {
+	withReleases(t, 2, loneWeb+"    pre_start: [{command: migrate}]", func(t *testing.T, r *releaseRig) {
+		for _, step := range []struct{ exitCode, want int }{{0, exit.Done}, {1, exit.Failed}, {0, exit.Done}} {
+			r.Play(func(s runtime.Spec) fake.Behaviour {
+				return fake.Behaviour{Ends: s.Labels.Job != "shop-web", ExitCode: step.exitCode, Output: []string{"applied 0001"}}
+			})
+			got := r.do("deploy --force-recreate", step.want, "shop-web-pre-start  | applied 0001\n").Err
+			if strings.Count(got, "applied 0001") != 1 {
+				t.Errorf("got\n%swant the output once", got)
+			}
+		}
+	})
+}
+
+func TestMissingExternalSecret(t *testing.T) {
+	withReleases(t, 1, loneWeb+"    secrets: [key]\nsecrets:\n  key: {external: true, name: typo}", func(_ *testing.T, r *releaseRig) {
+		const finding = `:8: secrets.key: the external secret "typo" does not exist`
+		r.do("deploy --dry-run", exit.NotFound, finding)
+		r.do("deploy", exit.NotFound, "nothing was changed", finding)
+		r.wantWords("jobs -q", "")
+
+		r.do("deploy -d", exit.Done, "warning: ", finding)
+		r.wantWords("jobs -q", "shop-web")
+	})
+}
+
+func TestDeployWarnsOfAServiceThatFitsNowhere(t *testing.T) {
+	withReleases(t, 1, loneWeb+"    mem_reservation: 9000g", func(_ *testing.T, r *releaseRig) {
+		r.do("deploy -d", exit.Done, "warning: web cannot start: it reserves more")
+		r.file = loneWeb + "    deploy: {placement: {constraints: [node.hostname==typo]}}"
+		r.do("deploy -d", exit.Done, "warning: web cannot start: no node meets its constraints")
+	})
+}
+
+func TestUploadsVolumeWarnsOfDowntime(t *testing.T) {
+	const uploads = loneWeb + `    deploy: {replicas: 2}
+    x-orch-domains: [shop.lan]
+    pre_start: [{command: migrate, volumes: ["uploads:/uploads:${MODE:-rw}"]}]
+    volumes: ["uploads:/uploads"]
+volumes: {uploads: {}}
+`
+	withReleases(t, 1, uploads, func(t *testing.T, r *releaseRig) {
+		r.Play(func(s runtime.Spec) fake.Behaviour { return fake.Behaviour{Ends: s.Labels.Job != "shop-web"} })
+		r.do("deploy --dry-run", exit.Done, "all replicas of web run on one node", "each deploy causes downtime")
+		if got := r.do("MODE=ro deploy", exit.Done, "all replicas of web run on one node").Err; strings.Contains(got, "each deploy") {
+			t.Errorf("got\n%swant no warning about a step that only reads", got)
+		}
+		if got := r.do("MODE=ro TAG=2 deploy", exit.Done).Err; strings.Contains(got, "downtime") || strings.Contains(got, "stops first,") {
+			t.Errorf("got\n%swant neither a second warning nor a stop", got)
+		}
+	})
+}
+
+func TestHintsAboutNames(t *testing.T) {
+	withReleases(t, 1, loneWeb, func(_ *testing.T, r *releaseRig) {
+		r.do("deploy", exit.Done)
+		for _, verb := range []string{"rollback", "history", "ps", "restart", "rm", "stop", "logs"} {
+			r.do(verb+" shop", exit.NotFound, "hint: shop is a project: orch "+verb+" -p shop\n")
+		}
+		r.do("rollback --dry-run shop 3", exit.NotFound, "orch rollback -p shop 3 --dry-run\n")
+		r.do("logs wbe", exit.NotFound, "hint: did you mean shop-web?")
+		r.do("domains", exit.Usage, "hint: did you mean domain?")
+	})
+}
+
+func TestHintsKeepTheCluster(t *testing.T) {
+	home := "HOME=" + t.TempDir() + " "
+	withReleases(t, 1, loneWeb, func(_ *testing.T, r *releaseRig) {
+		r.do(home+"context create prod first:7070", exit.Done)
+		r.do(home+"deploy --context prod", exit.Done)
+		r.do(home+"TAG=2 deploy --context prod", exit.Done, "orch --context prod rollback -p shop 1")
+		r.do(home+"--context prod rollback -p shop 1", exit.Done)
+		r.do(home+"status --context prod", exit.Done, `Using context "prod"`)
+		r.do("ps --api first:7070 shop", exit.NotFound, "orch --api first:7070 ps -p shop\n")
+		r.do("--api first:7070 ps -p shop", exit.Done)
+	})
+}
+
+func TestRollbackAfterADeployThatChangedNothing(t *testing.T) {
+	withReleases(t, 1, loneWeb, func(_ *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy", exit.Done)
+		r.do("TAG=2 deploy", exit.Done)
+		r.do("TAG=bad deploy", exit.Failed)
+		r.do("rollback -p shop", exit.Done, "shop already runs release 2", "orch rollback -p shop 1")
+		r.wantReleases("3:failed 2:current 1:replaced")
+	})
+}
+
+func TestReleaseNamesItsCommitAndTheUserOfCI(t *testing.T) {
+	dir := t.TempDir()
+	for _, args := range []string{"init", "-c user.name=test -c user.email=test@example.org commit --allow-empty -m Größer"} {
+		testkit.Must(t, exec.CommandContext(t.Context(), "git", append([]string{"-C", dir}, strings.Fields(args)...)...).Run())
+	}
+	withReleases(t, 1, loneWeb, func(t *testing.T, r *releaseRig) {
+		r.do("USER=runner GITHUB_ACTOR=ann deploy --project-directory "+dir, exit.Done)
+		if got := r.do("history -p shop", exit.Done).Out; !strings.Contains(got, "ann@") || !strings.Contains(got, "Größer") {
+			t.Errorf("got\n%swant ann and the subject", got)
+		}
+	})
+}

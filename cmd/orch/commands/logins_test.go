@@ -1,0 +1,138 @@
+package commands_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
+)
+
+const shopWithLogin = `
+name: shop
+services:
+  web:
+    image: app:${TAG:-1}
+    x-orch-domains: ["shop.lan:80,forward-auth=login:${PORT:-4180}/auth"]
+    depends_on: [login]
+  login: {image: "login:${LISTENS:-4180}", depends_on: [sessions]}
+  sessions: {image: "sessions:1"}
+`
+
+// listenByTag has each task of the image login listen on the port in its tag, and all others on port 80.
+func (r *releaseRig) listenByTag() {
+	r.Play(func(s runtime.Spec) fake.Behaviour {
+		port := uint16(80)
+		_, _ = fmt.Sscanf(s.Image, "login:%d", &port)
+		return fake.Behaviour{Listens: []uint16{port}, Ends: s.Image == "app:bad", RunFor: time.Second, ExitCode: 1}
+	})
+}
+
+func TestLoginServiceIsCheckedOnItsPort(t *testing.T) {
+	withReleases(t, 2, shopWithLogin, func(_ *testing.T, r *releaseRig) {
+		r.listenByTag()
+		r.do("deploy", exit.Done)
+		r.do("LISTENS=9 deploy --atomic", exit.Failed, "0.0.0.0:4180", "forward-auth")
+		r.wantWords("ps shop-login --format {{.Image}}", "login:4180")
+
+		r.do("LISTENS=9 PORT=9 deploy", exit.Done)
+		r.do("LISTENS=9 PORT=9 deploy", exit.Done, "shop has not changed")
+
+		r.do("LISTENS=9 deploy", exit.Done)
+		r.Pass(time.Minute)
+		if got, want := r.do("status", exit.Failed).Out, "shop-login does not listen on 0.0.0.0:4180"; !strings.Contains(got, want) {
+			r.T.Errorf("got\n%swant %q", got, want)
+		}
+	})
+}
+
+const openShop = `{name: shop, services: {web: {image: "app:0", x-orch-domains: ["shop.lan:80"]}}}`
+
+func TestRollbackKeepsTheLoginService(t *testing.T) {
+	for _, atomic := range []bool{false, true} {
+		t.Run(fmt.Sprint("atomic=", atomic), func(t *testing.T) {
+			withReleases(t, 1, openShop, func(_ *testing.T, r *releaseRig) {
+				r.listenByTag()
+				r.do("deploy", exit.Done)
+				r.file = shopWithLogin + `  extra: {image: "extra:1"}`
+				if atomic {
+					r.do("TAG=bad deploy --atomic", exit.Failed, "shop-login keeps running")
+				} else {
+					r.do("deploy", exit.Done)
+					r.do("rollback -p shop", exit.Done, "shop-login keeps running")
+				}
+
+				r.wantImages("login:4180 sessions:1 app:0")
+				r.wantWords("domain ls --format {{.State}}", "ready")
+			})
+		})
+	}
+}
+
+func TestEndingALoginServiceWarns(t *testing.T) {
+	const warning = "warning: shop.lan now rejects all requests, because shop-login is its login service"
+	withReleases(t, 1, shopWithLogin, func(t *testing.T, r *releaseRig) {
+		r.listenByTag()
+		for line, want := range map[string]bool{"stop shop-login": true, "rm shop-login": true, "scale shop-login=0": true, "stop -p shop": false} {
+			r.do("deploy", exit.Done)
+			if got := r.do(line, exit.Done).Err; strings.Contains(got, warning) != want {
+				t.Errorf("%s: got\n%swant a warning: %t", line, got, want)
+			}
+		}
+
+		r.do("deploy", exit.Done)
+		r.file, _, _ = strings.Cut(shopWithLogin, "    depends_on")
+		r.do("deploy --prune", exit.Done, warning)
+	})
+}
+
+// The path /api inherits the guard of web, which is written last. Redirects stand in for the responses of tasks.
+const shopWithInheritedGuard = `
+name: shop
+services:
+  migrate: {image: "app:${TAG}"}
+  api: {image: "app:${TAG}", x-orch-domains: ["${SITE}/api,redirect=inside.lan,http"]}
+  web:
+    image: app:${TAG}
+    x-orch-domains: ["${SITE},redirect=inside.lan,http${GUARD:-}"]
+    depends_on: {api: {condition: service_started}, migrate: {condition: service_completed_successfully}}
+`
+
+func TestNoOrderOfCommandsOpensAPath(t *testing.T) {
+	const guarded = "SITE=shop.lan GUARD=,allow=192.0.2.1 "
+	lines := []string{
+		guarded + "TAG=1 deploy", guarded + "TAG=2 deploy", guarded + "TAG=typo deploy", guarded + "TAG=bad deploy --atomic",
+		guarded + "TAG=typo deploy --atomic", "SITE=other.lan TAG=3 deploy", "rollback -p shop", "rollback -p shop 1",
+		"rollback shop-api", "rollback shop-web 1", "rm shop-web", "rm shop-api", "stop shop-web",
+	}
+	for seed := range uint64(12) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			withReleases(t, 1, shopWithInheritedGuard, func(t *testing.T, r *releaseRig) {
+				if seed%2 == 1 { // so that rollbacks have an open release to return to
+					r.do("SITE=shop.lan TAG=0 deploy", exit.Done)
+					if got := r.Nodes[0].Agent.Visit("http://shop.lan/api"); got != http.StatusPermanentRedirect {
+						t.Fatalf("got the status %d without a guard, want a redirect", got)
+					}
+					r.do(lines[0], exit.Done)
+				}
+
+				random := rand.New(rand.NewPCG(seed, 0))
+				for range 8 {
+					result := r.begin(t.Context(), r.dials[0], lines[random.IntN(len(lines))])()
+					t.Logf("%s: exit code %d", result.Line, result.Code)
+					r.Pass(time.Second)
+					for _, url := range []string{"http://shop.lan/", "http://shop.lan/api"} {
+						if got := r.Nodes[0].Agent.Visit(url); got != http.StatusForbidden && got != http.StatusNotFound {
+							t.Fatalf("%s: got the status %d, want 403 or 404 after\n%s", url, got, result.Err)
+						}
+					}
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/agnivade/levenshtein"
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// adviseOnName gives a JobNotFound error a better hint if an argument of cmd is a project, or is spelled like a job.
+func adviseOnName(env *Env, cmd *cobra.Command, c Client, err error) error {
+	all := ErrorsIn(err)
+	takesJobs := NamesJobs(ArgumentKinds(cmd)) && cmd.Flags().NArg() > 0 && !cmd.Flags().Changed("project")
+	if len(all) != 1 || api.CodeOf(all[0]) != api.JobNotFound || !takesJobs {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(cmd.Context(), RequestTimeout)
+	defer cancel()
+	jobs, _ := c.Jobs(ctx) // without them, the hint stays as it is
+
+	args := cmd.Flags().Args()
+	names := withServiceNames(Texts(jobs, func(j api.Job) string { return j.Name }), jobs, LocalProject(ctx, env), false)
+	if slices.Contains(names, args[0]) { // something else was not found, such as a version
+		return err
+	}
+
+	var hint string
+	isProject := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Project() == args[0] })
+	if isProject && cmd.Flags().Lookup("project") != nil {
+		hint = fmt.Sprintf("%s is a project: %s", args[0], CommandLine(cmd, append([]string{"-p"}, args...)...))
+	} else if similar := similarJobs(jobs, args[0]); len(similar) > 0 {
+		hint = "did you mean " + strings.Join(similar, " or ") + "?"
+	} else {
+		return err
+	}
+	return &exit.Fault{Err: all[0], Code: exit.Code(err), Hint: hint}
+}
+
+// similarJobs returns up to three jobs for whose name or service word may be a typo.
+func similarJobs(jobs []api.Job, word string) (names []string) {
+	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }
+	isSimilar := func(name string) bool {
+		distance := levenshtein.ComputeDistance(word, name)
+		isSwap := distance == 2 && slices.Equal(letters(word), letters(name))
+		return isSwap || distance <= min(2, len(word)/3)
+	}
+
+	for _, j := range jobs {
+		if isSimilar(j.Name) || isSimilar(j.NameInProject()) {
+			names = append(names, j.Name)
+		}
+	}
+	return names[:min(len(names), 3)]
+}

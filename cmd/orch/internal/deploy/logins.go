@@ -1,0 +1,95 @@
+package deploy
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+)
+
+// noteFormerAuthPorts sets [api.LabelFormerAuthPorts] for each login service whose port changes in the plan's domains. The label stays in
+// later deploys, so that these find the service unchanged.
+func (d *command) noteFormerAuthPorts() {
+	before := jobspec.LoginUses(d.storedJobs())
+	after := jobspec.LoginUses(d.jobsAfter())
+
+	for i := range d.plan.Services {
+		job := &d.plan.Services[i].Job
+		current := authPorts(after, job.Name)
+		former := slices.Concat(authPorts(before, job.Name), strings.Fields(d.jobs[job.Name].Labels[api.LabelFormerAuthPorts]))
+		former = slices.DeleteFunc(former, func(port string) bool { return slices.Contains(current, port) })
+		if len(former) > 0 {
+			slices.Sort(former)
+			job.Labels[api.LabelFormerAuthPorts] = strings.Join(slices.Compact(former), " ")
+		}
+	}
+}
+
+func authPorts(uses []jobspec.LoginUse, login string) (ports []string) {
+	for _, use := range uses {
+		if use.Login == login {
+			ports = append(ports, strconv.Itoa(use.Port))
+		}
+	}
+	return ports
+}
+
+// jobsAfter returns the project's jobs as they will be once the plan is written.
+func (d *command) jobsAfter() []api.Job {
+	untouched := slices.DeleteFunc(d.storedJobs(), func(j api.Job) bool { return d.plan.Has(j.Name) })
+	return append(untouched, d.plan.Jobs()...)
+}
+
+// keepLogins keeps a rollback from stopping a login service that a remaining domain needs, or a service that this depends on.
+func (d *command) keepLogins(history releaseHistory) {
+	jobs := slices.DeleteFunc(slices.Concat(d.jobsAfter(), d.others), isStopped)
+	uses := jobspec.LoginUses(jobs)
+
+	for {
+		stopping := d.orphans()
+		at := slices.IndexFunc(uses, func(u jobspec.LoginUse) bool {
+			return slices.Contains(stopping, u.Login) && !slices.Contains(stopping, u.Job)
+		})
+		if at < 0 {
+			return
+		}
+		d.keepRunning(uses[at].Login, uses[at].Domain, history)
+	}
+}
+
+// keepRunning takes the named job and its dependencies off the orphans, for the sake of a domain's login.
+func (d *command) keepRunning(job string, domain api.Domain, history releaseHistory) {
+	if !slices.Contains(d.orphans(), job) {
+		return
+	}
+	d.plan.Disabled = append(d.plan.Disabled, job)
+	d.say("%s keeps running, because the login of %s needs it", job, domain.Name+domain.Path)
+
+	for _, r := range history.later() {
+		at := indexOfJob(r.Services, job)
+		for _, s := range r.Services {
+			if at >= 0 && r.Services[at].Service.DependsOn[s.Service.Name] != "" {
+				d.keepRunning(s.Service.Job, domain, history)
+			}
+		}
+	}
+}
+
+// laterDomains returns the domains of the whole project, each set as one job: as they are now, and then in each release after the target of
+// a rollback. A domain may have moved between services.
+func (d *command) laterDomains(history releaseHistory) []api.Job {
+	sets := make([]api.Job, 1+len(history.later()))
+	for _, j := range d.storedJobs() {
+		sets[0].Domains = append(sets[0].Domains, j.Domains...)
+	}
+	for i, r := range history.later() {
+		for _, s := range r.Services {
+			if s.Spec != nil {
+				sets[1+i].Domains = append(sets[1+i].Domains, s.Spec.Domains...)
+			}
+		}
+	}
+	return sets
+}
