@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -215,4 +216,34 @@ func keepGuardedPath(next []Domain, guarded Domain, current []Domain) []Domain {
 		next = append(next, kept)
 	}
 	return next
+}
+
+// LabelGuardedPaths lists the paths below a job's domains that other services of its Compose file guard, such as "example.org/admin". The
+// job never gets their requests, even while such a service is not stored.
+const LabelGuardedPaths = "orch.guarded-paths"
+
+// GuardedPaths returns the names and paths that [LabelGuardedPaths] lists.
+func (j Job) GuardedPaths() (paths []Domain) {
+	for _, item := range j.listLabel(LabelGuardedPaths) {
+		name, path := cutPath(item)
+		paths = append(paths, Domain{Name: name, Path: path})
+	}
+	return paths
+}
+
+// AddGuardedPaths adds the names and paths of the given domains to [LabelGuardedPaths], as far as j would otherwise get their requests.
+func (j *Job) AddGuardedPaths(guarded []Domain) {
+	var items []string
+	for _, d := range slices.Concat(j.GuardedPaths(), guarded) {
+		if own, ok := MatchDomain(j.Domains, d.Name, d.Path); ok && own.Name == d.Name && own.Path != d.Path {
+			items = append(items, d.Name+d.Path)
+		}
+	}
+	if len(items) == 0 {
+		return
+	}
+
+	slices.Sort(items)
+	j.Labels = maps.Clone(mapOrEmpty(j.Labels))
+	j.setListLabel(LabelGuardedPaths, slices.Compact(items))
 }

@@ -43,7 +43,7 @@ func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.Exec
 		case ctx.Err() != nil:
 			return api.ExecEnd{}, ctx.Err()
 		case err != nil:
-			return api.ExecEnd{}, fmt.Errorf("%w: %w", ErrBroken, err)
+			return api.ExecEnd{}, fmt.Errorf("%w, as it does when the agent is reloaded or stopped: %w", ErrBroken, err)
 		case len(m) == 0:
 		case m[0] == stdout:
 			_, err = c.Stdout.Write(m[1:])

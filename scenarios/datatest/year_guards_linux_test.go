@@ -28,7 +28,7 @@ func (y *year) domainDice(i uint64) dice {
 // Only the paths of door.lan are visited.
 func (d dice) withDomains(steps string) string {
 	const site = " --domain ${1}.lan,to=https://192.0.2.1"
-	const door = " --domain door.lan/${1},redirect=inside.lan,http"
+	const door = " --domain door.lan/${1},http,redirect=inside.lan"
 	domains := d.of("", site, site+",tls,header=Server:", site+",allow=private",
 		site+" --domain ${1}.lan/admin,to=http://192.0.2.2,strip,allow=10.0.0.0/8")
 	if domains != "" {
@@ -91,7 +91,7 @@ func (y *year) mayHaveOpened(path string, since time.Time) bool {
 
 func TestScriptWithARollbackToAnOpenDomain(t *testing.T) {
 	inYear(t, setup{machines: 3}, func(y *year) {
-		const door = "--domain door.lan/a,redirect=inside.lan,http"
+		const door = "--domain door.lan/a,http,redirect=inside.lan"
 		y.storePasswords()
 		y.do("orch run --name a %s a:1", door).want(0)
 		y.do("orch update a %s,auth=users", door).want(0)

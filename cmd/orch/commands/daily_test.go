@@ -81,6 +81,8 @@ func TestDeployWarnsOfAServiceThatFitsNowhere(t *testing.T) {
 		r.do("deploy -d", exit.Done, "warning: web cannot start: it reserves more")
 		r.file = loneWeb + "    deploy: {placement: {constraints: [node.hostname==typo]}}"
 		r.do("deploy -d", exit.Done, "warning: web cannot start: no node meets its constraints")
+		r.file = loneWeb + "    pull_policy: never"
+		r.do("TAG=typo deploy -d", exit.Done, "warning: web cannot start: no node has the image app:typo")
 	})
 }
 

@@ -78,7 +78,7 @@ func TestPasswordsFromAComposeSecret(t *testing.T) {
 			t.Errorf("got a secret of %d bytes and %v, want the second one, of %d", s.Size, err, want)
 		}
 		r.do("secret rm shop_users", exit.Refused, "used by shop-web")
-		r.do("TAG=1 deploy", exit.Done, "warning: shop.lan is no longer guarded by auth=shop_users")
+		r.do("TAG=1 deploy", exit.Done, "warning: with this deploy, shop.lan is no longer guarded by auth=shop_users")
 	})
 }
 

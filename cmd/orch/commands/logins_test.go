@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -135,4 +136,47 @@ func TestNoOrderOfCommandsOpensAPath(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLongerPathStaysClosedWithoutItsService(t *testing.T) {
+	const web = `
+name: shop
+services:
+  migrate: {image: "app:${TAG:-1}"}
+  web: {image: "app:1", x-orch-domains: ["${SITE:-shop.lan},redirect=inside.lan,http"]}
+`
+	const admin = `  admin:
+    image: app:1
+    x-orch-domains: ["${SITE:-shop.lan}/admin,redirect=inside.lan,http,allow=192.0.2.1"]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+`
+	withReleases(t, 1, web+admin, func(t *testing.T, r *releaseRig) {
+		visit := func(after clitest.Result, want int) {
+			t.Helper()
+			r.Pass(time.Second)
+			if got := r.Nodes[0].Agent.Visit("http://shop.lan/admin/users"); got != want {
+				t.Errorf("after %s: got the status %d, want %d", after.Line, got, want)
+			}
+		}
+		visit(r.do("TAG=typo deploy", exit.Failed), http.StatusForbidden)
+		r.do("deploy", exit.Done)
+		r.do("SITE=new.lan deploy", exit.Done)
+		visit(r.do("rollback shop-web", exit.Done), http.StatusForbidden)
+		r.do("deploy", exit.Done)
+
+		r.file = web
+		visit(r.do("deploy", exit.Done), http.StatusForbidden)
+		r.do("deploy --prune --dry-run", exit.Done, "shop.lan/admin is no longer guarded")
+		visit(r.do("deploy --prune", exit.Done, "shop.lan/admin is no longer guarded"), http.StatusPermanentRedirect)
+	})
+}
+
+func TestPruneWarnsOfAnInheritedGuard(t *testing.T) {
+	withReleases(t, 1, shopWithInheritedGuard, func(_ *testing.T, r *releaseRig) {
+		const deploy = "SITE=shop.lan GUARD=,allow=192.0.2.1 TAG=1 deploy"
+		r.do(deploy, exit.Done)
+		r.file, _, _ = strings.Cut(r.file, "  web:")
+		r.do(deploy, exit.Done)
+		r.do(deploy+" --prune", exit.Done, "shop.lan/api is no longer guarded by allow=192.0.2.1")
+	})
 }

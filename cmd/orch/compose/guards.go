@@ -15,8 +15,13 @@ func (m *maker) inheritGuards() {
 		s := &m.plan.Services[i]
 		for at, d := range s.Job.Domains {
 			if d.Allow != api.AllowAll {
-				s.Job.Domains[at] = withInheritedGuards(d, s.Name, written)
+				s.Job.Domains[at] = WithInheritedGuards(d, s.Name, written)
 			}
+		}
+
+		// The reverse also holds: a service must not get the longer path that another one guards, only because that is missing.
+		for _, domains := range written {
+			s.Job.AddGuardedPaths(slices.DeleteFunc(slices.Clone(domains), func(d api.Domain) bool { return !d.Guarded() }))
 		}
 	}
 }
@@ -34,9 +39,9 @@ func (m *maker) writtenDomains() map[string][]api.Domain {
 	return written
 }
 
-// withInheritedGuards returns d, a domain of the named service, with each kind of guard that it lacks. That comes from the other service
+// WithInheritedGuards returns d, a domain of the named service, with each kind of guard that it lacks. That comes from the other service
 // with the longest path that includes the path of d.
-func withInheritedGuards(d api.Domain, service string, written map[string][]api.Domain) api.Domain {
+func WithInheritedGuards(d api.Domain, service string, written map[string][]api.Domain) api.Domain {
 	var above []api.Domain
 	for _, other := range sorted(written) {
 		if match, ok := api.MatchDomain(written[other], d.Name, d.Path); ok && other != service && match.Name == d.Name {

@@ -77,6 +77,10 @@ func TestFailingRequestsWithACauseAreOneAlert(t *testing.T) {
 
 func TestAlertOfAFailingOutsideServer(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
+	for _, m := range c.Others {
+		m.Tags["r"] = "5"
+	}
+	c.Pass(1)
 	c.AddApp(func(j *api.Job) {
 		j.Replicas = 0
 		j.Domains = []api.Domain{{Name: "nas.lan", To: "http://192.0.2.1"}}

@@ -35,9 +35,9 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"jobs_unreadable","detail":"a, b"}
 {"kind":"memory_low","detail":"1/20 a (9B), b (8B)"}
 {"kind":"no_memory_limit","detail":"a, b"}
-{"kind":"not_isolated","detail":"a, b"}
 {"kind":"node_away"}
 {"kind":"node_cut_off","subject":"id","detail":"boot"}
+{"kind":"not_isolated","detail":"a, b"}
 {"kind":"only_relay","subject":"dialable a2zzzzzz v1zzzzzz"}
 {"kind":"only_relay","subject":"relayed b1zzzzzz"}
 {"kind":"only_relay","subject":"relays v1zzzzzz"}

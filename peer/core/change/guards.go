@@ -104,5 +104,6 @@ func (e *Editor) keepUnseenGuards(ch Change, spec *api.Job, old *record.Job) {
 func previousWithGuards(j *record.Job) api.Job {
 	spec := j.Previous.Spec()
 	spec.Domains = api.KeepGuards(spec.Domains, j.Spec.Domains)
+	spec.AddGuardedPaths(j.Spec.GuardedPaths())
 	return spec
 }

@@ -161,3 +161,16 @@ func WhyLoginFails(w *world.World, r Route) (why *reason.Reason) {
 	}
 	return why
 }
+
+// ClosedPaths returns the paths of s that nobody gets, since the service that should guard them has no route there.
+func (s Site) ClosedPaths(w *world.World) (closed []api.DomainRoute) {
+	for _, r := range s.Routes {
+		for _, d := range w.Index.Jobs[r.Job].Spec.GuardedPaths() {
+			hasRoute := slices.ContainsFunc(s.Routes, func(o Route) bool { return o.Domain.Path == d.Path })
+			if d.Name == s.Name && !hasRoute {
+				closed = append(closed, api.DomainRoute{Job: r.Job, Domain: d})
+			}
+		}
+	}
+	return closed
+}

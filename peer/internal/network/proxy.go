@@ -37,6 +37,9 @@ func (n *Network) setDomains(w *world.World, services []api.NamedService) map[in
 			route.Guards = n.guardsOf(w, r, tasks)
 			site.Routes = append(site.Routes, route)
 		}
+		for _, r := range s.ClosedPaths(w) {
+			site.Routes = append(site.Routes, httpproxy.Route{Path: r.Domain.Path, Job: r.Job, Guards: httpproxy.Guards{Missing: true}})
+		}
 		table.Sites = append(table.Sites, site)
 	}
 	n.proxy.Set(table)

@@ -26,7 +26,8 @@ func adviseOnName(env *Env, cmd *cobra.Command, c Client, err error) error {
 	jobs, _ := c.Jobs(ctx) // without them, the hint stays as it is
 
 	args := cmd.Flags().Args()
-	names := withServiceNames(Texts(jobs, func(j api.Job) string { return j.Name }), jobs, LocalProject(ctx, env), false)
+	project := LocalProject(ctx, env)
+	names := withServiceNames(Texts(jobs, func(j api.Job) string { return j.Name }), jobs, project, false)
 	if slices.Contains(names, args[0]) { // something else was not found, such as a version
 		return err
 	}
@@ -35,7 +36,7 @@ func adviseOnName(env *Env, cmd *cobra.Command, c Client, err error) error {
 	isProject := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Project() == args[0] })
 	if isProject && cmd.Flags().Lookup("project") != nil {
 		hint = fmt.Sprintf("%s is a project: %s", args[0], CommandLine(cmd, append([]string{"-p"}, args...)...))
-	} else if similar := similarJobs(jobs, args[0]); len(similar) > 0 {
+	} else if similar := similarJobs(jobs, project, args[0]); len(similar) > 0 {
 		hint = "did you mean " + strings.Join(similar, " or ") + "?"
 	} else {
 		return err
@@ -43,8 +44,8 @@ func adviseOnName(env *Env, cmd *cobra.Command, c Client, err error) error {
 	return &exit.Fault{Err: all[0], Code: exit.Code(err), Hint: hint}
 }
 
-// similarJobs returns up to three jobs for whose name or service word may be a typo.
-func similarJobs(jobs []api.Job, word string) (names []string) {
+// similarJobs returns up to three jobs for whose name or service word may be a typo. A service of the given project comes alone.
+func similarJobs(jobs []api.Job, project, word string) (names []string) {
 	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }
 	isSimilar := func(name string) bool {
 		distance := levenshtein.ComputeDistance(word, name)
@@ -53,6 +54,9 @@ func similarJobs(jobs []api.Job, word string) (names []string) {
 	}
 
 	for _, j := range jobs {
+		if project != "" && j.Project() == project && isSimilar(j.NameInProject()) {
+			return []string{j.NameInProject()}
+		}
 		if isSimilar(j.Name) || isSimilar(j.NameInProject()) {
 			names = append(names, j.Name)
 		}

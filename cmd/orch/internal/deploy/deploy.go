@@ -221,6 +221,8 @@ func (d *command) deploy(ctx context.Context, cmd *cobra.Command, c cli.Client) 
 	}
 	d.printCopies()
 	d.warnOfDowntime()
+	d.warnOfAccess()
+	d.warnOfMissingImages(ctx, c)
 	for _, job := range d.plan.Jobs() {
 		jobview.WarnOfDayFields(d.env, job.Schedule)
 	}
@@ -247,13 +249,13 @@ func (d *command) deploy(ctx context.Context, cmd *cobra.Command, c cli.Client) 
 	d.planner().KeepCompleted()
 	before := slices.Collect(maps.Values(d.jobs))
 	err := d.applyAsRelease(ctx, cmd, c)
-	jobview.WarnOfLostGuards(ctx, d.env, c, before...)
 	if d.prune {
 		jobview.WarnOfLostLogins(ctx, d.env, c, before...)
 	}
 	jobs := d.plan.Jobs()
 	jobview.WarnOfBarePriority(ctx, d.env, c, reserve, jobs...)
 	if err != nil {
+		jobview.WarnOfLostGuards(ctx, d.env, c, before...)
 		d.warnOfNewPasswords()
 		return err
 	}

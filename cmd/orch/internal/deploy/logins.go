@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
 
 // noteFormerAuthPorts sets [api.LabelFormerAuthPorts] for each login service whose port changes in the plan's domains. The label stays in
@@ -40,6 +41,27 @@ func authPorts(uses []jobspec.LoginUse, login string) (ports []string) {
 func (d *command) jobsAfter() []api.Job {
 	untouched := slices.DeleteFunc(d.storedJobs(), func(j api.Job) bool { return d.plan.Has(j.Name) })
 	return append(untouched, d.plan.Jobs()...)
+}
+
+// warnOfAccess warns of the paths that the plan opens, and of those that it locks. It does so before the first write, since the command may
+// be interrupted afterwards.
+func (d *command) warnOfAccess() {
+	orphans := d.orphans()
+	after := slices.DeleteFunc(d.jobsAfter(), func(j api.Job) bool { return d.prune && slices.Contains(orphans, j.Name) })
+	after = append(after, d.others...)
+	for _, lost := range jobview.LostGuards(slices.Concat(d.storedJobs(), d.others), after) {
+		d.say("warning: with this deploy, %s is no longer guarded by %s", lost.Path, lost.Guards)
+	}
+
+	uses := jobspec.LoginUses(after)
+	for _, job := range d.plan.Jobs() {
+		for _, domain := range job.Domains {
+			hasLogin := slices.ContainsFunc(uses, func(u jobspec.LoginUse) bool { return u.Job == job.Name && u.Domain == domain })
+			if domain.ForwardAuth != "" && !hasLogin {
+				d.say("warning: %s will reject all requests: no service matches forward-auth=%s", domain.Name+domain.Path, domain.ForwardAuth)
+			}
+		}
+	}
 }
 
 // keepLogins keeps a rollback from stopping a login service that a remaining domain needs, or a service that this depends on.

@@ -5,8 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
@@ -113,4 +117,38 @@ func (d *command) warnOfMisfits(ctx context.Context, c cli.Client) error {
 		}
 	}
 	return nil
+}
+
+// warnOfMissingImages warns of new images that must not be pulled, that the deploy does not provide, and that no node has.
+func (d *command) warnOfMissingImages(ctx context.Context, c cli.Client) {
+	builders := slices.Concat(d.plan.Services, d.plan.Builders)
+	unsure := slices.DeleteFunc(slices.Clone(d.plan.Services), func(s compose.Service) bool {
+		isBuilt := slices.ContainsFunc(builders, func(b compose.Service) bool { return b.Build != nil && b.Job.Image == s.Job.Image })
+		return s.Job.Pull != "never" || isBuilt || s.Job.Image == d.storedService(s).Image
+	})
+	lister, err := cli.As[api.ImageLister](c)
+	if err != nil || len(unsure) == 0 || len(d.prebuilt) > 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	list, err := lister.ListImages(ctx)
+	if err != nil || len(list.Missing) > 0 { // then the image may be anywhere
+		return
+	}
+
+	for _, s := range unsure {
+		name, err := reference.ParseDockerRef(s.Job.Image)
+		tagged, isTag := name.(reference.NamedTagged)
+		if err != nil || !isTag || strings.HasPrefix(s.Job.Image, "sha256:") {
+			continue
+		}
+		matches := func(i api.NodeImage) bool {
+			return i.Repository == reference.FamiliarName(tagged) && i.Tag == tagged.Tag()
+		}
+		if !slices.ContainsFunc(list.Images, matches) {
+			d.say("warning: %s cannot start: no node has the image %s, and its pull policy is never", s.Name, s.Job.Image)
+		}
+	}
 }

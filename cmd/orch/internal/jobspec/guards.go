@@ -19,6 +19,7 @@ func KeepGuards(job *api.Job, now api.Job, others ...api.Job) bool {
 		}
 	}
 	job.Domains = api.KeepGuards(domains, now.Domains)
+	job.AddGuardedPaths(now.GuardedPaths())
 	return !slices.Equal(job.Domains, before)
 }
 
@@ -35,6 +36,7 @@ func RestoreGuards(job *api.Job, later []api.Job) (changed bool) {
 			continue
 		}
 
+		job.AddGuardedPaths(later[last].GuardedPaths())
 		old := named(*job, d.Name)
 		if guarded := api.KeepGuards(old, named(later[last], d.Name)); !slices.Equal(guarded, old) {
 			others := slices.DeleteFunc(slices.Clone(job.Domains), func(o api.Domain) bool { return o.Name == d.Name })

@@ -1,12 +1,15 @@
 package jobview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -33,42 +36,77 @@ func WarnOfOpenDomains(ctx context.Context, env *cli.Env, c cli.Client, jobs ...
 	}
 }
 
-// WarnOfLostGuards says on stderr which domains of the jobs, as they were before a write, are now served without a guard that they had.
-// It asks the node, since a domain can move to another job, or have the guards of one. If the request fails, it prints nothing.
+// WarnOfLostGuards warns of each path that is now served without a guard that it had. Before has the changed jobs as they were. It reads
+// all jobs, since a domain can move to another job, or inherit the guards of one. If that fails, it prints nothing.
 func WarnOfLostGuards(ctx context.Context, env *cli.Env, c cli.Client, before ...api.Job) {
-	var had, served, concerned []api.Domain
-	for _, j := range before {
-		had = append(had, j.Domains...)
-	}
-	server, err := cli.As[api.DomainServer](c)
-	if err != nil || !slices.ContainsFunc(had, api.Domain.Guarded) {
+	if len(domainNames(before)) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	all, _ := server.Domains(ctx) // an error must not fail a write that has succeeded
-	for _, site := range all {
-		for _, r := range site.Routes {
-			served = append(served, r.Domain)
-			isOwn := slices.ContainsFunc(before, func(j api.Job) bool { return j.Name == r.Job })
-			mayHaveInherited := r.Domain.Allow != api.AllowAll
-			if isOwn || mayHaveInherited {
-				concerned = append(concerned, r.Domain)
+	now, _ := c.Jobs(ctx) // an error must not fail a write that has succeeded
+
+	for _, lost := range LostGuards(slices.Concat(now, before), now) {
+		fmt.Fprintf(env.Stderr, "warning: %s is no longer guarded by %s\n", output.Clean(lost.Path), output.Clean(lost.Guards))
+	}
+}
+
+// A LostGuard is a path that is served without some guards that it had.
+type LostGuard struct{ Path, Guards string }
+
+// LostGuards compares two states of the cluster's jobs. If a state has a name twice, the later job counts.
+func LostGuards(before, after []api.Job) (all []LostGuard) {
+	old, next := accessOf(before), accessOf(after)
+	for _, d := range slices.Concat(old.domains, old.closed, next.domains) {
+		now, isServed := next.at(d)
+		was, _ := old.at(d)
+		lost := lostGuards(was, now)
+		if old.isClosed(d) && !now.Guarded() {
+			lost = []string{"another service of its project"}
+		}
+		if isServed && len(lost) > 0 {
+			all = append(all, LostGuard{Path: d.Name + d.Path, Guards: strings.Join(lost, " and ")})
+		}
+	}
+
+	slices.SortFunc(all, func(a, b LostGuard) int { return cmp.Compare(a.Path, b.Path) })
+	return slices.Compact(all)
+}
+
+// access has the domains of a cluster with the guards that they inherit, and the paths that are closed unless a domain has them.
+type access struct{ domains, closed []api.Domain }
+
+func accessOf(jobs []api.Job) (a access) {
+	written := map[string][]api.Domain{}
+	closed := map[string][]api.Domain{}
+	for _, j := range jobs {
+		written[j.Name] = j.Domains
+		closed[j.Name] = j.GuardedPaths()
+	}
+	maps.DeleteFunc(written, func(_ string, domains []api.Domain) bool { return len(domains) == 0 })
+
+	for _, job := range slices.Sorted(maps.Keys(written)) {
+		a.closed = append(a.closed, closed[job]...)
+		for _, d := range written[job] {
+			if d.Allow != api.AllowAll {
+				d = compose.WithInheritedGuards(d, job, written)
 			}
+			a.domains = append(a.domains, d)
 		}
 	}
-	var lines []string
-	for _, d := range slices.Concat(had, concerned) {
-		was, _ := api.MatchDomain(had, d.Name, d.Path)
-		now, ok := api.MatchDomain(served, d.Name, d.Path)
-		if lost := lostGuards(was, now); ok && len(lost) > 0 {
-			lines = append(lines, d.Name+d.Path+" is no longer guarded by "+strings.Join(lost, " and "))
-		}
-	}
-	slices.Sort(lines)
-	for _, line := range slices.Compact(lines) {
-		fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(line))
-	}
+	return a
+}
+
+// at returns the domain that gets the requests for the name and path of d, if any does.
+func (a access) at(d api.Domain) (api.Domain, bool) {
+	match, ok := api.MatchDomain(a.domains, d.Name, d.Path)
+	return match, ok && !a.isClosed(d)
+}
+
+func (a access) isClosed(d api.Domain) bool {
+	route, _ := api.MatchDomain(a.domains, d.Name, d.Path)
+	closed, ok := api.MatchDomain(a.closed, d.Name, d.Path)
+	return ok && len(closed.Path) > len(route.Path)
 }
 
 // lostGuards returns the options of the kinds of guard that was has and now lacks.

@@ -11,9 +11,10 @@ import (
 
 // Guards say who may use a route. A request has to pass all that are not nil, in this order.
 type Guards struct {
-	Allow []netip.Prefix // the networks of the clients
-	Basic *BasicAuth
-	Login *Login
+	Missing bool           // the job with the guards is not stored, so nobody gets in
+	Allow   []netip.Prefix // the networks of the clients
+	Basic   *BasicAuth
+	Login   *Login
 }
 
 // BasicAuth asks clients for a user and a password.
@@ -22,10 +23,13 @@ type BasicAuth struct {
 	Err   error // why there are no Users, so that nobody gets in
 }
 
-func (g Guards) exist() bool { return g.Allow != nil || g.Basic != nil || g.Login != nil }
+func (g Guards) exist() bool { return g.Missing || g.Allow != nil || g.Basic != nil || g.Login != nil }
 
 // fingerprint returns a text that is the same for guards that admit the same requests.
 func (g Guards) fingerprint() (text string) {
+	if g.Missing {
+		return "missing"
+	}
 	if g.Allow != nil {
 		text = fmt.Sprint(g.Allow)
 	}
@@ -41,6 +45,10 @@ func (g Guards) fingerprint() (text string) {
 // admit reports whether r passes the guards of its route. If not, it has answered r.
 func (p *Proxy) admit(r *http.Request, x *exchange) bool {
 	g := x.route.Guards
+	if g.Missing {
+		x.refuse(r, http.StatusForbidden, "the service that guards this path is not deployed")
+		return false
+	}
 	if g.Allow != nil && (x.client.hidden || !isIn(g.Allow, x.client.address)) {
 		x.refuse(r, http.StatusForbidden, "the address of the client is not allowed")
 		return false
