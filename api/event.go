@@ -39,6 +39,7 @@ const (
 	EventNodeDraining   EventType = "node.draining"
 	EventNodeDrained    EventType = "node.drained"
 	EventNodeRestarting EventType = "node.restarting"
+	EventNodeSilent     EventType = "node.silent" // its machine has not responded for a second; it then fails, or responds again
 	EventNodeFailed     EventType = "node.failed"
 	EventNodeLeft       EventType = "node.left"
 	EventNodeIsolated   EventType = "node.isolated" // the node that reports this sees none of the others
@@ -91,7 +92,7 @@ func EventTypes() []EventType {
 		EventTaskPending, EventTaskPlaced, EventTaskPulling, EventTaskCopying, EventTaskRunning, EventTaskHealthy, EventTaskUnhealthy,
 		EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
 		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft,
-		EventNodeIsolated, EventNodeChanged,
+		EventNodeIsolated, EventNodeChanged, EventNodeSilent,
 		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet,
 		EventSecretRemoved, EventTokenCreated, EventTokenRemoved, EventReceiverSet, EventReceiverRemoved,
 		EventAddressAdded, EventAddressRemoved,

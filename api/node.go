@@ -73,6 +73,8 @@ type Node struct {
 	OnlyRelayFor []string `json:"only_relay_for,omitempty"`
 	// OldAgents is how many agents of the node have been replaced by a reload, and stay for their open connections.
 	OldAgents int `json:"old_agents,omitempty"`
+	// Silent says that the node's machine has not responded for a second. Status stays as it is until the node is declared dead.
+	Silent bool `json:"silent,omitempty"`
 	// Alarms say what a person has to decide about this node, with the steps: "clone", "table_lost", "disk_full" or "docker_snap".
 	Alarms []Alarm `json:"alarms,omitempty"`
 }

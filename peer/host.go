@@ -31,6 +31,7 @@ func openLinks(cfg *Config) (state.Links, error) {
 		return state.Links{Host: cfg.Host}, nil
 	}
 	links := state.Links{Circuits: p2p.NewCircuits(), Filter: p2p.NewFilter(cfg.Advertise), Paths: pathmtu.NewDialer(cfg.Advertise)}
+	links.Pulses = new(p2p.Pulses)
 	h, err := openHost(*cfg, links)
 	if err != nil {
 		return state.Links{}, err
@@ -67,7 +68,7 @@ func openHost(cfg Config, links state.Links) (host.Host, error) {
 	h, err := p2p.Open(p2p.Config{
 		Listen: listen, Port: cfg.PeerPort, Key: cfg.Dir.Key, Network: cfg.Secret.NetworkKey(),
 		Limits: limits, Conns: conns, Circuits: links.Circuits, Filter: links.Filter, Dialer: links.Paths,
-		UserAgent: "orch/" + cfg.Version.Version,
+		Pulses: links.Pulses, UserAgent: "orch/" + cfg.Version.Version,
 	})
 	if err != nil && strings.Contains(err.Error(), "address already in use") {
 		return nil, fmt.Errorf("port %d/tcp is in use by another program: choose --peer-port", cfg.PeerPort)

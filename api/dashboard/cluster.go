@@ -86,7 +86,7 @@ func (c column) Class() string {
 	switch {
 	case c.Away():
 		return "bad"
-	case c.Status != api.NodeReady || c.Cordoned || len(c.Unusable) > 0 || c.Alerted:
+	case c.Status != api.NodeReady || c.Cordoned || len(c.Unusable) > 0 || c.Alerted || c.Silent:
 		return "wait"
 	}
 	return "ok"
@@ -97,6 +97,8 @@ func (c column) Word() string {
 	switch {
 	case c.Status == api.NodeFailed:
 		return "does not answer"
+	case c.Silent:
+		return "silent"
 	case c.Status == api.NodeReady && c.Cordoned:
 		return "cordoned"
 	case c.Status == api.NodeReady && c.Alerted:

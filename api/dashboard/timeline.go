@@ -71,7 +71,7 @@ var summarized = []struct {
 func trouble(t api.EventType) bool {
 	switch t {
 	case api.EventTaskPending, api.EventTaskUnhealthy, api.EventTaskExited, api.EventTaskFailed, api.EventTaskLost,
-		api.EventNodeFailed, api.EventNodeIsolated, api.EventJobConflict,
+		api.EventNodeSilent, api.EventNodeFailed, api.EventNodeIsolated, api.EventJobConflict,
 		api.EventVolumeSetAside, api.EventVolumeHistory, api.EventVolumeDamaged:
 		return true
 	}

@@ -40,6 +40,7 @@ type Config struct {
 	UserAgent string                  // name of the program, as told to other hosts
 	Circuits  *Circuits               // for connections through relays; nil for none
 	Filter    *Filter                 // addresses that are not dialled; nil for none
+	Pulses    *Pulses                 // gets the connections of this host; nil for none
 	Dialer    tcp.ContextDialer       // opens the sockets of TCP; nil for a net.Dialer
 
 	// DialTimeout is how long a dial may take, with its handshake. Default: libp2p's 5 s for private addresses, and 15 s for others.
@@ -157,6 +158,9 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 		return err
 	}
 	sockets := &sockets{open: map[string]*socket{}}
+	if cfg.Pulses != nil {
+		cfg.Pulses.sockets = sockets
+	}
 	handshake := handshaker{security, sockets, cfg.Network}
 	sockets.Upgrader, err = upgrader.New([]sec.SecureTransport{handshake}, muxers, cfg.Network, cfg.Limits, nil)
 	if err != nil {

@@ -85,15 +85,17 @@ func (s *sockets) add(c manet.Conn) manet.Conn {
 }
 
 // of returns the socket below a connection, or nil if it is closed.
-func (s *sockets) of(c net.Conn) *socket {
+func (s *sockets) of(c net.Conn) *socket { return s.between(c.LocalAddr(), c.RemoteAddr()) }
+
+func (s *sockets) between(local, remote net.Addr) *socket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.open[addresses(c)]
+	return s.open[socketKey(local, remote)]
 }
 
-func addresses(c net.Conn) string {
-	return c.LocalAddr().String() + " " + c.RemoteAddr().String()
-}
+func addresses(c net.Conn) string { return socketKey(c.LocalAddr(), c.RemoteAddr()) }
+
+func socketKey(local, remote net.Addr) string { return local.String() + " " + remote.String() }
 
 // makeBulk marks s as bulk traffic. On Linux its packets get the lowest priority, and it writes in small chunks.
 func (s *socket) makeBulk() {

@@ -100,6 +100,11 @@ type Config struct {
 	// default calls OnChange.
 	OnTags func(before, after map[string]string)
 
+	// Pulse finds the pulses of the connections of Host. If it is nil, no member is ever silent. Otherwise KnowsSilence has to report
+	// whether a node with these tags runs a release that takes part.
+	Pulse        PulseFunc
+	KnowsSilence func(tags map[string]string) bool
+
 	OnChange  func()               // called after a change of Members or Dead; must not block
 	Transport memberlist.Transport // nil for real sockets
 	Dial      DialFunc             // nil for Paths, or else net.Dialer
@@ -144,6 +149,7 @@ type Membership struct {
 	resolveNow     chan struct{} // wakes resolveLoop
 	tasks          sync.WaitGroup
 	overload       members.OverloadMonitor
+	silences       members.Silences
 	closeCtx       context.Context // ends with Close
 	closeCancel    context.CancelFunc
 	sawOtherSecret atomic.Bool // the latest redial met a node with another cluster secret
@@ -289,6 +295,9 @@ func (m *Membership) Open(ctx context.Context) error {
 		m.server = p2p.NewServer(m.cfg.Host, m.log)
 		limit := p2p.NewStreamLimit(maxRequests, maxRequestsPerPeer)
 		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.detector.serve})
+		m.server.Handle(silenceProtocol, p2p.Handler{
+			Streams: limit, Limits: frameLimits, Timeout: requestTimeout + time.Second, Serve: m.serveSilence,
+		})
 		m.server.Handle(dialbackProtocol, p2p.Handler{
 			Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.serveDialback,
 		})

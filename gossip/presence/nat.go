@@ -292,7 +292,11 @@ func (m *Membership) tellLeft() {
 }
 
 // RouteTo returns how this node reaches a member. It can be called with any lock held.
-func (m *Membership) RouteTo(id string) members.Route { return m.router.RouteTo(id) }
+func (m *Membership) RouteTo(id string) members.Route {
+	route := m.router.RouteTo(id)
+	route.SilentSince = m.silences.Since(id)
+	return route
+}
 
 // CrossesNAT reports whether this node or that member cannot dial the other. Their connection then carries gossip, and may be slow.
 func (m *Membership) CrossesNAT(id string) bool { return m.router.CrossesNAT(id) }

@@ -11,8 +11,13 @@ import (
 // pingInterval is the time between pings of a member that Serf has declared failed but that still answers.
 const pingInterval = time.Second
 
-// measureLateness regularly records how late a timer fires, until ctx ends.
+// minPingTimeout is how long such a ping waits if this node is not overloaded.
+const minPingTimeout = 400 * time.Millisecond
+
+// measureLateness regularly records how late a timer fires, until ctx ends. The pulses are read on the same timer, so that they cost no
+// wakeup.
 func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
+	pulses := pulseWatch{m: m}
 	timer := time.NewTimer(every)
 	defer timer.Stop()
 	for {
@@ -25,6 +30,7 @@ func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
 		}
 		now := time.Now()
 		m.overload.RecordLateness(now, now.Sub(due))
+		pulses.look(ctx)
 	}
 }
 
@@ -37,16 +43,22 @@ func (m *Membership) lateThreshold() time.Duration {
 // isLate reports whether this node is overloaded: one of its timers recently fired later than lateThreshold.
 func (m *Membership) isLate() bool { return m.overload.Lateness() > m.lateThreshold() }
 
-// keepAlive reports whether a member that Serf has just declared failed still counts as alive, because this node
-// is overloaded and has to ping it first. The caller holds m.mu.
+// keepAlive reports whether a member that Serf has just declared failed still counts as alive, because this node has to ping it first.
+// It does so if it is overloaded, or if the member is near and not silent: after a stall, that may just have missed the suspicion.
+// The caller holds m.mu.
 func (m *Membership) keepAlive(mem members.Member) bool {
 	if m.closeCtx.Err() != nil {
 		return true // a node that is closing declares nobody failed
 	}
-	spared, round := m.overload.Failed(serfName(mem.ID, mem.Boot), m.lateThreshold())
+
+	threshold := m.lateThreshold()
+	if conn, _ := m.near(mem); conn != nil {
+		threshold = -1 // any lateness exceeds it
+	}
+	spared, round := m.overload.Failed(serfName(mem.ID, mem.Boot), threshold)
 	if round != 0 {
 		m.log.WithField("node", m.NameOf(mem.ID)).WithField("late", m.overload.Lateness()).
-			Info("a member seems to have failed, but this node is overloaded: pinging it once more")
+			Info("a member seems to have failed: pinging it once more")
 		m.tasks.Go(func() { m.pingUntilSilent(mem, round) })
 	}
 	return spared
@@ -55,7 +67,7 @@ func (m *Membership) keepAlive(mem members.Member) bool {
 // pingUntilSilent pings a member until it does not answer, or until Serf has heard of it again.
 func (m *Membership) pingUntilSilent(mem members.Member, round uint64) {
 	for {
-		ctx, cancel := context.WithTimeout(m.closeCtx, m.overload.PingTimeout())
+		ctx, cancel := context.WithTimeout(m.closeCtx, max(m.overload.PingTimeout(), minPingTimeout))
 		answered := m.ping(ctx, mem) == members.ProbeOpen
 		cancel()
 		if !m.overload.PingDone(serfName(mem.ID, mem.Boot), round, answered) {

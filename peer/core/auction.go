@@ -42,6 +42,8 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 			why = w.WhyUnserved(j, c.index.Slot(j.Slot(i)))
 		} else if a.To != "" {
 			why = reason.Stored(a.Reason, reason.KindRebalanced)
+		} else if a.Spare {
+			why = reason.Stored(a.Reason, reason.KindSpare)
 		}
 		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, why))
 	}
@@ -76,7 +78,10 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 		delete(call.Zones, "")
 	}
 	all := candidates(w.Nodes, j.Format)
-	call.MayPreempt = a.To == "" && slices.ContainsFunc(a.Slots, func(i int) bool { return w.MayPreempt(j, j.Slot(i)) })
+	if a.Spare || w.Bug.SkipsSilentBidders() { // in any other auction, a silent node may be the one that has the data
+		all = slices.DeleteFunc(all, func(n bidding.Candidate) bool { return w.Node(n.ID).IsSilent() })
+	}
+	call.MayPreempt = a.To == "" && !a.Spare && slices.ContainsFunc(a.Slots, func(i int) bool { return w.MayPreempt(j, j.Slot(i)) })
 	if call.MayPreempt {
 		notePreemptible(all, w.Victims(&j.Spec))
 	}
@@ -114,7 +119,7 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 	a := c.index.Slot(k)
 	s := bidding.LotSlot{
 		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
-		Reason: why.String(), ReasonCode: string(why.Kind()), MayPreempt: w.MayPreempt(j, k),
+		Reason: why.String(), ReasonCode: string(why.Kind()), MayPreempt: why.Kind() != reason.KindSpare && w.MayPreempt(j, k),
 	}
 	if r, ok := c.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Pin = record.Marshal(r)

@@ -104,6 +104,9 @@ func (a *asker) yieldsTo(t *world.Waiter, at int) (room bidding.Kept, yields boo
 // such an attempt: it frees as much as it takes, and an update must not cost a job its task.
 func isReplaced(w *world.World, j *record.Job, k record.SlotKey) bool {
 	a := w.Slots(k)
+	if w.NeedsSpare(j, a) { // it frees nothing
+		return false
+	}
 	released := a != nil && a.State == api.Stopped && a.Replaces != "" && !a.Preempted()
 	return released || w.Condition(j, k) == world.Served || w.Earlier(j, k) != nil
 }

@@ -156,6 +156,7 @@ func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time)
 		n.Reason = "no answer to gossip"
 	}
 	if n.Alive {
+		n.SilentSince = route.SilentSince
 		c.completeAlive(n, m.Started, now)
 	} else {
 		c.completeAbsent(n, now)

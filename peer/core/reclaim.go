@@ -63,14 +63,10 @@ func (c *Core) reclaim(w *world.World, l *reconcile.State) {
 		if other == nil || !l.Outlasts(mine, other) || !c.faults.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
 			continue
 		}
-		m := c.stateOf(k)
-		if l.Now.Sub(m.reclaims.at) >= reclaimPause || w.Node(other.Owner()).Since.After(m.reclaims.at) {
-			m.reclaims.count = 0
-		}
-		if m.reclaims.count >= reclaimsInARow {
+		if !c.countReclaim(w, other) {
 			continue
 		}
-		m.reclaims = reclaims{m.reclaims.count + 1, l.Now}
+
 		a := *mine
 		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
 		a.Since = mine.OwnedSince()
@@ -84,4 +80,22 @@ func (c *Core) reclaim(w *world.World, l *reconcile.State) {
 		c.put(a.Record, l.Now)
 		l.Slots[k], w.Surpluses = c.index.Slot(k), nil
 	}
+}
+
+// countReclaim reports whether this node may reclaim a slot once more from the attempt other, and counts that. Spares do not count: each
+// takes a new silence, and those are damped.
+func (c *Core) countReclaim(w *world.World, other *record.Assignment) bool {
+	if other.AuctionKind == reason.KindSpare {
+		return !w.Bug.YieldsToSpares()
+	}
+
+	m := c.stateOf(other.Key)
+	if w.Now.Sub(m.reclaims.at) >= reclaimPause || w.Node(other.Owner()).Since.After(m.reclaims.at) {
+		m.reclaims.count = 0
+	}
+	if m.reclaims.count >= reclaimsInARow {
+		return false
+	}
+	m.reclaims = reclaims{m.reclaims.count + 1, w.Now}
+	return true
 }

@@ -39,8 +39,12 @@ func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, no
 			m.Unanswered = max(m.Unanswered, placed.Epoch)
 		}
 	}
-	if a.To != "" {
+	switch {
+	case a.To != "":
 		c.endRebalancing(a, result, now)
+		return nil
+	case a.Spare:
+		c.pauseSpares(a, now)
 		return nil
 	}
 	for _, left := range result.Unplaced {
@@ -67,6 +71,17 @@ func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, no
 			f.askRelease(r)
 		}
 	}).Flow
+}
+
+// sparePause is the least time between two auctions of a spare for one slot.
+const sparePause = 2 * time.Second
+
+// pauseSpares puts off the next spares for the slots of an auction. One that found no node is no failed move, and waits in no queue: Serf's
+// verdict is only seconds away.
+func (c *Core) pauseSpares(a action.Auction, now time.Time) {
+	for _, i := range a.Slots {
+		c.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}).SpareAt = now.Add(sparePause)
+	}
 }
 
 // scheduleRetry notes in v that an auction has found no node for a slot, and sets when to hold the next one. MayHave says that another

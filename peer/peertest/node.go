@@ -115,7 +115,7 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 	cfg := peer.Config{
 		Dir: dir, Secret: c.Secret, Name: n.Name, Version: api.Version{Version: "test"},
 		Advertise: nd.Addr(), GossipPort: memnet.GossipPort, PeerPort: memnet.PeerPort, Profile: presence.ProfileLAN,
-		Host: a.Host, Transport: tr, Dial: nd.Dial, Seeds: n.seeds(), Fresh: fresh,
+		Host: a.Host, Transport: tr, Dial: nd.Dial, Pulse: nd.Pulse, Seeds: n.seeds(), Fresh: fresh,
 		Drivers: []runtime.Driver{a.driver}, Capacity: n.Capacity, Labels: n.Labels, Allow: api.Allowances(),
 		Retention: c.Retention, MaxRecords: c.MaxRecords, Log: c.logger().WithField("on", n.Name),
 		Stuck: func() { c.T.Errorf("at %s the loop of %s is stuck", TimeOfDay(time.Now()), n.Name) },

@@ -194,7 +194,7 @@ func (s clusterView) Members() []members.Member {
 
 func (s clusterView) Newest() map[string]members.Member        { return members.Newest(s.Members()) }
 func (s clusterView) Dead(id string) (bool, string, time.Time) { return s.a.detector.Dead(id) }
-func (s clusterView) RouteTo(id string) members.Route          { return s.a.link(api.NodeID(id)).route }
+func (s clusterView) RouteTo(id string) members.Route          { return s.a.routeTo(api.NodeID(id)) }
 func (s clusterView) Get(key string) (gossip.Record, bool)     { return s.a.table.Get(key) }
 func (s clusterView) Synced(id api.NodeID) bool                { return s.a.link(id).synced }
 func (s clusterView) EverSynced() bool                         { return s.a.everSynced }

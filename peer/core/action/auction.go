@@ -15,6 +15,7 @@ type Auction struct {
 	Slots       []int  // the indexes of the slots, ascending
 	Reason      string // why the slots are auctioned, for users
 	Move        bool   // the slots are served, and should be served on another node or with another template
+	Spare       bool   // a Move away from silent nodes, which keep their tasks if they return
 
 	To api.NodeID // the node that a rebalance has chosen for the slot; "" in any other auction
 }

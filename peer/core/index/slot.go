@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -104,10 +105,11 @@ func (x *Index) setSlot(k record.SlotKey, a *record.Assignment) {
 }
 
 // noteDisplaced adds old to x.Displaced if it is the record of a good task on this node, and next gives the slot to another node.
-// It does not if next names that task as the old instance: then the slot is moved on purpose.
+// It does not if next names that task as the old instance: then the slot is moved on purpose, unless next is only a spare.
 func (x *Index) noteDisplaced(old, next *record.Assignment) {
+	isSpareElsewhere := next.AuctionKind == reason.KindSpare && next.Owner() != x.self
 	switch {
-	case next.Involves(x.self):
+	case next.Involves(x.self) && !isSpareElsewhere:
 		delete(x.Displaced, next.Key)
 	case old != nil && old.Owner() == x.self && old.Good():
 		x.Displaced[next.Key] = old

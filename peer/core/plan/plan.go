@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -55,6 +56,8 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	updateBudget := budget - max(0, t.broken-j.Spec.MayFail(t.wanted)) - t.unproven
 	if len(open) > 0 {
 		auction(open, whyUnserved(w, j, open), false)
+	} else if len(t.spare) > 0 {
+		out = append(out, spareAuction(w, j, t.spare))
 	} else if due := dueMoves(w, j, move, budget); len(due) > 0 {
 		auction(due, t.whyMove.String(), true)
 	} else if due := dueMoves(w, j, update, updateBudget); len(due) > 0 && !j.Spec.Update.Paused && w.WhyNoSecret(j) == nil {
@@ -66,6 +69,16 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 		out = append(out, action.AskHigher{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: t.ask, Higher: r.higher()})
 	}
 	return out
+}
+
+// spareAuction returns the auction of spares for those of the slots that are on the same silent node as the first.
+func spareAuction(w *world.World, j *record.Job, slots []int) action.Auction {
+	owner := w.Slots(j.Slot(slots[0])).Owner()
+	slots = slices.DeleteFunc(ofOneVersion(j, slots), func(i int) bool { return w.Slots(j.Slot(i)).Owner() != owner })
+	return action.Auction{
+		Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Move: true, Spare: true,
+		Reason: reason.New(reason.SpareForSilent, w.NameOf(owner)).String(),
+	}
 }
 
 // ofOneVersion returns those of the slots that want the same version of j as the first, since nodes bid for one specification.

@@ -85,6 +85,11 @@ func mayMove(w *world.World, higher []api.NodeID) bool {
 	return !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).GossipOnly })
 }
 
+// startsSpares reports whether this node starts the spares of a job, given the nodes that rank higher. The coordinator may be silent itself.
+func startsSpares(w *world.World, higher []api.NodeID) bool {
+	return !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).IsSilent() })
+}
+
 // becomesAwarder reports whether this node should become the one that awards the tasks of j, a job that runs at most once.
 // It should if the job has tasks to award, its awarder is no longer a member, and this node is the oldest member. Any
 // member may have the record of an earlier award, so this node must have compared tables with all of them.

@@ -36,7 +36,8 @@ type ownerState struct {
 }
 
 func ownerStateOf(n *world.Node) ownerState {
-	return ownerState{n.Alive && n.State == world.StateReady && !n.Unsynced && len(n.LostDrivers) == 0, n.Boot, n.Record}
+	isWell := n.Alive && !n.IsSilent() && n.State == world.StateReady && !n.Unsynced && len(n.LostDrivers) == 0
+	return ownerState{isWell, n.Boot, n.Record}
 }
 
 // Forget has a job examined again. The caller must call it when the record of one of the job's slots, or its [world.Memory], changes.

@@ -17,6 +17,7 @@ type tally struct {
 	ask       []int // unserved slots to ask the higher ranks about
 	move      []int // served slots that have to leave their nodes
 	update    []int // served slots that run an older version of the job
+	spare     []int // served slots on silent nodes, whose spares this node should start
 	rebalance []int // served slots that a user has asked to rebalance
 
 	wanted   int                  // how many slots the job wants
@@ -81,6 +82,10 @@ func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r 
 
 // tallyServed adds the served slot whose record is a to the tally t.
 func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, r *rank) {
+	if w.NeedsSpare(j, a) && startsSpares(w, r.higher()) && !w.Now.Before(w.MemoryOf(a.Key).SpareAt) {
+		t.spare = append(t.spare, a.Key.Slot)
+	}
+
 	pausing := a.RestartPending()
 	if pausing && a.Hash == j.Hash {
 		t.broken++

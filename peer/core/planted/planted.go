@@ -19,6 +19,9 @@ const (
 	TrustsLostTable
 	TrustsAnyTable
 	ReclaimsAnySlot
+	SparesAnyTask
+	SkipsSilentBidders
+	YieldsToSpares
 	GrantsTwice
 	GrantsAfterRestart
 	PromotesWithHalf
@@ -133,3 +136,12 @@ func (b Bug) KeepsFiguresToItself() bool { return b == KeepsFiguresToItself }
 
 // StaysSteady reports whether a job stays steady whatever happens to the nodes with its tasks.
 func (b Bug) StaysSteady() bool { return b == StaysSteady }
+
+// SparesAnyTask reports whether a task on a silent node gets a spare even if it has data, or must not run twice.
+func (b Bug) SparesAnyTask() bool { return b == SparesAnyTask }
+
+// SkipsSilentBidders reports whether all auctions leave out silent nodes, and not only those for spares.
+func (b Bug) SkipsSilentBidders() bool { return b == SkipsSilentBidders }
+
+// YieldsToSpares reports whether a node that was silent stops its tasks in favour of their spares.
+func (b Bug) YieldsToSpares() bool { return b == YieldsToSpares }

@@ -26,6 +26,9 @@ const (
 // KindFirstPlacement is the kind of the reason for an auction of a slot that no node has ever had.
 const KindFirstPlacement Kind = "first_placement"
 
+// KindSpare is the kind of the reason for an auction of a slot whose owner is silent.
+const KindSpare Kind = "spare"
+
 // KindOwnerFailed returns the kind of the reason for an auction of a slot whose owner, the node of that name, has failed.
 func KindOwnerFailed(node string) Kind { return Kind("owner_failed:" + node) }
 

@@ -93,3 +93,10 @@ const (
 	CannotMove       Code = "cannot move: %s"
 	ReplacedSoon     Code = api.NotYetReplaced + "%s"
 )
+
+// The sentences about a silent node.
+const (
+	SpareForSilent Code = "%s went silent"
+	OnSilentNode   Code = "its node is silent"
+	MachineSilent  Code = "silent: its machine does not respond, but has not been declared dead"
+)

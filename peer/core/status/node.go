@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -24,6 +25,10 @@ func Node(w *world.World, n *world.Node) api.Node {
 	}
 	out.Stays = whyNotEmpty(w, n)
 	out.Leaves = leftOn(w, n)
+	if n.IsSilent() {
+		out.Silent = true
+		out.Reason = reason.New(reason.MachineSilent).String()
+	}
 	out.Undialable = n.Undialable
 	if n.Alive {
 		out.OldAgents = n.OldAgents

@@ -30,6 +30,7 @@ func Services(w *world.World) []api.NamedService {
 		}
 		var whyFirst *reason.Reason
 		s.Tasks, whyFirst = serviceTasks(w, j)
+		avoidSilentNodes(w, j, s.Tasks)
 		host := j.Spec.Hostname
 		switch {
 		case strings.Contains(host, "."):
@@ -165,6 +166,24 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 		out[i].Ready = !ready
 	}
 	return out, whyFirst
+}
+
+// avoidSilentNodes takes connections away from those tasks of j that are on silent nodes, provided that another one is ready.
+func avoidSilentNodes(w *world.World, j *record.Job, tasks []api.ServiceTask) {
+	isSilent := func(t api.ServiceTask) bool { return w.Node(t.Node).IsSilent() }
+	if !slices.ContainsFunc(tasks, func(t api.ServiceTask) bool { return t.Ready && !isSilent(t) }) {
+		return
+	}
+
+	for i, t := range tasks {
+		if !t.Ready || !isSilent(t) {
+			continue
+		}
+		if id, err := api.ParseTaskID(t.Task); err == nil && w.Avoids(j, j.Slot(id.Index), t.Node) {
+			tasks[i].Ready = false
+			tasks[i].Reason = reason.New(reason.OnSilentNode).String()
+		}
+	}
 }
 
 // opensEarly reports whether the attempt a, which has never been healthy, gets connections while no task of its service is

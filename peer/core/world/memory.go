@@ -12,6 +12,7 @@ import (
 type Memory struct {
 	Vacancy *Vacancy       // nil unless the slot is wanted and nobody serves it
 	MoveAt  time.Time      // the slot is not moved before this time, since no node took it in the last auction
+	SpareAt time.Time      // when to try again to place a spare
 	Stay    Stay           // why the slot has not moved
 	Release ReleaseRequest // this node's last request that the owner stop the slot's task
 	// Unanswered is the highest epoch that this node has awarded without getting an answer, or

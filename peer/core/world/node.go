@@ -34,6 +34,10 @@ type Node struct {
 	Via         api.NodeID // the member that relays the connection; "" if it is direct
 	AwaitsRelay bool       // that relay restarts, and the two nodes have not met again; gossip may not have missed the node yet
 
+	// SilentSince is set while the node is alive, and its machine does not answer. Only spare.go decides anything by it.
+	SilentSince time.Time
+	KnowsSpares bool // the node keeps a task for which a spare was started
+
 	New          bool // the node's agent has just started, and still leaves the jobs that it coordinates to others
 	JustReturned bool // this run of the node's agent was first seen to act moments ago, or has yet to act
 	Unsynced     bool // the node is alive, but this node has not compared tables with it yet

@@ -3,6 +3,7 @@ package world
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -56,7 +57,13 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
 	n.MovesAnonymous = n.MovesByVolume && tags[TagKeeps] != "2"
 	n.MeasuresCPU = n.MovesAnonymous // both came with 0.6.0, and the tags have no room for another one
+	n.KnowsSpares = KnowsSilence(tags)
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
+}
+
+// KnowsSilence reports whether a node with these tags detects silent nodes, and reclaims its tasks from spares. That came with 0.6.0.
+func KnowsSilence(tags map[string]string) bool {
+	return !slices.Contains([]string{"", "1", "2"}, tags[TagKeeps])
 }
 
 // Reserve corrects the gossiped figures of n by what the table says its tasks take. Of the two, the one with less room counts: the table

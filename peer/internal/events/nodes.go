@@ -27,7 +27,9 @@ type Node struct {
 	By       string    // the name of the token with which a user asked for the status, or ""
 	Version  uint64    // of its member record, which changes with what is asked of it
 	Isolated bool      // of this node itself: it sees none of the others
-	Flaps    int       // how often this boot came back after it was taken for dead
+	Silent   bool
+	Silences int // how often this boot has fallen silent
+	Flaps    int // how often this boot came back after it was taken for dead
 }
 
 // typeOf has the type of the event for each status that has one.
@@ -59,6 +61,7 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	if t := typeOf[n.Status]; t != "" && n.hasNewStatus(before) {
 		out = append(out, n.event(t, at, n.Why))
 	}
+	out = append(out, n.noteSilence(before, now)...)
 	was := before != nil && before.Isolated
 	switch {
 	case n.Isolated && !was:
@@ -71,6 +74,27 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 		out = append(out, e)
 	}
 	return out, n
+}
+
+// noteSilence counts the silences of n, and returns the event for the beginning of one, or for its end without a failure.
+func (n *Node) noteSilence(before *Node, now time.Time) []api.Event {
+	if before == nil || before.Boot != n.Boot {
+		return nil
+	}
+	n.Silences = before.Silences
+
+	var e api.Event
+	switch {
+	case n.Silent && !before.Silent:
+		n.Silences++
+		e = n.event(api.EventNodeSilent, now, "its machine does not respond")
+	case before.Silent && !n.Silent && n.Status == before.Status && typeOf[n.Status] != "":
+		e = n.event(typeOf[n.Status], now, "responds again")
+	default:
+		return nil
+	}
+	e.UID = UID(e.UID, n.Silences)
+	return []api.Event{e}
 }
 
 // hasNewStatus reports whether n has joined, restarted or changed its status since before, which may be nil.

@@ -142,7 +142,7 @@ func (t *Tracker) assumedBefore(n Node) *Node {
 // snapshotOf returns the state of a node at the time of w.
 func (t *Tracker) snapshotOf(w *world.World, n *world.Node) nodeState {
 	s := nodeState{
-		Node: Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: status.OfNode(w, n), Why: n.Reason, Since: n.Since},
+		Node: Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: status.OfNode(w, n), Why: n.Reason, Since: n.Since, Silent: n.IsSilent()},
 		figures: figures{
 			tasks: n.Tasks, free: n.Free, capacity: n.Capacity, drivers: strings.Join(n.Drivers, ","), name: n.Name, why: n.Reason,
 		},

@@ -81,6 +81,7 @@ type Config struct {
 	Host        host.Host
 	Transport   memberlist.Transport
 	Dial        presence.DialFunc
+	Pulse       presence.PulseFunc
 	Webhooks    http.RoundTripper // carries notifications
 	Authority   http.RoundTripper // carries the requests to the certificate authority
 	// LookupIP resolves the names of domains.

@@ -59,6 +59,11 @@ func (s *State) newCore(now time.Time) *core.Core {
 
 // openGossip binds the gossip port and makes the node known to others. The table has to be open.
 func (s *State) openGossip(ctx context.Context, links Links) (err error) {
+	pulse := s.Config.Pulse
+	if links.Pulses != nil {
+		pulse = links.Pulses.Of
+	}
+
 	s.Membership, err = presence.New(presence.Config{
 		ID: string(s.ID), Boot: s.Boot, Started: s.core.Started(),
 		Bind: s.Config.Bind, Advertise: s.Config.Advertise, AdvertisePort: s.Config.AdvertisePort,
@@ -68,7 +73,7 @@ func (s *State) openGossip(ctx context.Context, links Links) (err error) {
 		Standing: s.firstStanding(), Recorded: s.recordedAddress,
 		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake, OnTags: s.tagsChanged,
 		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Log: s.Log,
-		Circuits: links.Circuits, Filter: links.Filter, Paths: links.Paths,
+		Circuits: links.Circuits, Filter: links.Filter, Paths: links.Paths, Pulse: pulse, KnowsSilence: world.KnowsSilence,
 	})
 	if err != nil {
 		return fmt.Errorf("open gossip: %w", err)

@@ -80,6 +80,7 @@ type Links struct {
 	Circuits *p2p.Circuits
 	Filter   *p2p.Filter
 	Paths    *pathmtu.Dialer
+	Pulses   *p2p.Pulses
 }
 
 // Open reads the table and binds the port for gossip. Cfg has to pass [Config.Check]. Close closes the links too, and

@@ -168,6 +168,8 @@ func statusNote(node api.Node) string {
 		return slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool { return a.Code == code })
 	}
 	switch {
+	case node.Silent:
+		return "silent"
 	case has(api.AlarmClone):
 		return "has a clone"
 	case has(api.AlarmTableLost):

@@ -1,0 +1,216 @@
+package presence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/runtime/timing"
+)
+
+// A node whose neighbour has missed a beat knocks at its peer port with TCP connection attempts, and soon asks two helpers to knock too.
+// If nothing answers and one helper agrees, it tells all members. Each of them then knocks by itself, until the machine answers or Serf
+// declares it failed.
+
+const (
+	silenceProtocol = "/orch/silence/1"
+
+	knockEvery     = 50 * time.Millisecond
+	knocksAlone    = 5 // before helpers are asked, so that a single lost packet bothers nobody
+	silenceHelpers = 2
+	helperGrace    = 300 * time.Millisecond // how much longer than the watcher a helper may take
+	recheckEvery   = 200 * time.Millisecond // between two knocks at a member that is silent
+)
+
+type silenceRequest struct {
+	ID     string `json:"id"`
+	Boot   string `json:"boot"`
+	Knocks int    `json:"knocks,omitempty"` // how often to knock; 0 announces that the member is silent
+}
+
+// A silenceResponse has neither field set if the helper cannot judge.
+type silenceResponse struct {
+	Silent   bool `json:"silent,omitempty"`
+	Answered bool `json:"answered,omitempty"`
+}
+
+func (m *Membership) isSilent(id string) bool { return !m.silences.Since(id).IsZero() }
+
+// checkSilence finds out whether a neighbour is silent, and if so tells all members.
+func (m *Membership) checkSilence(ctx context.Context, mem members.Member, pulse p2p.Pulse) {
+	began := time.Now()
+	knocks := m.silences.Knocks(mem.ID, began) - knocksAlone
+	if m.knock(ctx, mem, knocksAlone, knockEvery) {
+		return
+	}
+
+	asking, cancel := context.WithCancel(ctx)
+	defer cancel()
+	helpers, alone := m.helpersFor(mem)
+	opinions := make(chan silenceResponse, len(helpers))
+	for _, helper := range helpers {
+		m.tasks.Go(func() {
+			opinions <- m.askSilence(asking, helper, silenceRequest{ID: mem.ID, Boot: mem.Boot, Knocks: knocks})
+		})
+	}
+	if m.knock(ctx, mem, knocks, knockEvery) || !alone && !isConfirmed(opinions) {
+		return
+	}
+
+	// A starved process can miss answers, so the kernel has the last word.
+	if reading, ok := pulse.Read(); !ok || reading.Quiet < time.Since(began) {
+		return
+	}
+	if !m.beginSilence(mem) {
+		return
+	}
+	for _, other := range m.Newest() {
+		if other.ID != mem.ID && m.takesPart(other) {
+			m.tasks.Go(func() { m.askSilence(ctx, other.ID, silenceRequest{ID: mem.ID, Boot: mem.Boot}) })
+		}
+	}
+}
+
+// helpersFor returns some near members that can check mem. Alone reports that no third member is alive.
+func (m *Membership) helpersFor(mem members.Member) (helpers []string, alone bool) {
+	alone = true
+	for id, other := range m.Newest() {
+		dead, _, _ := m.Dead(id)
+		if id == mem.ID || id == m.cfg.ID || other.Status != members.Alive || dead {
+			continue
+		}
+
+		alone = false
+		if conn, _ := m.near(other); conn != nil && m.takesPart(other) {
+			helpers = append(helpers, id)
+		}
+	}
+
+	rand.Shuffle(len(helpers), func(i, j int) { helpers[i], helpers[j] = helpers[j], helpers[i] })
+	return helpers[:min(len(helpers), silenceHelpers)], alone
+}
+
+// isConfirmed reports whether the first helper that can judge agrees. One that gets an answer responds at once, and so comes first.
+func isConfirmed(opinions chan silenceResponse) bool {
+	late := time.After(helperGrace)
+	for range cap(opinions) {
+		select {
+		case opinion := <-opinions:
+			if opinion.Silent || opinion.Answered {
+				return opinion.Silent
+			}
+		case <-late:
+			return false
+		}
+	}
+	return false
+}
+
+// knock begins that many connection attempts, and returns false if the member's kernel answers none of them. It counts attempts and not
+// time, so that a starved process does not give up early.
+func (m *Membership) knock(ctx context.Context, mem members.Member, count int, every time.Duration) (answered bool) {
+	ctx, cancel := context.WithCancel(ctx)
+	var dials sync.WaitGroup
+	defer dials.Wait()
+	defer cancel()
+
+	for range count {
+		dials.Go(func() {
+			conn, err := m.cfg.Dial(ctx, "tcp", mem.PeerAddr().String())
+			if err == nil {
+				_ = conn.Close()
+			}
+
+			// EHOSTUNREACH means that ARP has no answer either. A fault of this node, such as a missing route, proves no silence.
+			if !errors.Is(err, syscall.EHOSTUNREACH) {
+				cancel()
+			}
+		})
+		if !timing.Sleep(ctx, every) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Membership) askSilence(ctx context.Context, to string, req silenceRequest) (resp silenceResponse) {
+	ctx, cancel := context.WithTimeout(network.WithNoDial(ctx, "silence"), time.Second+time.Duration(req.Knocks)*knockEvery)
+	defer cancel()
+
+	id, err := peer.Decode(to)
+	if err == nil {
+		err = p2p.Request(ctx, m.cfg.Host, id, silenceProtocol, frameLimits, req, &resp)
+	}
+	if err != nil {
+		return silenceResponse{}
+	}
+	return resp
+}
+
+// serveSilence answers askSilence. It knocks only at members, at the addresses known here.
+func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
+	var req silenceRequest
+	if err := st.Receive(&req); err != nil {
+		return fmt.Errorf("read silence request: %w", err)
+	}
+
+	var resp silenceResponse
+	mem, known := m.newestBoot(req.ID)
+	conn, _ := m.near(mem)
+	switch {
+	case !known || mem.Boot != req.Boot || mem.Status != members.Alive:
+	case m.isSilent(mem.ID):
+		resp.Silent = true
+	case conn == nil: // this node could not tell when the silence ends
+	case req.Knocks <= 0:
+		m.beginSilence(mem)
+	default:
+		resp.Answered = m.knock(ctx, mem, min(req.Knocks, members.MaxSilenceKnocks), knockEvery)
+		resp.Silent = !resp.Answered
+	}
+	return st.Send(resp)
+}
+
+// beginSilence has mem count as silent until it answers or fails, and reports whether that is news.
+func (m *Membership) beginSilence(mem members.Member) bool {
+	alive := 1 + len(m.livingOthers())
+	if m.closeCtx.Err() != nil || !m.silences.Begin(mem.ID, alive, time.Now()) {
+		return false
+	}
+	log := m.log.WithField("node", m.NameOf(mem.ID))
+	log.Warn("a node is silent")
+	m.cfg.OnChange()
+
+	m.tasks.Go(func() {
+		answered := m.awaitAnswer(mem, m.cfg.Profile.DetectionTime(alive))
+		m.silences.End(mem.ID, answered, time.Now())
+		if answered {
+			log.Info("a silent node answers again")
+		}
+		m.cfg.OnChange()
+	})
+	return true
+}
+
+// awaitAnswer knocks at a silent member until it answers, or until Serf gives it up. Serf takes about detection for that.
+func (m *Membership) awaitAnswer(mem members.Member, detection time.Duration) (answered bool) {
+	const longestSuspicion = 6 // times the usual one, if no member confirms it
+	for end := time.Now().Add(longestSuspicion * detection); time.Now().Before(end); {
+		if now, _ := m.newestBoot(mem.ID); now.Boot != mem.Boot || now.Status != members.Alive {
+			return false
+		}
+		if m.knock(m.closeCtx, mem, 1, recheckEvery) {
+			return m.closeCtx.Err() == nil
+		}
+	}
+	return true // it answers gossip, so a firewall may drop only TCP
+}
