@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 // forgetRemoved has gossip stop calling absent nodes that are no members, until ctx ends. The table has the removal of such a
 // node or, if that was long ago, no record of it.
 func (p *Peer) forgetRemoved(ctx context.Context) error {
-	tick := time.NewTicker(forgetEvery)
+	tick := timing.NewTicker(forgetEvery)
 	defer tick.Stop()
 	var missing map[string]time.Time // since when the table lacks the record of a node
 	for {
@@ -44,7 +45,7 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-tick.C():
 		}
 	}
 }

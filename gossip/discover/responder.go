@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -39,13 +41,13 @@ func Answer(ctx context.Context, key []byte, self func() (Node, bool)) error {
 }
 
 func (m *multicast) refreshLoop(ctx context.Context) {
-	tick := time.NewTicker(refreshEvery)
+	tick := timing.NewTicker(refreshEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick.C():
 			_ = m.refresh() // the next one may work
 		}
 	}

@@ -22,13 +22,13 @@ const (
 // Watch probes paths until ctx ends. The function ports returns a gossip port for each address at which there is a member. AfterRound is
 // called whenever results of [Dialer.IsNarrow] may have changed.
 func (d *Dialer) Watch(ctx context.Context, ports func() map[netip.Addr]uint16, afterRound func()) {
-	tick := time.NewTicker(probeEvery)
+	tick := timing.NewTicker(probeEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick.C():
 			d.probeOldest()
 		case <-d.wake:
 			d.checkAll(ctx, d.takeDue(ports()))

@@ -27,6 +27,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/relay"
 	"github.com/exitae337/orchestergo/gossip/routes"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // gossipLabel is the same for all clusters. The key separates them: with a wrong key a node can
@@ -288,6 +289,7 @@ func (m *Membership) Open(ctx context.Context) error {
 		m.closeRoutes()
 		return err
 	}
+	timing.AnchorGrid() // Serf has just started its timers
 	m.tasks.Go(func() { m.drainEvents(events) })
 	m.refresh()
 	if m.cfg.Host != nil {

@@ -21,8 +21,9 @@ func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
 	timer := time.NewTimer(every)
 	defer timer.Stop()
 	for {
-		due := time.Now().Add(every)
-		timer.Reset(every)
+		pause := timing.OnGrid(every)
+		due := time.Now().Add(pause)
+		timer.Reset(pause)
 		select {
 		case <-ctx.Done():
 			return

@@ -46,7 +46,13 @@ func (p Profile) memberlist() *memberlist.Config {
 	// node, which then learns of the change half a minute later.
 	c.RetransmitMult = 8
 	c.TCPTimeout = 5 * time.Second // also for joining: when many nodes start at once, all answer late
+
+	// Compared with the default, this sends as many packets while there is news, and wakes the agent less often while there is none.
+	c.GossipInterval = 500 * time.Millisecond
+	c.GossipNodes = 7
+
 	if p == ProfileFast {
+		c.GossipNodes = 3
 		c.ProbeInterval = 200 * time.Millisecond
 		c.ProbeTimeout = 100 * time.Millisecond
 		c.SuspicionMult = 3

@@ -144,7 +144,7 @@ func alive(all []members.Member) map[string]members.Member {
 // refreshLoop reads the members when Serf says that one has come or gone, and notifies everybody who depends on
 // them. Only this goroutine does so, so that nobody gets older news after newer.
 func (m *Membership) refreshLoop(ctx context.Context) {
-	slow := time.NewTicker(refreshInterval)
+	slow := timing.NewTicker(refreshInterval)
 	defer slow.Stop()
 	told := -1
 	var warned time.Time
@@ -166,7 +166,7 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 		}
 		// While many nodes join or fail, one reading serves for many of them.
 		timing.Sleep(ctx, min(refreshShare*time.Since(began), maxRefreshPause))
-		if !m.awaitChange(ctx, slow.C) {
+		if !m.awaitChange(ctx, slow.C()) {
 			return
 		}
 	}

@@ -377,14 +377,39 @@ func (r *Replica) endFirstSync(id peer.ID) {
 	r.peer(id).firstSync = false
 }
 
-// syncLoop regularly syncs with a random peer (anti-entropy), which repairs whatever pushes have
-// missed.
+// Once the table has not changed for calmAfter rounds, a node syncs only in one of calmEvery rounds.
+const (
+	calmAfter = 6
+	calmEvery = 5
+)
+
+// syncLoop regularly syncs with a random peer (anti-entropy), which repairs whatever pushes have missed. A node that has missed a record
+// does not know it, but all that have got the record sync at the full rate again.
 func (r *Replica) syncLoop(ctx context.Context) {
-	for timing.Sleep(ctx, jitter(r.cfg.SyncEvery)) {
+	var digest string
+	var calmRounds int
+	for timing.Sleep(ctx, timing.OnGrid(jitter(r.cfg.SyncEvery))) {
+		calmRounds++
+		if now := r.Digest(); now != digest || r.isAnyBehind() {
+			digest = now
+			calmRounds = 0
+		}
+		if calmRounds > calmAfter && calmRounds%calmEvery != 0 {
+			continue
+		}
+
 		for _, id := range r.pickPeers() {
 			r.StartSync(id)
 		}
 	}
+}
+
+// isAnyBehind reports whether a live peer has missed a push, or has not synced yet.
+func (r *Replica) isAnyBehind() bool {
+	alive := r.livePeers()
+	r.peersMu.Lock()
+	defer r.peersMu.Unlock()
+	return slices.ContainsFunc(alive, func(id peer.ID) bool { return r.peer(id).behind || r.peer(id).synced == "" })
 }
 
 func jitter(d time.Duration) time.Duration {

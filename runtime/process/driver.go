@@ -38,8 +38,9 @@ type Config struct {
 // that it starts, which ends with the task and touches only the task's directory, and one
 // that reads the process table while somebody asks for it.
 type Driver struct {
-	cfg   Config
-	table table
+	cfg    Config
+	table  table
+	census census
 
 	mu         sync.Mutex               // guards the fields below, and those of liveAttempt
 	locked     map[string]bool          // attempts that are being started or removed

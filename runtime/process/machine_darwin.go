@@ -109,3 +109,6 @@ func awaitExit(ctx context.Context, l wrapperProcess) error { return pollExit(ct
 
 // awaitOwn returns at once, and leaves the wait for a child to package os.
 func awaitOwn(int) {}
+
+// readProcess finds nothing, since tasks are measured only on Linux.
+func readProcess(int) (process, bool) { return process{}, false }

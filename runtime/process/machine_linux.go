@@ -47,16 +47,20 @@ func processes() ([]process, error) {
 		if err != nil {
 			continue
 		}
-		p, ok := stat(pid)
-		if !ok {
-			continue
+		if p, ok := readProcess(pid); ok {
+			all = append(all, p)
 		}
-		if !p.zombie {
-			p.identity = identityIn(environ(pid))
-		}
-		all = append(all, p)
 	}
 	return all, nil
+}
+
+// readProcess returns one entry of [processes], or false if there is no such process.
+func readProcess(pid int) (process, bool) {
+	p, ok := stat(pid)
+	if ok && !p.zombie {
+		p.identity = identityIn(environ(pid))
+	}
+	return p, ok
 }
 
 // stat reads what /proc/PID/stat says of a process.

@@ -24,7 +24,7 @@ func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[st
 	if err != nil {
 		return nil, fmt.Errorf("processes are measured only on Linux: %w", err)
 	}
-	all, err := d.table.read(ctx)
+	all, err := d.processesToMeasure(ctx, running)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,9 @@ func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[st
 		machine = api.Bytes(*memory.MemTotalBytes)
 	}
 	out := map[string]runtime.Stats{}
-	for a, members := range d.byAttempt(running, all) {
+	byAttempt := d.byAttempt(running, all)
+	d.census.remember(byAttempt)
+	for a, members := range byAttempt {
 		s := runtime.Stats{At: time.Now(), MemoryLimit: machine}
 		for _, pid := range members {
 			if p, err := proc.Proc(pid); err == nil {

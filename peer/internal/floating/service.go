@@ -21,7 +21,7 @@ const (
 // watchService tells the claimants how well this node serves clients compared with the others, until ctx ends.
 func (k *Keeper) watchService(ctx context.Context) {
 	var failedSince time.Time
-	for pause := checkEvery; timing.Sleep(ctx, pause); {
+	for pause := checkEvery; timing.Sleep(ctx, timing.OnGrid(pause)); {
 		claimants := k.all()
 		if len(claimants) == 0 {
 			failedSince = time.Time{}

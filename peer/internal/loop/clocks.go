@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 
 // watchClocks compares this node's clock with those of a few others whenever the core wants that.
 func (l *Loop) watchClocks(ctx context.Context) error {
-	tick := time.NewTicker(clockPause)
+	tick := timing.NewTicker(clockPause)
 	defer tick.Stop()
 	for await(ctx, tick) {
 		var began time.Time

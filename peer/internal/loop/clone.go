@@ -27,7 +27,7 @@ const (
 // watchTwins tells the core about other agents with this node's key, and does what it decides, until ctx ends.
 func (l *Loop) watchTwins(ctx context.Context) error {
 	_, noted := l.cfg.Dir.CloneOf()
-	tick := time.NewTicker(twinsEvery)
+	tick := timing.NewTicker(twinsEvery)
 	defer tick.Stop()
 	for {
 		if _, still := l.cfg.Dir.CloneOf(); noted && !still { // a person has decided

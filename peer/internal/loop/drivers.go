@@ -127,7 +127,7 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 	l.ListContainers(ctx)
 	// This has its own goroutine, since an engine that hangs holds up the loop below.
 	watchers.Go(func() { l.keepChecking(ctx) })
-	list := time.NewTicker(relistEvery)
+	list := timing.NewTicker(relistEvery)
 	defer list.Stop()
 	for {
 		select {
@@ -137,7 +137,7 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 			return err
 		case <-l.relist:
 			l.ListContainers(ctx)
-		case <-list.C:
+		case <-list.C():
 			l.ListContainers(ctx)
 		}
 	}
@@ -145,13 +145,13 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 
 // keepChecking checks the drivers every checkEvery, and when recheck has a value, until ctx ends.
 func (l *Loop) keepChecking(ctx context.Context) {
-	check := time.NewTicker(checkEvery)
+	check := timing.NewTicker(checkEvery)
 	defer check.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-check.C:
+		case <-check.C():
 		case <-l.recheck:
 		}
 		l.checkDrivers(ctx)

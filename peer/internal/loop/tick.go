@@ -25,11 +25,18 @@ const (
 
 // runTicks ticks once a second, and soon after a change, until ctx ends.
 func (l *Loop) runTicks(ctx context.Context) error {
-	tick := time.NewTicker(tickEvery)
+	tick := timing.NewTicker(tickEvery)
 	defer tick.Stop()
 	var next time.Time // when the next tick may begin
 	var took time.Duration
-	for l.awaitChange(ctx, tick.C, max(tickDelay, tickDelayShare*took)) {
+	var pauseEnds time.Time
+	for l.awaitChange(ctx, tick.C(), max(tickDelay, tickDelayShare*took)) {
+		// The pause comes before a tick and not after the last one, so that it wakes no idle agent.
+		if !timing.Sleep(ctx, time.Until(pauseEnds)) {
+			break
+		}
+		l.forgetChanges()
+
 		began := time.Now()
 		l.tick(ctx, began)
 		l.ticks.Add(1)
@@ -38,17 +45,16 @@ func (l *Loop) runTicks(ctx context.Context) error {
 		}
 		took = time.Since(began)
 		next = next.Add(took + tickPause + min(tickShare*took, tickPauseMax) + l.state.CrowdPause())
-		timing.Sleep(ctx, max(time.Until(next), tickPauseMin))
+		pauseEnds = time.Now().Add(max(time.Until(next), tickPauseMin))
 	}
 	return nil
 }
 
-// await waits for the next tick of t, and reports whether ctx goes on. Tickers that were made together stay in step, unlike pauses, so an
-// idle agent wakes once for all of them. Waking costs it more than the work that follows.
-func await(ctx context.Context, t *time.Ticker) bool {
+// await waits for the next tick of t, and reports whether ctx goes on.
+func await(ctx context.Context, t *timing.Ticker) bool {
 	select {
 	case <-ctx.Done():
-	case <-t.C:
+	case <-t.C():
 	}
 	return ctx.Err() == nil
 }
@@ -67,11 +73,17 @@ func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time, delay tim
 		case <-late:
 		case <-l.state.Woken:
 		}
+		return ctx.Err() == nil
+	}
+}
+
+// forgetChanges drops the pending signals of changes, which the next tick sees anyway.
+func (l *Loop) forgetChanges() {
+	for _, signal := range []<-chan struct{}{l.state.Nudged, l.state.Woken} {
 		select {
-		case <-l.state.Nudged: // this tick sees that change too
+		case <-signal:
 		default:
 		}
-		return ctx.Err() == nil
 	}
 }
 

@@ -3,6 +3,8 @@ package loop
 import (
 	"context"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // A node whose loop hangs still looks alive to all others, so the watchdog ends the process. It does not do that if the node is only
@@ -37,7 +39,7 @@ func (s *watchdogState) check(ticks, locks uint64) (stuck bool) {
 // no processor for this process, is not stuck.
 func (l *Loop) watchdog(ctx context.Context) error {
 	seen := watchdogState{ticks: l.ticks.Load(), locks: l.state.LockCount()}
-	tick := time.NewTicker(time.Second)
+	tick := timing.NewTicker(time.Second)
 	defer tick.Stop()
 	for await(ctx, tick) {
 		if seen.check(l.ticks.Load(), l.state.LockCount()) && l.cfg.Stuck != nil {

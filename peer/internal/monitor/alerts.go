@@ -46,7 +46,7 @@ func (m *Monitor) watch(ctx context.Context, own *machine) error {
 			pause = lookEvery
 			_, _ = m.current(listEvery) // who asks gets the error too
 		}
-		if !timing.Sleep(ctx, pause) {
+		if !timing.Sleep(ctx, timing.OnGrid(pause)) {
 			return nil
 		}
 	}

@@ -40,7 +40,7 @@ func (m *Monitor) SampleBeforeBidding(ctx context.Context) {
 func (m *Monitor) sampleUse(ctx context.Context) error {
 	var last time.Time
 	var took time.Duration
-	for timing.Sleep(ctx, growthPause) {
+	for timing.Sleep(ctx, timing.OnGrid(growthPause)) {
 		pause := max(steadyPause, steadyFactor*took)
 		wasNew := func(c action.Container) bool { return c.State == runtime.Running && last.Sub(c.StartedAt) < growthTime }
 		if slices.ContainsFunc(state.Get(m.state, (*core.Core).Listing).Containers, wasNew) {

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // A node has one network key, so nodes with the old secret of their cluster and those with the new one cannot meet.
@@ -170,13 +171,13 @@ func (rq *Requests) serveSecret(step func(next identity.Secret) error) func(cont
 // WatchSecret looks after a next secret of the cluster that this node has stored but was not told to use, until ctx ends. The node uses
 // it if the others seem to, and forgets it if nobody has for nextFor.
 func (rq *Requests) WatchSecret(ctx context.Context) error {
-	tick := time.NewTicker(watchEvery)
+	tick := timing.NewTicker(watchEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-tick.C():
 		}
 		rq.nextSecretMu.Lock()
 		next, at, ok := rq.cfg.Dir.NextSecret()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // diskEvery is how often a node checks how much room its disk has.
@@ -36,13 +37,13 @@ func (s *State) diskCounts() bool { return s.isMember.Load() && !s.diskFull.Load
 
 // WatchDisk keeps telling the core how much room the disk has, until ctx ends.
 func (s *State) WatchDisk(ctx context.Context) error {
-	tick := time.NewTicker(diskEvery)
+	tick := timing.NewTicker(diskEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-tick.C():
 			s.updateDisk()
 		}
 	}

@@ -100,7 +100,7 @@ func (m *Manager) checkFollows(ctx context.Context, name string) error {
 
 // watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.
 func (m *Manager) watchViews(ctx context.Context) {
-	for timing.Sleep(ctx, viewPause) {
+	for timing.Sleep(ctx, timing.OnGrid(viewPause)) {
 		m.DropViews(ctx)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/reload"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // startupTime is how long after its start the agent returns free memory to the system. A node needs more memory while it first meets
@@ -77,7 +78,7 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 // wait is the agent's main loop. It handles changes of the address, the secret and the cluster, and returns when ctx ends, the node
 // ends, the API server fails, or a successor asks for the node.
 func (a *agent) wait(ctx context.Context, served chan error, successors <-chan *reload.Successor) error {
-	tick := time.NewTicker(addressCheckEvery)
+	tick := timing.NewTicker(addressCheckEvery)
 	defer tick.Stop()
 	if err := a.checkAddress(ctx); err != nil {
 		return err
@@ -97,7 +98,7 @@ func (a *agent) wait(ctx context.Context, served chan error, successors <-chan *
 			a.Log.WithField("pid", s.PID).Info("reloading: a new agent gets the node")
 			a.handover = &handover{to: s, old: a.node.Linger(ctx)}
 			return nil
-		case <-tick.C:
+		case <-tick.C():
 			if err := a.checkAddress(ctx); err != nil {
 				return err
 			}

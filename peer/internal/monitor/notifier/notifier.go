@@ -20,6 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/monitor/webhook"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -68,13 +69,13 @@ func (n *Notifier) readiness() notices.Readiness {
 func (n *Notifier) Run(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	tick := time.NewTicker(n.times.Poll)
+	tick := timing.NewTicker(n.times.Poll)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-tick.C():
 		}
 		if !state.Get(n.state, (*core.Core).NeedsNotifier) {
 			continue

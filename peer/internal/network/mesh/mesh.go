@@ -208,7 +208,7 @@ func (m *Mesh) Run(ctx context.Context) {
 	if m.cfg.OpenGateway != nil {
 		gateway.Go(func() { m.superviseGateway(ctx) })
 	}
-	tick := time.NewTicker(retryInterval)
+	tick := timing.NewTicker(retryInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		store := true
@@ -216,7 +216,7 @@ func (m *Mesh) Run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-m.wake:
 			store = false // see flush
-		case <-tick.C:
+		case <-tick.C():
 		}
 		m.mu.Lock()
 		m.apply()
