@@ -1,6 +1,6 @@
 #!/bin/sh
-# Shows in a few seconds what orch does: a cluster of five nodes on this machine, a job, the death of a node,
-# and the repair. With KEEP=1 the cluster stays up.
+# Shows in a few seconds what orch does: a cluster of five nodes on this machine, a job, a power cut,
+# and the repair, with the timing of real nodes. With KEEP=1 the cluster stays up.
 set -eu
 PATH=$PWD/bin:$PATH
 
@@ -9,15 +9,19 @@ show() { # a command, as a user types it
 	"$@"
 }
 
-printf '$ eval "$(orch lab up -n 5)"\n'
-eval "$(orch lab up -n 5)"
+printf '$ eval "$(orch lab up -n 5 --profile lan)"\n'
+eval "$(orch lab up -n 5 --profile lan)"
 [ "${KEEP:-0}" != 0 ] || trap 'show orch lab down' EXIT
 show orch run --name web --replicas 6 --driver process -- sh -c 'while :; do date; sleep 1; done'
 show orch ps web
 most=$(orch ps web --format '{{.NodeName}}' | sort | uniq -c | sort -rn | awk 'NR == 1 { print $2 }')
-show orch lab kill "$most"
+show orch lab unplug "$most"
+began=$(date +%s)
+# A frozen node, which is what unplug leaves without root, would accept queries and never answer them.
+ORCH_API=$(orch lab ls -o csv | awk -F, '$2 == "up" { print $3 }' | paste -sd, -)
 while orch ps web --format '{{.NodeName}}' | grep -qx "$most"; do sleep 0.1; done
 show orch wait web
+printf 'Repaired after about %d s, with the timing of real nodes (profile lan).\n' $(($(date +%s) - began))
 show orch ps web
 if [ "${KEEP:-0}" != 0 ]; then
 	printf '\nThe cluster stays up. In your shell: export ORCH_API=%s PATH=%s:$PATH\n' "$ORCH_API" "$PWD/bin"

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/network"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -18,10 +19,11 @@ import (
 // networkView says how this node can reach the containers of its engine. Containers have addresses on a bridge of the engine. If that is
 // not a bridge of this machine, as with an engine that is rootless, remote or in a virtual machine, only published ports can be reached.
 type networkView struct {
-	host     string       // the host on which the engine publishes ports; "" if that is not known
-	rootless bool         // the engine's networks are not those of its machine
-	here     bool         // the engine runs on this machine
-	own      []netip.Addr // the addresses of this machine
+	host     string         // the host on which the engine publishes ports; "" if that is not known
+	rootless bool           // the engine's networks are not those of its machine
+	here     bool           // the engine runs on this machine
+	own      []netip.Addr   // the addresses of this machine
+	subnets  []netip.Prefix // the networks of these addresses
 }
 
 // viewNetworks returns how this node can reach the containers of its engine now. It does not call the engine.
@@ -40,6 +42,7 @@ func (d *Driver) viewNetworks() *networkView {
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
 			v.own = append(v.own, prefix.Addr().Unmap())
+			v.subnets = append(v.subnets, prefix.Masked())
 		}
 	}
 	return v
@@ -56,12 +59,23 @@ func (v *networkView) reach(s container.Summary, published []api.Port, port int)
 	}
 	if s.NetworkSettings != nil && v.host == "localhost" && v.here && !v.rootless {
 		for _, n := range s.NetworkSettings.Networks {
-			if gateway, err := netip.ParseAddr(n.Gateway); err == nil && n.IPAddress != "" && slices.Contains(v.own, gateway) {
+			if n.IPAddress != "" && v.attachedTo(n) {
 				return net.JoinHostPort(n.IPAddress, target), nil
 			}
 		}
 	}
 	return v.reachPublished(published, port)
+}
+
+// attachedTo reports whether this node has an interface in a container's network: the bridge itself or, in a lab, a port of the bridge.
+func (v *networkView) attachedTo(n *network.EndpointSettings) bool {
+	gateway, err := netip.ParseAddr(n.Gateway)
+	if err != nil {
+		return false
+	}
+
+	subnet := netip.PrefixFrom(gateway, n.IPPrefixLen).Masked()
+	return slices.Contains(v.own, gateway) || slices.Contains(v.subnets, subnet)
 }
 
 // reachPublished returns the address at which this node reaches a port of a container through a published one.

@@ -32,8 +32,12 @@ type Step struct {
 	Command  []string      // nil if none is given
 	Size     api.Resources // what each task reserves; 0 is very little
 	Priority int
-	Target   Target // the nodes that the step is done to
-	To       Target // in a cut, the nodes from which Target is cut off
+	Pull     string   // when to pull Image; "" is the API's default
+	Spec     *api.Job // the whole job of a run, if the file gives one
+	Visited  bool     // a later step visits the job of this run
+	Rate     int      // requests a second from each node
+	Target   Target   // the nodes that the step is done to
+	To       Target   // in a cut, the nodes from which Target is cut off
 	OneWay   bool
 	Count    int // how many nodes join
 	Is       string
@@ -84,7 +88,7 @@ type Case struct {
 	Nodes   int
 	NAT     bool
 	Profile string
-	Steps   []Step // each with one number of replicas
+	Steps   []Step // each with one number of replicas or of nodes
 }
 
 // Cases returns all combinations, in the order of the file. The last setting changes fastest.
@@ -93,6 +97,13 @@ func (f File) Cases() []Case {
 	cases = split(cases, "nodes", f.Nodes, func(c *Case, n int) { c.Nodes = n })
 	cases = split(cases, "profile", f.Profile, func(c *Case, p string) { c.Profile = p })
 	for i, s := range f.Steps {
+		if s.Target.counts != nil {
+			// The setting is not named after the step, so that results of kill and unplug can be compared.
+			cases = split(cases, "dead", s.Target.counts, func(c *Case, n int) {
+				c.Steps = slices.Clone(c.Steps)
+				c.Steps[i].Target = anyNodes(n)
+			})
+		}
 		if s.Replicas == nil {
 			continue
 		}
@@ -129,11 +140,16 @@ func (f File) NeedsNetwork() string {
 		return "nat: true"
 	}
 	for _, s := range f.Steps {
-		if s.Do == "cut" || s.Do == "slow" {
+		if s.Do == "cut" || s.Do == "slow" || s.Do == "visit" {
 			return fmt.Sprintf("%s, in line %d,", s.Do, s.Line)
 		}
 	}
 	return ""
+}
+
+// Has reports whether the file has a step of that kind, such as "unplug".
+func (f File) Has(kind string) bool {
+	return slices.ContainsFunc(f.Steps, func(s Step) bool { return s.Do == kind })
 }
 
 // Driver is the driver that the jobs need: "docker" if they have images, or else "process".

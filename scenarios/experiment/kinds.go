@@ -37,6 +37,9 @@ const (
 	countsType   valueType = "counts"   // []int
 	durationType valueType = "duration" // time.Duration
 	targetType   valueType = "target"   // Target
+	victimsType  valueType = "victims"  // Target, also written as one or more numbers of nodes
+	specType     valueType = "spec"     // *api.Job
+	rateType     valueType = "rate"     // int
 	boolType     valueType = "bool"     // bool
 	cpusType     valueType = "cpus"     // api.CPUs
 	memoryType   valueType = "memory"   // api.Bytes
@@ -44,11 +47,13 @@ const (
 )
 
 var (
-	jobKey   = Key{Name: "job", About: "name of the job", Type: jobType, Needed: true, set: func(s *Step, v any) { s.Job = v.(string) }}
-	nodeKey  = Key{Name: "node", About: "which nodes", Type: targetType, Needed: true, set: func(s *Step, v any) { s.Target = v.(Target) }}
+	jobKey     = Key{Name: "job", About: "name of the job", Type: jobType, Needed: true, set: func(s *Step, v any) { s.Job = v.(string) }}
+	nodeKey    = Key{Name: "node", About: "which nodes", Type: targetType, Needed: true, set: func(s *Step, v any) { s.Target = v.(Target) }}
+	victimsKey = Key{Name: "node", About: "which nodes, or how many random ones; each number of a list such as [1, 2] is tried",
+		Type: victimsType, Needed: true, set: nodeKey.set}
 	imageKey = Key{Name: "image", About: "runs this image with Docker; without one, the job runs plain processes",
 		Type: textType, set: func(s *Step, v any) { s.Image = v.(string) }}
-	cmdKey = Key{Name: "command", About: "the program and its arguments, as text or as a list; by default a process that sleeps",
+	cmdKey = Key{Name: "command", About: "the program and its arguments, as text or as a list; by default a process that sleeps, or a web server if visited",
 		Type: wordsType, set: func(s *Step, v any) { s.Command = v.([]string) }}
 	countsKey = Key{Name: "replicas", About: "how many tasks the job has; with several values, all of them are tried",
 		Type: countsType, set: func(s *Step, v any) { s.Replicas = v.([]int) }}
@@ -57,13 +62,17 @@ var (
 // Kinds are all kinds of steps.
 var Kinds = []Kind{
 	{"run", "starts a job", "", []Key{
-		{Name: "name", About: "name of the job", Type: jobType, Needed: true, set: jobKey.set}, countsKey, imageKey, cmdKey,
+		{Name: "name", About: "name of the job", Type: jobType, set: jobKey.set}, countsKey, imageKey, cmdKey,
+		{Name: "pull", About: "when to pull the image: missing (the default), always or never",
+			Type: wordType, Words: []string{"missing", "always", "never"}, set: func(s *Step, v any) { s.Pull = v.(string) }},
 		{Name: "cpus", About: "the CPUs that each task reserves, by default 0.01; a node has 4",
 			Type: cpusType, set: func(s *Step, v any) { s.Size.CPUs = v.(api.CPUs) }},
 		{Name: "memory", About: "the memory that each task reserves, by default 16MiB; a node has 4GiB",
 			Type: memoryType, set: func(s *Step, v any) { s.Size.Memory = v.(api.Bytes) }},
 		{Name: "priority", About: "when room is short, tasks with a lower number are stopped for these; by default 0",
 			Type: priorityType, set: func(s *Step, v any) { s.Priority = v.(int) }},
+		{Name: "spec", About: "a whole job, with the fields of the HTTP API; can be combined only with name and replicas",
+			Type: specType, set: func(s *Step, v any) { s.Spec = v.(*api.Job) }},
 	}},
 	{"update", "replaces the tasks of a job step by step", "job", []Key{
 		jobKey, imageKey, cmdKey,
@@ -72,7 +81,13 @@ var Kinds = []Kind{
 	}},
 	{"scale", "changes how many tasks a job has", "", []Key{jobKey, needed(countsKey)}},
 	{"remove", "removes a job", "job", []Key{jobKey}},
-	{"kill", "ends nodes and all their tasks at once, as a power cut does", "node", []Key{nodeKey}},
+	{"visit", "sends HTTP requests to a job from every live node, without retries, during all later steps; needs Linux and root", "job", []Key{
+		jobKey,
+		{Name: "rate", About: "requests per second from each node, by default 10",
+			Type: rateType, set: func(s *Step, v any) { s.Rate = v.(int) }},
+	}},
+	{"unplug", "cuts the power of nodes, so that they go silent; without Linux and root, freezes them instead", "node", []Key{victimsKey}},
+	{"kill", "crashes the agent and the tasks of nodes; the kernel still answers, so other nodes notice at once", "node", []Key{victimsKey}},
 	{"freeze", "suspends nodes and their tasks, as closing a laptop does", "node", []Key{nodeKey}},
 	{"restart", "starts nodes that are down; of the others it restarts the agent, and their tasks go on", "node", []Key{nodeKey}},
 	{"cut", "cuts the network between nodes; needs Linux and root", "from", []Key{
@@ -87,7 +102,7 @@ var Kinds = []Kind{
 		{Name: "by", About: "how much longer a round trip to each of them takes; between two of them it is twice that",
 			Type: durationType, Needed: true, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
 	}},
-	{"heal", "undoes all cuts, slow networks and freezes; restart starts what was killed", "", nil},
+	{"heal", "undoes all cuts, slow networks and freezes; restart starts what was killed or unplugged", "", nil},
 	{"join", "adds new nodes", "nodes", []Key{
 		{Name: "nodes", About: "how many", Type: countType, Needed: true, set: func(s *Step, v any) { s.Count = v.(int) }},
 	}},
@@ -119,6 +134,15 @@ type Measure struct {
 // TasksOf and the name of a job are the name of a measure: how many tasks of that job run at the end.
 const TasksOf = "tasks of "
 
+// The measures that the step visit adds.
+const (
+	FailedRequests = "failed requests"
+	SlowestRequest = "slowest request"
+)
+
+// RequestTimeout is how long a visitor waits for an answer.
+const RequestTimeout = 15 * time.Second
+
 // Measures are all that an experiment can measure in a run, besides [TasksOf] each job.
 var Measures = []Measure{
 	{"noticed", "time from a fault until another node reports it", "s"},
@@ -129,6 +153,8 @@ var Measures = []Measure{
 	{"task-seconds lost", "for how long tasks were missing, added up for all of them, after the job had been complete once", "s"},
 	{"task-seconds twice", "time in which a task ran twice, added up for all tasks", "s"},
 	{"moves", "how often a task started on another node than before", ""},
+	{FailedRequests, "requests of visit that got an error, a status of 400 or above, or no answer within " + RequestTimeout.String(), ""},
+	{SlowestRequest, "the longest time that a request of visit took, whether it failed or not", "s"},
 }
 
 // MeasureNamed returns the measure with that name. It panics if there is none.

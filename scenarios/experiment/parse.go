@@ -20,6 +20,7 @@ const (
 	maxReplicas = 10_000
 	maxRepeat   = 10_000
 	maxDuration = 24 * time.Hour
+	maxRate     = 200
 	maxCases    = 1000
 )
 
@@ -154,6 +155,9 @@ func (p *parser) file(f *File, root *yaml.Node) {
 	})
 	if measure != nil {
 		f.Measure = p.list(measure, "measure", measureNames(p.started...))
+		p.requireVisit(f, measure, f.Measure...)
+	} else if f.Has("visit") {
+		f.Measure = append([]string{FailedRequests, SlowestRequest}, f.Measure...)
 	}
 	if expect != nil {
 		p.expect(f, expect)
@@ -182,12 +186,40 @@ func (f File) Check() error {
 		}
 	}
 	if f.NAT && f.Driver() == "docker" {
-		return errors.New("nat: true does not go with images: nodes with containers share the network of this machine")
+		return errors.New("nat: true does not go with images: containers use the network of this machine")
+	}
+	if err := f.checkVictims(); err != nil {
+		return err
 	}
 	if n := len(f.Cases()); n < 1 || n > maxCases {
 		return fmt.Errorf("there are %d combinations, and can be from 1 to %d", n, maxCases)
 	}
 	return nil
+}
+
+// checkVictims returns an error if a step takes down more nodes than the smallest cluster has.
+func (f File) checkVictims() error {
+	for _, nodes := range f.Nodes {
+		for _, s := range f.Steps {
+			nodes += s.Count
+			if s.Target.counts != nil && slices.Max(s.Target.counts) > nodes {
+				return fmt.Errorf("line %d cannot %s %d nodes in a cluster of %d", s.Line, s.Do, slices.Max(s.Target.counts), nodes)
+			}
+		}
+	}
+	return nil
+}
+
+// requireVisit reports a fault if one of the measures is about requests, and no step sends any.
+func (p *parser) requireVisit(f *File, at *yaml.Node, measures ...string) {
+	if f.Has("visit") || len(p.faults) > 0 { // a step with a fault is missing from f
+		return
+	}
+	for _, m := range measures {
+		if m == FailedRequests || m == SlowestRequest {
+			p.fault(at, "the measure %q needs a step such as visit: web", m)
+		}
+	}
 }
 
 // expect reads the expectations.
@@ -203,6 +235,7 @@ func (p *parser) expect(f *File, n *yaml.Node) {
 			p.fault(key, "expect: %v", err)
 			continue
 		}
+		p.requireVisit(f, key, e.Measure)
 		e.Line = key.Line
 		f.Expect = append(f.Expect, e)
 	}

@@ -15,6 +15,9 @@ import (
 // defaultWithin is how long a wait may take.
 const defaultWithin = time.Minute
 
+// defaultRate is how many requests a visit sends from each node in a second.
+const defaultRate = 10
+
 func (p *parser) steps(f *File, n *yaml.Node) {
 	if n.Kind != yaml.SequenceNode {
 		p.fault(n, "steps: write a list, with a dash before each step")
@@ -52,6 +55,8 @@ func (p *parser) jobs(at *yaml.Node, s Step, f *File, jobs map[string]bool) {
 		p.fault(at, "%s: there is no job %s at this step: start it with run: {name: %s}", s.Do, s.Job, s.Job)
 	case s.Do == "remove":
 		delete(jobs, s.Job)
+	case s.Do == "visit":
+		p.markVisited(at, f, s.Job)
 	}
 	for _, t := range []Target{s.Target, s.To} {
 		if t.job != "" && !jobs[t.job] {
@@ -123,9 +128,9 @@ func (p *parser) keys(s *Step, kind Kind, value *yaml.Node) {
 func (p *parser) complete(s *Step, at *yaml.Node, given map[string]bool) {
 	switch s.Do {
 	case "run":
-		if !given["replicas"] {
-			s.Replicas = []int{1}
-		}
+		p.completeRun(s, at, given)
+	case "visit":
+		s.Rate = cmp.Or(s.Rate, defaultRate)
 	case "cut":
 		if !given["to"] {
 			s.To, _ = ParseTarget("the rest")
@@ -153,6 +158,12 @@ func (p *parser) value(n *yaml.Node, what string, t valueType, words []string) a
 	if t == wordsType {
 		return p.words(n, what)
 	}
+	if t == specType {
+		return p.spec(n, what)
+	}
+	if t == victimsType && (n.Kind == yaml.SequenceNode || n.Tag == "!!int") {
+		return Target{counts: p.counts(n, what, maxNodes)}
+	}
 	if t == countsType {
 		if c := p.counts(n, what, maxReplicas); c != nil {
 			return c
@@ -177,6 +188,8 @@ func (p *parser) scalar(n *yaml.Node, what string, t valueType, words []string) 
 		return inRange(p, n, what, strconv.Atoi, -api.MaxPriority, api.MaxPriority)
 	case countType:
 		return p.count(n, what, maxNodes)
+	case rateType:
+		return p.count(n, what, maxRate)
 	case jobType:
 		if !api.ValidJobName(n.Value) {
 			p.fault(n, "%s: %.60q cannot name a job: use small letters, digits and dashes", what, n.Value)
@@ -201,7 +214,7 @@ func (p *parser) scalar(n *yaml.Node, what string, t valueType, words []string) 
 			return nil
 		}
 		return time.Duration(d)
-	case targetType:
+	case targetType, victimsType:
 		target, err := ParseTarget(n.Value)
 		if err != nil {
 			p.fault(n, "%s: %v", what, err)

@@ -30,7 +30,7 @@ func Schema() []byte {
 			"nodes":    about(oneOrMore(upTo(maxNodes)), "size of the cluster, 3 by default; with several values, all of them are tried"),
 			"nat":      object{"type": "boolean", "description": "puts nodes behind NAT, as orch lab up --nat does; needs Linux and root"},
 			"profile": about(oneOrMore(object{"enum": profiles}),
-				"how quickly nodes take each other for dead: fast (the default) or as in a local network"),
+				"how quickly nodes take each other for dead: fast (the default), or lan, the timing of real nodes"),
 			"repeat": about(upTo(maxRepeat), "runs of each combination, 10 by default"),
 			"steps": object{"type": "array", "minItems": 1, "items": object{"anyOf": steps},
 				"description": "what is done in each run, in this order"},
@@ -73,6 +73,9 @@ func (k Kind) schema() []any {
 			"required": []string{k.Name}, "properties": object{k.Name: about(value, k.About)}}
 	}
 	full := object{"type": "object", "additionalProperties": false, "properties": keys, "required": needed}
+	if k.Name == "run" {
+		full["anyOf"] = []any{object{"required": []string{"name"}}, object{"required": []string{"spec"}}}
+	}
 	switch {
 	case len(k.Keys) == 0:
 		return []any{object{"const": k.Name, "description": k.About}, step(object{"type": "null"})}
@@ -99,6 +102,12 @@ func (k Key) schema() object {
 		return object{"type": []string{"string", "number"}, "examples": []string{"500ms", "30s", "2m"}}
 	case targetType:
 		return object{"type": "string", "examples": TargetExamples}
+	case victimsType:
+		return object{"anyOf": []any{nodeKey.schema(), oneOrMore(upTo(maxNodes))}}
+	case specType:
+		return object{"type": "object"}
+	case rateType:
+		return upTo(maxRate)
 	case cpusType:
 		return object{"type": []string{"string", "number"}, "examples": []float64{0.5, 2}}
 	case memoryType:

@@ -18,6 +18,12 @@ type Target struct {
 	job    string
 	count  int
 	names  []string
+	counts []int // numbers of random nodes, each of which is a case; nil in the steps of a [Case]
+}
+
+// anyNodes returns the target that draws count nodes at random.
+func anyNodes(count int) Target {
+	return Target{Text: "any " + strconv.Itoa(count), role: "any", count: count}
 }
 
 // A View is what is known about a cluster when a step begins.

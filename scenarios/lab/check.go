@@ -42,7 +42,7 @@ func (l *Lab) CheckJob(ctx context.Context, job string, want int) error {
 			if o := first[id]; o.Node != t.Node || o.Epoch != t.Epoch {
 				return fmt.Errorf("%s says that %s is on %s, %s says on %s", n.Name, t.Attempt, t.NodeName, alive[0].Name, o.NodeName)
 			}
-			if owner := l.NodeByID(t.Node); owner == nil || !owner.Running() {
+			if owner := l.NodeByID(t.Node); owner == nil || !owner.Alive() {
 				return fmt.Errorf("%s says that %s runs on %s, which is dead", n.Name, t.Attempt, t.NodeName)
 			}
 		}
@@ -78,7 +78,12 @@ func (l *Lab) Instances(ctx context.Context) ([]Instance, error) {
 			all = append(all, Instance{c.ID, c.Task, c.Epoch, c.Node, nil})
 		}
 	}
-	return all, err
+
+	// A lab that cannot drop packets only freezes the tasks of an unplugged node.
+	return slices.DeleteFunc(all, func(c Instance) bool {
+		n := l.NodeByID(c.Node)
+		return n != nil && n.Unplugged()
+	}), err
 }
 
 // Compare checks the instances that run on the machine against running, the tasks by ID that the API says are running. It returns a

@@ -102,6 +102,9 @@ func (l *Lab) rewire(ctx context.Context, change func([]*Cut) []*Cut) error {
 	}
 	var errs []error
 	for _, n := range l.Nodes() {
+		if n.Unplugged() {
+			rules[n.ns] = dropAll
+		}
 		errs = append(errs, load(n.Name, n.ns, ":INPUT ACCEPT [0:0]"))
 	}
 	for _, r := range l.homes {

@@ -2,7 +2,7 @@
 //
 // A [Lab] is a cluster on the loopback interface. Each node has a directory and three ports;
 // tasks run as processes or as containers. [Lab.KillHost] kills an agent together with its
-// tasks, which to other nodes is the death of a host. On request each node has a network of
+// tasks, and [Lab.UnplugHosts] also silences the host. On request each node has a network of
 // its own, whose links can be cut ([Lab.Cut]), or a disk of its own, which can fill up or
 // fail ([Lab.FillDisk], [Lab.FailDisk]). With [Config.Places] the nodes are public servers and machines
 // behind NAT, on an [Internet] of the lab's own.

@@ -18,8 +18,8 @@ func (l *Lab) Kill(ctx context.Context, n *Node) error {
 	return n.end(ctx)
 }
 
-// KillHost kills the agent and its tasks, which to other nodes is the death of the host. The
-// agent is killed first, so that it cannot notice the end of its tasks.
+// KillHost kills the agent and its tasks, as in a crash. The kernel closes their connections, so other nodes notice at once; for a power
+// cut, see [Lab.UnplugHosts]. The agent is killed first, so that it cannot notice the end of its tasks.
 func (l *Lab) KillHost(ctx context.Context, n *Node) error {
 	return l.KillHosts(ctx, func() {}, n)
 }
@@ -55,10 +55,13 @@ func (l *Lab) Resume(n *Node) error {
 	return n.signal(syscall.SIGCONT)
 }
 
-// Restart starts the agents of stopped or killed nodes, all at once and with their old data directories. It returns when they are
-// ready.
+// Restart starts the agents of stopped, killed or unplugged nodes, all at once and with their old data directories. It returns when
+// they are ready.
 func (l *Lab) Restart(ctx context.Context, nodes ...*Node) error {
 	for _, n := range nodes {
+		if err := n.restorePower(ctx); err != nil {
+			return err
+		}
 		if err := n.Run(ctx, "start"); err != nil {
 			return err
 		}

@@ -33,6 +33,12 @@ type Config struct {
 	Disk      int64         // size in bytes of each node's own disk ([Lab.FillDisk]); 0 is none; needs Linux and root
 	Log       io.Writer     // gets a line for everything that is done to a node; nil discards them
 
+	// Uplinks connects each node's network namespace to its Docker network; see [Node.UplinkAddr]. It takes effect only with Network and
+	// the Docker driver.
+	Uplinks bool
+	// VolumePrefix, if set, makes Close remove the Docker volumes whose names start with it, and the anonymous volumes of the lab's tasks.
+	VolumePrefix string
+
 	// Places puts the nodes on an [Internet], n1 at the first place and so on; further nodes are at the last one. It implies
 	// Network. The agents then find their addresses themselves, as those of users do.
 	Places []Place
@@ -186,9 +192,9 @@ func (l *Lab) Nodes() []*Node {
 	return slices.Clone(l.nodes)
 }
 
-// Alive returns the nodes whose agent runs, paused or not.
+// Alive returns the nodes for which [Node.Alive] is true.
 func (l *Lab) Alive() []*Node {
-	return slices.DeleteFunc(l.Nodes(), func(n *Node) bool { return !n.Running() })
+	return slices.DeleteFunc(l.Nodes(), func(n *Node) bool { return !n.Alive() })
 }
 
 // Fallen describes each agent that ended although the lab did nothing to end it, with the end of its log. It is useless in labs
@@ -269,10 +275,15 @@ func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
 	if err := n.Run(ctx, verb...); err != nil {
 		return nil, err
 	}
-	return n, n.await(ctx, "the API of "+n.Name+" answers", func() error {
+
+	err = n.await(ctx, "the API of "+n.Name+" answers", func() error {
 		_, err := n.client.Version(ctx)
 		return err
 	})
+	if err != nil {
+		return n, err
+	}
+	return n, n.connectUplink(ctx)
 }
 
 // joinTarget returns a living node through which a new node can join, and the file with the join token. In a lab without nodes it
@@ -339,7 +350,7 @@ func (l *Lab) newNode(ctx context.Context, offers api.Resources) (*Node, error) 
 		err = n.newDisk(ctx, l.cfg.Disk)
 	}
 	if err != nil {
-		return nil, errors.Join(err, n.unplug())
+		return nil, errors.Join(err, n.closeNetwork())
 	}
 	l.nodes = append(l.nodes, n)
 	return n, nil
@@ -380,9 +391,9 @@ func (l *Lab) Close() error {
 		errs = append(errs, n.end(ctx))
 	}
 	_, err := sweep(ctx, l.dir, l.engines)
-	errs = append(errs, err, closeEngines(l.engines), unmountBelow(ctx, l.dir))
+	errs = append(errs, err, l.removeVolumes(ctx), closeEngines(l.engines), unmountBelow(ctx, l.dir))
 	for _, n := range l.Nodes() {
-		errs = append(errs, n.unplug())
+		errs = append(errs, n.closeNetwork())
 	}
 	if l.network != nil {
 		errs = append(errs, l.network.Close())

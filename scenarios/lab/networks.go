@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -17,35 +19,65 @@ import (
 // directory, which shows to which lab they belong.
 const labelFolder = "orch.network.folder"
 
-// sweepNetworks removes the networks of nodes below dir, with their gateways. The agents and tasks of these
-// nodes have ended.
+// sweepNetworks removes the networks of nodes below dir, with their gateways. The agents and tasks of these nodes have exited, but an
+// engine still executes their last requests, so it repeats until nothing new has appeared for a while.
 func sweepNetworks(ctx context.Context, engines []*client.Client, dir string) error {
+	lastFound := time.Now()
+	for {
+		var failed error
+		for _, engine := range engines {
+			networks, err := networksIn(ctx, engine, dir)
+			if err != nil {
+				return err
+			}
+			if err := removeGateways(ctx, engine, dir); err != nil {
+				return err
+			}
+
+			for _, n := range networks {
+				if err := engine.NetworkRemove(ctx, n.ID); err != nil && !cerrdefs.IsNotFound(err) {
+					failed = fmt.Errorf("remove network %s: %w", n.Name, err) // a late gateway may have joined it
+				}
+				lastFound = time.Now()
+			}
+		}
+
+		if failed == nil && time.Since(lastFound) >= lateContainers {
+			return nil
+		}
+		if err := Pause(ctx, 10*pollEvery); err != nil {
+			return errors.Join(failed, err)
+		}
+	}
+}
+
+// networksIn returns the Docker networks of nodes below dir.
+func networksIn(ctx context.Context, engine *client.Client, dir string) ([]network.Summary, error) {
+	all, err := engine.NetworkList(ctx, network.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelFolder))})
+	if err != nil {
+		return nil, fmt.Errorf("list networks: %w", err)
+	}
+	return slices.DeleteFunc(all, func(n network.Summary) bool { return !below(n.Labels[labelFolder], dir) }), nil
+}
+
+// removeGateways removes the gateway containers of nodes below dir, and their images.
+func removeGateways(ctx context.Context, engine *client.Client, dir string) error {
 	with := filters.NewArgs(filters.Arg("label", labelFolder))
-	for _, engine := range engines {
-		gateways, err := engine.ContainerList(ctx, container.ListOptions{All: true, Filters: with})
-		if err != nil {
-			return fmt.Errorf("list gateways: %w", err)
+	gateways, err := engine.ContainerList(ctx, container.ListOptions{All: true, Filters: with})
+	if err != nil {
+		return fmt.Errorf("list gateways: %w", err)
+	}
+
+	for _, g := range gateways {
+		if !below(g.Labels[labelFolder], dir) {
+			continue
 		}
-		for _, g := range gateways {
-			if !below(g.Labels[labelFolder], dir) {
-				continue
-			}
-			if err := removeContainer(ctx, engine, g.ID); err != nil {
-				return fmt.Errorf("remove a gateway: %w", err)
-			}
-			_, err := engine.ImageRemove(ctx, g.Image, image.RemoveOptions{})
-			if err != nil && !cerrdefs.IsNotFound(err) && !cerrdefs.IsConflict(err) { // other nodes may use it
-				return fmt.Errorf("remove the image of a gateway: %w", err)
-			}
+		if err := removeContainer(ctx, engine, g.ID); err != nil {
+			return fmt.Errorf("remove a gateway: %w", err)
 		}
-		networks, err := engine.NetworkList(ctx, network.ListOptions{Filters: with})
-		for _, n := range networks {
-			if below(n.Labels[labelFolder], dir) {
-				err = errors.Join(err, engine.NetworkRemove(ctx, n.ID))
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("remove networks: %w", err)
+		_, err := engine.ImageRemove(ctx, g.Image, image.RemoveOptions{})
+		if err != nil && !cerrdefs.IsNotFound(err) && !cerrdefs.IsConflict(err) { // other nodes may use it
+			return fmt.Errorf("remove the image of a gateway: %w", err)
 		}
 	}
 	return nil

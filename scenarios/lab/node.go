@@ -38,9 +38,12 @@ type Node struct {
 	sw     *Switch    // has a port with its name, through which all its packets pass; nil if ns is
 	home   *Router    // nil unless it is in a home
 
-	mu    sync.Mutex // guards what follows
-	id    api.NodeID // "" until the node was ready once
-	agent *agent     // the agent that was started last; nil before the first start
+	unplugged atomic.Bool // see [Lab.UnplugHosts]
+
+	mu     sync.Mutex // guards what follows
+	uplink string     // its address in its Docker network; "" if it has none
+	id     api.NodeID // "" until the node was ready once
+	agent  *agent     // the agent that was started last; nil before the first start
 }
 
 // An agent is one process of orch start or orch join that a lab has started for a node.
@@ -86,7 +89,7 @@ func (n *Node) plugIn(ctx context.Context, number int) error {
 	return n.sw.Connect(ctx, n.ns.pid(), n.Name, "eth0", n.host+"/16")
 }
 
-func (n *Node) unplug() error {
+func (n *Node) closeNetwork() error {
 	if n.ns == nil {
 		return nil
 	}
@@ -207,6 +210,21 @@ func (n *Node) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return inside(ctx, n.ns.pid(), args...)
 }
 
+// Dial opens a TCP connection from the node's network. The address must have an IP address, not a name.
+func (n *Node) Dial(ctx context.Context, address string) (net.Conn, error) {
+	var dialer net.Dialer
+	if n.ns == nil {
+		return dialer.DialContext(ctx, "tcp", address)
+	}
+
+	var conn net.Conn
+	err := inNetworkOf(n.ns.pid(), func() (err error) {
+		conn, err = dialer.DialContext(ctx, "tcp", address)
+		return err
+	})
+	return conn, err
+}
+
 // Run starts an agent with a command, such as "start", and the node's flags after it, and does not wait for it. The agent gets a
 // session of its own, so that neither Ctrl-C nor the end of this program ends it. Its output goes to the node's log.
 func (n *Node) Run(ctx context.Context, verb ...string) error {
@@ -223,7 +241,7 @@ func (n *Node) Run(ctx context.Context, verb ...string) error {
 		binary = cmp.Or(n.lab.cfg.BinaryOf(n.Name), binary)
 	}
 	args := append(append([]string{binary}, verb...), n.flags()...)
-	cmd := n.Command(context.WithoutCancel(ctx), args...)
+	cmd := n.Command(context.WithoutCancel(ctx), n.withResolvers(args)...)
 	cmd.Stdout = log
 	cmd.Stderr = log
 	cmd.Env = append(n.env(), "ORCHLAB=1") // no flag, since earlier releases run here too

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -109,32 +108,18 @@ func delayFrames(from io.Reader, to io.Writer, hold time.Duration) {
 
 // openTap makes a TAP device in the network namespace of a process. It lasts until the file is closed.
 func openTap(pid int, name string) (*os.File, error) {
-	type result struct {
-		fd  int
-		err error
+	var fd int
+	err := inNetworkOf(pid, func() (err error) {
+		fd, err = newTap(name)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("make the device %s: %w", name, err)
 	}
-	made := make(chan result)
-	go func() {
-		runtime.LockOSThread() // never unlocked: the thread, which is in another namespace now, ends with this goroutine
-		fd, err := tapIn(pid, name)
-		made <- result{fd, err}
-	}()
-	r := <-made
-	if r.err != nil {
-		return nil, fmt.Errorf("make the device %s: %w", name, r.err)
-	}
-	return os.NewFile(uintptr(r.fd), name), nil
+	return os.NewFile(uintptr(fd), name), nil
 }
 
-func tapIn(pid int, name string) (fd int, err error) {
-	ns, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
-	if err != nil {
-		return 0, err
-	}
-	defer ns.Close()
-	if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
-		return 0, fmt.Errorf("enter the network: %w", err)
-	}
+func newTap(name string) (fd int, err error) {
 	fd, err = unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return 0, fmt.Errorf("open /dev/net/tun: %w", err)

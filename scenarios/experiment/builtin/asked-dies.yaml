@@ -1,8 +1,9 @@
 question: Is a job lost when the node that took the request dies at once?
 nodes: [3, 5]
+profile: lan                          # the timing of real nodes
 repeat: 10
 steps:
   - run: {name: web, replicas: 9}
-  - kill: the node that was asked
+  - unplug: the node that was asked
   - wait: {job: web, is: running}
 measure: [noticed, repaired, started]

@@ -1,5 +1,6 @@
 question: Which work survives the loss of half of a full cluster?
 nodes: 4                              # each has 4 CPUs and 4 GiB
+profile: lan                          # the timing of real nodes
 repeat: 6
 steps:
   - run: {name: shop, replicas: 3, cpus: 2, priority: 10}
@@ -8,7 +9,7 @@ steps:
   - wait: {job: mail, is: running}
   - run: {name: reports, replicas: 18, cpus: 0.5, priority: -10}
   - wait: {job: reports, is: running}
-  - kill: half
+  - unplug: half
   - wait: {job: shop, is: running}
   - wait: {job: mail, is: running}
   - wait: 3s                          # for the room that is left

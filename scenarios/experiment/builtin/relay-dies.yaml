@@ -6,7 +6,7 @@ repeat: 10
 steps:
   - run: {name: web, replicas: 10}
   - wait: {job: web, is: running}
-  - kill: a relay
+  - unplug: a relay
   - wait: 15s                       # enough for the homes to take each other for dead
   - wait: {job: web, is: running once}
 measure: [noticed, repaired, task-seconds lost, task-seconds twice, moves]

@@ -1,12 +1,13 @@
 question: Does a node that was off while jobs were changed bring back anything old?
 nodes: [3, 5]
+profile: lan                          # the timing of real nodes
 repeat: 10
 steps:
   - run: {name: web, replicas: 6}
   - run: {name: old, replicas: 3}
   - wait: {job: web, is: running}
   - wait: {job: old, is: running}
-  - kill: the node with most tasks of web
+  - unplug: the node with most tasks of web
   - wait: {job: web, is: running}
   - remove: old
   - scale: {job: web, replicas: 9}

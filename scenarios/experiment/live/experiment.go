@@ -8,17 +8,20 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // Experiment does all runs of an experiment, and adds them to r and to its folder, which exists. It calls each
 // after a run. The combinations take turns, so that a machine that gets slower does not make one of them look
 // bad. An error, also that of ctx, ends the experiment; the run that it ended does not count.
 func Experiment(ctx context.Context, cfg Config, r *results.Result, dir string, each func(results.Run)) error {
-	cfg.Driver, cfg.Network = r.File.Driver(), r.File.NeedsNetwork() != ""
+	cfg.Driver = r.File.Driver()
+	cfg.Network = UsesNetwork(ctx, r.File)
 	cases := r.File.Cases()
 	for range r.File.Repeat {
 		for _, c := range cases {
@@ -49,6 +52,27 @@ func Lacks(f experiment.File) error {
 	if what == "" {
 		return nil
 	}
+	return lacksNetwork(what)
+}
+
+// UsesNetwork reports whether the nodes of an experiment get network namespaces: because it needs them, or because it is more realistic
+// with them and this machine can provide them.
+func UsesNetwork(ctx context.Context, f experiment.File) bool {
+	if f.NeedsNetwork() != "" {
+		return true
+	}
+
+	// A whole job can have ports or domains, for which the nodes would otherwise compete.
+	hasSpec := slices.ContainsFunc(f.Steps, func(s experiment.Step) bool { return s.Spec != nil })
+	wanted := hasSpec || f.Has("unplug")
+	if !wanted || lacksNetwork("") != nil {
+		return false
+	}
+	return f.Driver() != "docker" || lab.CheckLocalEngine(ctx) == nil
+}
+
+// lacksNetwork returns an error, with what as its subject, if this machine cannot give nodes network namespaces.
+func lacksNetwork(what string) error {
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
 		return fmt.Errorf("%s gives each node a network of its own, which needs Linux and root: use sudo", what)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -20,27 +21,26 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 	job, e := x.jobs[s.Job], results.Event{Job: s.Job}
 	switch s.Do {
 	case "run":
-		job = api.NewJob()
-		job.Name = s.Job
-		job.Replicas = s.Replicas[0]
-		job.Driver = "process"
-		job.Command = sleeps
-		job.Resources = api.Resources{CPUs: cmp.Or(s.Size.CPUs, api.Core/100), Memory: cmp.Or(s.Size.Memory, 16<<20)}
-		job.Priority = s.Priority
-		if s.Image != "" {
-			job.Driver, job.Command = "docker", nil
-		}
+		x.sandbox.ServerPort++
+		job = s.NewJob(x.sandbox)
 		e.What, e.Tasks = results.LabAsked, job.Replicas
+		if job.Type != api.ServiceJob {
+			e.JobType = job.Type
+		}
 	case "scale":
 		job.Replicas = s.Replicas[0]
 		e.What, e.Tasks = results.LabAsked, job.Replicas
 	case "update":
-		job.Env = map[string]string{"EXPERIMENT_STEP": strconv.Itoa(s.Line)} // so that it differs
+		env := map[string]string{} // a copy, since all runs share the map of a spec
+		maps.Copy(env, job.Env)
+		env["EXPERIMENT_STEP"] = strconv.Itoa(s.Line) // so that the job differs
+		job.Env = env
 		if s.For > 0 {
 			job.Update.Monitor = new(api.Duration(s.For))
 		}
 		e.What = results.LabUpdated
 	case "remove":
+		x.stopVisit(s.Job)
 		x.note(results.Event{What: results.LabRemoved, Job: s.Job})
 		return x.ask(ctx, func(c api.Service) error {
 			_, err := c.Remove(ctx, s.Job, api.WriteOptions{})

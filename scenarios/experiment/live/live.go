@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -49,14 +50,18 @@ func (e *StepError) Unwrap() error { return e.Err }
 
 // A run is one run of an experiment: a fresh cluster from its start to its end, and the events recorded in it.
 type run struct {
-	lab  *lab.Lab
-	rand *rand.Rand
+	lab     *lab.Lab
+	rand    *rand.Rand
+	sandbox experiment.Sandbox
+	visits  map[string]*visit // those in progress, by job
 
 	mu     sync.Mutex // guards what follows
 	began  time.Time
 	events []results.Event
 	known  map[string]bool // UIDs of events
 	jobs   map[string]api.Job
+
+	replayed *results.Cluster // the cluster after all events; nil if there are new ones
 
 	doubt chan struct{} // closed when tasks may have second instances from now on
 	once  sync.Once     // closes doubt
@@ -66,15 +71,17 @@ type run struct {
 // an error. Nothing of the cluster is left, unless the error says so. The random source draws the nodes of
 // steps such as "any two".
 func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (events []results.Event, err error) {
-	setup := lab.Config{Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Profile: c.Profile, Log: cfg.Log}
-	if c.NAT {
-		setup.Places = lab.Places(c.Nodes)
-	}
+	setup := labConfig(cfg, c)
 	l, err := lab.NewLab(setup)
 	if err != nil {
 		return nil, err
 	}
-	x := &run{lab: l, rand: r, known: map[string]bool{}, jobs: map[string]api.Job{}, doubt: make(chan struct{})}
+	x := &run{
+		lab: l, rand: r, known: map[string]bool{}, jobs: map[string]api.Job{}, visits: map[string]*visit{}, doubt: make(chan struct{}),
+		sandbox: experiment.Sandbox{
+			Server: []string{cfg.Binary, "lab", ServeCommand}, ServerPort: firstServerPort, VolumePrefix: setup.VolumePrefix,
+		},
+	}
 	defer func() { err = errors.Join(err, l.Close()) }()
 	starting, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
@@ -105,7 +112,11 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 		}
 		listen(l.Nodes()[before:])
 	}
+	for job := range x.visits {
+		x.stopVisit(job)
+	}
 	if err == nil {
+		x.awaitNoticed(ctx)
 		err = x.check(ctx)
 	}
 	x.note(results.Event{What: results.LabEnd})
@@ -114,6 +125,35 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 	results.Sort(x.events)
 	last := slices.IndexFunc(x.events, func(e results.Event) bool { return e.What == results.LabEnd })
 	return x.events[:last+1], err
+}
+
+// labConfig returns the configuration of the lab for one run of a case.
+func labConfig(cfg Config, c experiment.Case) lab.Config {
+	setup := lab.Config{
+		Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Uplinks: true, Profile: c.Profile, Log: cfg.Log,
+		VolumePrefix: fmt.Sprintf("lab-%08x-", rand.Uint32()), // not from the seed, which experiments share
+	}
+	if c.NAT {
+		setup.Places = lab.Places(c.Nodes)
+	}
+	if allow := c.Allow(); len(allow) > 0 {
+		setup.Env = []string{"ORCH_ALLOW=" + strings.Join(allow, ",")}
+	}
+	return setup
+}
+
+// awaitNoticed gives the cluster time to report the nodes that are still unplugged. Jobs can be complete before that, and the measure
+// "noticed" would then read "never".
+func (x *run) awaitNoticed(ctx context.Context) {
+	// A timeout is no error: the measure shows it.
+	_ = lab.Within(ctx, checkLimit, "unplugged nodes are reported", func(context.Context) error {
+		nodes := x.cluster().Nodes
+		unnoticed := slices.ContainsFunc(nodes, func(n *results.Node) bool { return n.Unnoticed })
+		if unnoticed && slices.ContainsFunc(nodes, (*results.Node).Up) {
+			return errors.New("a node is not reported yet")
+		}
+		return nil
+	})
 }
 
 // check compares the end of the run with the process table and with what the nodes say, if no fault is left.
@@ -126,6 +166,9 @@ func (x *run) check(ctx context.Context) error {
 		if !c.Settled(job) {
 			continue // the experiment did not wait for that
 		}
+		if x.jobs[job].Type == api.BatchJob {
+			continue // its tasks may complete at any moment
+		}
 		err := lab.Within(ctx, checkLimit, "the nodes agree", func(ctx context.Context) error {
 			return x.lab.CheckJob(ctx, job, c.Wanted(job))
 		})
@@ -134,7 +177,7 @@ func (x *run) check(ctx context.Context) error {
 		}
 	}
 	for job := range x.jobs {
-		if c.Wanted(job) > 0 {
+		if slices.Contains(c.Jobs(), job) {
 			continue
 		}
 		err := lab.Within(ctx, checkLimit, job+" is gone", func(ctx context.Context) error { return x.lab.CheckGone(ctx, job) })
@@ -151,15 +194,20 @@ func (x *run) note(e results.Event) {
 	defer x.mu.Unlock()
 	e.At = seconds(time.Since(x.began))
 	x.events = append(x.events, e)
+	x.replayed = nil
 }
 
-// cluster returns what runs where, by the events recorded so far.
+// cluster returns what runs where, by the events recorded so far. Callers share the result, and must not change it.
 func (x *run) cluster() *results.Cluster {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	events := slices.Clone(x.events)
-	results.Sort(events)
-	return results.Replay(events)
+
+	if x.replayed == nil {
+		events := slices.Clone(x.events)
+		results.Sort(events)
+		x.replayed = results.Replay(events)
+	}
+	return x.replayed
 }
 
 // listenAgain is the pause before a node that did not answer is asked for events again.
@@ -192,6 +240,7 @@ func (x *run) hear(e api.Event) {
 		own.Nodes = []string{e.NodeName}
 	}
 	x.events = append(x.events, own)
+	x.replayed = nil
 }
 
 // seconds returns d in seconds, cut to whole microseconds, since the times of the nodes' events are no finer.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -37,6 +36,8 @@ func (x *run) do(ctx context.Context, s experiment.Step) error {
 			return lab.Pause(ctx, s.For)
 		}
 		return x.wait(ctx, s)
+	case "visit":
+		return x.visit(ctx, s)
 	case "heal":
 		return x.heal(ctx)
 	case "rebalance":
@@ -72,7 +73,7 @@ func (x *run) do(ctx context.Context, s experiment.Step) error {
 	return nil
 }
 
-// hurt kills, freezes, restarts, slows or drains the named nodes, all at once, as the step says.
+// hurt kills, unplugs, freezes, restarts, slows or drains the named nodes, all at once, as the step says.
 func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error {
 	nodes := x.nodes(names)
 	for _, n := range x.cluster().Nodes {
@@ -83,6 +84,12 @@ func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error
 	switch s.Do {
 	case "kill":
 		return x.lab.KillHosts(ctx, func() { x.note(results.Event{What: results.LabKill, Nodes: names}) }, nodes...)
+	case "unplug":
+		e := results.Event{What: results.LabUnplug, Nodes: names}
+		if !x.lab.CanUnplug() {
+			e.Text = results.FrozenInstead
+		}
+		return x.lab.UnplugHosts(ctx, func() { x.note(e) }, nodes...)
 	case "freeze":
 		x.expectDuplicates()
 		x.note(results.Event{What: results.LabFreeze, Nodes: names})
@@ -106,7 +113,7 @@ func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error
 func (x *run) restart(ctx context.Context, nodes []*lab.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
-	alive := slices.DeleteFunc(slices.Clone(nodes), func(n *lab.Node) bool { return !n.Running() })
+	alive := slices.DeleteFunc(slices.Clone(nodes), func(n *lab.Node) bool { return !n.Alive() })
 	if len(alive) > 0 {
 		x.note(results.Event{What: results.LabRestart, Nodes: lab.Names(alive)})
 		if err := each(alive, func(n *lab.Node) error { return x.lab.Terminate(ctx, n) }); err != nil {
@@ -289,6 +296,3 @@ func each(nodes []*lab.Node, do func(*lab.Node) error) error {
 	}
 	return g.Wait()
 }
-
-// sleeps is the program of jobs for which the experiment names none.
-var sleeps = strings.Fields("sleep 1000000")

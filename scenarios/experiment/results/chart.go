@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"math"
@@ -12,7 +13,10 @@ import (
 const (
 	chartWidth = 960
 	chartLeft  = 60
+	countsTop  = 62
 	countsHigh = 130
+	barsHigh   = 70
+	titleHigh  = 36 // the gap above a panel, which holds its title
 	rowHigh    = 9
 )
 
@@ -31,12 +35,16 @@ func (r Run) Chart() string {
 		rows[s.node] = max(rows[s.node], s.row+1)
 	}
 	top := map[string]float64{}
-	high := 40.0 + countsHigh + 34
+	lanesTop := float64(countsTop + countsHigh + titleHigh)
+	if len(t.requests) > 0 {
+		lanesTop += 2 * (barsHigh + titleHigh)
+	}
+	high := lanesTop
 	for _, n := range t.nodes {
 		top[n] = high
 		high += float64(max(rows[n], 2)*rowHigh) + 8
 	}
-	d := newDrawing(chartWidth, high+26)
+	d := newDrawing(chartWidth, high+46)
 	x := scale{t.from, t.to, chartLeft, chartWidth - chartLeft - 20}
 	lines := 0
 	for _, f := range t.faults {
@@ -51,7 +59,10 @@ func (r Run) Chart() string {
 		lines++
 	}
 	t.drawCounts(d, x)
+	t.drawRequests(d, x)
+	d.title(lanesTop, "Tasks on each node")
 	t.drawLanes(d, x, top, rows)
+	d.text(chartLeft, high+38, "start", conditionsOf(r).String(), footnote)
 	zero := t.from
 	if len(t.faults) > 0 {
 		zero = t.faults[0].from
@@ -63,20 +74,62 @@ func (r Run) Chart() string {
 	return d.String()
 }
 
+// title writes the title of the panel that starts at top.
+func (d *drawing) title(top float64, text string) {
+	d.text(chartLeft, top-9, "start", text, `font-size="11" font-weight="bold"`)
+}
+
+// grid draws the horizontal lines of a panel, with their values.
+func (d *drawing) grid(y scale, unit string) {
+	for _, v := range y.ticks(4) {
+		if unit != "" || v == math.Trunc(v) {
+			d.line(chartLeft, y.at(v), chartWidth-20, y.at(v), faint, 0.5)
+			d.text(chartLeft-6, y.at(v)+4, "end", Show(v, unit), `font-size="10"`)
+		}
+	}
+}
+
+// drawRequests draws a panel of the failed requests and one of the slowest, if the run had visitors.
+func (t timeline) drawRequests(d *drawing, x scale) {
+	if len(t.requests) == 0 {
+		return
+	}
+
+	top := float64(countsTop + countsHigh + titleHigh)
+	total := sumRequests(t.requests)
+	d.title(top, fmt.Sprintf("Failed requests, by the time they were sent (%d of %d)", total.Failed, total.Requests))
+	t.drawBars(d, x, top, "", func(e Event) float64 { return float64(e.Failed) })
+
+	top += barsHigh + titleHigh
+	d.title(top, "Slowest request, by the time it was sent")
+	t.drawBars(d, x, top, "s", func(e Event) float64 { return e.Slowest })
+}
+
+// drawBars draws a bar for each interval of requests.
+func (t timeline) drawBars(d *drawing, x scale, top float64, unit string, value func(Event) float64) {
+	largest := 0.0
+	for _, e := range t.requests {
+		largest = max(largest, value(e))
+	}
+	y := scale{0, cmp.Or(largest, 1) * 1.08, top + barsHigh, -barsHigh}
+	d.grid(y, unit)
+
+	for _, e := range t.requests {
+		v := value(e)
+		width := x.at(e.At+requestInterval) - x.at(e.At)
+		d.rect(x.at(e.At), y.at(v), width-1, y.at(0)-y.at(v), blue, e.Job+": "+Show(v, unit)+" "+e.Text)
+	}
+}
+
 // drawCounts draws running against wanted tasks.
 func (t timeline) drawCounts(d *drawing, x scale) {
 	most := 1
 	for _, c := range t.counts {
 		most = max(most, c.wanted, c.running)
 	}
-	y := scale{0, float64(most) * 1.08, 40 + countsHigh, -countsHigh}
-	for _, v := range y.ticks(4) {
-		if v == math.Trunc(v) {
-			d.line(chartLeft, y.at(v), chartWidth-20, y.at(v), faint, 0.5)
-			d.text(chartLeft-6, y.at(v)+4, "end", Show(v, ""), `font-size="10"`)
-		}
-	}
-	d.text(chartLeft, 40+countsHigh+16, "start", "tasks that run (blue), and that should (dashed)", `font-size="11"`)
+	y := scale{0, float64(most) * 1.08, countsTop + countsHigh, -countsHigh}
+	d.title(countsTop, "Tasks running (blue) and wanted (dashed)")
+	d.grid(y, "")
 	steps := func(value func(count) int) string {
 		path := ""
 		for i, c := range t.counts {

@@ -21,10 +21,12 @@ type Cluster struct {
 // A Node is a node of a [Cluster].
 type Node struct {
 	Name     string
-	Down     bool // it was killed, with its tasks
+	Down     bool // it was killed or unplugged, with its tasks
 	Frozen   bool // it is suspended, with its tasks
 	Paused   bool // its agent restarts, and its tasks go on
 	Draining bool
+
+	Unnoticed bool // it is unplugged, and no other node has reported that yet
 }
 
 // Up reports whether the node decides about tasks.
@@ -34,6 +36,9 @@ type job struct {
 	wanted  int
 	whole   bool // all tasks have run since the job was started or scaled
 	version int  // rises with each update
+
+	kind     api.JobType  // "" is a service
+	complete map[int]bool // the indexes of the tasks of a batch job that have succeeded
 }
 
 // An instance is one attempt at a task. It runs, unless its node is down.
@@ -61,6 +66,9 @@ func Replay(events []Event) *Cluster {
 // Apply changes the cluster as an event says.
 func (c *Cluster) Apply(e Event) {
 	c.note(e)
+	if e.reportsFault() || e.What == LabStarted {
+		c.each(e.Nodes, func(n *Node) { n.Unnoticed = false })
+	}
 	if e.What == LabMend || e.What == LabThaw {
 		for job, tasks := range c.tasks {
 			for i := range tasks {
@@ -85,7 +93,7 @@ func (c *Cluster) note(e Event) {
 	case LabAsked:
 		j := c.jobs[e.Job]
 		if j == nil {
-			j = &job{}
+			j = &job{kind: e.JobType, complete: map[int]bool{}}
 			c.jobs[e.Job] = j
 		}
 		j.whole = j.whole && e.Tasks <= j.wanted
@@ -93,11 +101,15 @@ func (c *Cluster) note(e Event) {
 	case LabUpdated:
 		if j := c.jobs[e.Job]; j != nil {
 			j.version++
+			clear(j.complete)
 		}
 	case LabRemoved:
 		delete(c.jobs, e.Job)
-	case LabKill:
-		c.each(e.Nodes, func(n *Node) { n.Down, n.Frozen = true, false })
+	case LabKill, LabUnplug:
+		c.each(e.Nodes, func(n *Node) {
+			n.Down, n.Frozen = true, false
+			n.Unnoticed = e.What == LabUnplug
+		})
 		for job := range c.tasks {
 			c.drop(job, func(_ int, o instance) bool { return slices.Contains(e.Nodes, o.node) })
 		}
@@ -148,8 +160,13 @@ func (c *Cluster) report(e Event, job string, index int) {
 		for i, o := range instances[index] {
 			instances[index][i].superseded = o.superseded || o.epoch == e.Epoch
 		}
-	case "task.exited", "task.failed", "task.stopped", "task.complete":
+	case "task.exited", "task.failed", "task.stopped":
 		c.drop(job, this)
+	case "task.complete":
+		c.drop(job, this)
+		if j := c.jobs[job]; j != nil && j.kind == api.BatchJob {
+			j.complete[index] = true
+		}
 	}
 }
 
@@ -200,10 +217,38 @@ func (c *Cluster) Jobs() []string { return slices.Sorted(maps.Keys(c.jobs)) }
 
 // Wanted is how many tasks a job should have.
 func (c *Cluster) Wanted(name string) int {
-	if j := c.jobs[name]; j != nil {
-		return j.wanted
+	j := c.jobs[name]
+	switch {
+	case j == nil:
+		return 0
+	case j.kind == api.GlobalJob:
+		return len(c.schedulable())
 	}
-	return 0
+	return j.wanted
+}
+
+// schedulable returns the names of the nodes that should have a task of a global job.
+func (c *Cluster) schedulable() map[string]bool {
+	names := map[string]bool{}
+	for _, n := range c.Nodes {
+		if !n.Down && !n.Frozen && !n.Draining {
+			names[n.Name] = true
+		}
+	}
+	return names
+}
+
+// missingGlobal returns how many nodes lack their task of a global job.
+func (c *Cluster) missingGlobal(name string, counts func(instance) bool) int {
+	lacking := c.schedulable()
+	for _, instances := range c.tasks[name] {
+		for _, o := range instances {
+			if counts(o) {
+				delete(lacking, o.node)
+			}
+		}
+	}
+	return len(lacking)
 }
 
 // Missing is how many tasks of a job do not run where the nodes can reach them. If the network is cut, it is
@@ -219,6 +264,14 @@ func (c *Cluster) Settled(name string) bool {
 }
 
 func (c *Cluster) missing(name string, counts func(instance) bool) int {
+	j := c.jobs[name]
+	if j == nil {
+		return 0
+	}
+	if j.kind == api.GlobalJob {
+		return c.missingGlobal(name, counts)
+	}
+
 	most, seen := 0, false
 	for _, n := range c.Nodes {
 		if !n.Up() || seen && len(c.cuts) == 0 { // without cuts all of them see the same
@@ -227,7 +280,7 @@ func (c *Cluster) missing(name string, counts func(instance) bool) int {
 		seen = true
 		running := 0
 		for i := range c.Wanted(name) {
-			if slices.ContainsFunc(c.tasks[name][i], func(o instance) bool { return counts(o) && c.reaches(n.Name, o.node) }) {
+			if j.complete[i] || slices.ContainsFunc(c.tasks[name][i], func(o instance) bool { return counts(o) && c.reaches(n.Name, o.node) }) {
 				running++
 			}
 		}

@@ -8,6 +8,8 @@ package results
 import (
 	"cmp"
 	"slices"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // An Event is something that happened in a run. What begins with "lab." was done by the experiment, and the
@@ -23,32 +25,49 @@ type Event struct {
 	Epoch uint64   `json:"epoch,omitempty"`
 	Tasks int      `json:"tasks,omitempty"` // how many tasks the job should have, or the count of LabSecond
 	Text  string   `json:"text,omitempty"`
+
+	JobType api.JobType `json:"job_type,omitempty"` // of a LabAsked that starts a job; "" is a service
+
+	// The following are set for LabRequests.
+	Requests int     `json:"requests,omitempty"`
+	Failed   int     `json:"failed,omitempty"`
+	Slowest  float64 `json:"slowest,omitempty"` // seconds
 }
+
+// FrozenInstead is the text of a LabUnplug in a lab that could not drop packets.
+const FrozenInstead = "frozen instead"
 
 // These are the values of Event.What for things that the experiment does.
 const (
-	LabReady   = "lab.ready"   // the nodes are a cluster
-	LabAsked   = "lab.asked"   // a job runs, or has another number of tasks
-	LabUpdated = "lab.updated" // a job has another version
-	LabRemoved = "lab.removed"
-	LabKill    = "lab.kill"
-	LabFreeze  = "lab.freeze"
-	LabThaw    = "lab.thaw"
-	LabRestart = "lab.restart" // the agents end, and the tasks go on
-	LabStarted = "lab.started" // the agents run again
-	LabCut     = "lab.cut"
-	LabMend    = "lab.mend" // all cuts end
-	LabSlow    = "lab.slow"
-	LabFast    = "lab.fast"
-	LabJoined  = "lab.joined"
-	LabDrain   = "lab.drain"
-	LabSecond  = "lab.second" // Tasks second instances run, by the process table; counted from the first cut, freeze or return of a node
-	LabEnd     = "lab.end"    // the run ends
+	LabReady    = "lab.ready"   // the nodes are a cluster
+	LabAsked    = "lab.asked"   // a job runs, or has another number of tasks
+	LabUpdated  = "lab.updated" // a job has another version
+	LabRemoved  = "lab.removed"
+	LabKill     = "lab.kill"
+	LabUnplug   = "lab.unplug"
+	LabFreeze   = "lab.freeze"
+	LabThaw     = "lab.thaw"
+	LabRestart  = "lab.restart" // the agents end, and the tasks go on
+	LabStarted  = "lab.started" // the agents run again
+	LabCut      = "lab.cut"
+	LabMend     = "lab.mend" // all cuts end
+	LabSlow     = "lab.slow"
+	LabFast     = "lab.fast"
+	LabJoined   = "lab.joined"
+	LabDrain    = "lab.drain"
+	LabSecond   = "lab.second"   // Tasks second instances run, by the process table; counted from the first cut, freeze or return of a node
+	LabRequests = "lab.requests" // sums up the requests that visitors sent in a quarter of a second; Text is the first error
+	LabEnd      = "lab.end"      // the run ends
 )
 
 // IsFault reports whether the event is a fault, after which a cluster has something to repair.
 func (e Event) IsFault() bool {
-	return slices.Contains([]string{LabKill, LabFreeze, LabRestart, LabCut}, e.What)
+	return slices.Contains([]string{LabKill, LabUnplug, LabFreeze, LabRestart, LabCut}, e.What)
+}
+
+// reportsFault reports whether the event shows that the cluster has noticed a fault of its nodes.
+func (e Event) reportsFault() bool {
+	return slices.Contains([]string{"node.failed", "node.restarting", "node.isolated"}, e.What)
 }
 
 // Sort sorts the events of a run by time.

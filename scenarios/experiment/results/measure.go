@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
@@ -21,6 +22,10 @@ func Measure(events []Event) map[string]float64 {
 	}
 	values := map[string]float64{
 		"incomplete": m.incomplete, "task-seconds lost": m.lost, "moves": float64(len(movesOf(events))),
+	}
+	if total := sumRequests(events); total.Requests > 0 {
+		values[experiment.FailedRequests] = float64(total.Failed)
+		values[experiment.SlowestRequest] = total.Slowest
 	}
 	if m.cluster.Counted {
 		values["task-seconds twice"] = m.twice
@@ -43,6 +48,10 @@ func (r *Result) valuesOf(run Run) map[string]float64 {
 	}
 	if run.Failed == "" {
 		return values
+	}
+	if r.File.Has("visit") {
+		values[experiment.FailedRequests] = Never
+		values[experiment.SlowestRequest] = Never
 	}
 	for _, name := range r.File.Measure {
 		_, there := values[name]
@@ -88,7 +97,7 @@ func (m *meter) take(e Event) {
 		m.noticed = append(m.noticed, newSpan(e))
 		m.repaired = append(m.repaired, newSpan(e))
 	}
-	grows := e.What == LabAsked && e.Tasks > m.cluster.Wanted(e.Job)
+	grows := e.What == LabAsked && (e.Tasks > m.cluster.Wanted(e.Job) || e.JobType == api.GlobalJob)
 	if grows || e.What == LabUpdated {
 		m.started = append(m.started, newSpan(e))
 	}
@@ -97,7 +106,7 @@ func (m *meter) take(e Event) {
 	}
 	m.cluster.Apply(e)
 	end(m.merged, e.At, func(*span) bool { return m.cluster.Second == 0 })
-	if slices.Contains([]string{"node.failed", "node.restarting", "node.isolated"}, e.What) {
+	if e.reportsFault() {
 		end(m.noticed, e.At, func(s *span) bool { return s.from.touches(e.Nodes) })
 	}
 	whole := !slices.ContainsFunc(m.cluster.Jobs(), func(name string) bool { return m.cluster.Missing(name) > 0 })

@@ -15,7 +15,7 @@ import (
 var pageText string
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"show":  Show[Number],
+	"show":  ShowMeasure[Number],
 	"about": func(name string) string { return experiment.MeasureNamed(name).About },
 }).Parse(pageText))
 
@@ -41,13 +41,14 @@ func (r *Result) WritePage(w io.Writer) error {
 	})
 }
 
-// shown picks the runs to show of each combination: the one in the middle, and the one that took longest.
+// shown picks the runs to show of each combination: the median and the highest, by the measures of the summary.
 func (r *Result) shown() []shownRun {
+	order := slices.Concat(r.headlineMeasures(), []string{"repaired"}, r.File.Measure)
 	var all []shownRun
 	for _, name := range r.Cases() {
 		runs := r.of(name)
 		slices.SortStableFunc(runs, func(a, b Run) int {
-			for _, m := range append([]string{"repaired"}, r.File.Measure...) {
+			for _, m := range order {
 				if d := a.Values[m] - b.Values[m]; d != 0 && !math.IsNaN(d) {
 					return int(math.Copysign(1, d))
 				}
@@ -61,9 +62,9 @@ func (r *Result) shown() []shownRun {
 			all = append(all, shownRun{title, run, template.HTML(run.Chart())})
 		}
 		middle := (len(runs) - 1) / 2
-		add("A run in the middle", runs[middle])
+		add("The median run", runs[middle])
 		if last := len(runs) - 1; last > middle {
-			add("The run that took longest", runs[last])
+			add("The run with the highest value", runs[last])
 		}
 	}
 	return all

@@ -45,6 +45,8 @@ type Figure struct {
 	P90     Number    `json:"p90"`
 	Min     Number    `json:"min"`
 	Max     Number    `json:"max"`
+	Fault   string    `json:"fault"` // such as "unplug"; several are joined by +
+	Profile string    `json:"profile"`
 	values  []float64 // sorted
 }
 
@@ -52,8 +54,11 @@ type Figure struct {
 func (r *Result) Figures() []Figure {
 	var all []Figure
 	for _, name := range r.Cases() {
+		measured := conditionsOf(r.of(name)...)
 		for _, m := range r.File.Measure {
 			if f, ok := r.figure(name, m); ok {
+				f.Fault = measured.fault()
+				f.Profile = measured.profile()
 				all = append(all, f)
 			}
 		}
@@ -140,6 +145,8 @@ type Verdict struct {
 	Got  Number `json:"got"`
 	Unit string `json:"unit"`
 	Held bool   `json:"held"`
+
+	Measure string `json:"-"`
 }
 
 // Verdicts compare the expectations with each combination. One about a measure that no run has does not hold.
@@ -152,7 +159,7 @@ func (r *Result) Verdicts() []Verdict {
 			if !ok {
 				got = Number(Never)
 			}
-			all = append(all, Verdict{Case: name, Text: e.Text, Got: got, Unit: f.Unit, Held: ok && e.Holds(float64(got))})
+			all = append(all, Verdict{Case: name, Measure: e.Measure, Text: e.Text, Got: got, Unit: f.Unit, Held: ok && e.Holds(float64(got))})
 		}
 	}
 	return all

@@ -17,6 +17,9 @@ const (
 	shading = "#f3c9a5"
 )
 
+// footnote has the attributes of the small text below a chart.
+const footnote = `font-size="11" fill="#52606d"`
+
 // A drawing is an SVG file that is being written.
 type drawing struct {
 	b             strings.Builder
@@ -81,18 +84,21 @@ func (s scale) ticks(n int) []float64 {
 // Figure draws a panel for each measure: a dot for each run, and the median with its interval.
 func (r *Result) Figure() string {
 	cases, measures := r.Cases(), r.File.Measure
-	const top, high, gap = 34, 190, 46
+	const top, high, gap = 34, 190, 62
 	wide := math.Max(150, 30+72*float64(len(cases)))
 	below := 20.0 // for the names of the cases
 	for _, name := range cases {
 		below = math.Max(below, 12*float64(len(strings.Fields(name)))+8)
 	}
-	d := newDrawing(math.Max(520, 20+float64(len(measures))*(wide+gap+14)), top+high+below+28)
+	measured := r.Conditions()
+	captionWidth := 32 + 5.5*float64(len(measured))
+	d := newDrawing(max(520, captionWidth, 20+float64(len(measures))*(wide+gap+14)), top+high+below+44)
 	for i, m := range measures {
-		r.panel(d, m, cases, 56+float64(i)*(wide+gap+14), top, wide, high)
+		r.panel(d, m, cases, 72+float64(i)*(wide+gap+14), top, wide, high)
 	}
 	d.text(16, top+high+below+16, "start",
-		"One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", `font-size="11" fill="#52606d"`)
+		"One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", footnote)
+	d.text(16, top+high+below+32, "start", measured, footnote)
 	return d.String()
 }
 
@@ -108,15 +114,17 @@ func (r *Result) panel(d *drawing, measure string, cases []string, left, top, wi
 			}
 		}
 	}
-	unit := figures[0].Unit
 	if largest == 0 {
 		largest = 1
 	}
 	y := scale{0, largest * 1.1, top + high, -high}
 	d.text(left, top-14, "start", measure, `font-weight="bold"`)
 	for _, v := range y.ticks(5) {
+		if figures[0].Unit == "" && v != math.Trunc(v) { // counts have no fractions
+			continue
+		}
 		d.line(left, y.at(v), left+wide, y.at(v), faint, 0.5)
-		d.text(left-5, y.at(v)+4, "end", Show(v, unit), `font-size="10"`)
+		d.text(left-5, y.at(v)+4, "end", ShowMeasure(v, measure), `font-size="10"`)
 	}
 	step := wide / float64(len(cases))
 	for i, f := range figures {
@@ -125,7 +133,7 @@ func (r *Result) panel(d *drawing, measure string, cases []string, left, top, wi
 			d.text(x, top+high+14+12*float64(j), "middle", setting, `font-size="10"`)
 		}
 		for j, v := range f.values {
-			about := Show(bound(v), unit)
+			about := ShowMeasure(bound(v), measure)
 			if v >= endless {
 				d.text(x, top+2, "middle", "never", `font-size="9" fill="`+orange+`"`)
 			}

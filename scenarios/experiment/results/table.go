@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
 // WriteCSV writes a row for each run. Times are in seconds, and "inf" is one that did not end.
@@ -17,7 +19,7 @@ func (r *Result) WriteCSV(w io.Writer) error {
 	for _, m := range r.File.Measure {
 		head = append(head, strings.NewReplacer(" ", "_", "-", "_").Replace(m))
 	}
-	rows := [][]string{append(head, "busy", "failed")}
+	rows := [][]string{append(head, "busy", "failed", "fault")}
 	for _, run := range r.Runs {
 		row := []string{strconv.Itoa(run.Number), strconv.Itoa(run.Nodes), run.Profile, run.Case}
 		for _, m := range r.File.Measure {
@@ -35,7 +37,7 @@ func (r *Result) WriteCSV(w io.Writer) error {
 		if run.Busy >= 0 {
 			busy = strconv.FormatFloat(run.Busy, 'f', 2, 64)
 		}
-		rows = append(rows, append(row, busy, run.Failed))
+		rows = append(rows, append(row, busy, run.Failed, conditionsOf(run).fault()))
 	}
 	return csv.NewWriter(w).WriteAll(rows)
 }
@@ -63,6 +65,19 @@ func Show[T ~float64](value T, unit string) string {
 	return strconv.FormatFloat(digits(v), 'f', -1, 64) + " s"
 }
 
+// ShowMeasure formats a value of the measure with that name. Task-seconds are a sum over tasks, and must not look like a duration.
+func ShowMeasure[T ~float64](value T, measure string) string {
+	if !strings.HasPrefix(measure, "task-seconds") {
+		return Show(value, experiment.MeasureNamed(measure).Unit)
+	}
+
+	v := float64(value)
+	if v != 0 && !math.IsInf(v, 0) {
+		v = digits(v)
+	}
+	return Show(v, "") + " task-s"
+}
+
 // digits rounds v to three digits, and to a whole number above that.
 func digits(v float64) float64 {
 	places := math.Max(0, 2-math.Floor(math.Log10(math.Abs(v))))
@@ -76,9 +91,9 @@ func (f Figure) Interval() string {
 		return "-"
 	}
 	if f.Low == f.High {
-		return Show(f.Low, f.Unit)
+		return ShowMeasure(f.Low, f.Measure)
 	}
-	return Show(f.Low, f.Unit) + " to " + Show(f.High, f.Unit)
+	return ShowMeasure(f.Low, f.Measure) + " to " + ShowMeasure(f.High, f.Measure)
 }
 
 // clean returns s on one line, without characters that are not printable.

@@ -18,7 +18,7 @@ var (
 // TeX returns the figures as a table for LaTeX. It needs no package.
 func (r *Result) TeX() string {
 	var b strings.Builder
-	question := inTeX.Replace(clean(r.File.Question))
+	question := inTeX.Replace(clean(r.File.Question + " " + r.Conditions()))
 	fmt.Fprintf(&b, `%% \input{table} shows this table, and \ref{tab:%s} refers to it.
 \begin{table}
 \centering
@@ -37,7 +37,7 @@ func (r *Result) TeX() string {
 		}
 		last = f.Case
 		fmt.Fprintf(&b, "%s & %s & %d & %s & %s & %s \\\\\n", inTeX.Replace(name), inTeX.Replace(f.Measure), f.Runs,
-			inTeX.Replace(Show(f.Median, f.Unit)), inTeX.Replace(f.Interval()), inTeX.Replace(Show(f.P90, f.Unit)))
+			inTeX.Replace(ShowMeasure(f.Median, f.Measure)), inTeX.Replace(f.Interval()), inTeX.Replace(ShowMeasure(f.P90, f.Measure)))
 	}
 	b.WriteString("\\hline\n\\end{tabular}\n\\end{table}\n")
 	return b.String()
@@ -60,10 +60,11 @@ func (r *Result) Readme() string {
 	var b strings.Builder
 	p := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	p("# %s\n", inMarkdown.Replace(clean(r.File.Question)))
+	p("%s\n\n%s\n", inMarkdown.Replace(r.Summary()), inMarkdown.Replace(r.Conditions()))
 	p("|  | measure | runs | median | 95%% interval | 90th percentile |\n|---|---|--:|--:|---|--:|")
 	for _, f := range r.Figures() {
 		p("| %s | %s | %d | %s | %s | %s |", inMarkdown.Replace(strings.ReplaceAll(f.Case, " ", ", ")),
-			f.Measure, f.Runs, Show(f.Median, f.Unit), f.Interval(), Show(f.P90, f.Unit))
+			f.Measure, f.Runs, ShowMeasure(f.Median, f.Measure), f.Interval(), ShowMeasure(f.P90, f.Measure))
 	}
 	p("\n![The measures of all runs](figure.svg)\n")
 	for _, v := range r.Verdicts() {
@@ -137,5 +138,5 @@ func verdictText(v Verdict) string {
 	if v.Case != "" {
 		word += " with " + strings.ReplaceAll(v.Case, " ", ", ")
 	}
-	return fmt.Sprintf("%s: %s. It is %s.", word, clean(v.Text), Show(v.Got, v.Unit))
+	return fmt.Sprintf("%s: %s. It is %s.", word, clean(v.Text), ShowMeasure(v.Got, v.Measure))
 }

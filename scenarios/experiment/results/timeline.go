@@ -17,6 +17,7 @@ type timeline struct {
 	nodes    []string
 	stays    []*stay // by their beginning
 	moves    []move
+	requests []Event // all LabRequests
 }
 
 // A count is how many tasks ran and how many should have, from at on.
@@ -60,7 +61,9 @@ func movesOf(events []Event) (all []move) {
 }
 
 // endOf maps the event that begins each kind of fault to the one that ends it.
-var endOf = map[string]string{LabKill: LabStarted, LabFreeze: LabThaw, LabRestart: LabStarted, LabCut: LabMend, LabSlow: LabFast}
+var endOf = map[string]string{
+	LabKill: LabStarted, LabUnplug: LabStarted, LabFreeze: LabThaw, LabRestart: LabStarted, LabCut: LabMend, LabSlow: LabFast,
+}
 
 // timelineOf follows the events of a run, which are sorted.
 func timelineOf(events []Event) timeline {
@@ -77,6 +80,9 @@ func timelineOf(events []Event) timeline {
 		if e.What == "task.running" || strings.HasPrefix(e.What, "lab.") && e.What != LabEnd {
 			last = e.At
 		}
+		if e.What == LabRequests {
+			t.requests = append(t.requests, e)
+		}
 		if over := endOf[e.What]; over != "" {
 			t.faults = append(t.faults, period{e.At, endAfter(events[i:], e, over, end), faultText(e)})
 		}
@@ -87,6 +93,9 @@ func timelineOf(events []Event) timeline {
 	t.arrange()
 	if len(t.faults) > 0 { // the start of the cluster takes long, and is the same in all runs
 		t.from = math.Max(0, t.faults[0].from-(last-t.faults[0].from)*0.15-0.01)
+	}
+	if len(t.requests) > 0 {
+		t.from = math.Min(t.from, t.requests[0].At)
 	}
 	t.to = math.Min(end, last+(last-t.from)*0.15+0.01)
 	return t

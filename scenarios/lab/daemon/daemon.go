@@ -21,18 +21,19 @@ import (
 
 // Config is the configuration of a lab daemon.
 type Config struct {
-	Binary string      // path of the orch binary that the nodes run
-	Dir    string      // for the socket, and for all files of the lab
-	Driver string      // for tasks: "process" or "docker"
-	Port   int         // where the search for free API ports begins
-	Places []lab.Place // puts the nodes on an internet with NAT; see [lab.Config]
+	Binary  string      // path of the orch binary that the nodes run
+	Dir     string      // for the socket, and for all files of the lab
+	Driver  string      // for tasks: "process" or "docker"
+	Profile string      // timing of gossip: "fast" or "lan"
+	Port    int         // where the search for free API ports begins
+	Places  []lab.Place // puts the nodes on an internet with NAT; see [lab.Config]
 }
 
 // An Request is a request to the lab daemon. Do names the operation, and the other fields are its arguments.
 type Request struct {
-	Do     string        `json:"do"`                // add, kill, freeze, cut, slow, heal, list or down
+	Do     string        `json:"do"`                // add, kill, unplug, freeze, cut, slow, heal, list or down
 	Count  int           `json:"count,omitempty"`   // for add: the number of nodes
-	Nodes  []string      `json:"nodes,omitempty"`   // for kill, freeze, cut and slow: the names of nodes
+	Nodes  []string      `json:"nodes,omitempty"`   // for kill, unplug, freeze, cut and slow: the names of nodes
 	Others []string      `json:"others,omitempty"`  // for cut: the nodes on the other side; nil is all others
 	OneWay bool          `json:"one_way,omitempty"` // for cut: drop only the packets from Nodes to Others
 	Delay  time.Duration `json:"delay,omitempty"`   // for slow: the time to add to each round trip
@@ -41,7 +42,7 @@ type Request struct {
 // A Node is the state of one node of a lab, as the daemon reports it.
 type Node struct {
 	Name    string `json:"name"`
-	State   string `json:"state"` // up, frozen, dead
+	State   string `json:"state"` // up, frozen, dead or unplugged
 	API     string `json:"api"`
 	Fault   string `json:"fault,omitempty"` // the cuts and delays of its link, in words
 	Address string `json:"address"`         // its IP address, and that of its router if it is behind NAT
@@ -74,7 +75,7 @@ func Serve(ctx context.Context, cfg Config) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &server{cfg: cfg, end: cancel, proxies: map[string]net.Listener{}, frozen: map[string]bool{}, faults: map[string]string{}}
-	if err := s.open(); err != nil {
+	if err := s.open(ctx); err != nil {
 		return err
 	}
 	l, err := net.Listen("unix", filepath.Join(cfg.Dir, socket))
@@ -98,13 +99,22 @@ func Serve(ctx context.Context, cfg Config) error {
 }
 
 // open creates the lab, with a network namespace for each node if that is possible. Otherwise it records why not in s.noNetwork.
-func (s *server) open() (err error) {
-	cfg := lab.Config{Binary: s.cfg.Binary, Dir: filepath.Join(s.cfg.Dir, "nodes"), Driver: s.cfg.Driver, FirstPort: s.cfg.Port}
+func (s *server) open(ctx context.Context) (err error) {
+	cfg := lab.Config{
+		Binary: s.cfg.Binary, Dir: filepath.Join(s.cfg.Dir, "nodes"), Driver: s.cfg.Driver, Profile: s.cfg.Profile,
+		FirstPort: s.cfg.Port, Uplinks: true,
+	}
+
+	var badEngine error
+	if s.cfg.Driver == "docker" {
+		badEngine = lab.CheckLocalEngine(ctx)
+	}
+
 	switch {
 	case len(s.cfg.Places) > 0:
 		cfg.Places = s.cfg.Places
-	case s.cfg.Driver == "docker":
-		s.noNetwork = errors.New("the nodes of a lab with containers share the network of this machine")
+	case badEngine != nil:
+		s.noNetwork = fmt.Errorf("the nodes share the network of this machine: %w", badEngine)
 	case os.Geteuid() != 0:
 		s.noNetwork = errors.New("networks for the nodes need root: end this lab, and make it with sudo orch lab up")
 	default:
@@ -156,6 +166,9 @@ func (s *server) do(ctx context.Context, o Request) error {
 	}
 	if o.Do == "cut" {
 		return s.cut(ctx, nodes, o)
+	}
+	if o.Do == "unplug" {
+		return s.lab.UnplugHosts(ctx, func() {}, nodes...)
 	}
 	for _, n := range nodes {
 		switch o.Do {
@@ -303,7 +316,7 @@ func (s *server) heal(ctx context.Context) error {
 		if s.noNetwork == nil {
 			err = s.lab.Slow(ctx, n, 0)
 		}
-		if !n.Running() {
+		if !n.Alive() {
 			dead = append(dead, n)
 		} else if s.frozen[n.Name] {
 			err = errors.Join(err, s.lab.ThawHost(ctx, n))
@@ -329,22 +342,29 @@ const healWait = time.Minute
 func (s *server) nodes() []Node {
 	out := []Node{}
 	for _, n := range s.lab.Nodes() {
-		node := Node{Name: n.Name, State: "up", API: n.APIAddr(), Fault: s.faults[n.Name], Address: n.Addr()}
+		node := Node{Name: n.Name, State: s.state(n), API: n.APIAddr(), Fault: s.faults[n.Name], Address: cmp.Or(n.UplinkAddr(), n.Addr())}
 		if public := n.PublicAddr(); public != "" && public != n.Addr() {
 			node.Address += " behind " + public
 		}
 		if d := s.proxies[n.Name]; d != nil {
 			node.API = d.Addr().String()
 		}
-		if s.frozen[n.Name] {
-			node.State = "frozen"
-		}
-		if !n.Running() {
-			node.State = "dead"
-		}
 		out = append(out, node)
 	}
 	return out
+}
+
+// state returns the value of [Node.State].
+func (s *server) state(n *lab.Node) string {
+	switch {
+	case n.Unplugged() && s.lab.CanUnplug():
+		return "unplugged"
+	case !n.Running():
+		return "dead"
+	case n.Unplugged() || s.frozen[n.Name]:
+		return "frozen"
+	}
+	return "up"
 }
 
 // ErrNoLab means that no lab is up.

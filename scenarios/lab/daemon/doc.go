@@ -3,7 +3,7 @@
 // The agents and tasks of a lab keep running when the program that started them ends, as those of a real node do. So one background
 // process, the lab daemon, owns each lab, and commands send it requests through a Unix socket. For root on Linux it runs in a PID
 // namespace of its own: however it ends, the kernel then ends every process in the namespace, and with the last of them go the
-// nodes' networks and all faults.
+// nodes' networks and all faults. A Docker lab has no such namespace: if its daemon is killed, orch lab down removes what is left.
 package daemon
 
 // InitCommand is the subcommand of this program that calls [Init] with its arguments.

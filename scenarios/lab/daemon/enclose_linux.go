@@ -9,19 +9,25 @@ import (
 	"syscall"
 )
 
-// Command returns a command that runs this program again with args: for root in a new PID namespace, and for other users directly.
-// If bound is set, the command is killed when this process ends, however that happens. Otherwise it gets a session of its own and
-// keeps running.
-func Command(bound bool, args ...string) (*exec.Cmd, error) {
+// Command returns a command that runs this program again with args, for a lab with that driver. Root gets a new PID namespace, except
+// with Docker, where agents must see the processes of containers. If bound is set, the command exits when this process does, however
+// that happens. Otherwise it gets a session of its own and keeps running.
+func Command(driver string, bound bool, args ...string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
+
+	enclosed := os.Geteuid() == 0 && driver != "docker"
 	attr := &syscall.SysProcAttr{Setsid: !bound}
-	if bound {
+	switch {
+	case bound && enclosed:
 		attr.Pdeathsig = syscall.SIGKILL
+	case bound:
+		attr.Pdeathsig = syscall.SIGTERM // without a namespace, the command has to remove its lab itself
 	}
-	if os.Geteuid() == 0 {
+
+	if enclosed {
 		attr.Cloneflags = syscall.CLONE_NEWPID | syscall.CLONE_NEWNS
 		args = append([]string{InitCommand, self}, args...)
 	}

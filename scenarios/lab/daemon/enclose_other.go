@@ -10,7 +10,7 @@ import (
 )
 
 // Command returns a command that runs this program with args. Only Linux has process namespaces.
-func Command(bound bool, args ...string) (*exec.Cmd, error) {
+func Command(_ string, bound bool, args ...string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err

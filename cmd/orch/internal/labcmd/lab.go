@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/scenarios/experiment/live"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
 )
@@ -35,13 +37,14 @@ func NewLabCommand(env *cli.Env) *cobra.Command {
 to teach it, or to see what your job does when a node dies.`,
 		Example: `  eval "$(sudo orch lab up -n 5)"                            # other commands now ask this cluster
   orch run --name web --replicas 9 --driver process sleep 1d
-  sudo orch lab kill n3                                      # and see orch ps -w
+  sudo orch lab unplug n3                                    # and see orch ps -w
   sudo orch lab cut n1,n2/n3,n4,n5
   sudo orch lab heal
   sudo orch lab down`,
 	}
 	return cli.Parent(cmd, newLabUpCommand(env), newLabListCommand(env),
-		newLabFaultCommand(env, "kill", "Kill nodes with all their tasks, as a power cut does"),
+		newLabUnplugCommand(env), newLabServeCommand(),
+		newLabFaultCommand(env, "kill", "Crash the agent and the tasks of nodes; other nodes notice at once"),
 		newLabFaultCommand(env, "freeze", "Suspend nodes with all their tasks, as closing a laptop does"),
 		newLabCutCommand(env), newLabSlowCommand(env), newLabHealCommand(env), newLabDownCommand(), newLabDaemonCommand())
 }
@@ -60,6 +63,11 @@ func sendAndPrint(env *cli.Env, cmd *cobra.Command, o daemon.Request) error {
 	nodes, err := callDaemon(cmd.Context(), o)
 	if err != nil {
 		return err
+	}
+
+	frozen := func(n daemon.Node) bool { return n.State == "frozen" && slices.Contains(o.Nodes, n.Name) }
+	if o.Do == "unplug" && slices.ContainsFunc(nodes, frozen) {
+		fmt.Fprintln(env.Stderr, "warning:", lab.FreezeWarning)
 	}
 	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, nodes)
 }
@@ -81,6 +89,7 @@ func callDaemon(ctx context.Context, o daemon.Request) ([]daemon.Node, error) {
 func newLabUpCommand(env *cli.Env) *cobra.Command {
 	count := 3
 	driver := "process"
+	profile := "fast"
 	nat := false
 	cmd := &cobra.Command{
 		Use:   "up",
@@ -88,8 +97,9 @@ func newLabUpCommand(env *cli.Env) *cobra.Command {
 		Long: `Start a cluster of real nodes on this machine. It prints the ORCH_API that has other commands
 ask this cluster. The tasks are processes; with --driver docker they are containers.
 
-Root gets nodes with networks of their own, which can be cut and slowed down. Tasks are in the network
-of their node.
+Root gets nodes with networks of their own, which can be unplugged, cut and slowed down. Processes are
+in the network of their node. With Docker, each node serves its ingress ports and domains at the
+address that orch lab ls shows.
 
 With --nat, two nodes are public servers, or one if there are fewer than four nodes. The others are in two
 homes behind NAT, and reach the other home through a relay. That needs root, and the tasks are processes.`,
@@ -106,7 +116,10 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 			if err := cli.CheckChoice("--driver", driver, "process", "docker"); err != nil {
 				return err
 			}
-			keep := []string{driver}
+			if err := cli.CheckChoice("--profile", profile, "fast", "lan"); err != nil {
+				return err
+			}
+			keep := []string{"--profile", profile}
 			if nat {
 				if err := checkNAT(driver); err != nil {
 					return err
@@ -117,7 +130,7 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 			if err != nil {
 				return err
 			}
-			if err := startDaemon(cmd.Context(), dir, keep); err != nil {
+			if err := startDaemon(cmd.Context(), dir, driver, keep); err != nil {
 				return err
 			}
 			nodes, err := daemon.Call(cmd.Context(), dir, daemon.Request{Do: "add", Count: count})
@@ -128,6 +141,12 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 			}
 			apis := cli.Texts(nodes, func(n daemon.Node) string { return n.API })
 			fmt.Fprintf(env.Stderr, "a cluster of %d is up; orch lab down ends it\n", len(nodes))
+			if profile == "fast" {
+				fmt.Fprintln(env.Stderr, "Profile fast detects failures sooner than real nodes do. For real timing: --profile lan")
+			}
+			if driver == "docker" {
+				fmt.Fprintf(env.Stderr, "Ingress ports are at %s on n1. For all nodes: orch lab ls\n", nodes[0].Address)
+			}
 			fmt.Fprintf(env.Stdout, "export ORCH_API=%s\n", strings.Join(apis, ","))
 			return nil
 		},
@@ -135,6 +154,8 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 	cmd.Flags().IntVarP(&count, "nodes", "n", count, "how many `NODES`")
 	cmd.Flags().StringVar(&driver, "driver", driver, "run tasks as `KIND`: process or docker")
 	cmd.Flags().BoolVar(&nat, "nat", false, "put nodes in two homes behind NAT, and the others on public addresses; 5 nodes by default")
+	cmd.Flags().StringVar(&profile, "profile", profile, "`TIMING` of gossip: fast, or lan as on real nodes")
+	cli.CompleteFlag(cmd, "profile", "fast", "lan")
 	cli.CompleteFlag(cmd, "driver", "process", "docker")
 	return cmd
 }
@@ -143,7 +164,7 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 func checkNAT(driver string) error {
 	switch {
 	case driver == "docker":
-		return exit.Usagef("--nat does not go with --driver docker: the nodes of a lab with containers share the network of this machine")
+		return exit.Usagef("--nat does not go with --driver docker: containers use the network of this machine")
 	case runtime.GOOS != "linux":
 		return exit.Usagef("--nat needs the network namespaces of Linux")
 	case os.Geteuid() != 0:
@@ -154,7 +175,7 @@ func checkNAT(driver string) error {
 
 // startDaemon starts the lab daemon in the background with dir as its directory and args as the further arguments of orch lab keep.
 // It returns when the daemon accepts requests, and fails if a lab is up already.
-func startDaemon(ctx context.Context, dir string, args []string) error {
+func startDaemon(ctx context.Context, dir, driver string, args []string) error {
 	if _, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
 		return &exit.UsageError{Text: "a lab is up already", Hint: "orch lab ls shows it, and orch lab down ends it"}
 	}
@@ -169,7 +190,7 @@ func startDaemon(ctx context.Context, dir string, args []string) error {
 		return err
 	}
 	defer log.Close() // the daemon has its own descriptor
-	cmd, err := daemon.Command(false, append([]string{"lab", "keep", dir}, args...)...)
+	cmd, err := daemon.Command(driver, false, append([]string{"lab", "keep", dir, driver}, args...)...)
 	if err != nil {
 		return err
 	}
@@ -215,7 +236,8 @@ func exists(path string) bool {
 
 // newLabDaemonCommand returns the hidden command orch lab keep, which runs the lab daemon. orch lab up starts it.
 func newLabDaemonCommand() *cobra.Command {
-	return &cobra.Command{
+	var profile string
+	cmd := &cobra.Command{
 		Use:    "keep DIR DRIVER [PLACE...]",
 		Short:  "Keep a lab until it is ended",
 		Hidden: true,
@@ -225,12 +247,25 @@ func newLabDaemonCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			cfg := daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort}
+			cfg := daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Profile: profile, Port: labPort}
 			for _, p := range args[2:] {
 				cfg.Places = append(cfg.Places, lab.Place(p))
 			}
 			return daemon.Serve(cmd.Context(), cfg)
 		},
+	}
+	cmd.Flags().StringVar(&profile, "profile", "fast", "`TIMING` of gossip")
+	return cmd
+}
+
+// newLabServeCommand returns the hidden command that the tasks of a visited job run if the scenario names no program.
+func newLabServeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    live.ServeCommand + " PORT",
+		Short:  "Answer the HTTP requests of a scenario",
+		Hidden: true,
+		Args:   cobra.ExactArgs(1),
+		RunE:   func(cmd *cobra.Command, args []string) error { return live.Serve(cmd.Context(), args[0]) },
 	}
 }
 
@@ -296,6 +331,16 @@ func newLabFaultCommand(env *cli.Env, do, short string) *cobra.Command {
 	}
 }
 
+func newLabUnplugCommand(env *cli.Env) *cobra.Command {
+	cmd := newLabFaultCommand(env, "unplug", "Cut the power of nodes, so that they go silent")
+	cmd.Long = `Cut the power of nodes: their agents and tasks die, and all their packets are dropped. Other
+nodes have to wait for a timeout. For the timeouts of real nodes, use orch lab up --profile lan.
+
+Without Linux and root, the nodes are frozen instead. The kernel still answers for them, so
+that measures only Serf's verdict (the gossip timeout).`
+	return cmd
+}
+
 func newLabCutCommand(env *cli.Env) *cobra.Command {
 	oneWay := false
 	cmd := &cobra.Command{
@@ -338,7 +383,7 @@ func newLabSlowCommand(env *cli.Env) *cobra.Command {
 func newLabHealCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "heal",
-		Short:   "Mend all links, and start all nodes that were killed or frozen",
+		Short:   "Mend all links, and start all nodes that were killed, unplugged or frozen",
 		Example: "  orch lab heal",
 		Args:    cli.NoArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return sendAndPrint(env, cmd, daemon.Request{Do: "heal"}) },

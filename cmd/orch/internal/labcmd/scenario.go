@@ -75,6 +75,7 @@ func scenarioReference() string {
 	list("Measures", measures)
 	b.WriteString(`Expectations are about a measure over all runs, such as expect: {repaired.p90: < 5s}. There are
 ` + strings.Join(experiment.Figures, ", ") + ". A setting with several values, such as nodes: [3, 5], is tried with each of them.\n\n" +
+		"The default profile, fast, detects failures sooner than real nodes do. For real timing, set profile: lan.\n\n" +
 		"With nat: true, the nodes are servers and machines behind NAT, as with orch lab up --nat. That needs Linux and root.")
 	return b.String()
 }

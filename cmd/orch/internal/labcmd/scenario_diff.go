@@ -43,7 +43,7 @@ func newScenarioDiffCommand(env *cli.Env) *cobra.Command {
 		Short: "Say what differs between two results beyond the noise",
 		Long: `Compare two results, each a folder that orch scenario run has made. A scenario in place of
 a folder is run first. If no difference is found, there may still be one that is too small for
-so few runs.`,
+so few runs. A warning is printed if the results have different faults or profiles.`,
 		Example: "  orch scenario diff before after\n  orch scenario diff mine.yaml other.yaml",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
@@ -70,6 +70,9 @@ so few runs.`,
 				if err != nil {
 					return exit.Usagef("%v", err)
 				}
+			}
+			for _, warning := range results.Mismatches(both[0], both[1]) {
+				fmt.Fprintln(env.Stderr, "warning:", output.Clean(warning))
 			}
 			return printDifferences(env, f.Options, results.Compare(both[0], both[1]))
 		},
@@ -111,7 +114,7 @@ func printDifferences(env *cli.Env, o output.Options, all []results.Difference) 
 	}
 	median := func(head, key string, get func(results.Difference) results.Number) output.Column[results.Difference] {
 		return output.Column[results.Difference]{Head: head, Key: key,
-			Cell:  func(d results.Difference) string { return results.Show(get(d), d.Unit) },
+			Cell:  func(d results.Difference) string { return results.ShowMeasure(get(d), d.Measure) },
 			Value: func(d results.Difference) string { return fmt.Sprint(float64(get(d))) }}
 	}
 	err := output.Printer[results.Difference]{Columns: []output.Column[results.Difference]{
@@ -123,10 +126,17 @@ func printDifferences(env *cli.Env, o output.Options, all []results.Difference) 
 		{Head: "P", Key: "p", Cell: func(d results.Difference) string { return fmt.Sprintf("%.3f", d.P) }},
 		{Head: "RESULT", Key: "differs", Cell: differenceText, Value: func(d results.Difference) string { return fmt.Sprint(d.Differs) }},
 	}}.PrintAll(env.Stdout, o, all)
-	if err == nil && !slices.ContainsFunc(all, func(d results.Difference) bool { return d.Differs }) {
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case slices.ContainsFunc(all, func(d results.Difference) bool { return d.TooFew }):
+		fmt.Fprintf(env.Stderr, "Too few runs to compare. Run both scenarios with --repeat %d or more.\n", quickRuns)
+	case !slices.ContainsFunc(all, func(d results.Difference) bool { return d.Differs }):
 		fmt.Fprintln(env.Stderr, "no difference found")
 	}
-	return err
+	return nil
 }
 
 func differenceText(d results.Difference) string {

@@ -19,9 +19,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/live"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
 )
 
@@ -40,7 +40,7 @@ type scenarioRun struct {
 	seed    uint64
 	verbose bool
 
-	enclosed bool // this process runs in its own PID namespace already
+	enclosed bool // this process was started by enclose
 }
 
 func newScenarioRunCommand(env *cli.Env, version api.Version) *cobra.Command {
@@ -70,10 +70,10 @@ The exit code is 6 if something is not as the scenario expects.`,
 	return cli.WithFormat[results.Figure](env, cmd, &s.format, "table")
 }
 
-// enclose runs the same command line again in a new PID namespace, so that no node is left behind if this process is killed. It
+// enclose runs the same command line again as a [daemon.Command], so that no node is left behind if this process is killed. It
 // returns the exit code of that run as an error.
-func (s *scenarioRun) enclose(ctx context.Context) error {
-	cmd, err := daemon.Command(true, append(os.Args[1:], "--enclosed")...)
+func (s *scenarioRun) enclose(ctx context.Context, driver string) error {
+	cmd, err := daemon.Command(driver, true, append(os.Args[1:], "--enclosed")...)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if !s.enclosed && runtime.GOOS == "linux" && os.Geteuid() == 0 {
-		return s.enclose(cmd.Context())
+		return s.enclose(cmd.Context(), r.File.Driver())
 	}
 	if err := r.Create(s.dir); err != nil {
 		return fmt.Errorf("make the folder for the results: %w", err)
@@ -113,6 +113,9 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 		cfg.Log = s.env.Stderr
 	}
 	fmt.Fprintf(s.env.Stderr, "%s\n%s; the results go to %s\n", output.Clean(r.File.Question), output.Count(r.Planned, "run"), s.dir)
+	if r.File.Has("unplug") && !live.UsesNetwork(cmd.Context(), r.File) {
+		fmt.Fprintln(s.env.Stderr, "warning:", lab.FreezeWarning)
+	}
 	err = live.Experiment(cmd.Context(), cfg, r, s.dir, func(run results.Run) { s.tell(r, run) })
 	var step *live.StepError
 	if errors.As(err, &step) {
@@ -161,7 +164,7 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 	}}
 	r.Command = fmt.Sprintf("orch scenario run %s --repeat %d --nodes %s --seed %d",
 		results.ScenarioFile, f.Repeat, strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]"), s.seed)
-	if f.NeedsNetwork() != "" {
+	if live.UsesNetwork(cmd.Context(), f) {
 		r.Command = "sudo " + r.Command
 	}
 	return r, nil
@@ -179,7 +182,7 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 			if i == 0 {
 				separator = ": "
 			}
-			line += fmt.Sprintf("%s%s %s", separator, m, results.Show(v, experiment.MeasureNamed(m).Unit))
+			line += fmt.Sprintf("%s%s %s", separator, m, results.ShowMeasure(v, m))
 		}
 	}
 	if run.Failed != "" {
@@ -194,6 +197,7 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 	if err := figurePrinter().PrintAll(s.env.Stdout, s.format.Options, r.Figures()); err != nil {
 		return err
 	}
+	fmt.Fprintf(s.env.Stderr, "%s\n%s\n", r.Summary(), r.Conditions())
 	for _, w := range r.Warnings() {
 		fmt.Fprintln(s.env.Stderr, "warning:", output.Clean(w))
 	}
@@ -204,7 +208,7 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 			word, failed = "NOT as expected", true
 		}
 		fmt.Fprintf(s.env.Stderr, "%s: %s, it is %s\n",
-			output.Clean(strings.TrimSpace(word+" "+v.Case)), output.Clean(v.Text), results.Show(v.Got, v.Unit))
+			output.Clean(strings.TrimSpace(word+" "+v.Case)), output.Clean(v.Text), results.ShowMeasure(v.Got, v.Measure))
 	}
 	if abs, err := filepath.Abs(s.dir); err == nil {
 		fmt.Fprintf(s.env.Stderr, "results: %s, after %s\n", abs, time.Duration(r.Took*float64(time.Second)).Round(time.Second))
@@ -218,7 +222,7 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 func figurePrinter() output.Printer[results.Figure] {
 	column := func(head, key string, get func(results.Figure) results.Number) output.Column[results.Figure] {
 		return output.Column[results.Figure]{Head: head, Key: key,
-			Cell:  func(f results.Figure) string { return results.Show(get(f), f.Unit) },
+			Cell:  func(f results.Figure) string { return results.ShowMeasure(get(f), f.Measure) },
 			Value: func(f results.Figure) string { return fmt.Sprint(float64(get(f))) }}
 	}
 	return output.Printer[results.Figure]{
@@ -233,6 +237,8 @@ func figurePrinter() output.Printer[results.Figure] {
 			column("", "high", func(f results.Figure) results.Number { return f.High }),
 			column("P90", "p90", func(f results.Figure) results.Number { return f.P90 }),
 			column("MAX", "max", func(f results.Figure) results.Number { return f.Max }),
+			{Key: "fault", Cell: func(f results.Figure) string { return f.Fault }},
+			{Key: "profile", Cell: func(f results.Figure) string { return f.Profile }},
 		},
 	}
 }

@@ -1,0 +1,75 @@
+package results
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/scenarios/experiment"
+)
+
+// subjects name measures in a sentence, after "the median".
+var subjects = map[string]string{
+	"noticed":                 "time to notice the fault",
+	"repaired":                "repair time",
+	"started":                 "start time",
+	"merged":                  "time to remove duplicate tasks",
+	"incomplete":              "time with missing tasks",
+	"task-seconds lost":       "loss",
+	"task-seconds twice":      "duplicate work",
+	experiment.SlowestRequest: "time of the slowest request",
+}
+
+// Summary states the main result in one sentence.
+func (r *Result) Summary() string {
+	var clauses []string
+	for _, measure := range r.headlineMeasures() {
+		subject := cmp.Or(subjects[measure], "number of "+measure)
+		clauses = append(clauses, "median "+subject+" "+r.medians(measure))
+	}
+
+	if len(clauses) == 0 {
+		return "No run has a value for the chosen measures."
+	}
+	return "The " + strings.Join(clauses, ", and the ") + "."
+}
+
+// headlineMeasures returns the measures that answer the question most directly, among those that have values.
+func (r *Result) headlineMeasures() []string {
+	var measured []string
+	for _, f := range r.Figures() {
+		if !slices.Contains(measured, f.Measure) {
+			measured = append(measured, f.Measure)
+		}
+	}
+
+	for _, matters := range []func(string) bool{
+		func(m string) bool { return m == experiment.FailedRequests || m == experiment.SlowestRequest },
+		func(m string) bool { return m == "repaired" || m == "merged" },
+		func(m string) bool { return strings.HasPrefix(m, experiment.TasksOf) },
+	} {
+		if chosen := slices.DeleteFunc(slices.Clone(measured), func(m string) bool { return !matters(m) }); len(chosen) > 0 {
+			return chosen
+		}
+	}
+	return measured[:min(1, len(measured))]
+}
+
+// medians describes the medians of a measure over all cases, as in "was 2 s". Some case must have the measure.
+func (r *Result) medians(measure string) string {
+	figures := slices.DeleteFunc(r.Figures(), func(f Figure) bool { return f.Measure != measure })
+	slices.SortStableFunc(figures, func(a, b Figure) int { return cmp.Compare(a.Median, b.Median) })
+	low, high := figures[0], figures[len(figures)-1]
+
+	show := func(f Figure) string {
+		if f.Median == Number(Never) {
+			return "unbounded"
+		}
+		return ShowMeasure(f.Median, measure)
+	}
+	if show(low) == show(high) {
+		return "was " + show(low)
+	}
+	return fmt.Sprintf("ranged from %s (%s) to %s (%s)", show(low), low.Case, show(high), high.Case)
+}

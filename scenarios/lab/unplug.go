@@ -1,0 +1,75 @@
+package lab
+
+import (
+	"context"
+	"os/exec"
+	"syscall"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// FreezeWarning tells users what they measure in a lab that cannot drop packets.
+const FreezeWarning = "unplug fell back to freeze, because dropping packets needs Linux, root and iptables. " +
+	"The kernel still answers for a frozen node, so this measures only Serf's verdict (the gossip timeout)."
+
+// dropAll is the firewall of an unplugged node. ARP still works: without it, the kernels of the other nodes would report the host as
+// unreachable, which a dead machine behind a router does not cause.
+const dropAll = "-A INPUT ! -i lo -j DROP\n-A OUTPUT ! -o lo -j DROP\n"
+
+// CanUnplug reports whether [Lab.UnplugHosts] can drop packets. If not, it freezes the nodes instead.
+func (l *Lab) CanUnplug() bool {
+	_, err := exec.LookPath("iptables-restore")
+	return l.cfg.Network && err == nil
+}
+
+// UnplugHosts cuts the power of nodes: their agents and tasks die, and no IP packet enters or leaves until [Lab.Restart]. It calls
+// began at the moment of the fault, so that the caller can start a clock.
+func (l *Lab) UnplugHosts(ctx context.Context, began func(), nodes ...*Node) error {
+	began()
+
+	// Loading firewalls takes time, in which one victim could react to the loss of another.
+	for _, n := range nodes {
+		l.logf("%s: unplug", n.Name)
+		n.unplugged.Store(true)
+		if err := n.signalIfRunning(syscall.SIGSTOP); err != nil {
+			return err
+		}
+	}
+
+	stop := func(n *Node) error { return n.signalTasks(ctx, syscall.SIGSTOP) }
+	if l.CanUnplug() {
+		// The firewall comes before the kill, or the kernel would close the agent's connections and so announce its death.
+		if err := l.reloadFirewalls(ctx); err != nil {
+			return err
+		}
+		stop = func(n *Node) error { return n.endHost(ctx, nil) }
+	}
+
+	var g errgroup.Group
+	for _, n := range nodes {
+		g.Go(func() error { return stop(n) })
+	}
+	return g.Wait()
+}
+
+// Unplugged reports whether the node was unplugged and has not been restarted since.
+func (n *Node) Unplugged() bool { return n.unplugged.Load() }
+
+// Alive reports whether the node has power and its agent runs. A paused agent counts as running.
+func (n *Node) Alive() bool { return n.Running() && !n.Unplugged() }
+
+// restorePower prepares an unplugged node for its next start, and does nothing for other nodes.
+func (n *Node) restorePower(ctx context.Context) error {
+	if !n.unplugged.Swap(false) {
+		return nil
+	}
+	if n.lab.CanUnplug() {
+		return n.lab.reloadFirewalls(ctx)
+	}
+	return n.endHost(ctx, nil) // the node was only frozen, and no process survives a power cut
+}
+
+// reloadFirewalls applies a change of which nodes are unplugged.
+func (l *Lab) reloadFirewalls(ctx context.Context) error {
+	return l.rewire(ctx, func(cuts []*Cut) []*Cut { return cuts })
+}
