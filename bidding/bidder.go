@@ -236,6 +236,7 @@ func (c *bidBuilder) addScore() []api.Term {
 	added := c.instances + 1 - len(c.bid.StopFirst) // the others use what their old instances do now
 	in := fitnessInput{
 		job:        &call.Job,
+		weights:    call.Weights,
 		capacity:   b.Ledger.capacity,
 		used:       c.used,
 		unreserved: b.Use.total() + b.presumed() + api.Bytes(added)*call.excess(),

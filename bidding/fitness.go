@@ -16,6 +16,7 @@ const fitTerm = "fit"
 // fitnessInput is what the fitness of a node for one more instance of a task depends on.
 type fitnessInput struct {
 	job        *api.Job
+	weights    Weights
 	capacity   api.Resources
 	used       api.Resources // including the instance
 	unreserved api.Bytes     // the memory in use beyond that, including the instance's
@@ -83,6 +84,7 @@ func (s *fitnessInput) terms() []api.Term {
 	}
 	for i := range terms {
 		terms[i].Value = round4(terms[i].Value)
+		terms[i].Weight = s.weights.of(terms[i].Name, terms[i].Weight)
 	}
 	return terms
 }

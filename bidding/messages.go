@@ -22,6 +22,8 @@ type Call struct {
 	MayPreempt bool `json:"may_preempt,omitempty"`
 	// Size is the memory that each task counts as in scores: at least its reservation. If it is 0, bids go by reservations alone.
 	Size api.Bytes `json:"size,omitempty"`
+	// Weights is nil except in simulations. It is neither sent nor received.
+	Weights Weights `json:"-"`
 }
 
 // Bid is the response to a Call. It reserves nothing.

@@ -200,8 +200,13 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 		s.unreserved = c.Use.total() + call.excess()
 		s.busy = c.Use.CPUs
 	}
-	fit, spread := s.fit(), s.spread()
-	return (2*fit + 2*spread*s.siblingsTerm()) / (2 + 2*spread)
+
+	fitWeight := call.Weights.of(fitTerm, 2)
+	siblingsWeight := call.Weights.of("siblings", 2*s.spread())
+	if fitWeight+siblingsWeight == 0 {
+		return 0
+	}
+	return (fitWeight*s.fit() + siblingsWeight*s.siblingsTerm()) / (fitWeight + siblingsWeight)
 }
 
 // estimateInstances guesses how many of the slots c has room for.

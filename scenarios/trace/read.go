@@ -17,40 +17,72 @@ import (
 // Columns tells users, in errors and help, which columns a CSV file of nodes or tasks must have.
 const Columns = `a line with the names of the columns comes first: cpus (or cpu_milli) and memory (or memory_mib), and perhaps name`
 
-// ReadNodes reads nodes from a CSV file.
-func ReadNodes(r io.Reader) ([]Node, error) {
-	var nodes []Node
-	err := read(r, func(name string, has api.Resources) error {
+// ReadNodes reads nodes from a CSV file. It also returns the names of the columns that it has ignored.
+func ReadNodes(r io.Reader) (nodes []Node, ignored []string, err error) {
+	t, err := openTable(r)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	err = t.each(func(row []string, has api.Resources) error {
 		if has.CPUs <= 0 || has.Memory <= 0 {
 			return errors.New("a node needs cpus and memory")
 		}
-		nodes = append(nodes, Node{name, has})
+		nodes = append(nodes, Node{t.name(row), has})
 		return nil
 	})
-	return nodes, err
+	return nodes, t.ignored(), err
 }
 
-// ReadTasks reads tasks from a CSV file.
-func ReadTasks(r io.Reader) ([]Task, error) {
-	var tasks []Task
-	err := read(r, func(name string, needs api.Resources) error {
-		tasks = append(tasks, Task{name, needs})
-		return nil
+// ReadTasks reads tasks from a CSV file, except those with 0 replicas. It also returns the names of the columns that it has ignored.
+func ReadTasks(r io.Reader) (tasks []Task, ignored []string, err error) {
+	t, err := openTable(r)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	column := slices.Index(t.head, "replicas")
+	err = t.each(func(row []string, needs api.Resources) error {
+		replicas, err := replicasIn(row, column)
+		if replicas > 0 {
+			tasks = append(tasks, Task{t.name(row), needs, replicas})
+		}
+		return err
 	})
-	return tasks, err
+	return tasks, t.ignored(column), err
+}
+
+// replicasIn reads the number of replicas in a column of a row. A missing column or an empty cell means one.
+func replicasIn(row []string, column int) (int, error) {
+	if column < 0 || strings.TrimSpace(row[column]) == "" {
+		return 1, nil
+	}
+
+	n, err := milli(row[column])
+	if err != nil || n > api.MaxReplicas {
+		return 0, fmt.Errorf("replicas: %.40q is not a whole number from 0 to %d", row[column], api.MaxReplicas)
+	}
+	return int(n), nil
 }
 
 // maxFile is how many bytes a file can have: more than a million rows.
 const maxFile = 64 << 20
 
-// read calls add for each row. Errors name the line.
-func read(r io.Reader, add func(string, api.Resources) error) error {
+// A table is a CSV file whose first line has been read.
+type table struct {
+	columns
+	head []string
+	text []byte
+	rows *csv.Reader
+}
+
+func openTable(r io.Reader) (*table, error) {
 	text, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if len(text) > maxFile {
-		return fmt.Errorf("it is larger than the limit of %d MiB", maxFile>>20)
+		return nil, fmt.Errorf("it is larger than the limit of %d MiB", maxFile>>20)
 	}
 	text = bytes.TrimPrefix(text, []byte("\ufeff")) // as spreadsheets write it
 	rows := csv.NewReader(bytes.NewReader(text))
@@ -62,18 +94,35 @@ func read(r io.Reader, add func(string, api.Resources) error) error {
 	}
 	head, err := rows.Read()
 	if err != nil {
-		return fmt.Errorf("it has no rows: %s", Columns)
+		return nil, fmt.Errorf("it has no rows: %s", Columns)
 	}
 	for i := range head {
 		head[i] = strings.ToLower(strings.TrimSpace(head[i]))
 	}
 	c, err := findColumns(head)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	return &table{c, head, text, rows}, nil
+}
+
+// ignored returns the names of all columns except the name, the resources and those with the given indexes.
+func (t *table) ignored(used ...int) []string {
+	used = append(used, t.title, t.cpus, t.cpuMilli, t.memory, t.memoryMiB)
+
+	var names []string
+	for i, name := range t.head {
+		if name != "" && !slices.Contains(used, i) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// each calls add for each row, with its resources. Errors name the line.
+func (t *table) each(add func([]string, api.Resources) error) error {
 	for n := 0; ; n++ {
-		row, err := rows.Read()
-		line, _ := rows.FieldPos(0)
+		row, err := t.rows.Read()
 		switch {
 		case errors.Is(err, io.EOF) && n == 0:
 			return errors.New("it has no rows below the names of the columns")
@@ -85,14 +134,15 @@ func read(r io.Reader, add func(string, api.Resources) error) error {
 		if n > 0 && strings.TrimSpace(strings.Join(row, "")) == "" { // spreadsheets save rows that were emptied
 			continue
 		}
-		if n > 0 && isTotal(cmp.Or(c.name(row), row[0])) && len(bytes.Trim(text[rows.InputOffset():], " \r\n\t,;")) == 0 {
+		if n > 0 && isTotal(cmp.Or(t.name(row), row[0])) && len(bytes.Trim(t.text[t.rows.InputOffset():], " \r\n\t,;")) == 0 {
 			return nil
 		}
-		amounts, err := c.amounts(row)
+		amounts, err := t.amounts(row)
 		if err == nil {
-			err = add(c.name(row), amounts)
+			err = add(row, amounts)
 		}
 		if err != nil {
+			line, _ := t.rows.FieldPos(0)
 			return fmt.Errorf("line %d: %w", line, err)
 		}
 	}

@@ -6,12 +6,11 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
-	"strconv"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 // A Node is a machine of the trace.
@@ -20,18 +19,22 @@ type Node struct {
 	Has  api.Resources
 }
 
-// A Task is a task of the trace.
+// A Task is a row of the trace: a service with one or more equal replicas.
 type Task struct {
-	Name  string
-	Needs api.Resources
+	Name     string
+	Needs    api.Resources // for each replica
+	Replicas int           // 0 means 1
 }
+
+func (t Task) replicas() int { return max(1, t.Replicas) }
 
 // Config says how to place the tasks.
 type Config struct {
-	Pack   bool          // fill up one node after the other, instead of spreading the tasks
-	Rate   int           // tasks a second
-	Gossip time.Duration // how old a node's knowledge of the others' free resources is
-	Seed   uint64
+	Pack    bool          // fill up one node after the other, instead of spreading the tasks
+	Rate    int           // tasks a second
+	Gossip  time.Duration // how old a node's knowledge of the others' free resources is
+	Seed    uint64
+	Weights bidding.Weights // for the rule Orch; nil is those of real nodes
 }
 
 // Share is how much of a resource is allocated, from 0 to 1.
@@ -55,6 +58,8 @@ type Result struct {
 	Decisions int              `json:"decisions"`                     // how many tasks were tried, with those that found no node
 	Calls     float64          `json:"calls_per_placement,omitempty"` // how many nodes were asked for a bid, per placed task
 	Refusals  map[string]int   `json:"refusals,omitempty"`            // how often nodes refused to bid, by the code of the refusal
+	// ServicesLost is how many services the worst failure of one node leaves without a replica, once each row has been placed once.
+	ServicesLost int `json:"services_lost"`
 }
 
 // cluster is how full the nodes are.
@@ -85,40 +90,53 @@ func ratio(part, whole int64) float64 {
 func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
 	c := &cluster{nodes, make([]api.Resources, len(nodes))}
 	r := Result{Rule: name, Allocated: map[string]Share{}}
-	var choose func(Task) int // returns the index of a node, or -1
+
+	var place func(Task) []int // returns the index of the node of each replica that has found one
 	var auctions *orch
 	switch name {
 	case Orch:
 		auctions = newOrch(nodes, cfg)
-		choose = func(t Task) int { return auctions.choose(r.Decisions, t) }
+		place = func(t Task) []int {
+			winners := auctions.place(r.Decisions, t)
+			c.reserve(t, winners...)
+			return winners
+		}
 	case BestFit:
-		choose = c.bestFit
+		place = c.oneByOne(c.bestFit)
 	default:
 		rng := rand.New(rand.NewPCG(cfg.Seed, 1))
-		choose = func(t Task) int { return c.anyFit(t, rng) }
+		place = c.oneByOne(func(t Task) int { return c.anyFit(t, rng) })
 	}
+
 	var first [2]float64
 	refused := map[api.Resources]bool{} // what no node can take any more
-	for placed := true; placed; {
+	confined := make([]int, len(nodes)) // by node: the services of the first pass that run nowhere else
+	for pass, placed := 0, true; placed; pass++ {
 		placed = false
 		for _, t := range tasks {
 			if refused[t.Needs] || t.Needs == (api.Resources{}) { // any number of tasks that need nothing would fit
 				continue
 			}
-			i := choose(t)
-			r.Decisions++
-			if i < 0 {
+
+			on := place(t)
+			r.Decisions += t.replicas()
+			r.Placed += len(on)
+			placed = placed || len(on) > 0
+
+			if pass == 0 && len(on) > 0 && slices.Min(on) == slices.Max(on) {
+				confined[on[0]]++
+				r.ServicesLost = max(r.ServicesLost, confined[on[0]])
+			}
+
+			if len(on) < t.replicas() {
 				if len(refused) == 0 {
 					first[0], first[1] = c.shares()
 				}
 				refused[t.Needs] = true
-				continue
 			}
-			c.used[i] = c.used[i].Add(t.Needs)
-			r.Placed++
-			placed = true
 		}
 	}
+
 	cpus, memory := c.shares()
 	r.Allocated["cpu"], r.Allocated["memory"] = Share{first[0], cpus}, Share{first[1], memory}
 	if auctions != nil {
@@ -126,6 +144,29 @@ func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
 		r.Calls = math.Round(10*float64(auctions.calls)/float64(cmp.Or(r.Placed, 1))) / 10
 	}
 	return r
+}
+
+// reserve adds one replica of t to each of the nodes.
+func (c *cluster) reserve(t Task, nodes ...int) {
+	for _, i := range nodes {
+		c.used[i] = c.used[i].Add(t.Needs)
+	}
+}
+
+// oneByOne returns a function that places the replicas of a row with choose, which returns the index of a node or -1.
+func (c *cluster) oneByOne(choose func(Task) int) func(Task) []int {
+	return func(t Task) []int {
+		var on []int
+		for range t.replicas() {
+			i := choose(t)
+			if i < 0 {
+				break
+			}
+			c.reserve(t, i)
+			on = append(on, i)
+		}
+		return on
+	}
 }
 
 // bestFit takes the node on which fewest CPUs stay free.
@@ -155,74 +196,4 @@ func (c *cluster) anyFit(t Task, rng *rand.Rand) int {
 		return -1
 	}
 	return able[rng.IntN(len(able))]
-}
-
-// orch holds an auction for each task, as a node of orch does.
-type orch struct {
-	cfg      Config
-	rng      *rand.Rand
-	ledgers  []bidding.Ledger
-	heard    []bidding.Candidate // the nodes as gossip describes them, with a delay
-	past     []placement         // the latest ones, the oldest first; gossip has not told of them yet
-	calls    int
-	refusals map[string]int
-	seq      bidding.Sequence
-}
-
-// placement is what a task takes of a node.
-type placement struct {
-	node  int
-	needs api.Resources
-}
-
-// start is when all auctions begin: nothing takes time.
-var start = time.Unix(0, 0)
-
-func newOrch(nodes []Node, cfg Config) *orch {
-	o := &orch{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 2)), refusals: map[string]int{}}
-	for i, n := range nodes {
-		o.ledgers = append(o.ledgers, bidding.NewLedger(n.Has, nil))
-		o.heard = append(o.heard, bidding.Candidate{
-			ID: api.NodeID(strconv.Itoa(i)), Name: n.Name, Alive: true,
-			State: string(api.NodeReady), Drivers: []string{driver}, Capacity: n.Has, Free: n.Has,
-		})
-	}
-	return o
-}
-
-const driver = "process"
-
-func (o *orch) choose(at int, t Task) int {
-	for len(o.past) > int(float64(o.cfg.Rate)*o.cfg.Gossip.Seconds()) {
-		told := o.past[0]
-		o.heard[told.node].Free = o.heard[told.node].Free.Sub(told.needs)
-		o.past = o.past[1:]
-	}
-	job := api.NewJob()
-	job.Name = "task" + strconv.Itoa(at)
-	job.Driver = driver
-	job.Resources = t.Needs
-	job.Pack = o.cfg.Pack
-	call := bidding.Call{Wire: wire.MaxVersion, Job: job, Incarnation: 1, Slots: []int{0}}
-	lot := bidding.Lot{ID: job.Name, Call: call, Slots: []bidding.LotSlot{{Epoch: 1}}, Seed: o.rng.Uint64()}
-	lot.Candidates, _, lot.More = bidding.Shortlist(call, o.heard, o.rng.Float64)
-	auction := bidding.NewAuction(lot, &o.seq)
-	for todo := auction.Start(start); len(todo) > 0; {
-		e := todo[0]
-		i, _ := strconv.Atoi(string(e.To)) // newOrch wrote it
-		bidder := bidding.Bidder{ID: e.To, Drivers: map[string]string{driver: ""}, HasImage: true, MaxStarts: 1, Ledger: o.ledgers[i]}
-		if e.Call != nil {
-			bid := bidding.MakeBid(*e.Call, bidder)
-			o.calls++
-			if bid.Refusal != nil {
-				o.refusals[bid.Refusal.Code]++
-			}
-			todo = append(todo[1:], auction.Bid(e.To, bid, nil, start)...)
-			continue
-		}
-		o.ledgers[i] = o.ledgers[i].With(bidding.Claim{Job: job.Name, Incarnation: 1, Resources: t.Needs})
-		o.past = append(o.past, placement{i, t.Needs})
-		return i // nothing has changed since the bid, so the node accepts
-	}
-	return -1
 }

@@ -47,7 +47,7 @@ func TestRead(t *testing.T) {
 		"name,cpu_milli,memory_mib\na,1.5E+03,2048\n,,\nTotal,1500,2048\n,,\n",
 		"Memory\tCPUs\tName\n2GiB\t1.5\ta\n",
 	} {
-		got, err := trace.ReadNodes(strings.NewReader(text))
+		got, _, err := trace.ReadNodes(strings.NewReader(text))
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: got %+v, %v; want %+v", text, got, err, want)
 		}
@@ -59,7 +59,7 @@ func TestRead(t *testing.T) {
 		"cpus,memory\n1,1GiB\nx,1\n": "line 3: ",
 		"cpus,memory\n0,1GiB\n":      "line 2: a node needs cpus and memory",
 	} {
-		if _, err := trace.ReadNodes(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := trace.ReadNodes(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got the error %v, want one with %q", text, err, want)
 		}
 	}
@@ -71,7 +71,7 @@ type endless struct{}
 func (endless) Read(b []byte) (int, error) { return len(b), nil }
 
 func TestReadRefusesAHugeFile(t *testing.T) {
-	if _, err := trace.ReadTasks(endless{}); err == nil || !strings.Contains(err.Error(), "larger than the limit") {
+	if _, _, err := trace.ReadTasks(endless{}); err == nil || !strings.Contains(err.Error(), "larger than the limit") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

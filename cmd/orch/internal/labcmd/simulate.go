@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,11 +25,14 @@ type simulation struct {
 	trace.Result
 	Speed  float64        `json:"decisions_per_second"`
 	Beside []trace.Result `json:"beside"`
+
+	Comparison []trace.Summary `json:"comparison,omitempty"` // only with --weights or --repeat
 }
 
 // NewSimulateCommand returns the command orch simulate.
 func NewSimulateCommand(env *cli.Env) *cobra.Command {
 	var nodes, tasks string
+	var compare comparison
 	cfg := trace.Config{}
 	f := &cli.FormatFlags{Allowed: []string{"table", "json"}}
 	cmd := &cobra.Command{
@@ -37,8 +41,19 @@ func NewSimulateCommand(env *cli.Env) *cobra.Command {
 		Long: `Place the tasks of a trace on its nodes with the code by which orch bids, beside a rule that knows
 everything and one that knows nothing. The tasks repeat until none finds a node. GPUs do not count.
 
-The files are CSV: ` + trace.Columns + `.`,
+The files are CSV: ` + trace.Columns + `.
+Each row of tasks is a service, and can have a column replicas. Other columns are ignored with a warning.
+
+SERVICES LOST is how many services the worst failure of one node would leave without a replica,
+once each row has been placed once.
+
+--weights compares another fitness function with that of real nodes, which is
+` + trace.DefaultWeights() + `.
+Terms that you omit keep their weight. Only the first three differ between simulated nodes.
+With --weights or --repeat, each run shuffles the rows, and the table shows medians with their
+95% confidence intervals.`,
 		Example: `  orch simulate --nodes nodes.csv --tasks tasks.csv --pack
+  orch simulate --nodes nodes.csv --tasks tasks.csv --weights fit=2,balance=0 --weights siblings=0 --repeat 20
   orch simulate --nodes nodes.csv --tasks tasks.csv -o json | jq .allocated.cpu.first_refusal`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -48,19 +63,29 @@ The files are CSV: ` + trace.Columns + `.`,
 			if cfg.Rate < 0 || cfg.Gossip < 0 {
 				return exit.Usagef("--rate and --gossip cannot be negative")
 			}
-			on, err := readTrace(nodes, trace.ReadNodes)
+			if err := compare.parse(cmd, env.Stderr); err != nil {
+				return err
+			}
+
+			on, err := readTrace(env.Stderr, nodes, trace.ReadNodes)
 			if err != nil {
 				return err
 			}
-			these, err := readTrace(tasks, trace.ReadTasks)
+			these, err := readTrace(env.Stderr, tasks, trace.ReadTasks)
 			if err != nil {
 				return err
 			}
+
 			began := time.Now()
 			s := simulation{Result: trace.Place(on, these, trace.Orch, cfg)}
 			s.Speed = float64(int(float64(s.Decisions) / time.Since(began).Seconds()))
 			for _, rule := range []string{trace.BestFit, trace.Random} {
 				s.Beside = append(s.Beside, trace.Place(on, these, rule, cfg))
+			}
+
+			s.Comparison, err = compare.run(cmd.Context(), on, these, cfg)
+			if err != nil {
+				return err
 			}
 			return s.print(env.Stdout, f)
 		},
@@ -72,19 +97,25 @@ The files are CSV: ` + trace.Columns + `.`,
 	flags.IntVar(&cfg.Rate, "rate", 100, "`TASKS` that come in a second")
 	flags.DurationVar(&cfg.Gossip, "gossip", time.Second, "`AGE` of what a node knows of the others")
 	flags.Uint64Var(&cfg.Seed, "seed", 1, "`NUMBER` from which chance begins: the same one gives the same result")
+	flags.StringArrayVar(&compare.texts, "weights", nil, "also score the bids with these `TERM=WEIGHT,...`; can be repeated")
+	flags.IntVar(&compare.runs, "repeat", 0, fmt.Sprintf("make `N` runs of each rule (default %d with --weights)", defaultSimulations))
 	return cli.WithFormat[trace.Result](env, cmd, f, "table")
 }
 
 // readTrace opens a CSV file of nodes or tasks and parses it with read. Any failure is a usage error.
-func readTrace[T any](name string, read func(io.Reader) ([]T, error)) ([]T, error) {
+func readTrace[T any](warnings io.Writer, name string, read func(io.Reader) ([]T, []string, error)) ([]T, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, &exit.UsageError{Text: err.Error(), Hint: "name a CSV file"}
 	}
 	defer file.Close()
-	all, err := read(file)
+	all, ignored, err := read(file)
 	if err != nil {
 		return nil, &exit.UsageError{Text: fmt.Sprintf("%s: %v", name, err), Hint: "orch simulate --help says how the files look"}
+	}
+
+	if len(ignored) > 0 {
+		fmt.Fprintln(warnings, output.Clean(fmt.Sprintf("warning: %s: ignoring columns: %.200s", name, strings.Join(ignored, ", "))))
 	}
 	return all, nil
 }
@@ -93,12 +124,16 @@ func (s simulation) print(w io.Writer, f *cli.FormatFlags) error {
 	if f.Format == "json" {
 		return json.NewEncoder(w).Encode(s)
 	}
+	if s.Comparison != nil {
+		return printComparison(w, s.Comparison)
+	}
+
 	t := &output.Table{}
-	t.Add("RULE", "CPUS AT FIRST REFUSAL", "CPUS WHEN FULL", "MEMORY AT FIRST REFUSAL", "MEMORY WHEN FULL", "TASKS")
+	t.Add("RULE", "CPUS AT FIRST REFUSAL", "CPUS WHEN FULL", "MEMORY AT FIRST REFUSAL", "MEMORY WHEN FULL", "TASKS", "SERVICES LOST")
 	for _, r := range append([]trace.Result{s.Result}, s.Beside...) {
 		cpus, memory := r.Allocated["cpu"], r.Allocated["memory"]
 		t.Add(r.Rule, percent(cpus.FirstRefusal), percent(cpus.Saturated), percent(memory.FirstRefusal),
-			percent(memory.Saturated), strconv.Itoa(r.Placed))
+			percent(memory.Saturated), strconv.Itoa(r.Placed), strconv.Itoa(r.ServicesLost))
 	}
 	for _, line := range t.Lines() {
 		fmt.Fprintln(w, line)
