@@ -35,7 +35,7 @@ func TestLabCommandNAT(t *testing.T) {
 	t.Cleanup(func() { lab(context.WithoutCancel(ctx), true, "down") })
 	must(t, lines(lab(ctx, true, "ls"), 2, "192.168.1.10 behind 203.0.113."))
 	says(t, "a cut between the homes", lab(ctx, false, "cut n3/n5"), "through a relay")
-	for _, fault := range []string{"slow n4 20ms", "kill n1", "freeze n3", "cut n5"} {
+	for _, fault := range []string{"slow n4 20ms", "kill n1", "freeze n3", "unplug n4", "cut n5"} {
 		lab(ctx, true, fault)
 	}
 	must(t, lines(lab(ctx, true, "heal"), 5, " up "))

@@ -1,6 +1,9 @@
 package experiment_test
 
 import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,6 +44,13 @@ func TestFaults(t *testing.T) {
 		"unit":              {start + "expect: {moves.max: < 5s}\n", `"5s" is no number, and moves has no unit`},
 		"pause with a job":  {start + "  - wait: {job: web, for: 5s}\n", "f:4: wait: for is a pause, and does not go with job"},
 		"an endless alias":  {"&a [*a]\n", "f:1: an experiment: write keys"},
+		"no name":           {start + "  - run: {replicas: 2}\n", "f:4: run: name is missing"},
+		"spec and cpus":     {start + "  - run: {cpus: 1, spec: {name: db}}\n", "f:4: run: cpus cannot be combined with spec"},
+		"pull a process":    {start + "  - run: {name: db, pull: never}\n", "f:4: run: pull needs an image"},
+		"too many victims":  {start + "  - unplug: [1, 4]\n", "line 4 cannot unplug 4 nodes in a cluster of 3"},
+		"rate":              {start + "  - visit: {job: web, rate: 0}\n", `f:4: visit: rate: "0" is no number from 1 to 200`},
+		"no port":           {start + "  - run: {name: db, command: own}\n  - visit: db\n", "f:5: visit: the port of db is unknown"},
+		"no visitors":       {start + "expect: {failed requests.max: = 0}\n", `f:4: the measure "failed requests" needs a step`},
 		"empty list":        {start + "nodes: []\n", "f:4: nodes: the list is empty"},
 	}
 	for name, tt := range tests {
@@ -91,5 +101,32 @@ func TestCases(t *testing.T) {
 	}
 	if want := "nodes=3 web=2,nodes=3 web=4,nodes=5 web=2,nodes=5 web=4"; strings.Join(got, ",") != want {
 		t.Errorf("got the cases %q, want %s", got, want)
+	}
+}
+
+func TestNumbersOfVictims(t *testing.T) {
+	f, err := parseSteps("kill: [1, 2]")
+	testkit.Must(t, err)
+
+	var got []string
+	for _, c := range f.Cases() {
+		victims, err := c.Steps[0].Target.Pick(experiment.View{Up: []string{"n1", "n2", "n3"}}, nil, rand.New(rand.NewPCG(1, 1)))
+		testkit.Must(t, err)
+		got = append(got, fmt.Sprintf("%s kills %d with %s", c.Name, len(victims), c.Profile))
+	}
+
+	if want := []string{"dead=1 kills 1 with fast", "dead=2 kills 2 with fast"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestBuiltInDeathsArePowerCuts(t *testing.T) {
+	for _, name := range []string{"one-dies", "all-but-one", "asked-dies", "weekend-away", "relay-dies", "half-is-lost", "many-die"} {
+		text, _ := experiment.Text(name)
+		f, err := experiment.Parse(name, text)
+		testkit.Must(t, err)
+		if !f.Has("unplug") || f.Has("kill") || !slices.Equal(f.Profile, []string{"lan"}) {
+			t.Errorf("%s: got the steps %v with profile %v, want unplug with lan", name, f.Steps, f.Profile)
+		}
 	}
 }

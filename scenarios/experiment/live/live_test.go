@@ -27,7 +27,7 @@ func try(ctx context.Context, t *testing.T, steps string) ([]results.Event, erro
 	testkit.Must(t, err)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
-	events, err := live.Run(ctx, live.Config{Binary: binary, Driver: f.Driver(), Log: t.Output()},
+	events, err := live.Run(ctx, live.Config{Binary: binary, Driver: f.Driver(), Network: f.NeedsNetwork() != "", Log: t.Output()},
 		f.Cases()[0], rand.New(rand.NewPCG(1, 1)))
 	if left, _ := os.ReadDir(tmp); len(left) > 0 {
 		t.Errorf("the run left %v", left)
@@ -92,5 +92,64 @@ func TestErrors(t *testing.T) {
 	defer cancel()
 	if _, err = try(ctx, t, "  - wait: 1h\n"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a run that is ended: got %v, want %v", err, context.DeadlineExceeded)
+	}
+}
+
+// Visitors lose requests while the agent of their node restarts. A power cut takes a timeout to repair.
+func TestVisit(t *testing.T) {
+	if err := live.Lacks(experiment.File{NAT: true}); err != nil {
+		t.Skip(err)
+	}
+	events, err := try(t.Context(), t, `
+  - run: {name: web, replicas: 4}
+  - wait: {job: web}
+  - visit: {job: web, rate: 50}
+  - wait: 500ms
+  - unplug: n3
+  - wait: {job: web}
+  - restart: n1, n2
+profile: lan
+`)
+	testkit.Must(t, err)
+
+	first := slices.IndexFunc(events, func(e results.Event) bool { return e.What == results.LabRequests })
+	if first < 0 || events[first].Failed == events[first].Requests {
+		t.Fatalf("got the events %v, want successful requests at first", events)
+	}
+	if got := results.Measure(events)[experiment.FailedRequests]; got == 0 {
+		t.Errorf("got %v failed requests, want some", got)
+	}
+
+	// After a crash, the repair would take milliseconds.
+	restart := slices.IndexFunc(events, func(e results.Event) bool { return e.What == results.LabRestart })
+	if got := results.Measure(events[:restart])["repaired"]; got < 0.5 || got == results.Never {
+		t.Errorf("the power cut was repaired after %v s, want half a second or more", got)
+	}
+}
+
+// Without network namespaces, unplug freezes the node, and restart still brings it back. The jobs are of all three types.
+func TestUnplugFallsBack(t *testing.T) {
+	events, err := try(t.Context(), t, `
+  - run: {name: web, replicas: 3}
+  - run: {spec: {name: each, type: global, driver: process}}
+  - run: {spec: {name: once, type: batch, driver: process, command: ["true"]}}
+  - wait: {job: web}
+  - wait: {job: each}
+  - wait: {job: once}
+  - unplug: n1
+  - wait: {job: web, is: running once}
+  - restart: all that are down
+  - wait: {job: each}
+  - unplug: n2
+  - wait: {job: web}
+`)
+	testkit.Must(t, err)
+
+	r := results.Result{About: results.About{Runs: []results.Run{{Events: events}}}}
+	if got, want := r.Conditions(), "freeze instead of unplug"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := results.Measure(events)["repaired"]; got == results.Never {
+		t.Errorf("got the repair time %v, want a finite one", got)
 	}
 }

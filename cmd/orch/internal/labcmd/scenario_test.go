@@ -7,6 +7,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 )
 
 func TestScenarioCommands(t *testing.T) {
@@ -37,5 +39,28 @@ func TestScenarioCommands(t *testing.T) {
 	}
 	if left, _ := filepath.Glob("one-dies*"); left != nil {
 		t.Errorf("commands that failed left %v", left)
+	}
+}
+
+func TestDiffOfSingleUnlikeRuns(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for fault, profile := range map[string]string{"kill": "fast", "unplug": "lan"} {
+		f, err := experiment.Parse("f", "question: x\nsteps: ["+fault+": n1]\n")
+		testkit.Must(t, err)
+		r := &results.Result{File: f, About: results.About{Nodes: f.Nodes}}
+		testkit.Must(t, r.Create(fault))
+
+		events := []results.Event{{What: "lab." + fault}, {What: results.LabEnd}}
+		testkit.Must(t, r.Add(fault, results.Run{Number: 1, Profile: profile, Events: events}))
+	}
+
+	got := clitest.Orch(&clitest.Fake{}, "scenario", "diff", "kill", "unplug")
+	for _, want := range []string{"The faults differ: A has kill", "The profiles differ: A has fast", "Too few runs to compare"} {
+		if !strings.Contains(got.Err, want) {
+			t.Errorf("got %s\nwant %q", got.Text(), want)
+		}
+	}
+	if got.Code != 0 || strings.Contains(got.Text(), "no difference") {
+		t.Errorf("got %s\nwant exit code 0, and no claim that nothing differs", got.Text())
 	}
 }

@@ -1,0 +1,57 @@
+package scenarios_test
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
+)
+
+// The scenario files and result folders of 0.5.0 still run and compare, and its traces are placed as before.
+func TestLabFilesOfRelease(t *testing.T) {
+	parallel(t)
+	notShort(t)
+	released := releasetest.V05.Binary(t)
+	current, err := orchBinary()
+	must(t, err)
+
+	dir := t.TempDir()
+	run := func(binary, args string) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), binary, strings.Fields(args)...)
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("orch %s: %v\n%s", args, err, out)
+		}
+		return string(out)
+	}
+
+	for name := range strings.FieldsSeq(run(released, "scenario list -o name")) {
+		_, err := experiment.Parse(name, run(released, "scenario show "+name))
+		must(t, err)
+	}
+
+	run(released, "scenario run one-dies --nodes 3 --repeat 1 --dir old")
+	figures := run(current, "scenario run old/scenario.yaml --nodes 3 --repeat 1 --dir new -o csv")
+	says(t, "the columns", figures, "case,measure,runs,median,low,high,p90,max,fault,profile\n")
+	says(t, "the conditions", figures, ",kill,fast\n")
+
+	run(current, "scenario report old")
+	if got := run(current, "scenario diff old new"); !strings.Contains(got, "repaired") || strings.Contains(got, "warning") {
+		t.Errorf("got\n%s\nwant a comparison without warnings", got)
+	}
+
+	// So many nodes make auctions use a shortlist.
+	testkit.Write(t, filepath.Join(dir, "nodes.csv"), "cpus,memory\n"+strings.Repeat("8,16GiB\n4,32GiB\n", 15))
+	testkit.Write(t, filepath.Join(dir, "tasks.csv"), "cpus,memory\n3,1GiB\n1,7GiB\n0.7,2GiB\n")
+	const simulate = "simulate --nodes nodes.csv --tasks tasks.csv -o json"
+	want, _, _ := strings.Cut(run(released, simulate), `,"decisions_per_second"`)
+	if got := run(current, simulate); !strings.HasPrefix(got, want) {
+		t.Errorf("orch simulate: got %s, want it to start with %s", got, want)
+	}
+}

@@ -1,0 +1,45 @@
+package scenarios_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/scenarios/lab"
+)
+
+// An unplugged node neither closes its connections nor refuses new ones, until it is restarted.
+func TestUnpluggedNodeIsSilent(t *testing.T) {
+	parallel(t)
+	needNetwork(t)
+	ctx, l := startLab(t, 2, lab.Config{Network: true})
+	survivor, victim := l.Nodes()[0], l.Nodes()[1]
+
+	// The connection comes after the pause, so that the agent cannot close it for being idle.
+	must(t, l.Pause(victim))
+	open, err := survivor.Dial(ctx, victim.GossipAddr())
+	must(t, err)
+	defer open.Close()
+
+	must(t, l.UnplugHosts(ctx, func() {}, victim))
+	must(t, l.Mend(ctx)) // mending cuts restores no power
+
+	must(t, open.SetReadDeadline(time.Now().Add(500*time.Millisecond)))
+	if _, err := open.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("an open connection: got %v, want a timeout", err)
+	}
+
+	for from, to := range map[*lab.Node]*lab.Node{survivor: victim, victim: survivor} {
+		brief, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+		_, err := from.Dial(brief, to.GossipAddr())
+		cancel()
+		if !os.IsTimeout(err) {
+			t.Errorf("a new connection from %s: got %v, want a timeout", from.Name, err)
+		}
+	}
+
+	must(t, l.Restart(ctx, victim))
+	must(t, l.AwaitReady(ctx))
+}
