@@ -74,7 +74,7 @@ func runFromClients(ctx context.Context, lab *lab.Lab, clients, each int) error 
 }
 
 // awaitActing runs a few jobs. The nodes of a new cluster place nothing for two seconds, which is not what is to be measured.
-func awaitActing(ctx context.Context, b *testing.B, lab *lab.Lab) {
+func awaitActing(ctx context.Context, b testing.TB, lab *lab.Lab) {
 	b.Helper()
 	for i, n := range lab.Nodes() {
 		_, _, err := runOne(ctx, n, fmt.Sprint("first-", i))

@@ -81,12 +81,12 @@ func timesPerJob(b *testing.B, configs [bothBuilds]lab.Config) (c costs) {
 
 // idleCosts measures the processor time of an agent in idleWindow. The clusters have tasks, since agents sample their memory.
 func idleCosts(b *testing.B, configs [bothBuilds]lab.Config) (c costs) {
-	const nodes = idleNodes / bothBuilds
+	const nodes = 50
 	for side := range configs {
 		configs[side].Profile = "lan"
 	}
 	ctx, labs := startBoth(b, nodes, configs)
-	must(b, lab.Throughout(ctx, idleAfter, func() error { return nil }))
+	must(b, lab.Throughout(ctx, idleAfter+nodes*scaleQuiet, func() error { return nil }))
 	for b.Loop() {
 		var before [bothBuilds]time.Duration
 		for side, l := range labs {

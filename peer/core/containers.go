@@ -27,12 +27,18 @@ func (c *Core) SetContainers(listed []action.Container, unlisted map[string]bool
 func (c *Core) Listing() action.Listing { return c.listing }
 
 // RunningContainer returns the running container of an attempt of this node, or nil. That may be the container of an older attempt, which
-// the node kept when it was awarded the slot again, as after a failed update.
+// the node kept when it was awarded the slot again, as after a failed update, or when it reclaimed the slot.
 func (c *Core) RunningContainer(id api.TaskID) *action.Container {
 	kept, j := "", c.index.Jobs[id.Job]
 	if j != nil {
-		if a := c.index.Slot(j.Slot(id.Index)); a != nil && a.Owner() == c.cfg.ID && a.Ran() == id.Epoch {
+		switch a := c.index.Slot(j.Slot(id.Index)); {
+		case a == nil:
+		case a.Owner() == c.cfg.ID && a.Ran() == id.Epoch:
 			kept = a.ContainerID
+		case a.Owner() == c.cfg.ID && a.Earlier == nil && a.ReusedContainer != "" && a.OwnedSince() <= id.Epoch && id.Epoch < a.Ran():
+			kept = a.ReusedContainer // the caller has not heard yet that the slot was reclaimed once more
+		case a.Earlier != nil && a.Earlier.Node == c.cfg.ID && a.Earlier.Epoch == id.Epoch: // it serves until its successor is good
+			kept = a.Earlier.ContainerID
 		}
 	}
 	for i := range c.listing.Containers {

@@ -86,6 +86,9 @@ func (c *Cluster) died(n *Node) {
 
 // links notes which nodes reach each other from now on.
 func (c *Cluster) links() {
+	if c.options.OwnOracle { // nothing would read the notes, which grow with the square of the cluster
+		return
+	}
 	r := reach{at: time.Now(), apart: map[[2]*Node]bool{}, together: map[[2]*Node]bool{}}
 	for i, a := range c.Nodes {
 		for _, b := range c.Nodes[:i] {

@@ -136,6 +136,9 @@ func (y *year) drawAll() {
 			steps = dice{Rand: priorities}.withPriority(steps)
 		}
 		y.play(steps)
+		if y.seed%4 == 2 && i%5 == 4 {
+			y.do("stall %s 3s", y.machines[int(i/5)%len(y.machines)])
+		}
 		if networks != nil && i%3 == 0 {
 			y.play(y.dice(networks).networkStep())
 		}

@@ -93,6 +93,8 @@ func (y *year) befall(m *machine, verb, object string) {
 		m.kill()
 	case "isolate":
 		m.isolate()
+	case "stall":
+		y.stall(m, y.duration(object))
 	case "boot":
 		y.revive(m)
 	case "cut":
@@ -153,6 +155,17 @@ func (y *year) mendLinks() {
 			}
 		}
 	}
+}
+
+// stall cuts a machine off for so short a time that it is at most silent. It does nothing beside another fault, which it would mend.
+func (y *year) stall(m *machine, d time.Duration) {
+	if !m.reachable() || !y.calmSince(time.Now()) {
+		return
+	}
+	m.cuts = append(m.cuts, span{time.Now(), time.Now().Add(d)})
+	m.link(false)
+	y.wait(d)
+	m.link(true)
 }
 
 // rename moves the directory of a project on m1. Its data are the same under the new path.

@@ -39,6 +39,7 @@ type oracle struct {
 	destroyed   int                                // how many disks were destroyed
 	removed     map[api.NodeID]bool                // nodes that were removed from the cluster
 	given       map[string]api.NodeID              // who accepted each award
+	spared      map[string]bool                    // the slots that have had a spare
 	takes       map[string]string                  // who last accepted each slot
 	accepts     map[*host][]gossip.Record          // the awards that a node has said it accepts
 	failures    map[record.SlotKey][]time.Duration // when starts of a slot failed
@@ -88,6 +89,7 @@ func newOracle() oracle {
 		diverged:    map[int]*host{},
 		abandoned:   map[string]abandoned{},
 		pinned:      map[string][]string{},
+		spared:      map[string]bool{},
 		takes:       map[string]string{},
 		commands:    map[string][]string{},
 		wrote:       map[string]gossip.Stamp{},
@@ -143,7 +145,7 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 	s.checkStorage(h, c)
 	slot := slotOf(c.Labels)
 	instances := s.instances(slot)
-	if (s.plan.batchOnce && batch(c.Labels.Job) || s.plan.oneInstance) && len(instances) > 1 {
+	if (s.plan.batchOnce && batch(c.Labels.Job) || s.plan.oneInstance && !s.spared[slot]) && len(instances) > 1 {
 		s.violate("twice", "%s runs more than once:%s", c.Labels.Task(), places(instances))
 	}
 	if at, ok := s.completed[slot]; ok && s.plan.batchOnce && s.now-at > 5*time.Second {
@@ -159,7 +161,7 @@ func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 		s.violate("epoch", "%s starts %s after epoch %d", h.name, c.Labels.Task(), s.last[key])
 	}
 	s.last[key] = max(s.last[key], c.Labels.Epoch)
-	if at, ok := s.stays[slot]; ok && at != c.Labels.Node {
+	if at, ok := s.stays[slot]; ok && at != c.Labels.Node && !s.spared[slot] {
 		s.violate("moved", "%s starts %s, which had no reason to move", h.name, c.Labels.Task())
 	}
 	notes := 3 // of an award; it is forgotten only with as many disks
@@ -169,7 +171,7 @@ func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 	if was := s.ran[slot]; c.Labels.Job == "once" && was != "" && s.destroyed < notes && !s.rewound {
 		s.violate("again", "%s starts %s, whose slot may run only once and ran as %s", h.name, c.Labels.Task(), was)
 	}
-	if was := s.ran[slot]; s.plan.oneAttempt && was != "" {
+	if was := s.ran[slot]; s.plan.oneAttempt && was != "" && !s.spared[slot] {
 		s.violate("restless", "%s starts %s, whose slot has already run as %s", h.name, c.Labels.Task(), was)
 	}
 	s.ran[slot] = c.Labels.Task().String() + " on " + h.name
@@ -367,7 +369,8 @@ func (s *Sim) checkFetched(c *runtime.Container) {
 func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	for _, r := range recs {
 		k := keyOf(r)
-		if had := s.takes[r.Key]; s.plan.oneAttempt && had != "" {
+		s.noteSpare(a, r)
+		if had := s.takes[r.Key]; s.plan.oneAttempt && had != "" && len(s.spared) == 0 {
 			s.violate("restless", "%s accepts %s, which %s has accepted before", a.host.name, r, had)
 		}
 		s.takes[r.Key] = a.host.name
@@ -385,7 +388,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	if len(recs) == 0 {
 		return
 	}
-	if j := a.core.Job(keyOf(recs[0]).Job); s.plan.serialized && s.inMotion(j) > j.Spec.MaxParallel {
+	if j := a.core.Job(keyOf(recs[0]).Job); s.plan.serialized && len(s.spared) == 0 && s.inMotion(j) > j.Spec.MaxParallel {
 		s.violate("pace", "%d slots of %s move at once", s.inMotion(j), j.Spec.Name)
 	}
 	if ledger, _ := a.core.Ledger(); ledger.Free().CPUs < 0 || ledger.Free().Memory < 0 {

@@ -30,5 +30,7 @@ var _ = register(Script{
 	bugs: []Bug{
 		plant("any-found-volume", "a task waits if several engines have its volume from an earlier cluster",
 			core.Faults{Bug: planted.HidesFoundVolumes}),
+		plant("silent-not-asked", "only the auction of a spare leaves out silent nodes",
+			core.Faults{Bug: planted.SkipsSilentBidders}).from(1),
 	},
 })

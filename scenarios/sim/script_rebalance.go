@@ -87,7 +87,7 @@ func (s *Sim) checkOneMove() {
 	count := map[string]int{}
 	for _, h := range s.hosts {
 		for _, c := range h.engine.containers {
-			if c.State == runtime.Running && !h.engine.ending[c.ID] {
+			if c.State == runtime.Running && !h.engine.ending[c.ID] && !s.spared[slotOf(c.Labels)] {
 				count[slotOf(c.Labels)]++
 			}
 		}

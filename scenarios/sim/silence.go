@@ -5,12 +5,19 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // The simulated detector of silence lies, since no promise may depend on it. Besides finding hosts that it has not heard, each agent takes
 // each other node for silent in one of ten periods while the chaos lasts, without any cause.
+//
+// Spares are second instances, so the promises against those do not hold for a slot that has had one. To keep testing these promises, only
+// runs with an odd seed have the detector.
 
 const (
 	silentAfter = 1500 * time.Millisecond
@@ -22,7 +29,7 @@ const (
 func (a *agent) routeTo(id api.NodeID) members.Route {
 	s, l := a.sim, a.link(id)
 	route := l.route
-	if route != (members.Route{}) {
+	if route != (members.Route{}) || s.plan.Seed%2 == 0 {
 		return route
 	}
 
@@ -36,4 +43,20 @@ func (a *agent) routeTo(id api.NodeID) members.Route {
 		route.SilentSince = a.now().Add(period*liePeriod - s.now)
 	}
 	return route
+}
+
+// noteSpare checks the record with which a has accepted a slot, if that is for a spare.
+func (s *Sim) noteSpare(a *agent, r gossip.Record) {
+	attempt, err := record.DecodeAssignment(r)
+	if err != nil || attempt.AuctionKind != reason.KindSpare {
+		return
+	}
+
+	k := attempt.Key
+	s.spared[slotOf(runtime.Labels{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot})] = true
+	spec := a.core.Job(k.Job).Spec
+	hasData := len(spec.Volumes) > 0 || k.Job == jobAnonymous
+	if hasData || spec.Type != api.ServiceJob || spec.StopFirst() || spec.Frozen() || spec.FailoverAfter > 0 {
+		s.violate("spare", "%s accepts a spare for %s, which has to wait for the verdict", a.host.name, k)
+	}
 }

@@ -155,7 +155,7 @@ func forgetStopped(w *world.World) {
 
 // checkCurrentStays checks that an instance which was stopped did not run the version that its job wants.
 func (s *Sim) checkCurrentStays(c *runtime.Container) {
-	if !s.plan.currentStays || c.ExitCode != exitStopped || s.unwanted[c.ID] {
+	if !s.plan.currentStays || c.ExitCode != exitStopped || s.unwanted[c.ID] || s.spared[slotOf(c.Labels)] {
 		return
 	}
 	for _, h := range s.hosts {

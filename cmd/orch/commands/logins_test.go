@@ -1,6 +1,7 @@
 package commands_test
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -79,7 +80,8 @@ func TestEndingALoginServiceWarns(t *testing.T) {
 	const warning = "warning: shop.lan now rejects all requests, because shop-login is its login service"
 	withReleases(t, 1, shopWithLogin, func(t *testing.T, r *releaseRig) {
 		r.listenByTag()
-		for line, want := range map[string]bool{"stop shop-login": true, "rm shop-login": true, "scale shop-login=0": true, "stop -p shop": false} {
+		warns := map[string]bool{"stop shop-login": true, "rm shop-login": true, "scale shop-login=0": true, "stop -p shop": false}
+		for line, want := range warns {
 			r.do("deploy", exit.Done)
 			if got := r.do(line, exit.Done).Err; strings.Contains(got, warning) != want {
 				t.Errorf("%s: got\n%swant a warning: %t", line, got, want)
@@ -104,6 +106,8 @@ services:
     depends_on: {api: {condition: service_started}, migrate: {condition: service_completed_successfully}}
 `
 
+var guardSeeds = flag.Uint64("guards.seeds", 12, "how many orders TestNoOrderOfCommandsOpensAPath tries")
+
 func TestNoOrderOfCommandsOpensAPath(t *testing.T) {
 	const guarded = "SITE=shop.lan GUARD=,allow=192.0.2.1 "
 	lines := []string{
@@ -111,7 +115,7 @@ func TestNoOrderOfCommandsOpensAPath(t *testing.T) {
 		guarded + "TAG=typo deploy --atomic", "SITE=other.lan TAG=3 deploy", "rollback -p shop", "rollback -p shop 1",
 		"rollback shop-api", "rollback shop-web 1", "rm shop-web", "rm shop-api", "stop shop-web",
 	}
-	for seed := range uint64(12) {
+	for seed := range *guardSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withReleases(t, 1, shopWithInheritedGuard, func(t *testing.T, r *releaseRig) {
 				if seed%2 == 1 { // so that rollbacks have an open release to return to

@@ -2,6 +2,7 @@ package world
 
 import (
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -31,6 +32,11 @@ func (w *World) NeedsSpare(j *record.Job, a *record.Assignment) bool {
 
 	// A later record is a sign of life. Without this rule, a slot that its owner has just reclaimed would get the next spare.
 	if w.Changed(a.Key).After(owner.SilentSince) {
+		return false
+	}
+
+	// A reclaim resets the count of restarts, which would keep a failing task on its node for longer.
+	if a.Restarts > 0 && w.Now.Sub(a.StartedAt) < time.Minute {
 		return false
 	}
 

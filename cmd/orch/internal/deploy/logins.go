@@ -99,19 +99,16 @@ func (d *command) keepRunning(job string, domain api.Domain, history releaseHist
 	}
 }
 
-// laterDomains returns the domains of the whole project, each set as one job: as they are now, and then in each release after the target of
-// a rollback. A domain may have moved between services.
-func (d *command) laterDomains(history releaseHistory) []api.Job {
-	sets := make([]api.Job, 1+len(history.later()))
-	for _, j := range d.storedJobs() {
-		sets[0].Domains = append(sets[0].Domains, j.Domains...)
-	}
-	for i, r := range history.later() {
+// laterJobs returns now, which is the current version of a job, then the project's jobs, and then those of each release after the target of
+// a rollback.
+func (d *command) laterJobs(now api.Job, history releaseHistory) []api.Job {
+	jobs := append([]api.Job{now}, d.storedJobs()...)
+	for _, r := range history.later() {
 		for _, s := range r.Services {
 			if s.Spec != nil {
-				sets[1+i].Domains = append(sets[1+i].Domains, s.Spec.Domains...)
+				jobs = append(jobs, *s.Spec)
 			}
 		}
 	}
-	return sets
+	return jobs
 }

@@ -103,7 +103,7 @@ func (d *command) planService(s *rollbackService, history releaseHistory) {
 	if jobspec.KeepCopies(&job, now) || job.Copies > s.target.Copies {
 		d.say("%s keeps the copies of its data: orch update %s --copies %d ends them", s.name, job.Name, s.target.Copies)
 	}
-	restored := jobspec.RestoreGuards(&job, d.laterDomains(history))
+	restored := jobspec.RestoreGuards(&job, d.laterJobs(now, history))
 	if jobspec.KeepGuards(&job, now, d.storedJobs()...) || restored {
 		d.say(jobspec.KeptGuards, job.Name)
 	}

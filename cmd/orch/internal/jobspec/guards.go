@@ -23,28 +23,32 @@ func KeepGuards(job *api.Job, now api.Job, others ...api.Job) bool {
 	return !slices.Equal(job.Domains, before)
 }
 
-// RestoreGuards gives the names that a rollback to job serves again the guards that they had last. Later has the versions after job,
-// starting with the current one. It reports whether that has changed job.
+// RestoreGuards gives the domains that a rollback to job serves again the guards that they had last. Later has the versions after job,
+// starting with the current one, and may include other jobs to which a domain has moved. It reports whether that has changed job.
 func RestoreGuards(job *api.Job, later []api.Job) (changed bool) {
-	named := func(j api.Job, name string) []api.Domain {
-		return slices.DeleteFunc(slices.Clone(j.Domains), func(d api.Domain) bool { return d.Name != name })
-	}
+	before := job.Domains
+	job.Domains = slices.Clone(before)
 
-	for _, d := range job.Domains {
-		last := slices.IndexFunc(later, func(j api.Job) bool { return len(named(j, d.Name)) > 0 })
-		if last <= 0 { // [KeepGuards] covers the names of the current version
+	for i, d := range before {
+		last := slices.IndexFunc(later, func(j api.Job) bool {
+			match, ok := api.MatchDomain(j.Domains, d.Name, d.Path)
+			return ok && (j.Name == job.Name || match.Name == d.Name && match.Path == d.Path)
+		})
+		if last <= 0 { // [KeepGuards] covers the domains of the current version
 			continue
 		}
 
-		job.AddGuardedPaths(later[last].GuardedPaths())
-		old := named(*job, d.Name)
-		if guarded := api.KeepGuards(old, named(later[last], d.Name)); !slices.Equal(guarded, old) {
-			others := slices.DeleteFunc(slices.Clone(job.Domains), func(o api.Domain) bool { return o.Name == d.Name })
-			job.Domains = slices.Concat(others, guarded)
-			changed = true
+		// The result begins with d, and goes on with the guarded paths below it.
+		kept := api.KeepGuards([]api.Domain{d}, later[last].Domains)
+		job.Domains[i] = kept[0]
+		for _, below := range kept[1:] {
+			if !slices.ContainsFunc(job.Domains, func(o api.Domain) bool { return o.Name == below.Name && o.Path == below.Path }) {
+				job.Domains = append(job.Domains, below)
+			}
 		}
+		job.AddGuardedPaths(later[last].GuardedPaths())
 	}
-	return changed
+	return !slices.Equal(job.Domains, before)
 }
 
 // KeptGuards is the note for a job that [KeepGuards] has changed. It takes the name of the job.

@@ -1,0 +1,201 @@
+package scenarios_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
+)
+
+const plugRounds = 5
+
+// besideRelease runs a benchmark with this build, and with the last release.
+func besideRelease(b *testing.B, name string, run func(*testing.B, lab.Config)) {
+	b.Run(name+"/this", func(b *testing.B) { run(b, lab.Config{}) })
+	b.Run(name+"/release", func(b *testing.B) {
+		program := releasetest.Latest.Binary(b)
+		run(b, lab.Config{BinaryOf: func(string) string { return program }})
+	})
+}
+
+// timeUntil returns how long after began ok is true.
+func timeUntil(ctx context.Context, b *testing.B, began time.Time, ok func() bool) time.Duration {
+	b.Helper()
+	for !ok() {
+		must(b, lab.Pause(ctx, swarmPoll))
+	}
+	return time.Since(began).Round(time.Millisecond)
+}
+
+func reportRepairs(b *testing.B, took []time.Duration) {
+	b.Log(took)
+	b.ReportMetric(median(took).Seconds(), "median-s")
+	b.ReportMetric(slices.Max(took).Seconds(), "worst-s")
+}
+
+// BenchmarkUnplug measures the time from the power cut of one machine until its process task runs elsewhere.
+func BenchmarkUnplug(b *testing.B) {
+	for _, nodes := range []int{3, 20} {
+		besideRelease(b, fmt.Sprint("nodes=", nodes), func(b *testing.B, cfg lab.Config) {
+			var took []time.Duration
+			for len(took) < plugRounds {
+				took = append(took, unplugInTurn(b, nodes, cfg)...)
+			}
+			reportRepairs(b, took)
+		})
+	}
+}
+
+// unplugInTurn unplugs up to a quarter of a new cluster, one machine at a time, and returns the times of the repairs.
+func unplugInTurn(b *testing.B, nodes int, cfg lab.Config) (took []time.Duration) {
+	ctx, l := startUnpluggable(b, nodes, cfg)
+	witness := l.Nodes()[0]
+	place(ctx, b, l, witness, sleeper("web", nodes), patience)
+
+	for round, victim := range l.Nodes()[1 : 1+max(1, nodes/4)] {
+		timeUntil(ctx, b, time.Now(), func() bool { return countEvents(ctx, b, witness, api.EventNodeFailed) == round })
+		must(b, lab.Pause(ctx, time.Second+rand.N(time.Second))) // so that the fault has no fixed phase to the timers
+
+		var began time.Time
+		must(b, l.UnplugHosts(ctx, func() { began = time.Now() }, victim))
+		took = append(took, timeUntil(ctx, b, began, func() bool { return len(runningPIDs(ctx, b, witness, victim.ID())) == nodes }))
+	}
+	must(b, l.Close())
+	return took
+}
+
+// BenchmarkUnplugContainers is BenchmarkUnplug for containers on three machines with their own engines, also with Docker Swarm. The
+// engines are asked, and not the orchestrator.
+func BenchmarkUnplugContainers(b *testing.B) {
+	for _, name := range []string{"this", "release", "swarm"} {
+		b.Run(name, func(b *testing.B) {
+			ctx := deadline(b, 10*patience)
+			net := newNetwork(b)
+			var machines []*machine
+			for i, name := range []string{"a", "b", "c"} {
+				machines = append(machines, net.machine(name, swarmAddr(i)+"/24"))
+			}
+			shareImage(b, machines)
+			o := startNamed(ctx, b, name, machines)
+
+			var took []time.Duration
+			for round := range 3 {
+				took = append(took, unplugMachine(ctx, b, o, machines, machines[1+round%2]))
+			}
+			reportRepairs(b, took)
+		})
+	}
+}
+
+// startNamed starts "this" build, the last "release" or "swarm" on the machines.
+func startNamed(ctx context.Context, b *testing.B, name string, machines []*machine) orchestrator {
+	if name == "swarm" {
+		return swarmService{machines[0], startSwarm(ctx, b, machines)}
+	}
+
+	dir := b.TempDir()
+	if name == "release" {
+		must(b, os.Symlink(releasetest.Latest.Binary(b), filepath.Join(dir, "orch")))
+	}
+	for _, m := range machines {
+		m.env = append(m.env, "ORCH_PROFILE=lan", "PATH="+dir+":"+m.types(ctx, "printf %s $PATH").stdout)
+	}
+	return startOrch(ctx, b, machines)
+}
+
+// unplugMachine runs one container on each machine, cuts the link of one, and returns the time until the others run them all.
+func unplugMachine(ctx context.Context, b *testing.B, o orchestrator, machines []*machine, victim *machine) time.Duration {
+	const rejoinTime = 10 * time.Second
+	image, err := victim.Client().ImageInspect(ctx, swarmImage)
+	must(b, err)
+	runningOn := func(some ...*machine) (count int) {
+		for _, m := range some {
+			list, err := m.Client().ContainerList(ctx, container.ListOptions{Filters: filters.NewArgs(filters.Arg("ancestor", image.ID))})
+			must(b, err)
+			count += len(list)
+		}
+		return count
+	}
+
+	must(b, lab.Pause(ctx, rejoinTime))
+	must(b, o.create(ctx, "web", image.ID, len(machines)))
+	timeUntil(ctx, b, time.Now(), func() bool { return runningOn(machines...) == len(machines) })
+	if got := runningOn(victim); got != 1 {
+		b.Fatalf("got %d containers on %s, want 1", got, victim.name)
+	}
+	must(b, lab.Pause(ctx, 2*time.Second+rand.N(time.Second)))
+
+	victim.must("iptables -I INPUT -i eth0 -j DROP && iptables -I OUTPUT -o eth0 -j DROP")
+	began := time.Now()
+	took := timeUntil(ctx, b, began, func() bool { return runningOn(without(machines, victim)...) == len(machines) })
+
+	must(b, lab.Pause(ctx, time.Until(began.Add(rejoinTime)))) // a shorter outage would count as a stall, and damp the next round
+	victim.must("iptables -D INPUT -i eth0 -j DROP && iptables -D OUTPUT -o eth0 -j DROP")
+	must(b, o.remove(ctx, "web"))
+	timeUntil(ctx, b, began, func() bool { return runningOn(machines...) == 0 })
+	return took
+}
+
+// BenchmarkFalseDeaths counts how often a live node is declared dead or silent, and how many original tasks are stopped for that.
+func BenchmarkFalseDeaths(b *testing.B) {
+	const nodes, faultTime = 10, time.Minute
+	for _, fault := range []struct {
+		name string
+		play func(context.Context, *testing.B, *lab.Lab)
+	}{
+		{"stalls", func(ctx context.Context, b *testing.B, l *lab.Lab) {
+			for i := range 100 {
+				resume := stall(ctx, b, l, l.Nodes()[1+i%(nodes-1)])
+				must(b, lab.Pause(ctx, 3*time.Second))
+				resume()
+			}
+		}},
+		{"loss", func(ctx context.Context, b *testing.B, l *lab.Lab) {
+			defer dropping(ctx, b, l.Nodes()[1], "-m statistic --mode random --probability 0.3")()
+			must(b, lab.Pause(ctx, faultTime))
+		}},
+		{"starved", func(ctx context.Context, _ *testing.B, _ *lab.Lab) {
+			ctx, cancel := context.WithTimeout(ctx, faultTime)
+			defer cancel()
+			var burners sync.WaitGroup
+			for range 64 {
+				burners.Go(func() {
+					cmd := exec.CommandContext(ctx, "sh", "-c", "while :; do :; done")
+					cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // the kernel may share the cores by session
+					_ = cmd.Run()                                        // it ends by being killed
+				})
+			}
+			burners.Wait()
+		}},
+	} {
+		besideRelease(b, fault.name, func(b *testing.B, cfg lab.Config) {
+			ctx, l := startUnpluggable(b, nodes, cfg)
+			witness := l.Nodes()[0]
+			place(ctx, b, l, witness, sleeper("web", nodes), patience)
+			originals := runningPIDs(ctx, b, witness)
+
+			fault.play(ctx, b, l)
+			must(b, lab.Pause(ctx, 10*time.Second))
+
+			now := runningPIDs(ctx, b, witness)
+			stopped := slices.DeleteFunc(originals, func(pid int) bool { return slices.Contains(now, pid) })
+			b.ReportMetric(float64(countEvents(ctx, b, witness, api.EventNodeFailed)), "deaths")
+			b.ReportMetric(float64(countEvents(ctx, b, witness, api.EventNodeSilent)), "silences")
+			b.ReportMetric(float64(len(stopped)), "originals-stopped")
+		})
+	}
+}

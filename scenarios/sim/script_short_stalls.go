@@ -1,0 +1,38 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This script cuts off each node for too short a time to be declared dead. Whatever the detector of silence says, no original task may
+// stop, and tasks with data get no spare.
+var _ = register(Script{
+	Name: "short-stalls",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise = noise{}
+		p.promises = promises{noCrashes: true}
+		p.addWrite(at, 0, "submit", "web", p.Nodes)
+		p.addWrite(at, 0, "submit", jobAnonymous, 2)
+		p.addWrite(at, 0, "submit", "freeze", 2)
+		for turn, i := range rng.Perm(p.Nodes) {
+			p.add(at+10*time.Second, i, "keeporiginals", 0)
+			p.add(at+time.Duration(11+6*turn)*time.Second, i, "isolate", 1700*time.Millisecond)
+		}
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"keeporiginals": func(s *Sim, h *host, _ Step) {
+			for _, c := range h.engine.containers {
+				s.keeps[c.ID] = c.State == runtime.Running && c.Labels.Epoch == 1
+			}
+		},
+	},
+	bugs: []Bug{
+		plant("spare-with-data", "only stateless tasks get a spare", core.Faults{Bug: planted.SparesAnyTask}).from(1),
+		plant("spare-wins", "a node that was only silent keeps its tasks", core.Faults{Bug: planted.YieldsToSpares}).from(1),
+	},
+})
