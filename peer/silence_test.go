@@ -75,7 +75,10 @@ func TestWhichTasksGetASpare(t *testing.T) {
 func TestSpareTakesOverFromADeadMachine(t *testing.T) {
 	withVictim(t, peertest.Container("web", "web", 2), func(t *testing.T, c *peertest.Cluster, victim *peertest.Node) {
 		witness, began := c.Rest(victim)[0], c.Now()
-		c.Slow(20 * time.Second) // Serf's verdict comes while the spare starts
+		c.Play(func(runtime.Spec) fake.Behaviour {
+			// The start is slow, so that Serf's verdict arrives in the middle of it.
+			return fake.Behaviour{StartTakes: 20 * time.Second, Listens: []uint16{80}}
+		})
 		c.Split([]*peertest.Node{victim})
 		c.Pass(2500 * time.Millisecond)
 

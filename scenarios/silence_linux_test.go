@@ -50,10 +50,10 @@ func stall(ctx context.Context, t testing.TB, l *lab.Lab, n *lab.Node) (resume f
 	}
 }
 
-// runningPIDs returns the processes of the running tasks that the witness knows, except those on the given nodes.
+// runningPIDs returns the processes of the running tasks of web that the witness knows, except those on the given nodes.
 func runningPIDs(ctx context.Context, t testing.TB, witness *lab.Node, except ...api.NodeID) (pids []int) {
 	t.Helper()
-	tasks, err := witness.Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+	tasks, err := witness.Service().Tasks(ctx, api.TaskFilter{Job: "web", State: api.Running})
 	must(t, err)
 	for _, task := range tasks {
 		if !slices.Contains(except, task.Node) {

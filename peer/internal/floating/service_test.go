@@ -12,7 +12,7 @@ import (
 
 // withProxy gives the cluster the address, and a global job with a host port.
 func (h home) withProxy() api.Job {
-	proxy := peertest.Service("proxy", 0)
+	proxy := peertest.Service("proxy", 1)
 	proxy.Type = api.GlobalJob
 	proxy.Ports = []api.Port{{Published: 18080}}
 	h.Did(h.Nodes[0].Agent.Submit(h.T.Context(), proxy, api.WriteOptions{}))

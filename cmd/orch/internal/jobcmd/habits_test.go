@@ -41,8 +41,8 @@ func TestReferencesToCompose(t *testing.T) {
 		}
 	}
 
-	for _, command := range []string{"logs", "stop", "restart"} {
-		clitest.Orch(f, command).Want(t, exit.Usage, "project shop: orch compose "+command+"\n").WantCalls(t, "")
+	for _, command := range []string{"logs", "stop", "restart", "rm", "rollback", "history"} {
+		clitest.Orch(f, command).Want(t, exit.Usage, "project shop: orch "+command+" -p shop\n").WantCalls(t, "")
 	}
 	for _, command := range []string{"up", "down", "config", "build", "pull"} {
 		clitest.Orch(f, command).Want(t, exit.Usage, "orch compose "+command+" ")

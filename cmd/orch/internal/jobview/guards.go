@@ -144,7 +144,7 @@ func WarnOfLostLogins(ctx context.Context, env *cli.Env, c cli.Client, before ..
 	}
 
 	active := map[string]bool{}
-	all = slices.DeleteFunc(all, func(j api.Job) bool {
+	all = slices.DeleteFunc(slices.Clone(all), func(j api.Job) bool {
 		hasNoTasks := j.Type == api.ServiceJob && j.Replicas == 0 && !j.OnlyRoutes()
 		return hasNoTasks || j.Status != nil && j.Status.State == api.JobStopped
 	})

@@ -33,7 +33,7 @@ func TestStatsOnATerminal(t *testing.T) {
 
 func TestStatsSelects(t *testing.T) {
 	got := clitest.Orch(&clitest.Fake{}, "stats", "web", "db.0", "-f", "node=n1", "-f", "node=n2")
-	if want := "stats {[web db.0]  n1}, stats {[web db.0]  n2}"; got.Calls != want {
+	if want := "stats {[web db.0]  n1 false}, stats {[web db.0]  n2 false}"; got.Calls != want {
 		t.Errorf("got the calls %q, want %q", got.Calls, want)
 	}
 }
