@@ -53,7 +53,9 @@ func TestDockerLabCommand(t *testing.T) {
 	ingress := "for node in $(orch lab ls --format '{{.Address}}'); do " + tiny + " get $node:8080; done"
 	m.prints(ctx, ingress, 2, "web.0")
 
-	m.must("orch lab cut n2 && orch lab unplug n1 && orch lab heal")
+	m.must("orch lab cut n2")
+	m.prints(ctx, "orch nodes --filter status=failed", 1, "n2")
+	m.must("orch lab unplug n1 && orch lab heal")
 	m.prints(ctx, ingress, 2, "web.0")
 
 	m.must("orch lab down")
@@ -95,11 +97,11 @@ expect: {failed requests.max: = 0}
 	}
 
 	// The signal comes while the agents create their networks.
-	interrupt := `orch scenario run /var/lib/job.yaml --nodes 5 --dir /var/lib/interrupted &
-		until [ "$(docker network ls -qf type=custom | wc -l)" -ge 2 ] || ! kill -0 $!; do :; done
+	interrupt := `orch scenario run /var/lib/job.yaml --nodes 4 --dir /var/lib/interrupted &
+		until [ "$(docker network ls -qf type=custom | wc -l)" -ge %d ] || ! kill -0 $!; do :; done
 		kill -%s $!; wait`
-	for _, signal := range []string{"TERM", "KILL"} {
-		m.must(fmt.Sprintf(interrupt, signal)) // returns when the last process has closed its output
+	for signal, networks := range map[string]int{"TERM": 2, "KILL": 1} {
+		m.must(fmt.Sprintf(interrupt, networks, signal)) // returns when the last process has closed its output
 		wantNoLeftovers(t, m)
 	}
 }

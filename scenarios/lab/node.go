@@ -93,6 +93,10 @@ func (n *Node) closeNetwork() error {
 	if n.ns == nil {
 		return nil
 	}
+	if n.wantsUplink() {
+		// Unclosed sockets can keep the namespace, and with it the machine's end of the uplink, for minutes.
+		_ = n.ns.run(context.Background(), "", "ip", "link", "del", "uplink") // fails if the node never got one
+	}
 	return n.ns.close()
 }
 

@@ -68,8 +68,15 @@ func (r *Result) medians(measure string) string {
 		}
 		return ShowMeasure(f.Median, measure)
 	}
-	if show(low) == show(high) {
-		return "was " + show(low)
+	text := "was " + show(low)
+	if show(low) != show(high) {
+		text = fmt.Sprintf("ranged from %s (%s) to %s (%s)", show(low), low.Case, show(high), high.Case)
 	}
-	return fmt.Sprintf("ranged from %s (%s) to %s (%s)", show(low), low.Case, show(high), high.Case)
+
+	// Requests often fail in only a few runs, which a median of 0 would hide.
+	worst := slices.MaxFunc(figures, func(a, b Figure) int { return cmp.Compare(a.Max, b.Max) }).Max
+	if measure == experiment.FailedRequests && worst > high.Median {
+		text += ", with " + ShowMeasure(worst, measure) + " in the worst run"
+	}
+	return text
 }

@@ -101,6 +101,11 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 	if !s.enclosed && runtime.GOOS == "linux" && os.Geteuid() == 0 {
 		return s.enclose(cmd.Context(), r.File.Driver())
 	}
+	if s.enclosed {
+		// The kernel sends SIGTERM once for each thread of a dying parent, and a second signal would abort the cleanup.
+		defer s.env.Notify(make(chan os.Signal, 1), syscall.SIGTERM)()
+	}
+
 	if err := r.Create(s.dir); err != nil {
 		return fmt.Errorf("make the folder for the results: %w", err)
 	}
