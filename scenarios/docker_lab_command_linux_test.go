@@ -96,12 +96,15 @@ expect: {failed requests.max: = 0}
 		t.Errorf("listing the machine's own volume: got %+v, want it empty", got)
 	}
 
-	// The signal comes while the agents create their networks.
-	interrupt := `orch scenario run /var/lib/job.yaml --nodes 4 --dir /var/lib/interrupted &
-		until [ "$(docker network ls -qf type=custom | wc -l)" -ge %d ] || ! kill -0 $!; do :; done
-		kill -%s $!; wait`
-	for signal, networks := range map[string]int{"TERM": 2, "KILL": 1} {
-		m.must(fmt.Sprintf(interrupt, networks, signal)) // returns when the last process has closed its output
-		wantNoLeftovers(t, m)
-	}
+	// A first step that fails ends the run while the agents still create their networks.
+	early := "question: x\nnodes: 5\nsteps: [kill: n9, run: {name: web, pull: never, image: '" + image + "'}]\n"
+	m.must("cat >/var/lib/early.yaml", early)
+	says(t, "a run that ends early", m.types(ctx, "orch scenario run /var/lib/early.yaml --dir /var/lib/early").stderr, "no node n9")
+	wantNoLeftovers(t, m)
+
+	// This line returns when the last process has closed its output, and so after the cleanup.
+	m.must(`orch scenario run /var/lib/job.yaml --dir /var/lib/killed &
+		until [ -n "$(docker network ls -qf type=custom)" ] || ! kill -0 $!; do :; done
+		kill -KILL $!`)
+	wantNoLeftovers(t, m)
 }

@@ -23,6 +23,7 @@ const labelFolder = "orch.network.folder"
 // engine still executes their last requests, so it repeats until nothing new has appeared for a while.
 func sweepNetworks(ctx context.Context, engines []*client.Client, dir string) error {
 	lastFound := time.Now()
+	quiet := lateContainers
 	for {
 		var failed error
 		for _, engine := range engines {
@@ -35,14 +36,16 @@ func sweepNetworks(ctx context.Context, engines []*client.Client, dir string) er
 			}
 
 			for _, n := range networks {
+				began := time.Now()
 				if err := engine.NetworkRemove(ctx, n.ID); err != nil && !cerrdefs.IsNotFound(err) {
 					failed = fmt.Errorf("remove network %s: %w", n.Name, err) // a late gateway may have joined it
 				}
 				lastFound = time.Now()
+				quiet = max(quiet, time.Since(began)) // an engine that removes networks slowly also creates them slowly
 			}
 		}
 
-		if failed == nil && time.Since(lastFound) >= lateContainers {
+		if failed == nil && time.Since(lastFound) >= quiet {
 			return nil
 		}
 		if err := Pause(ctx, 10*pollEvery); err != nil {

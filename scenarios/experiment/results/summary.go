@@ -32,7 +32,11 @@ func (r *Result) Summary() string {
 	if len(clauses) == 0 {
 		return "No run has a value for the chosen measures."
 	}
-	return "The " + strings.Join(clauses, ", and the ") + "."
+	last := len(clauses) - 1
+	if last == 0 {
+		return "The " + clauses[0] + "."
+	}
+	return "The " + strings.Join(clauses[:last], ", the ") + ", and the " + clauses[last] + "."
 }
 
 // headlineMeasures returns the measures that answer the question most directly, among those that have values.
