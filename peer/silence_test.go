@@ -125,3 +125,19 @@ func TestBrokenLinkIsNoSilence(t *testing.T) {
 		}
 	})
 }
+
+func TestShortStallsAreNoDeaths(t *testing.T) {
+	for name, delay := range map[string]time.Duration{"near": time.Millisecond, "far": 40 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			withVictim(t, peertest.Container("web", "web", 1), func(_ *testing.T, c *peertest.Cluster, victim *peertest.Node) {
+				c.Net.SetDelay(delay, delay)
+				for range 20 {
+					c.Split([]*peertest.Node{victim})
+					c.NoStarts(4500*time.Millisecond, "during the stall")
+					c.Heal()
+					c.NoStarts(20100*time.Millisecond, "after the stall") // each stall has another phase to Serf's timers
+				}
+			})
+		})
+	}
+}

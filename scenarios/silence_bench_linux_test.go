@@ -74,7 +74,7 @@ func unplugInTurn(b *testing.B, nodes int, cfg lab.Config) (took []time.Duration
 		must(b, l.UnplugHosts(ctx, func() { began = time.Now() }, victim))
 		took = append(took, timeUntil(ctx, b, began, func() bool { return len(runningPIDs(ctx, b, witness, victim.ID())) == nodes }))
 	}
-	must(b, l.Close())
+	must(b, l.PowerCut(ctx)) // so that this cluster takes no CPU time from the next
 	return took
 }
 

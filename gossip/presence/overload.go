@@ -45,15 +45,15 @@ func (m *Membership) lateThreshold() time.Duration {
 func (m *Membership) isLate() bool { return m.overload.Lateness() > m.lateThreshold() }
 
 // keepAlive reports whether a member that Serf has just declared failed still counts as alive, because this node has to ping it first.
-// It does so if it is overloaded, or if the member is near and not silent: after a stall, that may just have missed the suspicion.
-// The caller holds m.mu.
+// It does so if it is overloaded, or if the member is not silent: after a stall, that may just have missed the suspicion. Across NAT,
+// heartbeats serve that purpose. The caller holds m.mu.
 func (m *Membership) keepAlive(mem members.Member) bool {
 	if m.closeCtx.Err() != nil {
 		return true // a node that is closing declares nobody failed
 	}
 
 	threshold := m.lateThreshold()
-	if conn, _ := m.near(mem); conn != nil {
+	if m.cfg.Profile == ProfileLAN && !m.isSilent(mem.ID) && !m.CrossesNAT(mem.ID) {
 		threshold = -1 // any lateness exceeds it
 	}
 	spared, round := m.overload.Failed(serfName(mem.ID, mem.Boot), threshold)

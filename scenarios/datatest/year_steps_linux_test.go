@@ -164,7 +164,7 @@ func (y *year) stall(m *machine, d time.Duration) {
 	}
 	m.cuts = append(m.cuts, span{time.Now(), time.Now().Add(d)})
 	m.link(false)
-	y.wait(d)
+	y.pass(d) // wait asks the nodes, which can take seconds during the fault
 	m.link(true)
 }
 

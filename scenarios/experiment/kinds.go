@@ -145,7 +145,7 @@ const RequestTimeout = 15 * time.Second
 
 // Measures are all that an experiment can measure in a run, besides [TasksOf] each job.
 var Measures = []Measure{
-	{"noticed", "time from a fault until another node reports it", "s"},
+	{"noticed", "time from a fault until another node first reports it", "s"},
 	{"repaired", "time from a fault until all tasks run on nodes that can be reached; 0 if none was missing", "s"},
 	{"started", "time from run, scale or update until all tasks run that version", "s"},
 	{"merged", "time from the end of a cut until no task runs twice", "s"},

@@ -67,7 +67,7 @@ func (e Event) IsFault() bool {
 
 // reportsFault reports whether the event shows that the cluster has noticed a fault of its nodes.
 func (e Event) reportsFault() bool {
-	return slices.Contains([]string{"node.failed", "node.restarting", "node.isolated"}, e.What)
+	return slices.Contains([]string{"node.silent", "node.failed", "node.restarting", "node.isolated"}, e.What)
 }
 
 // Sort sorts the events of a run by time.

@@ -45,6 +45,8 @@ func TestMeasure(t *testing.T) {
 		"nothing happens": {whole(lab(9, results.LabEnd)), -1, -1, 1, 0, 0, -1, 0},
 		"a node dies": {whole(lab(2, results.LabKill, "n1"), lab(2.5, "node.failed", "n1"),
 			runs(4, 0, 2, "n2"), lab(9, results.LabEnd)), 0.5, 2, 1, 2, 2, -1, 1},
+		"a node is silent first": {whole(lab(2, results.LabUnplug, "n1"), lab(3.5, "node.silent", "n1"),
+			runs(4, 0, 2, "n2"), lab(8, "node.failed", "n1"), lab(9, results.LabEnd)), 1.5, 2, 1, 2, 2, -1, 1},
 		"and is not replaced": {whole(lab(2, results.LabKill, "n1", "n2"), lab(5, results.LabEnd)), never, never, 1, 3, 6, -1, 0},
 		"a node without tasks": {whole(lab(2, results.LabJoined, "n4"), lab(3, results.LabKill, "n4"),
 			lab(4, "node.failed", "n4"), lab(9, results.LabEnd)), 1, 0, 1, 0, 0, -1, 0},
