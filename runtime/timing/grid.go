@@ -55,8 +55,8 @@ func NewTicker(period time.Duration) *Ticker {
 // C returns the channel with the next tick. It has to be called before each wait.
 func (t *Ticker) C() <-chan time.Time {
 	if isPending := t.timer.Stop(); !isPending {
-		missed := time.Since(t.due) / t.period
-		t.due = t.due.Add((missed + 1) * t.period)
+		missed := time.Since(t.due).Truncate(t.period)
+		t.due = t.due.Add(missed + t.period)
 	}
 	t.timer.Reset(time.Until(t.due))
 	return t.timer.C

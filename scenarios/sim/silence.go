@@ -40,7 +40,7 @@ func (a *agent) routeTo(id api.NodeID) members.Route {
 	case s.now-l.seen >= silentAfter:
 		route.SilentSince = a.now().Add(l.seen + silentAfter - s.now)
 	case lies:
-		route.SilentSince = a.now().Add(period*liePeriod - s.now)
+		route.SilentSince = a.now().Add(s.now.Truncate(liePeriod) - s.now)
 	}
 	return route
 }

@@ -82,21 +82,17 @@ func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r 
 
 // tallyServed adds the served slot whose record is a to the tally t.
 func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, r *rank) {
-	if w.NeedsSpare(j, a) && startsSpares(w, r.higher()) && !w.Now.Before(w.MemoryOf(a.Key).SpareAt) {
+	if isSpareDue(w, j, a, r) {
 		t.spare = append(t.spare, a.Key.Slot)
 	}
 
-	pausing := a.RestartPending()
-	if pausing && a.Hash == j.Hash {
+	if a.RestartPending() && a.Hash == j.Hash {
 		t.broken++
 	}
 	if a.IsCurrent(j) && a.HoldsUpUpdate(j) {
 		t.unproven++
 	}
-	asked := w.MemoryOf(a.Key).Release
-	starting := a.State != api.Running && !pausing && w.WhyDriverLost(j, a) == nil
-	releasing := asked.Epoch == a.Epoch() && w.Now.Before(asked.Until)
-	if starting || releasing {
+	if isInMotion(w, j, a) {
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce || w.AwaitsAnonymous(j.ForSlot(a.Key.Slot), a.Key) {
 		return
@@ -109,6 +105,19 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	} else if rb := w.MemoryOf(a.Key).Rebalancing; rb.Epoch == a.Epoch() && w.Now.Before(rb.Until) && mayMove(w, r.higher()) {
 		t.rebalance = append(t.rebalance, a.Key.Slot)
 	}
+}
+
+// isInMotion reports whether the task of the attempt a is starting, or its owner has been asked to release it.
+func isInMotion(w *world.World, j *record.Job, a *record.Assignment) bool {
+	asked := w.MemoryOf(a.Key).Release
+	starting := a.State != api.Running && !a.RestartPending() && w.WhyDriverLost(j, a) == nil
+	releasing := asked.Epoch == a.Epoch() && w.Now.Before(asked.Until)
+	return starting || releasing
+}
+
+// isSpareDue reports whether this node should now auction a spare for the attempt a.
+func isSpareDue(w *world.World, j *record.Job, a *record.Assignment, r *rank) bool {
+	return w.NeedsSpare(j, a) && startsSpares(w, r.higher()) && !w.Now.Before(w.MemoryOf(a.Key).SpareAt)
 }
 
 // withoutLoneNode filters the failed attempts of a global job: if exactly one of them never started, it is left out. Its
