@@ -96,7 +96,7 @@ const (
 
 // The sentences about a silent node.
 const (
-	SpareForSilent Code = "%s went silent"
+	SpareForSilent Code = "a spare, since %s went silent"
 	OnSilentNode   Code = "its node is silent"
 	MachineSilent  Code = "silent: its machine does not respond, but has not been declared dead"
 )

@@ -24,6 +24,7 @@ func (n *Network) setDomains(w *world.World, services []api.NamedService) map[in
 	}
 	table := httpproxy.Table{Trusted: w.Index.DomainSettings.TrustedNetworks(), Links: n.retiredLinks.all()}
 	table.Gone = func(id api.NodeID) bool { return !w.Node(id).Alive && !w.Node(id).Restarting } // its old agent may still answer
+	table.Silent = func(id api.NodeID) bool { return w.Node(id).IsSilent() }
 	tasks := map[string][]api.ServiceTask{}
 	if len(sites) > 0 {
 		for _, s := range services {

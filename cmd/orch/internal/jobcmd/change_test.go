@@ -301,3 +301,12 @@ func TestScaleBy(t *testing.T) {
 		t.Errorf("beside another: got %d tasks and %s, want 8", f.JobList[0].Replicas, got.Text())
 	}
 }
+
+func TestStopWarnsOfASilentNode(t *testing.T) {
+	for _, line := range []string{"stop web", "rm web"} {
+		f := clitest.WithJobs(clitest.Steps(nil), "web")
+		f.JobList[0].Type = api.ServiceJob
+		f.NodeList = []api.Node{{Name: "n4", Status: api.NodeReady, Silent: true}}
+		clitest.Waited(t, f, line).Want(t, exit.Done, "warning: node n4 is silent")
+	}
+}

@@ -25,6 +25,9 @@ func Nodes(nodes []api.Node) string {
 		if n.Status == api.NodeReady && n.Cordoned {
 			state = "cordoned"
 		}
+		if n.Silent {
+			state = "silent"
+		}
 		names[state] = append(names[state], n.Name)
 	}
 	return tally(names, string(api.NodeReady))

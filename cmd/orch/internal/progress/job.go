@@ -199,7 +199,22 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 		j.clear()
 		return fmt.Errorf("cannot watch %s, of which the change was accepted: %w", j.Name, err)
 	}
+	j.warnOfSilentNodes(ctx, before)
 	return nil
+}
+
+// warnOfSilentNodes warns that a stopped service may still run on a silent node. A task that a spare has replaced is no longer listed.
+func (j *Job) warnOfSilentNodes(ctx context.Context, before Status) {
+	if before.Job.Type != api.ServiceJob {
+		return
+	}
+
+	nodes, _ := j.Service.Nodes(ctx) // the stop has succeeded either way
+	for _, n := range nodes {
+		if n.Silent {
+			j.say("warning: node %s is silent. If it still runs a task of %s, that task stops when the node is back", n.Name, j.Name)
+		}
+	}
 }
 
 // notePlacement says which nodes got the tasks, once all have one. If a single

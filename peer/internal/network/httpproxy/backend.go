@@ -31,6 +31,8 @@ var (
 	errRefused = errors.New("the task has refused the stream")
 	// errStale says that a connection from the pool has ended. Nobody knows whether the task has read the request.
 	errStale = errors.New("the task has closed a connection that it had kept alive")
+	// errAbandoned says that a request has stopped waiting for a task on a silent node.
+	errAbandoned = errors.New("the node of the task is silent")
 )
 
 // A backend is the pool of connections to one port of a task, or of an outside server.
@@ -45,10 +47,11 @@ type backend struct {
 
 	mu    sync.Mutex
 	conns map[*taskConn]bool
+	reads map[*trip]context.CancelFunc // the requests without an answer that can still be repeated
 }
 
 func newBackend(key backendKey, dial func(context.Context, backendKey) (io.ReadWriteCloser, error)) *backend {
-	b := &backend{key: key, tag: key.tag(), conns: map[*taskConn]bool{}}
+	b := &backend{key: key, tag: key.tag(), conns: map[*taskConn]bool{}, reads: map[*trip]context.CancelFunc{}}
 	b.dial = func(ctx context.Context) (io.ReadWriteCloser, error) { return dial(ctx, key) }
 	b.pooled = b.newTransport()
 	b.unpooled = b.newTransport()
@@ -87,6 +90,39 @@ func (b *backend) disconnect() {
 	for c := range b.conns {
 		go abort(c) // it may wait for a node that does not answer
 	}
+}
+
+// abandonReads ends the calls of roundTripRead that are under way. Other requests go on, since the node may only have stalled.
+func (b *backend) abandonReads() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, cancel := range b.reads {
+		cancel()
+	}
+	clear(b.reads)
+}
+
+// roundTripRead is roundTrip for a request that can be repeated. It fails with errAbandoned after abandonReads.
+func (b *backend) roundTripRead(r *http.Request, t *trip) (*http.Response, error) {
+	ctx, cancel := context.WithCancel(r.Context()) // the body of the answer needs it, so it otherwise ends with its parent
+	b.mu.Lock()
+	b.reads[t] = cancel
+	b.mu.Unlock()
+
+	resp, err := b.roundTrip(r.WithContext(ctx), t)
+
+	b.mu.Lock()
+	_, isAwaited := b.reads[t]
+	delete(b.reads, t)
+	b.mu.Unlock()
+	if isAwaited {
+		return resp, err
+	}
+
+	if err == nil {
+		_ = resp.Body.Close()
+	}
+	return nil, errAbandoned
 }
 
 // dialed holds a new connection for a transport, which finds it in the context of the request. A transport does not dial by itself, since

@@ -73,13 +73,17 @@ func (x *exchange) isBodyWhole() bool {
 	return x.body == nil || !x.body.begun.Load()
 }
 
+// mayRepeat reports whether r can be sent again even if a task has processed it.
+func (x *exchange) mayRepeat(r *http.Request) bool {
+	return !x.repeated && x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
+}
+
 // A dispatcher is the http.RoundTripper that chooses a task for each request. It alone decides whether a request is sent again.
 type dispatcher struct{ *Proxy }
 
 func (p dispatcher) RoundTrip(r *http.Request) (*http.Response, error) {
 	x := exchangeOf(r)
 	until := x.began.Add(holdTime)
-	onlyReads := x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 	for {
 		to, backends, err := p.await(r.Context(), x, until)
 		if err != nil {
@@ -95,7 +99,7 @@ func (p dispatcher) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		case errors.As(err, new(dialError)):
 		case errors.Is(err, errRefused) && x.refusals < maxRefusals:
-		case onlyReads && !x.repeated:
+		case x.mayRepeat(r):
 			x.repeated = true
 			until = time.Now().Add(holdTime) // it may have waited long for a node that has died
 		default:
@@ -149,7 +153,12 @@ func (x *exchange) try(r *http.Request, to *route, backends []*backend) (*http.R
 func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Use, fresh dialed) (*http.Response, error) {
 	x.use = use
 	x.lastTask = b.key.Task
-	resp, err := b.roundTrip(r, &trip{body: x.bodyFor(b), fresh: fresh, unpooled: x.repeated, use: use})
+
+	roundTrip := b.roundTrip
+	if x.mayRepeat(r) {
+		roundTrip = b.roundTripRead
+	}
+	resp, err := roundTrip(r, &trip{body: x.bodyFor(b), fresh: fresh, unpooled: x.repeated, use: use})
 	if err == nil {
 		use.Answer()
 		to.countTry(b, resp.StatusCode)
@@ -160,7 +169,7 @@ func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Us
 		x.refusals++
 	}
 	switch status, _ := x.verdict(r.Context(), err); {
-	case errors.Is(err, errNoConnection), errors.Is(err, errRefused) && x.refusals < maxRefusals:
+	case errors.Is(err, errNoConnection), errors.Is(err, errAbandoned), errors.Is(err, errRefused) && x.refusals < maxRefusals:
 	case status == http.StatusGatewayTimeout:
 		to.countTry(b, status)
 	case status != http.StatusBadGateway: // the task is not to blame

@@ -35,9 +35,10 @@ type rig struct {
 	roots  *x509.CertPool
 	logged *logtest.Hook
 
-	mu    sync.Mutex
-	tasks map[string]*listener // by attempt; others refuse
-	gone  api.NodeID
+	mu     sync.Mutex
+	tasks  map[string]*listener // by attempt; others refuse
+	gone   api.NodeID
+	silent api.NodeID
 }
 
 func newRig(t testing.TB, connections int) *rig {
@@ -109,7 +110,11 @@ func to(path string, names ...string) Route {
 }
 
 func (r *rig) set(sites ...Site) {
-	r.Set(Table{Sites: sites, Trusted: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, Gone: func(id api.NodeID) bool { return id == r.gone }})
+	r.Set(Table{
+		Sites: sites, Trusted: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
+		Gone:   func(id api.NodeID) bool { return id == r.gone },
+		Silent: func(id api.NodeID) bool { return id == r.silent },
+	})
 }
 
 // ready makes shop.test, without TLS, the only site.
@@ -340,6 +345,28 @@ func TestOnlyReadsAreRepeated(t *testing.T) {
 		if crashes != 2 {
 			t.Errorf("it was sent %d times, want 2", crashes)
 		}
+	})
+}
+
+func TestOnlyReadsLeaveASilentNode(t *testing.T) {
+	virtual(t, 100, func(t *testing.T, r *rig) {
+		r.task("stalls", func(w http.ResponseWriter, _ *http.Request) {
+			time.Sleep(3 * time.Second)
+			_, _ = io.WriteString(w, "late")
+		})
+		r.task("web", nil)
+		r.ready("stalls")
+		read, write := r.later("GET", ""), r.later("POST", "")
+
+		r.silent = "stalls"
+		r.ready("web")
+		r.is("GET", <-read, "200 web")
+		r.is("POST", <-write, "200 late")
+
+		r.ready("stalls")
+		read = r.later("GET", "")
+		r.ready("stalls", "web")
+		r.is("GET for a task that stays ready, as one with data does", <-read, "200 late")
 	})
 }
 

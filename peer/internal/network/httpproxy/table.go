@@ -19,6 +19,8 @@ type Table struct {
 	Trusted []netip.Prefix // the proxies whose headers about their clients are believed
 	// Gone reports whether a node does not answer. Requests that wait for its tasks end, and are repeated if they can be.
 	Gone func(api.NodeID) bool
+	// Silent reports whether a node may be gone. If its task is not ready, only the requests that can be repeated end. It may be nil.
+	Silent func(api.NodeID) bool
 	// Links has a number for the way to each node. When that changes, the pooled connections to its tasks get no more requests.
 	Links map[api.NodeID]int
 }
@@ -118,6 +120,8 @@ func (p *Proxy) Set(t Table) {
 		case !key.outside && t.Gone(key.Node):
 			b.disconnect()
 			return true
+		case t.Silent != nil && t.Silent(key.Node):
+			b.abandonReads()
 		}
 		b.pooled.CloseIdleConnections()
 		return b.Open() == 0 // else its node may still die
