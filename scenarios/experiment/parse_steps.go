@@ -161,6 +161,10 @@ func (p *parser) value(n *yaml.Node, what string, t valueType, words []string) a
 	if t == specType {
 		return p.spec(n, what)
 	}
+	if t == victimsType && n.Kind == yaml.SequenceNode && len(n.Content) > 0 && strings.HasPrefix(n.Content[0].Value, "n") {
+		p.fault(n, "%s: a list gives numbers of nodes; write names without brackets, as in n1, n2", what)
+		return nil
+	}
 	if t == victimsType && (n.Kind == yaml.SequenceNode || n.Tag == "!!int") {
 		return Target{counts: p.counts(n, what, maxNodes)}
 	}

@@ -15,8 +15,9 @@ import (
 var pageText string
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"show":  ShowMeasure[Number],
-	"about": func(name string) string { return experiment.MeasureNamed(name).About },
+	"show":    ShowMeasure[Number],
+	"verdict": verdictText,
+	"about":   func(name string) string { return experiment.MeasureNamed(name).About },
 }).Parse(pageText))
 
 // A shownRun is a run that the HTML report shows with a chart.
@@ -28,15 +29,11 @@ type shownRun struct {
 
 // WritePage writes the report as one HTML page, which needs no other file.
 func (r *Result) WritePage(w io.Writer) error {
-	var verdicts []string
-	for _, v := range r.Verdicts() {
-		verdicts = append(verdicts, verdictText(v))
-	}
 	return page.Execute(w, map[string]any{
 		// it is ours
 		"Style": template.CSS(dashboard.Style),
 		// the drawing escapes its texts
-		"R": r, "Figures": r.Figures(), "Figure": template.HTML(r.Figure()), "Verdicts": verdicts, "Warnings": r.Warnings(),
+		"R": r, "Figures": r.Figures(), "Figure": template.HTML(r.Figure()), "Verdicts": r.Verdicts(), "Warnings": r.Warnings(),
 		"Runs": r.shown(), "Method": r.method(), "Setting": r.setting(), "Took": spanText(r.Took),
 	})
 }

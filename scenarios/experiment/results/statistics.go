@@ -118,6 +118,9 @@ func (r *Result) Warnings() []string {
 	case least < goodRuns:
 		warn("Few runs: %d of a combination. The intervals are wide: %d or more are better (--repeat %d).", least, goodRuns, goodRuns)
 	}
+	if steps := r.File.Steps; len(steps) > 0 && steps[len(steps)-1].Do == "visit" {
+		warn("The last step is visit, so hardly any requests were sent. Add a fault or a wait after it.")
+	}
 	busy, failed := 0, 0
 	for _, run := range r.Runs {
 		if run.Busy > busyShare {

@@ -93,8 +93,12 @@ func printComparison(w io.Writer, rows []trace.Summary) error {
 			estimateText(row.ServicesLost, "%g", 1))
 	}
 
-	_, err := fmt.Fprintf(w, "%s\n\nMedians of %s with shuffled rows; 95%% confidence intervals are in parentheses.\n",
-		strings.Join(t.Lines(), "\n"), output.Count(rows[0].Runs, "run"))
+	intervals := "are in parentheses"
+	if rows[0].ServicesLost.Low == nil {
+		intervals = "need more runs"
+	}
+	_, err := fmt.Fprintf(w, "%s\n\nMedians of %s with shuffled rows; 95%% confidence intervals %s.\n",
+		strings.Join(t.Lines(), "\n"), output.Count(rows[0].Runs, "run"), intervals)
 	return err
 }
 
