@@ -55,12 +55,15 @@ type group struct {
 	ended chan struct{}
 }
 
+// groups numbers the cgroups. Each needs its own name, since the fence process of an earlier test may kill its cgroup once more.
+var groups atomic.Int32
+
 func newGroup(t *testing.T) group {
 	t.Helper()
 	at := ""
 	for _, dir := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
 		if _, err := os.Stat(filepath.Join(dir, "cgroup.controllers")); err == nil {
-			at = filepath.Join(dir, fmt.Sprintf("orch-test-%d", os.Getpid()))
+			at = filepath.Join(dir, fmt.Sprintf("orch-test-%d-%d", os.Getpid(), groups.Add(1)))
 		}
 	}
 	if at == "" || os.Mkdir(at, 0o755) != nil {
