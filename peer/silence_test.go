@@ -99,6 +99,25 @@ func TestSpareTakesOverFromADeadMachine(t *testing.T) {
 	})
 }
 
+// A node boots again with its tasks when its address changes.
+func TestTaskOutlastsItsSpareAcrossABoot(t *testing.T) {
+	withVictim(t, peertest.Container("web", "web", 2), func(t *testing.T, c *peertest.Cluster, victim *peertest.Node) {
+		before, began := victim.Containers(), c.Now()
+		c.Split([]*peertest.Node{victim})
+		c.Pass(2500 * time.Millisecond)
+		c.WantStarts(began, 1, "while the node is silent")
+
+		c.Kill(victim)
+		c.Heal()
+		victim.Start()
+		c.Pass(time.Minute)
+		c.Holds("no spare is left", c.Exactly(2, c.Nodes))
+		if after := victim.Containers(); len(after) != 1 || after[0].ID != before[0].ID {
+			t.Errorf("got the containers %v, want the original %s", after, before[0].ID)
+		}
+	})
+}
+
 func TestSparePreemptsNothing(t *testing.T) {
 	job := peertest.Container("web", "web", 2)
 	job.Priority = 10

@@ -183,7 +183,7 @@ func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 // beginSilence has mem count as silent until it answers or fails, and reports whether that is news.
 func (m *Membership) beginSilence(mem members.Member) bool {
 	alive := 1 + len(m.livingOthers())
-	if m.closeCtx.Err() != nil || !m.silences.Begin(mem.ID, alive, time.Now()) {
+	if m.closeCtx.Err() != nil || !m.isLiveBoot(mem) || !m.silences.Begin(mem.ID, alive, time.Now()) {
 		return false
 	}
 	log := m.log.WithField("node", m.NameOf(mem.ID))
@@ -201,11 +201,17 @@ func (m *Membership) beginSilence(mem members.Member) bool {
 	return true
 }
 
+// isLiveBoot reports whether Serf still has mem as alive, and knows no later boot of that node, which may have another address.
+func (m *Membership) isLiveBoot(mem members.Member) bool {
+	newest, _ := m.newestBoot(mem.ID)
+	return newest.Boot == mem.Boot && newest.Status == members.Alive
+}
+
 // awaitAnswer knocks at a silent member until it answers, or until Serf gives it up. Serf takes about detection for that.
 func (m *Membership) awaitAnswer(mem members.Member, detection time.Duration) (answered bool) {
 	const longestSuspicion = 6 // times the usual one, if no member confirms it
 	for end := time.Now().Add(longestSuspicion * detection); time.Now().Before(end); {
-		if now, _ := m.newestBoot(mem.ID); now.Boot != mem.Boot || now.Status != members.Alive {
+		if !m.isLiveBoot(mem) {
 			return false
 		}
 		if m.knock(m.closeCtx, mem, 1, recheckEvery) {

@@ -35,11 +35,17 @@ type reclaims struct {
 }
 
 // yieldToStarted gives up the displaced tasks whose replacements have started. It is called after a boot: no agent has looked after
-// these tasks, and the replacements have served.
-func (c *Core) yieldToStarted() {
+// these tasks, and the replacements have served. A new spare does not count: a node whose address changes is silent for a few seconds,
+// and then boots again with its tasks.
+func (c *Core) yieldToStarted(now time.Time) {
 	maps.DeleteFunc(c.index.Displaced, func(k record.SlotKey, _ *record.Assignment) bool {
 		other := c.index.Slot(k)
-		return other == nil || !other.StartedAt.IsZero()
+		if other == nil {
+			return true
+		}
+
+		isNewSpare := other.AuctionKind == reason.KindSpare && now.Sub(other.StartedAt) < time.Minute
+		return !other.StartedAt.IsZero() && !isNewSpare
 	})
 }
 
