@@ -119,6 +119,9 @@ func (n Name) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry()) }
 
 // ExpectsChallenge reports whether some node may be ordering a certificate for the name. That node's clock may be ahead of this one's.
 func (n Name) ExpectsChallenge() bool {
+	if alive, all := n.World.MembersAlive(); alive < all {
+		return true // the other side of a partition may order without this node's knowledge
+	}
 	return n.Order().Tries > 0 || !n.World.Now.Add(time.Minute).Before(n.dueAt())
 }
 
