@@ -37,6 +37,7 @@ func TestLargeCluster(t *testing.T) {
 			c.Add(peertest.EightCPUs).StartFresh()
 			for range nodes - 1 {
 				c.Add(peertest.EightCPUs).Start()
+				time.Sleep(100 * time.Millisecond) // all handshakes at one instant would not fit into one machine's memory
 			}
 		}, func() bool {
 			return !slices.ContainsFunc(c.Nodes, func(n *peertest.Node) bool { return n.Agent.View().Alive < nodes }) &&

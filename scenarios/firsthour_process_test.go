@@ -69,7 +69,7 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 		t.Errorf("it took %s to see that nothing fits", out.Took)
 	}
 	out = types(4, append([]string{"run", "--name", "web"}, sleep...)...)
-	says(t, "a name that is taken", out.Stderr, "error: cannot run web: the name is taken", "hint: orch update web")
+	says(t, "a name that is taken", out.Stderr, "error: cannot run web: the name is taken", "hint: orch --api ", " update web changes")
 	types(0, "run", "--name", "fine", "--type", "batch", "--driver", "process", "--", "true")
 	types(6, "run", "--name", "wrong", "--type", "batch", "--restart", "no", "--driver", "process", "--", "false")
 	types(2, append([]string{"run", "--name", "web.1"}, sleep...)...)

@@ -140,7 +140,7 @@ func TestNotifications(t *testing.T) {
 	_, l := startLab(t, 3, lab.Config{})
 	ctx, n1 := t.Context(), l.Nodes()[0] // each wait has its own limit
 	notify := notifyTypist(ctx, t, l, n1)
-	says(t, "a test without receivers", notify(3, "test"), "orch notify add URL")
+	says(t, "a test without receivers", notify(3, "test"), "hint: orch --api ", " notify add URL")
 	says(t, "orch notify add", notify(0, "add", h.messageURL, "--cluster-name", "home", "--heartbeat", h.heartbeatURL), "json\nheartbeat\n")
 	notify(0, "test", "json")
 	if m := h.awaitMessage(ctx, t, 1); !m.Test || m.Node != n1.Name || !strings.Contains(m.Message, "cluster home") {
@@ -180,7 +180,7 @@ func TestNotifications(t *testing.T) {
 	}
 
 	notify(0, "off")
-	says(t, "a test when all are off", notify(3, "test"), "orch notify on")
+	says(t, "a test when all are off", notify(3, "test"), "turn them on: orch --api ", " notify on")
 	notify(0, "on", "json")
 	notify(3, "rm", "heartbeat", "nosuch")
 	says(t, "orch events", typist(ctx, t, l, other)(0, "events", "--since", "1h", "--follow=false").Stdout,

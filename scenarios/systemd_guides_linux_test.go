@@ -32,23 +32,23 @@ exec psql -h $DB_HOST -U postgres -c 'create table if not exists runs (n int); i
 	f.laptop.Write(t, "/root/shop/curl", "#!/bin/sh\nexec /busybox wget -qO- $2") // the image has no curl
 	f.laptop.Must(t, "chmod +x shop/curl shop/migrate && git init -q shop")
 	f.laptop.Must(t, "git config --global user.name test && git config --global user.email test@laptop")
-	commit := func(command string) {
+	commit := func(subject, command string) {
 		f.laptop.Write(t, "/root/shop/Dockerfile",
 			"FROM postgres:17\nCOPY tiny migrate busybox /\nCOPY curl /usr/bin/\nENTRYPOINT []\nCMD "+command)
-		f.laptop.Must(t, "cd shop && git add -A && git commit -qm version")
+		f.laptop.Must(t, "cd shop && git add -A && git commit -qm '"+subject+"'")
 	}
 
 	g := openGuide(t, "deploy.md", f.laptop, "/root/shop")
 	g.follow("Make the cluster")
 	f.laptop.Must(t, "orch domain config --authority https://"+f.laptop.Addr+"/dir --authority-root /run/ca/server.pem")
 	g.follow("Store the secret", "Describe the application")
-	commit(`["/tiny", "site", "8000"]`)
+	commit("Open the shop", `["/tiny", "site", "8000"]`)
 	g.follow("Deploy", "Deploy from CI")
 	const images = "orch ps shop-web --format '{{.Image}}'"
 	firstImages := f.laptop.Must(t, images)
-	commit(`["/tiny", "out", "second version", "site", "8000"]`)
+	commit("Add a cart", `["/tiny", "out", "second version", "site", "8000"]`)
 	runWorkflow(t, f.laptop, "/root/shop")
-	commit(`["/tiny", "err", "no such setting: CURRENCY", "exit", "1"]`)
+	commit("Add currencies", `["/tiny", "err", "no such setting: CURRENCY", "exit", "1"]`)
 	g.follow("When a release fails", "Roll back")
 
 	if got := f.laptop.Must(t, images); got != firstImages {
@@ -56,6 +56,12 @@ exec psql -h $DB_HOST -U postgres -c 'create table if not exists runs (n int); i
 	}
 	if got := f.laptop.Must(t, "orch exec shop-db psql -U postgres -Atc 'select count(*) from runs'"); got != "3" {
 		t.Errorf("got %s runs of the migration, want 3: one for each deploy", got)
+	}
+
+	g.follow("Uploads")
+	plan := f.laptop.Must(t, "cd shop && orch deploy --dry-run -f uploads.yaml -p uploads 2>&1")
+	if !strings.Contains(plan, "run on one node") || strings.Contains(plan, "each deploy causes downtime") {
+		t.Errorf("got the plan\n%s\nwant a warning about one node, and none about deploys", plan)
 	}
 }
 

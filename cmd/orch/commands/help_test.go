@@ -1,12 +1,15 @@
 package commands_test
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 )
@@ -59,6 +62,27 @@ func TestHelpOfEachCommand(t *testing.T) {
 			if !strings.HasPrefix(line, "  ") || !strings.Contains(line, "orch ") {
 				t.Errorf("%s: the example %q is not indented, or not of orch", cmd.CommandPath(), line)
 			}
+		}
+	}
+}
+
+// slowCluster takes three seconds to list its jobs.
+type slowCluster struct{ *clitest.Fake }
+
+func (c slowCluster) Jobs(ctx context.Context) ([]api.Job, error) {
+	select {
+	case <-time.After(3 * time.Second):
+		return c.Fake.Jobs(ctx)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func TestCompletionWaitsForAnSSHLogin(t *testing.T) {
+	for address, want := range map[string]string{"ssh://root@n1.test": "web\n:4\n", "http://n1.test:7070": ":4\n"} {
+		line := cobra.ShellCompNoDescRequestCmd + " --api " + address + " stop w"
+		if got := clitest.Waited(t, slowCluster{clitest.ExampleCluster()}, line).Out; got != want {
+			t.Errorf("%s: got %q, want %q", address, got, want)
 		}
 	}
 }

@@ -49,6 +49,7 @@ func TestNodeDirectory(t *testing.T) {
 		writeIn(t, h.project, "app.conf", "a")
 		writeIn(t, h.project, "data/of-the-laptop", "a")
 		h.want("deploy", exit.Usage, "x-orch-node-directory: "+n1+":/srv/shop", "--node-directory "+n1+":/srv/shop")
+		h.want("deploy", exit.Usage, "hint: for code or configuration, add :ro")
 		h.want("deploy --node-directory shop", exit.Usage, "such as n1:/srv/shop")
 		h.want("deploy --node-directory nowhere:/srv/shop", exit.NotFound, "nowhere")
 
