@@ -99,23 +99,32 @@ func TestSpareTakesOverFromADeadMachine(t *testing.T) {
 	})
 }
 
-// A node boots again with its tasks when its address changes.
+// A node boots again with its tasks when its address changes. The spare's record can reach its disk before that.
 func TestTaskOutlastsItsSpareAcrossABoot(t *testing.T) {
-	withVictim(t, peertest.Container("web", "web", 2), func(t *testing.T, c *peertest.Cluster, victim *peertest.Node) {
-		before, began := victim.Containers(), c.Now()
-		c.Split([]*peertest.Node{victim})
-		c.Pass(2500 * time.Millisecond)
-		c.WantStarts(began, 1, "while the node is silent")
+	for name, isOnDisk := range map[string]bool{"learned after the boot": false, "learned before the boot": true} {
+		t.Run(name, func(t *testing.T) {
+			withVictim(t, peertest.Container("web", "web", 2), func(t *testing.T, c *peertest.Cluster, victim *peertest.Node) {
+				before, began := victim.Containers(), c.Now()
+				c.Split([]*peertest.Node{victim})
+				c.Pass(2500 * time.Millisecond)
+				c.WantStarts(began, 1, "while the node is silent")
 
-		c.Kill(victim)
-		c.Heal()
-		victim.Start()
-		c.Pass(time.Minute)
-		c.Holds("no spare is left", c.Exactly(2, c.Nodes))
-		if after := victim.Containers(); len(after) != 1 || after[0].ID != before[0].ID {
-			t.Errorf("got the containers %v, want the original %s", after, before[0].ID)
-		}
-	})
+				c.Kill(victim)
+				if isOnDisk {
+					victim.Wait()
+					victim.WriteTable(c.Rest(victim)[0].CopyTable())
+				}
+				c.Heal()
+				victim.Start()
+				c.Pass(time.Minute)
+
+				c.Holds("no spare is left", c.Exactly(2, c.Nodes))
+				if after := victim.Containers(); len(after) != 1 || after[0].ID != before[0].ID {
+					t.Errorf("got the containers %v, want the original %s", after, before[0].ID)
+				}
+			})
+		})
+	}
 }
 
 func TestSparePreemptsNothing(t *testing.T) {

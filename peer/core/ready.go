@@ -45,6 +45,7 @@ func (c *Core) Begin(now time.Time, stored error) {
 	c.actsSince, c.notReady = now, nil
 	c.noteSyncs(now)
 	c.yieldToStarted(now)
+	c.recallDisplaced(now)
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // In a partition each side replaces the tasks of the other. The replacements have higher epochs, so their records win when the partition
@@ -35,18 +36,36 @@ type reclaims struct {
 }
 
 // yieldToStarted gives up the displaced tasks whose replacements have started. It is called after a boot: no agent has looked after
-// these tasks, and the replacements have served. A new spare does not count: a node whose address changes is silent for a few seconds,
-// and then boots again with its tasks.
+// these tasks, and the replacements have served.
 func (c *Core) yieldToStarted(now time.Time) {
 	maps.DeleteFunc(c.index.Displaced, func(k record.SlotKey, _ *record.Assignment) bool {
 		other := c.index.Slot(k)
-		if other == nil {
-			return true
+		return other == nil || !other.StartedAt.IsZero() && !isNewSpare(other, now)
+	})
+}
+
+// isNewSpare reports whether a, which may be nil, is a spare that yields to the original task even after a boot. A node whose address
+// changes is silent for a few seconds, and then boots again with its tasks.
+func isNewSpare(a *record.Assignment, now time.Time) bool {
+	return a != nil && a.AuctionKind == reason.KindSpare && now.Sub(a.AcceptedAt) < time.Minute
+}
+
+// recallDisplaced finds the tasks that new spares displaced while the previous boot was stopping. Only their containers are left to go by.
+func (c *Core) recallDisplaced(now time.Time) {
+	for i := range c.listing.Containers {
+		container := &c.listing.Containers[i]
+		k := container.Key()
+		other := c.index.Slot(k)
+		if container.State != runtime.Running || c.index.Displaced[k] != nil || !isNewSpare(other, now) || other.Owner() == c.cfg.ID {
+			continue
 		}
 
-		isNewSpare := other.AuctionKind == reason.KindSpare && now.Sub(other.StartedAt) < time.Minute
-		return !other.StartedAt.IsZero() && !isNewSpare
-	})
+		mine := c.attemptOf(container)
+		mine.Health = container.Health
+		if mine.Good() {
+			c.index.Displaced[k] = mine
+		}
+	}
 }
 
 // reclaim decides once about each attempt of this node that another node's record has displaced (l.Displaced), and writes a record with a

@@ -163,18 +163,24 @@ func (c *Core) countFailure(a *record.Assignment, steady bool, now time.Time) {
 
 // adopt writes the record of a slot anew from the labels of its running container, after the table has lost it.
 func (c *Core) adopt(ad action.Adopt, now time.Time) {
-	l := ad.Container.Labels
-	a := &record.Assignment{
-		State: api.Running, Hash: l.TemplateHash, ContainerID: ad.Container.ID, PID: ad.Container.PID,
-		AcceptedAt: ad.Container.StartedAt, StartedAt: ad.Container.StartedAt, Key: ad.Container.Key(),
-	}
+	a := c.attemptOf(&ad.Container)
 	a.SetReason(reason.FromText("found running"))
+	c.log.WithField("task", ad.Container.Labels.Task()).Info("wrote the record of a task from the labels of its container")
+	c.volumes.SettleData(a, now)
+	c.put(a.Record, now)
+}
+
+// attemptOf returns the record that the labels of a running container stand for.
+func (c *Core) attemptOf(container *action.Container) *record.Assignment {
+	l := container.Labels
+	a := &record.Assignment{
+		State: api.Running, Hash: l.TemplateHash, ContainerID: container.ID, PID: container.PID,
+		AcceptedAt: container.StartedAt, StartedAt: container.StartedAt, Key: container.Key(),
+	}
 	a.Stamp.Major = l.Epoch
 	a.Stamp.Mid = string(c.cfg.ID)
 	a.Stamp.Writer = string(c.cfg.ID) + "." + l.Boot
-	c.log.WithField("task", l.Task()).Info("wrote the record of a task from the labels of its container")
-	c.volumes.SettleData(a, now)
-	c.put(a.Record, now)
+	return a
 }
 
 // updateSlot applies change to a copy of this node's record of the attempt with that epoch at slot k, and writes the result if it
