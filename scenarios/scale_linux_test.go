@@ -95,7 +95,7 @@ func measureDeaths(ctx context.Context, b *testing.B, l *lab.Lab) {
 	}
 	must(b, lab.Pause(ctx, scaleWindow))
 	b.Log("the hosts die")
-	var began time.Time
+	var began, lastStart time.Time
 	since := time.Now()
 	must(b, l.KillHosts(ctx, func() { began = time.Now() }, victims...))
 	must(b, lab.Within(ctx, 3*time.Minute, "all tasks run again", func(ctx context.Context) error {
@@ -104,8 +104,14 @@ func measureDeaths(ctx context.Context, b *testing.B, l *lab.Lab) {
 		if err == nil && len(running) != tasks {
 			err = fmt.Errorf("%d do", len(running))
 		}
+		for _, t := range running {
+			if t.StartedAt != nil && t.StartedAt.After(lastStart) {
+				lastStart = *t.StartedAt
+			}
+		}
 		return err
 	}))
+	report(b, lastStart.Sub(began).Seconds(), "last-start-s") // repair-s includes this process's own wait for a core
 	report(b, time.Since(began).Seconds(), "repair-s")
 	must(b, checkStartedOnce(ctx, l, since, tasks, victims))
 }

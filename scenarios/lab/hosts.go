@@ -17,6 +17,12 @@ func (l *Lab) KillHosts(ctx context.Context, began func(), nodes ...*Node) error
 		pids[i] = n.pidsByAPI(ctx)
 	}
 	began()
+
+	// All agents die before anything else happens, since the survivors' reaction to the first death can starve this process.
+	for _, n := range nodes {
+		_ = n.signalIfRunning(syscall.SIGKILL) // endHost repeats it, and reports an error
+	}
+
 	var g errgroup.Group
 	for i, n := range nodes {
 		l.logf("%s: kill the agent and its tasks", n.Name)
