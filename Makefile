@@ -142,8 +142,8 @@ sim: ## simulate clusters in chaos, RUNS=1000 from SEED=0: the same seed, the sa
 	go run ./scenarios/sim/run --runs $(RUNS) --seed $(SEED)
 
 bench: build ## measure: repair, clusters of up to a hundred, jobs beside a plain program and Swarm, a busy machine, idle cost, and the cores
+	GOMEMLIMIT=13GiB go test ./peer -v -run '^TestLargeCluster$$' -timeout 3h -large.nodes 300
 	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 3h ./...
-	go test ./peer -v -run '^TestLargeCluster$$' -timeout 3h -large.nodes 300
 
 docs: ## the generated files: the OpenAPI document, and the pages of commands, Compose keys and metrics
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestOpenAPI$$' ./api/rest
