@@ -43,7 +43,12 @@ func compareCosts(b *testing.B, unit string, c costs) {
 func startBoth(b *testing.B, nodes int, configs [bothBuilds]lab.Config) (ctx context.Context, labs [bothBuilds]*lab.Lab) {
 	ctx = deadline(b, 5*time.Minute)
 	for side, cfg := range configs {
-		_, labs[side] = startLab(b, nodes, cfg)
+		_, labs[side] = newLab(b, cfg)
+		for range nodes { // one at a time, since fifty joins at once time out on two cores
+			_, err := labs[side].AddNode(ctx, cfg.Resources)
+			must(b, err)
+		}
+		must(b, labs[side].AwaitReady(ctx))
 		awaitActing(ctx, b, labs[side])
 	}
 	return ctx, labs
