@@ -5,12 +5,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 )
 
@@ -80,8 +82,15 @@ func (c slowCluster) Jobs(ctx context.Context) ([]api.Job, error) {
 
 func TestCompletionWaitsForAnSSHLogin(t *testing.T) {
 	for address, want := range map[string]string{"ssh://root@n1.test": "web\n:4\n", "http://n1.test:7070": ":4\n"} {
-		line := cobra.ShellCompNoDescRequestCmd + " --api " + address + " stop w"
-		if got := clitest.Waited(t, slowCluster{clitest.ExampleCluster()}, line).Out; got != want {
+		var out strings.Builder
+		synctest.Test(t, func(t *testing.T) {
+			env := clitest.NewEnv(map[string]string{"ORCH_API": address})
+			env.Stdout = &out
+			env.Connect = func([]string, string) (cli.Client, error) { return slowCluster{clitest.ExampleCluster()}, nil }
+			commands.Execute(t.Context(), env, []string{cobra.ShellCompNoDescRequestCmd, "stop", "w"})
+		})
+
+		if got := out.String(); got != want {
 			t.Errorf("%s: got %q, want %q", address, got, want)
 		}
 	}
