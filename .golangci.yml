@@ -105,10 +105,10 @@ linters:
       - path-except: ^peer/core/
         text: in peer/core the time is an argument
         linters: [forbidigo]
-      - path-except: ^peer/volume/
+      - path-except: ^peer/volumes/
         text: package erase deletes
         linters: [forbidigo]
-      - path: ^peer/volume/(erase|volumetest|internal/dirtest)/
+      - path: ^peer/volumes/(erase|volumetest|internal/dirtest)/
         text: package erase deletes
         linters: [forbidigo]
 formatters:

@@ -3,7 +3,7 @@ package bidding
 import (
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // Bounds of [Backoff].

@@ -16,10 +16,10 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/connmgr"
 	"github.com/libp2p/go-libp2p/x/rate"
 
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/pathmtu"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/pathmtu"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"

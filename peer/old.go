@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/relay"
+	"github.com/exitae337/orchestergo/gossip/transport/relay"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/reload"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // An Old is what stays of a node whose agent is reloaded: its connections from and to tasks, and those that it relays.

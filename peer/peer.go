@@ -9,17 +9,17 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/addresses"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
-	"github.com/exitae337/orchestergo/peer/internal/floating"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
 	"github.com/exitae337/orchestergo/peer/internal/monitor"
 	"github.com/exitae337/orchestergo/peer/internal/network"
 	"github.com/exitae337/orchestergo/peer/internal/quarantine"
 	"github.com/exitae337/orchestergo/peer/internal/requests"
 	"github.com/exitae337/orchestergo/peer/internal/state"
-	"github.com/exitae337/orchestergo/peer/internal/storage"
 	"github.com/exitae337/orchestergo/peer/internal/taskexec"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/peer/volumes"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // Config configures a node. Its fields are described in package state.
@@ -28,11 +28,11 @@ type Config = state.Config
 // Peer is one node. It implements [api.Service], and the optional interfaces beside it, through the embedded parts.
 type Peer struct {
 	*requests.Requests
-	*storage.Manager
+	*volumes.Manager
 	*network.Network
 	*monitor.Monitor
 	*taskexec.Executor
-	*floating.Keeper
+	*addresses.Keeper
 
 	ID   api.NodeID
 	Boot string // the id of this run of the agent
@@ -88,11 +88,11 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	transfers := openImages(s, p.Network.Tunnel())
 	p.quarantine = quarantine.New(s)
 	p.Monitor = monitor.New(s, p.Network, p.quarantine, transfers)
-	p.Manager = storage.New(s, p.Network.Tunnel(), p.Monitor)
+	p.Manager = volumes.New(s, p.Network.Tunnel(), p.Monitor)
 	p.loop = loop.New(s, p.Manager, p.Network, transfers)
 	p.loop.BeforeReady = p.Monitor.SampleBeforeBidding
 	p.Executor = taskexec.New(s)
-	p.Keeper = floating.New(s, p.Network.ClosedPorts)
+	p.Keeper = addresses.New(s, p.Network.ClosedPorts)
 	p.Requests = requests.New(s, requests.Parts{
 		Auctioneer: p.loop.Auctioneer, Images: transfers, Monitor: p.Monitor, Network: p.Network, Quarantine: p.quarantine,
 	})
@@ -127,11 +127,11 @@ func (p *Peer) Run(ctx context.Context) error {
 	}
 	switch {
 	case !asked:
-		stopAddresses(floating.Leaves)
+		stopAddresses(addresses.Leaves)
 	case p.old.Load() != nil:
-		stopAddresses(floating.Reloads)
+		stopAddresses(addresses.Reloads)
 	default:
-		stopAddresses(floating.Stops)
+		stopAddresses(addresses.Stops)
 	}
 	p.state.End()
 	work.cancel()

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // The second version listens like the first, and has no health check, but answers the visitors' path with 500.

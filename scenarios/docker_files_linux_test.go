@@ -17,7 +17,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/volume/volumetest"
+	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 )
 
 // library makes FILES files of 4 KB, and then keeps changing one. On its standard error it prints for how many ns it was held up.

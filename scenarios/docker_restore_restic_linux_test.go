@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/volume/volumetest"
+	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 

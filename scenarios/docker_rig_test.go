@@ -28,7 +28,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 

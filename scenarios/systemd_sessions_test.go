@@ -12,7 +12,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/exitae337/orchestergo/peer/volume/volumetest"
+	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage/loadgen"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
 )
 

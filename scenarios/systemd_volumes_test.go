@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/peer/volume/volumetest"
+	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
 )

@@ -11,30 +11,29 @@ import (
 // longest pattern wins.
 var (
 	// No I/O.
-	pauses    = newLayer("pauses", "runtime/timing")
+	pauses    = newLayer("pauses", "runtime/util/timing")
 	paths     = newLayer("paths", "api/urlpath")
 	types     = newLayer("types", "api", "runtime").on(pauses, paths)
 	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/tree", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding").on(types, protocols)
 	core      = newLayer("core", "peer/core/...", "peer/internal/rights").on(auction)
 
-	// I/O that knows nothing of a node. The utilities lie among strangers, since the top level is fixed.
-	utilities = newLayer("utilities", "api/certs", "runtime/atomicfile", "runtime/disk",
-		"runtime/mountinfo", "runtime/oci", "peer/volume/mounts")
-	streams  = newLayer("streams", "api/attach", "api/forward").on(types)
-	httpAPI  = newLayer("HTTP", "api/...").on(streams, utilities)
-	links    = newLayer("links", "gossip/...").on(protocols, utilities)
-	drivers  = newLayer("drivers", "runtime/...").on(types, utilities)
-	transfer = newLayer("volume transfer", "peer/volume/...").on(types, links)
+	// I/O that knows nothing of a node.
+	utilities = newLayer("utilities", "api/certs", "runtime/util/...", "runtime/oci", "peer/volumes/mounts")
+	streams   = newLayer("streams", "api/attach", "api/forward").on(types)
+	httpAPI   = newLayer("HTTP", "api/...").on(streams, utilities)
+	links     = newLayer("links", "gossip/...").on(protocols, utilities)
+	drivers   = newLayer("drivers", "runtime/...").on(types, utilities)
+	transfer  = newLayer("volume transfer", "peer/volumes/...").on(types, links)
 
 	// A node.
 	state    = newLayer("state", "peer/...", "bidding/auctions").on(core, links, streams)
 	loop     = newLayer("loop", "peer/internal/loop").on(state)
-	storage  = newLayer("storage", "peer/internal/storage/...").on(state, transfer)
+	volumes  = newLayer("volumes", "peer/volumes").on(state, transfer)
 	network  = newLayer("network", "peer/internal/network/...").on(state)
 	monitor  = newLayer("monitor", "peer/internal/monitor/...").on(network)
 	requests = newLayer("requests", "peer/internal/requests").on(monitor)
-	node     = newLayer("node", "peer").on(loop, storage, requests)
+	node     = newLayer("node", "peer").on(loop, volumes, requests)
 
 	// Programs. The lab sees nodes only from outside, and the simulator only their core.
 	lab       = newLayer("lab", "scenarios/...").on(httpAPI, auction, links)
@@ -42,7 +41,7 @@ var (
 	commands  = newLayer("commands", "cmd/...").on(node, drivers, lab)
 
 	// Only tests import these packages, and those whose names end in "test".
-	support = newLayer("test support", "api/testkit", "gossip/memnet", "runtime/fake").on(commands, simulator)
+	support = newLayer("test support", "api/testkit", "gossip/transport/memnet", "runtime/fake").on(commands, simulator)
 )
 
 // layers has the layer of each pattern.

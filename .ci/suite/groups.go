@@ -68,7 +68,7 @@ var groups = []group{
 	},
 	{
 		name: "databases", target: "test-all", about: "copies of real databases",
-		owns: func(t test) bool { return t.is("peer/volume/replicate", "TestPrograms") },
+		owns: func(t test) bool { return t.is("peer/volumes/replicate", "TestPrograms") },
 	},
 	{
 		name: "servers", target: "test-all", about: "the proxy of domains with uWSGI, gunicorn and nginx",
@@ -117,9 +117,9 @@ var groups = []group{
 // they do it while the cores have other work.
 var slow = []string{
 	"scenarios/datatest", "peer", "peer/internal/loop", "peer/internal/requests", "peer/internal/monitor", "peer/internal/network",
-	"runtime/fence", "peer/volume/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
-	"gossip/routes", "peer/volume/snapshot", "scenarios/sim",
-	"peer/volume/migrate", "peer/volume/internal/dirsync", "gossip/tunnel", "peer/internal/network/mesh", "peer/internal/images", "runtime",
+	"runtime/fence", "peer/volumes/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
+	"gossip/transport/routes", "peer/volumes/snapshot", "scenarios/sim",
+	"peer/volumes/migrate", "peer/volumes/internal/dirsync", "gossip/transport/tunnel", "peer/internal/network/mesh", "peer/internal/images", "runtime",
 }
 
 // smoke reports whether t is among the few tests of real nodes that make test runs.
@@ -133,7 +133,7 @@ func runsLong(t test) bool {
 		t.is("scenarios/datatest", "TestYear", "TestSeeds", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
 		t.is("peer", "TestClusterThirty", "TestClusterJoinWhilePlacing", "TestClusterRandom", "TestClusterBadLinks") ||
 		t.is("peer/internal/loop", "TestClusterQuietHour", "TestClusterSchedule") ||
-		t.is("peer/volume/snapshot", "TestKilled", "TestKilledAtEachStep")
+		t.is("peer/volumes/snapshot", "TestKilled", "TestKilledAtEachStep")
 }
 
 // slowToLink reports whether make quick leaves t out because of the linker, which takes most of its time. Package commands stays, since
@@ -168,7 +168,7 @@ func raceable(t test) bool {
 		return false
 	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack", "TestNonsenseInASync"):
 		return false // they would run into the time limit of a stream
-	case t.is("peer/volume/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory",
+	case t.is("peer/volumes/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory",
 		"TestViewStandsStill", "TestVerifyAtEachStep"):
 		return false // they take long, and use the store from one goroutine
 	case t.is("cmd/orch/commands", "TestFlagsOfAllCommandsInAnyPlace", "TestCommandsOfTheManual", "TestBadCommandLines"),

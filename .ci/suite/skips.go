@@ -17,7 +17,7 @@ var expectedSkips = []string{
 	`^scenarios TestSoak: .* make soak$`,
 
 	// CI makes an image only of Postgres.
-	`^peer/volume/replicate TestPrograms/(mariadb|redis|sqlite-wal|sqlite-rollback|mmap): this machine has no image `,
+	`^peer/volumes/replicate TestPrograms/(mariadb|redis|sqlite-wal|sqlite-rollback|mmap): this machine has no image `,
 
 	// What a machine of CI may lack, even for root.
 	`^api/rest \S+: no IPv6 on loopback`,

@@ -103,8 +103,8 @@ func TestAffected(t *testing.T) {
 		want    bool
 	}{
 		{carry, "scenarios/docker_replicas_test.go", true},
-		{carry, "peer/volume/migrate/send.go", true},
-		{carry, "peer/volume/migrate/send_test.go", false},
+		{carry, "peer/volumes/migrate/send.go", true},
+		{carry, "peer/volumes/migrate/send_test.go", false},
 		{carry, "scenarios/nat_linux_test.go", false},
 		{carry, "bidding/auction.go", false},
 		{page, "scenarios/e2e/testdata/page.golden", true},

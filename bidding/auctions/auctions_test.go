@@ -21,9 +21,9 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/bidding/auctions"
-	"github.com/exitae337/orchestergo/gossip/memnet"
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 func main() { os.Exit(run()) }

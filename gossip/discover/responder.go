@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (

@@ -22,12 +22,12 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/pathmtu"
-	"github.com/exitae337/orchestergo/gossip/relay"
-	"github.com/exitae337/orchestergo/gossip/routes"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/pathmtu"
+	"github.com/exitae337/orchestergo/gossip/transport/relay"
+	"github.com/exitae337/orchestergo/gossip/transport/routes"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // gossipLabel is the same for all clusters. The key separates them: with a wrong key a node can

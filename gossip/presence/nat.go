@@ -15,9 +15,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/relay"
-	"github.com/exitae337/orchestergo/gossip/routes"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/relay"
+	"github.com/exitae337/orchestergo/gossip/transport/routes"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // pingInterval is the time between pings of a member that Serf has declared failed but that still answers.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip/memnet"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 )
 
 // Two nodes hear nothing of a third one for a moment. The one whose timers were late pings it once

@@ -18,8 +18,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 )
 
 func TestProfiles(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 )
 
 // Each node watches the pulses of its two neighbours in the ring of IDs. If one misses a beat, silence.go finds out whether it is silent.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/memnet"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 )
 
 // startSim starts the named node on a simulated network, in virtual time. Its key, and so its ID, is

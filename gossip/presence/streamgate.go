@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/exitae337/orchestergo/gossip/pathmtu"
-	"github.com/exitae337/orchestergo/gossip/relay"
+	"github.com/exitae337/orchestergo/gossip/transport/pathmtu"
+	"github.com/exitae337/orchestergo/gossip/transport/relay"
 )
 
 // Anybody can connect to the gossip port. memberlist reads the whole first message of a stream, up

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/routes"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/routes"
 )
 
 // transport is memberlist's transport on real sockets. It shields memberlist from senders without the key (see streamGate), gives the router

@@ -13,7 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // isolatedScore is the health score of Serf at which a node may be cut off. A node that is cut off

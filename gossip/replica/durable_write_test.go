@@ -15,8 +15,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p/p2ptest"
 )
 
 func TestReplicateCountsDisks(t *testing.T) {

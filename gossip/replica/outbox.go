@@ -10,7 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/tree"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // outbox holds the records that wait to be pushed to one peer, only the newest version of each key.

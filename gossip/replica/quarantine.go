@@ -14,7 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // Quarantine is a file of records that a node took out of its table after a long absence, because they may have

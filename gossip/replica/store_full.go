@@ -10,7 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // A store survives a full disk in two steps. Its file has a reserve: preallocated space that no other program can

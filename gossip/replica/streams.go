@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 )
 
 // Limits of what peers can make this node do at once. A frame takes up to wire.MaxFrame of memory

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // Load reads the backup in the file at path. Its errors leave out the path.

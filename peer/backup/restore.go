@@ -13,7 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // Restore makes a new cluster of b in the data directory at path, which must be empty or missing, and returns its id. If it fails,

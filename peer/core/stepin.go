@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // askTime is how long a node may take to ask the higher ranks whether they coordinate a job. It asks all of them if need be, since any of

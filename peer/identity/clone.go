@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // Files by which a clone of a machine is told from the machine.

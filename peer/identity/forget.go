@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/exitae337/orchestergo/peer/volume/mounts"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // Forget takes the node out of its cluster, and overwrites the cluster's files on the disk. Only the node's key and the notes about

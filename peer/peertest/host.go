@@ -19,7 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/transport"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/memnet"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 )
 
 // Mute has the agent stop asking and answering other nodes, or do so again. Its gossip goes on.

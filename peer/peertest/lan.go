@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/addresses/lan"
 	"github.com/exitae337/orchestergo/peer/core/addresses"
-	"github.com/exitae337/orchestergo/peer/lan"
 )
 
 // Subnet is that of all machines of a [LAN].

@@ -15,7 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // VolumeEngine is the container engine of a machine. Its containers run nothing, and its volumes are directories, which it treats as

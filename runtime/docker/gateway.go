@@ -27,7 +27,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/runtime/gateway"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (

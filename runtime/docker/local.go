@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // statTime bounds how long to wait for a file system. If the server behind it is gone, it

@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/exitae337/orchestergo/runtime/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // Container says how to freeze or kill a container: through the first of V2, V1 and Engine that is not "".

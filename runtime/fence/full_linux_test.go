@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // A lease is renewed, and a new process takes over, although no file can be made.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // lastFile is the name of the file, in the folder with the leases, that has the process ID of the fence process that was started last.

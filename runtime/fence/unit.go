@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/exitae337/orchestergo/runtime/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // leaveUnit moves this process out of the agent's systemd service, if it is in one. systemctl kill signals all processes in the

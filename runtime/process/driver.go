@@ -17,8 +17,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/disk"
 	"github.com/exitae337/orchestergo/runtime/internal/health"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // killWait is how long List waits for the last processes of an attempt to die. SIGKILL

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // logLimit says when the oldest output of an attempt is dropped. The sizes are in bytes on the

@@ -15,7 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // dirVariable is the variable by which every process of an attempt names its directory.

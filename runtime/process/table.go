@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // Reading the process table takes longer the more processes there are. So the driver pauses

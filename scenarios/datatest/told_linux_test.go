@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/volume/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
 )
 
 // These tests compare what users are told about data with what happens.

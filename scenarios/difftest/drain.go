@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // A drainer lets concurrent seeds share their drains. A drain affects every project on the node, so it only begins when all seeds that

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // The shortest and the longest pause between two checks of a condition. A check that takes

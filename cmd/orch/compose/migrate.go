@@ -14,7 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/volume/mounts"
+	"github.com/exitae337/orchestergo/peer/volumes/mounts"
 )
 
 // copiesKey is the key with which a service or a volume asks for a number of replicas of its data.

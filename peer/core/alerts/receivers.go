@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/notices"
+	"github.com/exitae337/orchestergo/peer/core/notifications"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -16,7 +16,7 @@ const receiverGrace = 5 * time.Minute
 // aboutReceivers returns an alert for each receiver that takes no calls. Nobody would notice that otherwise, until an alert is missed.
 func aboutReceivers(w *world.World) (out []api.Alert) {
 	for _, r := range w.Index.SortedReceivers() {
-		if since := notices.FailingSince(w, r); !r.Off && !since.IsZero() && hasLasted(w, since, receiverGrace) {
+		if since := notifications.FailingSince(w, r); !r.Off && !since.IsZero() && hasLasted(w, since, receiverGrace) {
 			out = append(out, api.Alert{
 				ID: ID(api.AlertReceiverDown, r.Name), Kind: api.AlertReceiverDown, About: "receiver " + r.Name, Since: since,
 				Message: reason.New(reason.ReceiverFails, r.Name, r.Host).String(), Command: fmt.Sprintf(reason.RunNotifyTest, r.Name),

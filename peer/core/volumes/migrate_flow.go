@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // migrationFlow returns the flow of one try to migrate a volume group. After a failure it sets the time of the next try, with backoff.

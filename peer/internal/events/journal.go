@@ -11,8 +11,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/internal/logfiles"
-	"github.com/exitae337/orchestergo/runtime/disk"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // Limits of the events on disk.

@@ -18,7 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/gossip/memnet"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // A Dir is the directory of one log. Calls of Append must not overlap; the other methods are safe for concurrent use.

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // Timing of the checks for twins: other agents with this node's key, as after a machine or its data directory was cloned.

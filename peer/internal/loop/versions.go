@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // The directory identity.Replaced has the earlier versions of jobs, one file for each job. The table has the last one of them too, so

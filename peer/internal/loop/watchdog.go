@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // A node whose loop hangs still looks alive to all others, so the watchdog ends the process. It does not do that if the node is only

@@ -16,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // variedFile is the file in the data directory that says since when the members have run different versions, in RFC 3339. It exists only

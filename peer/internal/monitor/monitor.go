@@ -18,17 +18,17 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/internal/images"
-	"github.com/exitae337/orchestergo/peer/internal/monitor/notifier"
 	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 	"github.com/exitae337/orchestergo/peer/internal/network"
 	"github.com/exitae337/orchestergo/peer/internal/quarantine"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/notifications"
 )
 
 // A Monitor knows what needs attention. It implements [api.Alerter], [api.Notifier] and [api.StatsReader].
 type Monitor struct {
-	*notifier.Notifier
+	*notifications.Notifier
 
 	state      *state.State
 	cfg        *state.Config // that of state
@@ -55,7 +55,7 @@ func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *ima
 		state: s, cfg: &s.Config, network: n, quarantine: q, images: newImageSearch(s, transfers),
 		reports: newReports(s), informed: make(chan struct{}),
 	}
-	m.Notifier = notifier.New(s, m.Alerts)
+	m.Notifier = notifications.New(s, m.Alerts)
 	m.tasks = stats.NewMeter(m.measureTasks)
 	_, _ = m.meter.read(time.Now()) // the first mean begins here; where it fails, so do later ones
 	rpc.Report.Handle(s.RPC, m.serveReport)

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/notices"
+	"github.com/exitae337/orchestergo/peer/core/notifications"
 	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
@@ -82,7 +82,7 @@ func addHook(c *peertest.Cluster) (h *hook, ranked []*peertest.Node) {
 	h = &hook{}
 	c.Reconfigure(func(n *peertest.Node, cfg *peer.Config) { cfg.Webhooks = hookLink{h, n} })
 	c.Did(c.Nodes[0].Agent.AddReceiver(c.T.Context(), api.ReceiverRequest{URL: hookURL}))
-	for _, id := range notices.Ranks(c.Nodes[0].Agent.State().View()) {
+	for _, id := range notifications.Ranks(c.Nodes[0].Agent.State().View()) {
 		ranked = append(ranked, c.ByID(id))
 	}
 	return h, ranked

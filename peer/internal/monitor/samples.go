@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // The use is sampled often while a task is new, since it grows most then, and seldom otherwise. The pause is a multiple of the time

@@ -18,7 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // Two parts enforce the networks of jobs, both on the client's node: the mesh for all that goes to a service, and the driver's filter for

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/domains"
 )

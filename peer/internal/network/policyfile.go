@@ -9,8 +9,8 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // In an isolated cluster a node has its policy in a file too. Old agents, which have no table, follow it. The next agent finds the

@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/reload"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // This file has the steps by which connections pass from an agent to its successor. Package reload gives their order.

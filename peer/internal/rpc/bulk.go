@@ -4,8 +4,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 )
 
 // Logs and commands can fill a link. Across NAT the main connection carries gossip, which must not wait behind them, so there they take the

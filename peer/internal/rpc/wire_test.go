@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/addresses"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/notices"
+	"github.com/exitae337/orchestergo/peer/core/notifications"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
@@ -113,9 +113,9 @@ func samples() []sample {
 			},
 		}}),
 		of(rpc.PreparePath, rpc.PathRequest{Path: "/srv", Create: true}, api.NodePath{Found: api.PathEmpty}),
-		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notices.Warm}),
+		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notifications.Warm}),
 		of(rpc.CallReceiver, rpc.CallReceiverRequest{Receiver: "ntfy", Incarnation: 7, Others: 3,
-			Items: []notices.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true,
+			Items: []notifications.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true,
 				Reminder: true, Partly: true, Lasted: 4, SeenBy: "n1"}}},
 			rpc.CallReceiverResponse{Failure: "no", TooMany: true, Rejected: true, Pause: 5, Unanswered: true}),
 		of(rpc.Rebalance, rpc.RebalanceRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, To: "n", Why: "better"},

@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // reserve is how many bytes a [File] leaves free on its disk.

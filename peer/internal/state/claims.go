@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // Labels say which node a container belongs to. But docker commit gives an image the labels of a

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime/disk"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // diskEvery is how often a node checks how much room its disk has.

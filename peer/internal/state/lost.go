@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // lossEvery is how often a node that has lost its table checks whether it has one again.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // Task is a running task with a health check.

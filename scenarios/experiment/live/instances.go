@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 )
 

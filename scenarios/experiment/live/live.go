@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 	"github.com/exitae337/orchestergo/scenarios/lab"

@@ -23,9 +23,9 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/peer/addresses/lan"
 	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/peer/lan"
 	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // announce announces the node by mDNS on the local network until ctx ends, if --discover is set. After a failure it tries again in a

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/reload"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // startupTime is how long after its start the agent returns free memory to the system. A node needs more memory while it first meets

@@ -21,9 +21,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
-	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/peer/lan"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/peer/addresses/lan"
 )
 
 // The default ports for gossip and for all other traffic between nodes. They differ from those of Swarm, Nomad, Consul and

@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // A File is the path of the file with a user's contexts. It is "" for a user without a home directory.

@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // restartTimeout is how long the agent on this machine may take to answer again after systemctl restart.

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
-	"github.com/exitae337/orchestergo/peer/volume/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
 )
 
 // checkData says what the deployment would do to data, and fails if a service would start on other data than its newest.

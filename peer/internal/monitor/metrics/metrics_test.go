@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/internal/monitor/metrics"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // wantSeries checks the lines of a set that are no comments, and that each of the families is among them.

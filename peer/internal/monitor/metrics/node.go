@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
-	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // Node is what only one node knows.

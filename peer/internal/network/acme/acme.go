@@ -23,7 +23,7 @@ import (
 	acmez "github.com/mholt/acmez/v3/acme"
 
 	"github.com/exitae337/orchestergo/peer/internal/retryafter"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (

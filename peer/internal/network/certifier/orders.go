@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/network/acme"
 	"github.com/exitae337/orchestergo/peer/internal/state"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (

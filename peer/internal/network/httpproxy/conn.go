@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // A listener gives an http.Server the connections that somebody else has accepted.

@@ -36,7 +36,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/fairlimit"
+	"github.com/exitae337/orchestergo/gossip/transport/fairlimit"
 	"github.com/exitae337/orchestergo/peer/internal/network/htpasswd"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // maxStrangers is how many connections and queries may wait until their task is known.

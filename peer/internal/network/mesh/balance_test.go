@@ -14,7 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 )
 
 // A pipeEnd is one end of a TCP connection in memory. Writes do not wait for the reader.

@@ -15,7 +15,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/fairlimit"
+	"github.com/exitae337/orchestergo/gossip/transport/fairlimit"
 )
 
 const (

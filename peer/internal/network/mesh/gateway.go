@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // gatewayTimeout is how long tasks wait for a gateway that the engine cannot run. Then they start without one.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // listen opens and closes listeners so that they match the endpoints of p. Those that stay are left alone, with

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/fairlimit"
+	"github.com/exitae337/orchestergo/gossip/transport/fairlimit"
 	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
-	"github.com/exitae337/orchestergo/runtime/timing"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // All datagrams of one sender (an address and port) form a session with one task, as long as that is ready.

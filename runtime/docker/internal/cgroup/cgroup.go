@@ -14,7 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // ErrNotSeen says that the container has ended, or that its cgroup is hidden from this process, as from an agent in a container.

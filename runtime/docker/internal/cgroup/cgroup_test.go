@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/cgroup"
-	"github.com/exitae337/orchestergo/runtime/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 const (

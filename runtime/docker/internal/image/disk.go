@@ -9,9 +9,9 @@ import (
 
 	"github.com/docker/docker/api/types/system"
 
-	"github.com/exitae337/orchestergo/runtime/disk"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
-	"github.com/exitae337/orchestergo/runtime/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // With the containerd image store, images are in the root directory of containerd. That is inside the engine's data-root only

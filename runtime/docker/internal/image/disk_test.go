@@ -8,7 +8,7 @@ import (
 	"github.com/docker/docker/api/types/system"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/runtime/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 func TestImageDir(t *testing.T) {

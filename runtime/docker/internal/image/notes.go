@@ -12,8 +12,8 @@ import (
 
 	imagetypes "github.com/docker/docker/api/types/image"
 
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
 // An engine does not know who has pulled an image. So this agent notes in a file which images came

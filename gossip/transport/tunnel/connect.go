@@ -1,0 +1,348 @@
+package tunnel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	"golang.org/x/sync/singleflight"
+
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/wire"
+)
+
+const (
+	connectTimeout = 5 * time.Second  // for establishing a data connection, even if nobody waits for it any more
+	helloTimeout   = time.Second      // for the response to a hello on an existing connection that the peer may have lost
+	recheckTimeout = 2 * time.Second  // for the response to a liveness check after the nodes have connected anew, beside four round trips
+	aliveTimeout   = 10 * time.Second // for the response to a liveness check; more than a slow, saturated link needs
+)
+
+var errClosed = errors.New("this node is about to stop")
+
+var frameLimits = wire.Limits{Bytes: 4 << 10, Elements: 64}
+
+// hello is the first message on a data connection. It proves which node owns the data host that has dialled: the
+// node's key has made the signature, and the data host's key has authenticated the connection.
+type hello struct {
+	Node      string `json:"node"`
+	Signature []byte `json:"signature"` // of the node's key, see signed
+}
+
+// signed returns the message that a node signs to claim the data host with the ID data.
+func signed(data peer.ID) []byte { return []byte("orch data host " + data.String()) }
+
+func newHello(node host.Host, data peer.ID) (hello, error) {
+	key := node.Peerstore().PrivKey(node.ID())
+	if key == nil {
+		return hello{}, errors.New("the main host has no key")
+	}
+	signature, err := key.Sign(signed(data))
+	return hello{Node: node.ID().String(), Signature: signature}, err
+}
+
+// verify returns the node to which the host with the ID data belongs.
+func (h hello) verify(data peer.ID) (peer.ID, error) {
+	node, err := peer.Decode(h.Node)
+	if err != nil {
+		return "", fmt.Errorf("node id %.80q: %w", h.Node, err)
+	}
+	key, err := node.ExtractPublicKey()
+	if err != nil {
+		return "", fmt.Errorf("key of %s: %w", node, err)
+	}
+	if ok, err := key.Verify(signed(data), h.Signature); err != nil || !ok {
+		return "", errors.Join(fmt.Errorf("%s did not sign for %s", node, data), err)
+	}
+	return node, nil
+}
+
+// helloResponse is the response to a hello. Error says why the connection is refused, or is empty.
+type helloResponse struct {
+	Error string `json:"error,omitempty"`
+}
+
+// callResponse is the response to a request for a data connection. Error says why the responder could not dial.
+type callResponse struct {
+	Connected bool   `json:"connected,omitempty"` // the responder has dialled; otherwise the requester should
+	Error     string `json:"error,omitempty"`
+}
+
+// connect returns the data connection with a node. If there is none, it makes one. Several calls at
+// once share the attempt, which goes on when ctx ends.
+func (t *Tunnel) connect(ctx context.Context, node peer.ID) (network.Conn, error) {
+	if c := t.connection(node); c != nil {
+		return c, nil
+	}
+	if err := t.shareAttempt(ctx, &t.establishing, node, t.establish); err != nil {
+		return nil, err
+	}
+	if c := t.connection(node); c != nil {
+		return c, nil
+	}
+	return nil, errors.New("the data connection broke at once")
+}
+
+// shareAttempt runs attempt once for all concurrent callers with the same node. It returns when ctx ends, while
+// the attempt goes on.
+func (t *Tunnel) shareAttempt(
+	ctx context.Context, attempts *singleflight.Group, node peer.ID, attempt func(context.Context, peer.ID) error,
+) error {
+	done := attempts.DoChan(string(node), func() (any, error) {
+		if !t.begin() {
+			return nil, errClosed
+		}
+		defer t.work.Done()
+		ctx, cancel := context.WithTimeout(t.ctx, connectTimeout)
+		defer cancel()
+		return nil, attempt(ctx, node)
+	})
+	select {
+	case r := <-done:
+		return r.Err
+	case <-ctx.Done():
+		return fmt.Errorf("no data connection in time: %w", context.Cause(ctx))
+	}
+}
+
+// connection returns the data connection with a node, or nil if there is none.
+func (t *Tunnel) connection(node peer.ID) network.Conn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c := t.conns[node]; c != nil && !c.IsClosed() {
+		return c
+	}
+	delete(t.conns, node)
+	return nil
+}
+
+// hostOf returns the local host of a data connection: the data host if this node has dialled it, otherwise the
+// main host.
+func (t *Tunnel) hostOf(c network.Conn) host.Host {
+	if c.LocalPeer() == t.data.ID() {
+		return t.data
+	}
+	return t.main
+}
+
+func noDial(ctx context.Context) context.Context {
+	return network.WithNoDial(ctx, "only links and gossip make connections")
+}
+
+// establish makes a data connection with a node. It asks that node first, which dials if it dialled the main
+// connection too; otherwise this node dials.
+func (t *Tunnel) establish(ctx context.Context, node peer.ID) error {
+	var answer callResponse
+	err := p2p.Request(noDial(ctx), t.main, node, callProtocol, frameLimits, struct{}{}, &answer)
+	if err != nil {
+		return fmt.Errorf("ask for a data connection: %w", err)
+	}
+	if answer.Connected {
+		return nil
+	}
+	if err := t.shareAttempt(ctx, &t.dialling, node, t.dial); err != nil {
+		if answer.Error != "" {
+			err = fmt.Errorf("%w; the other node could not either: %.200s", err, answer.Error)
+		}
+		return fmt.Errorf("make a data connection: %w", err)
+	}
+	return nil
+}
+
+// serveCall serves a peer's request for a data connection. This node dials if it dialled the main connection;
+// otherwise it leaves that to the peer.
+func (t *Tunnel) serveCall(ctx context.Context, s *p2p.Stream) error {
+	if err := s.Receive(&struct{}{}); err != nil {
+		return err
+	}
+	node := s.Conn().RemotePeer()
+	if t.addressOf(node) == nil {
+		return s.Send(callResponse{})
+	}
+	if err := t.shareAttempt(ctx, &t.dialling, node, t.dial); err != nil {
+		return s.Send(callResponse{Error: err.Error()})
+	}
+	return s.Send(callResponse{Connected: true})
+}
+
+// addressOf returns the address at which this node has dialled the main connection with another, or
+// nil if the other has dialled.
+func (t *Tunnel) addressOf(node peer.ID) ma.Multiaddr {
+	for _, c := range t.main.Network().ConnsToPeer(node) {
+		if c.Stat().Direction == network.DirOutbound {
+			return c.RemoteMultiaddr()
+		}
+	}
+	return nil
+}
+
+// dial connects this node's data host to the main host of a node, for either node's sake.
+func (t *Tunnel) dial(ctx context.Context, node peer.ID) error {
+	// A connection may exist that the other node does not know of. Perhaps it does by now, or the connection has
+	// broken and only the other side has noticed.
+	if t.data.Network().Connectedness(node) == network.Connected {
+		greetCtx, cancel := context.WithTimeout(ctx, helloTimeout)
+		defer cancel()
+		if t.sendHello(greetCtx, node) == nil {
+			return nil
+		}
+		for _, c := range t.data.Network().ConnsToPeer(node) {
+			if !c.IsClosed() { // a retired one may lead to another agent
+				_ = c.Close()
+			}
+		}
+	}
+	address := t.addressOf(node)
+	if address == nil {
+		return errors.New("this node did not dial the main connection, so it may not reach the other")
+	}
+	t.data.Peerstore().ClearAddrs(node) // the route of the main connection may have changed
+	if err := p2p.Redial(ctx, t.data, peer.AddrInfo{ID: node, Addrs: []ma.Multiaddr{address}}); err != nil {
+		return err
+	}
+	return t.sendHello(ctx, node)
+}
+
+// sendHello proves to a node, on the data host's connection with it, that the data host belongs to this node. From
+// then on, both sides use the connection.
+func (t *Tunnel) sendHello(ctx context.Context, node peer.ID) error {
+	var answer helloResponse
+	if err := p2p.Request(noDial(ctx), t.data, node, helloProtocol, frameLimits, t.hello, &answer); err != nil {
+		return fmt.Errorf("say hello: %w", err)
+	}
+	if answer.Error != "" {
+		return fmt.Errorf("the other node refuses the connection: %.200s", answer.Error)
+	}
+	conns := t.data.Network().ConnsToPeer(node)
+	if len(conns) == 0 {
+		return errors.New("the connection broke at once")
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.conns[node] = conns[len(conns)-1] // the newest
+	return nil
+}
+
+// serveHello serves a hello on a data connection. From the node that has dialled, it is the proof of who owns the
+// data host. From the other node, whose ID libp2p has checked, it is only a liveness check.
+func (t *Tunnel) serveHello(_ context.Context, s *p2p.Stream) error {
+	var h hello
+	if err := s.Receive(&h); err != nil {
+		return err
+	}
+	if t.hostOf(s.Conn()) == t.data {
+		return s.Send(helloResponse{})
+	}
+	data := s.Conn().RemotePeer()
+	node, err := h.verify(data)
+	if err == nil && !p2p.IsData(data) {
+		err = errors.New("this is no data connection")
+	}
+	if err != nil {
+		return s.Send(helloResponse{Error: err.Error()})
+	}
+	t.mu.Lock()
+	if !t.closed && !s.Conn().IsClosed() { // else forget may have been called already
+		t.owners[data] = node
+		t.conns[node] = s.Conn()
+	}
+	t.mu.Unlock()
+	t.retireOlder(node, s.Conn())
+	return s.Send(helloResponse{})
+}
+
+// admit returns the node that has opened a stream on the data connection c, or false if the stream is not to be served. A clone closes c,
+// since that node takes it for the way to the original for as long as it is open.
+func (t *Tunnel) admit(c network.Conn) (peer.ID, bool) {
+	if t.cfg.IsClone != nil && t.cfg.IsClone() {
+		_ = c.Close()
+		return "", false
+	}
+	if t.hostOf(c) == t.data {
+		return c.RemotePeer(), true
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	node, ok := t.owners[c.RemotePeer()]
+	return node, ok
+}
+
+// forget drops the owner of a peer's data host once the main host has no connection with that host any more.
+func (t *Tunnel) forget(n network.Network, c network.Conn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if data := c.RemotePeer(); len(n.ConnsToPeer(data)) == 0 {
+		delete(t.owners, data)
+	}
+}
+
+// crossesNAT reports whether a connection is relayed, or has one end in a private network and one on the internet.
+func crossesNAT(c network.Conn) bool {
+	return p2p.RelayOf(c) != "" || p2p.IsPrivate(p2p.AddrOf(c.LocalMultiaddr())) && p2p.IsPublic(p2p.AddrOf(c.RemoteMultiaddr()))
+}
+
+// hasMoved reports whether a new main connection calls for a new data connection: it takes another route, or crosses NAT, where the router
+// may have a new address and the relay a successor. That alone is no reason to cut the streams of a node of 0.4.0, which cannot retire a
+// connection.
+func (t *Tunnel) hasMoved(data, main network.Conn) bool {
+	return p2p.RelayOf(data) != p2p.RelayOf(main) || crossesNAT(main) && t.canRetire(data)
+}
+
+// followMain is called when the main host has a new connection. It retires a data connection whose route may have moved. Across NAT it also
+// checks one that stays, and makes a missing one at once: that takes a dozen round trips, for which callers do not wait.
+func (t *Tunnel) followMain(_ network.Network, main network.Conn) {
+	node := main.RemotePeer()
+	if p2p.IsData(node) {
+		return
+	}
+	if data := t.connection(node); data != nil && t.hasMoved(data, main) {
+		t.retireBothEnds(node, data)
+	}
+	if !crossesNAT(main) || !t.begin() {
+		return
+	}
+	stays := t.connection(node)
+	go func() {
+		defer t.work.Done()
+		if stays != nil {
+			t.closeIfDead(stays, t.recheckTime(node))
+		}
+		if main.Stat().Direction == network.DirOutbound {
+			_, _ = t.connect(t.ctx, node) // after a failure it is made when it is needed
+		}
+	}()
+}
+
+// recheckTime returns how long a data connection with a node may take to answer, by a round trip on the main connection.
+func (t *Tunnel) recheckTime(node peer.ID) time.Duration {
+	ctx, cancel := context.WithTimeout(t.ctx, aliveTimeout)
+	defer cancel()
+	began := time.Now()
+	_ = p2p.Request(noDial(ctx), t.main, node, helloProtocol, frameLimits, hello{}, &helloResponse{}) // only to time it
+	return min(recheckTimeout+4*time.Since(began), aliveTimeout)
+}
+
+// closeIfDead closes a data connection that fails a liveness check within that time. After a partition, TCP retransmits
+// more and more rarely, and libp2p needs up to 40 s to notice.
+func (t *Tunnel) closeIfDead(c network.Conn, within time.Duration) {
+	if !t.begin() {
+		return
+	}
+	defer t.work.Done()
+	_, _, _ = t.checking.Do(c.ID()+within.String(), func() (any, error) {
+		ctx, cancel := context.WithTimeout(t.ctx, within)
+		defer cancel()
+		err := p2p.Request(noDial(ctx), t.hostOf(c), c.RemotePeer(), helloProtocol, frameLimits, t.hello, &helloResponse{})
+		if err != nil && t.ctx.Err() == nil && !c.IsClosed() {
+			t.cfg.Log.WithError(err).WithField("peer", c.RemotePeer()).
+				Warn("the data connection with a node does not answer: it is closed, and made again when it is needed")
+			_ = c.Close()
+		}
+		return nil, nil
+	})
+}

@@ -1,0 +1,91 @@
+package volumes
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+const (
+	restoreWait = 24 * time.Hour   // for the data of a large volume
+	undoWait    = 30 * time.Second // to remove a volume that has not got its data
+)
+
+// addSnapshots asks the nodes with replicas of a volume which snapshots they can restore, and adds these to the replicas among all.
+func (m *Manager) addSnapshots(ctx context.Context, name string, all []api.VolumeCopy) {
+	if !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Copy }) {
+		return
+	}
+	told := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
+	for i := range all {
+		for _, t := range told {
+			if v := &all[i]; v.Copy && v.Node == t.Node {
+				v.Past = t.Past
+			}
+		}
+	}
+}
+
+// restoreVolume makes a new volume from a snapshot that a replica of another volume keeps.
+func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	copies, err := m.Volume(ctx, v.From)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := m.Volume(ctx, v.Name); api.CodeOf(err) != api.VolumeNotFound {
+		if err == nil {
+			err = api.Errorf(api.VolumeDiffers, "there is a volume %s already: choose another name", v.Name)
+		}
+		return nil, err
+	}
+	if v.Node != "" {
+		on, err := m.node(v.Node)
+		if err != nil {
+			return nil, err
+		}
+		copies = slices.DeleteFunc(copies, func(c api.VolumeCopy) bool { return c.Node != on.ID })
+	}
+	from, at, oldest := status.SnapshotAt(copies, v.At)
+	if from == "" {
+		return nil, noSnapshot(v, copies, oldest)
+	}
+	req := rpc.RestoreVolumeRequest{From: []string{v.From}, Volume: &api.Volume{Source: v.Name}, At: at}
+	if _, err := rpc.RestoreVolume.Allow(restoreWait).Call(ctx, m.state.RPC, from, req); err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
+		defer cancel()
+		_, undo := m.state.WriteRecords(ctx, "volume "+v.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+			return c.Volumes().WithdrawVolume(v.Name, now)
+		})
+		if undo != nil {
+			m.log.WithError(undo).WithField("volume", v.Name).Warn("a volume that has not got its data stays: orch volume rm removes it")
+		}
+		return nil, err
+	}
+	made, err := m.Volume(ctx, v.Name)
+	for i := range made {
+		made[i].Shows = &at
+	}
+	return made, err
+}
+
+// noSnapshot returns the error that no node has a snapshot for the time that v names. Oldest is the time of the oldest one, or zero.
+func noSnapshot(v api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
+	if !oldest.IsZero() {
+		return api.Errorf(api.VolumeNotFound, "the copies of %s remember nothing before %s", v.From, oldest.UTC().Format(time.RFC3339)).
+			WithHint("orch volume history %s", v.From)
+	}
+	err := api.Errorf(api.VolumeNotFound, "there is no copy of volume %s that could be restored", v.From)
+	for _, c := range copies {
+		if len(c.Jobs) > 0 && !c.Copy {
+			return err.WithHint("orch update %s --copies 1 keeps one, and its earlier moments from then on", c.Jobs[0])
+		}
+	}
+	return err
+}

@@ -1,0 +1,157 @@
+package volumes
+
+import (
+	"context"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// BidFacts returns those facts for a bid that are about data. It may ask the engine, so the core must not be locked.
+func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts {
+	here := core.LocalFacts{Volumes: m.hasVolumes(ctx, m.state.Drivers[call.Job.Driver], call)}
+	if name := m.missingReplica(ctx, call); name != "" {
+		here.Seen.Incomplete = []string{name}
+	}
+	here.Seen.Empty = m.unfilledVolumes(ctx, call)
+	here.Found, here.Seen.Writers = m.foundVolumes(ctx, call)
+	return here
+}
+
+// hasVolumes counts the named volumes of a job that the engine has although the table does not know them. After the table was lost,
+// replicas do not count: their primaries are on other nodes.
+func (m *Manager) hasVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
+	d, ok := driver.(runtime.VolumeDriver)
+	if !ok || len(call.Job.Volumes) == 0 {
+		return 0
+	}
+	var names []string
+	var tableLost bool
+	m.state.Read(func(c *core.Core) { names, tableLost = c.NewVolumes(call), c.TableLoss() != nil })
+	if len(names) == 0 {
+		return 0
+	}
+	lost, err := d.LostVolumes(ctx, names)
+	if err != nil {
+		return 0
+	}
+	return len(slices.DeleteFunc(names, func(name string) bool {
+		return slices.Contains(lost, name) || tableLost && m.isReplica(ctx, name)
+	}))
+}
+
+// missingReplica returns "" if this node has a whole replica of each volume that some slot of a call for bids would read. Otherwise it
+// returns the name of a volume that is missing.
+func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) (name string) {
+	for _, slot := range call.Slots {
+		name = ""
+		for _, volume := range call.Job.CopiesRead(slot) {
+			if !m.canCopy {
+				return volume
+			}
+			if !m.isReplica(ctx, volume) || m.checkFollows(ctx, volume) != nil {
+				name = volume
+			}
+		}
+		if name == "" {
+			break
+		}
+	}
+	return name
+}
+
+// isReplica reports whether a named volume of the engine is a whole replica of one on another node.
+func (m *Manager) isReplica(ctx context.Context, name string) bool {
+	if !m.canCopy {
+		return false
+	}
+	at, err := m.replicator.SnapshotTime(ctx, []string{name})
+	return err == nil && !at.IsZero()
+}
+
+// unfilledVolumes lists the volumes that were taken empty and still have no file, although a slot of the call had data in them.
+// Directories do not count: the engine copies those of an image into an empty volume.
+func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) (names []string) {
+	if len(call.Job.Volumes) == 0 {
+		return nil
+	}
+	for _, name := range state.Get(m.state, func(c *core.Core) []string { return c.Volumes().ToBeFilled(call) }) {
+		d := state.DriverWith[runtime.VolumeDriver](m.state)
+		has, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
+		if err != nil || has == volumes.NoData || has == volumes.SomeData && m.hasNoFile(ctx, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// foundVolumes returns what an earlier cluster has left on this node of the volumes in a call for bids. The caller sets their engine.
+// Writers has the containers that still run with them.
+func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bidding.Found, writers map[string]string) {
+	if len(call.Job.Volumes) == 0 {
+		return nil, nil
+	}
+	var names []string
+	var tableLost bool
+	m.state.Read(func(c *core.Core) {
+		names = c.Volumes().Unrecorded(call)
+		tableLost = c.TableLoss() != nil
+	})
+	writers = map[string]string{}
+	for _, name := range names {
+		f, _ := m.find(ctx, name, lookedForBid)              // after an error, the inspector asks again
+		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
+			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
+		}
+		if f.Writer != "" && !tableLost { // else it is a task of this cluster, which ends when its job is created again
+			writers[name] = f.Writer
+		}
+	}
+	return out, writers
+}
+
+// RefuseAward returns the refusal of an award whose tasks would mount data of another cluster, or nil. So they wait, and do not fail
+// again and again. A bid has no time to ask the engine.
+func (m *Manager) RefuseAward(ctx context.Context, job string, aw bidding.Award) *api.Refusal {
+	j := state.Get(m.state, func(c *core.Core) *record.Job { return c.Job(job) })
+	if j == nil || len(j.Spec.Volumes) == 0 {
+		return nil
+	}
+	var mounts []api.Volume
+	for _, s := range aw.Slots {
+		mounts = append(mounts, j.Spec.Access().For(s.Slot).Volumes...)
+	}
+	ctx, cancel := context.WithTimeout(ctx, bidding.AwardTimeout/4)
+	defer cancel()
+	why, _ := m.whyTheirs(ctx, mounts) // the start asks again
+	return core.RefuseInUse(why)
+}
+
+// LostVolumes returns the named volumes that the engine should have for slots of a job, and does
+// not. If it does not answer, nothing counts as lost.
+func (m *Manager) LostVolumes(ctx context.Context, job string, slots []int) []string {
+	var names []string
+	var j *record.Job
+	m.state.Read(func(c *core.Core) {
+		names = append(c.VolumesHere(job, slots), c.MayBeElsewhere(job, slots)...)
+		j = c.Job(job)
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	d, ok := m.state.Drivers[j.Spec.Driver].(runtime.VolumeDriver)
+	if !ok {
+		return nil
+	}
+	lost, err := d.LostVolumes(ctx, names)
+	if err != nil {
+		m.log.WithError(err).Debug("the engine does not say which volumes it has")
+	}
+	return lost
+}

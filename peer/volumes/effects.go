@@ -1,0 +1,69 @@
+package volumes
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+)
+
+// A worker executes the effects of one flow that are about data, one after the other.
+type worker struct {
+	*Manager
+	progress   func() func(api.TaskState, string) // see BeginFlow
+	migrations migrations                         // volumes on their way to another node
+}
+
+// BeginFlow returns the function that executes the effects of one flow that are about data, and one to call when the
+// flow has ended. Progress makes a function by which one effect says how far it is.
+func (m *Manager) BeginFlow(
+	progress func() func(api.TaskState, string),
+) (execute func(context.Context, effect.Effect) error, end func()) {
+	w := &worker{Manager: m, progress: progress, migrations: migrations{}}
+	return w.execute, w.migrations.close
+}
+
+// execute executes one effect. Results beside the error go into the effect.
+func (w *worker) execute(ctx context.Context, e effect.Effect) error {
+	switch e := e.(type) {
+	case effect.SaveMounts:
+		return w.saveMounts()
+	case *effect.FindMounts:
+		return w.findMounts(ctx, e)
+	case *effect.RequestLeases:
+		return w.requestLeases(ctx, e)
+	case action.Lease:
+		return w.lease(ctx, e)
+	case *effect.AskReplicas:
+		return w.askReplicas(ctx, e)
+	case *effect.PromoteReplicas:
+		return w.promoteReplicas(ctx, e)
+	case effect.VerifyReplicas:
+		return w.verifyReplicas(ctx, e)
+	case *effect.ReadSnapshotTime:
+		return w.readSnapshotTime(ctx, e)
+	case effect.AskEngine, *effect.FindVolumes, *effect.MakeVolume, effect.DeleteVolume:
+		return w.executeVolume(ctx, e)
+	}
+	return w.executeCopy(ctx, e)
+}
+
+// executeCopy executes an effect that fails on a node which cannot copy volumes.
+func (w *worker) executeCopy(ctx context.Context, e effect.Effect) error {
+	if !w.canCopy {
+		return errNoVolumes
+	}
+	switch e := e.(type) {
+	case *effect.MigrateVolumes:
+		return w.migrateVolumes(ctx, e)
+	case *effect.UpdateReplicas:
+		return w.updateReplicas(ctx, e)
+	case *effect.InspectVolumes:
+		return w.inspectVolumes(ctx, e)
+	case *effect.DemoteVolumes:
+		return w.demote(ctx, e)
+	}
+	return fmt.Errorf("this node does not know the effect %T", e)
+}

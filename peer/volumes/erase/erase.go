@@ -1,0 +1,98 @@
+// Package erase is the only place where the contents of a volume, of a replica or of its snapshots are deleted or overwritten.
+//
+// Every caller has to give a [Reason], and only this package defines reasons. Data to which none applies must be set aside under another
+// name instead. The linter forbids the other packages below peer/volumes to call os.Remove and its relatives.
+package erase
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+)
+
+// A Reason says why data may be destroyed. The zero Reason allows nothing.
+type Reason struct{ why string }
+
+// The reasons that need no evidence: the caller knows from its situation that they apply.
+var (
+	// Named is for data that a user has explicitly asked to remove.
+	Named = Reason{"a person named these data"}
+	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
+	Replicated = Reason{"the copy follows its home"}
+	// Superseded is for data that a move has left behind, once package lineage has proved that the data which replaces it is a later state.
+	Superseded = Reason{"a later state of the same data replaces it"}
+	// Pruned is for old snapshots that the retention policy gives up.
+	Pruned = Reason{"the history thins"}
+	// Unfinished is for the partial data of a transfer that never completed.
+	Unfinished = Reason{"the transfer was never finished"}
+	// Scratch is for files that hold no data of their own: metadata, temporary files, and extra hard links to files that stay.
+	Scratch = Reason{"it has no data of its own"}
+)
+
+// Identical returns the reason to destroy data of which another machine has an identical copy. The argument is the number of differences
+// that a comparison found; unless it is 0, the result allows nothing. The comparison must just have read both disks: a stored fingerprint
+// or a record is no proof.
+func Identical(differing int) Reason {
+	if differing != 0 {
+		return Reason{}
+	}
+	return Reason{"another machine has the same"}
+}
+
+// Valid reports whether the reason allows data to be destroyed.
+func (r Reason) Valid() bool { return r.why != "" }
+
+// String returns the reason as a clause.
+func (r Reason) String() string { return r.why }
+
+// The errors with which the functions of this package refuse to destroy data.
+var (
+	ErrNoReason = errors.New("there is no reason to give up these data")
+	ErrMounted  = errors.New("another file system is mounted there")
+)
+
+// Do calls destroy, which deletes or overwrites data, if the reason is valid. Otherwise it returns [ErrNoReason], prefixed with what.
+func Do(why Reason, what string, destroy func() error) error {
+	if !why.Valid() {
+		return fmt.Errorf("%s: %w", what, ErrNoReason)
+	}
+	return destroy()
+}
+
+// File removes a file or an empty directory. It is no error if name does not exist.
+func File(why Reason, root *os.Root, name string) error {
+	return Do(why, name, func() error {
+		if err := root.Remove(name); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
+}
+
+// Tree removes name and everything below it. It removes nothing if a file system is mounted in there. It is no error if name does not
+// exist.
+func Tree(why Reason, root *os.Root, name string) error {
+	if info, err := root.Lstat(name); err != nil || !info.IsDir() {
+		return File(why, root, name)
+	}
+	return Dir(why, filepath.Join(root.Name(), name), func() error { return root.RemoveAll(name) })
+}
+
+// Dir is [Do] for a directory that destroy removes by other means, such as the container engine. It fails with [ErrMounted] if a file
+// system is mounted at or below dir.
+func Dir(why Reason, dir string, destroy func() error) error {
+	return Do(why, dir, func() error {
+		points, err := mounts.In(dir)
+		if err != nil {
+			return err
+		}
+		if len(points) > 0 {
+			return fmt.Errorf("%s: %w", filepath.Join(dir, points[0]), ErrMounted)
+		}
+		return destroy()
+	})
+}

@@ -1,0 +1,113 @@
+// Package timeline records from which snapshots the data of a volume descend, in order to detect diverged replicas.
+//
+// A primary adds each snapshot time to its timeline before it sends the snapshot to a replica, and the timeline moves with the data. So a
+// replica whose snapshot is outside its primary's timeline has data that the primary never had or has lost: the primary's machine was
+// restored from a backup, its volume was recreated, or an older replica was promoted.
+package timeline
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+)
+
+// maxSpans bounds the length of a timeline. Beyond it, the two spans with the shortest gap between them are merged.
+const maxSpans = 256
+
+// Span is a period in which one primary sent snapshots without interruption. Both ends are inclusive, in ns since 1970.
+//
+// It is sent and stored with gob, so the names and types of its fields must not change.
+type Span struct{ From, To int64 }
+
+// Timeline is the ancestry of a volume's data: spans that do not overlap, the oldest first. Its methods do not modify it.
+type Timeline []Span
+
+// Has reports whether the data descend from the snapshot taken at the given time.
+func (t Timeline) Has(at time.Time) bool {
+	return slices.ContainsFunc(t, func(s Span) bool { return s.From <= at.UnixNano() && at.UnixNano() <= s.To })
+}
+
+// Last returns the time of the newest snapshot, or the zero time if the timeline is empty.
+func (t Timeline) Last() time.Time {
+	if len(t) == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, t[len(t)-1].To).UTC()
+}
+
+// Extend returns the timeline with its last span continued, or cut, so that it ends at the snapshot time at. For an empty timeline
+// nothing is known, so the result includes all earlier times.
+func (t Timeline) Extend(at time.Time) Timeline {
+	out := t.before(at)
+	if len(out) == 0 {
+		return Timeline{{0, at.UnixNano()}}
+	}
+	out[len(out)-1].To = at.UnixNano()
+	return out
+}
+
+// Resume returns the timeline with a new span that begins at the snapshot time at. It leaves a gap, because another primary may have sent
+// snapshots during the interruption.
+func (t Timeline) Resume(at time.Time) Timeline {
+	out := t.before(at.Add(-1))
+	if n := len(out); n > 0 {
+		out[n-1].To = min(out[n-1].To, at.UnixNano()-1)
+	}
+	out = append(out, Span{at.UnixNano(), at.UnixNano()})
+	if len(out) <= maxSpans {
+		return out
+	}
+	gap := func(i int) int64 { return out[i].From - out[i-1].To }
+	shortest := 1
+	for i := 2; i < len(out)-1; i++ { // the newest gap is never closed
+		if gap(i) < gap(shortest) {
+			shortest = i
+		}
+	}
+	out[shortest-1].To = out[shortest].To
+	return slices.Delete(out, shortest, shortest+1)
+}
+
+// before returns a clone of the spans that begin no later than at.
+func (t Timeline) before(at time.Time) Timeline {
+	return slices.DeleteFunc(slices.Clone(t), func(s Span) bool { return s.From > at.UnixNano() })
+}
+
+// stored is the content of [paths.TimelineFile]. It is encoded with gob, so its fields must not change.
+type stored struct {
+	Identity string // the paths.Parent.Identity of the data directory that the spans belong to
+	Spans    Timeline
+}
+
+// Load returns the timeline of a volume. It is empty if the volume never had replicas, or if its data directory has been replaced.
+func Load(p *paths.Parent) (Timeline, error) {
+	id, err := p.Identity()
+	if err != nil {
+		return nil, err
+	}
+	var s stored
+	if ok, err := p.LoadMeta(paths.TimelineFile, &s); err != nil || ok && s.Identity != id {
+		return nil, err
+	} else if ok {
+		return s.Spans, nil
+	}
+	var sent struct{ At time.Time }
+	if b, _ := p.ReadFile(p.Sibling(string(paths.LegacySentFile))); json.Unmarshal(b, &sent) == nil && !sent.At.IsZero() {
+		return Timeline(nil).Extend(sent.At), nil
+	}
+	return nil, nil
+}
+
+// Save stores the timeline of a volume durably, and removes the file that release 585abb0 kept in its place.
+func Save(p *paths.Parent, t Timeline) error {
+	id, err := p.Identity()
+	if err == nil {
+		err = p.SaveMeta(paths.TimelineFile, stored{id, t})
+	}
+	if err != nil {
+		return err
+	}
+	return p.RemoveMeta(paths.LegacySentFile)
+}

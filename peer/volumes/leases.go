@@ -1,0 +1,84 @@
+package volumes
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This file requests and grants the leases that keep two nodes from writing to one volume. Package core/volumes decides about them.
+
+// callEachWait is how long callEach waits for responses. A voter whose grant of a lease is later is asked again soon.
+const callEachWait = 2 * time.Second
+
+// requestLeases asks voters to grant this node leases on volumes.
+func (m *Manager) requestLeases(ctx context.Context, e *effect.RequestLeases) error {
+	e.Granted = map[api.NodeID][]string{}
+	for from, resp := range callEach(ctx, m, rpc.RequestLeases, e.To, rpc.LeasesRequest{Requests: e.Requests}) {
+		e.Granted[from] = resp.Granted
+	}
+	return ctx.Err()
+}
+
+// callEach sends the same request to several nodes at once, and returns the responses that come within callEachWait.
+func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Resp], to []api.NodeID, req Req) map[api.NodeID]Resp {
+	ctx, cancel := context.WithTimeout(ctx, callEachWait)
+	defer cancel()
+	var all sync.WaitGroup
+	var mu sync.Mutex // guards out
+	out := map[api.NodeID]Resp{}
+	for _, id := range to {
+		all.Go(func() {
+			resp, err := op.Call(ctx, m.state.RPC, id, req)
+			if err != nil {
+				m.log.WithError(err).WithField("op", op.String()).Debug("a node does not answer")
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			out[id] = resp
+		})
+	}
+	all.Wait()
+	return out
+}
+
+// serveLeaseRequests grants the calling node leases on volumes, as far as the core allows. It responds when the records by which that
+// was decided are on disk, so that this node still has them if it restarts. If the disk is full, it grants leases only on volumes whose
+// records are on it.
+func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest) (rpc.LeasesResponse, error) {
+	var granted []string
+	m.state.Update(func(c *core.Core) { granted = c.Volumes().Grant(rpc.From(ctx), req.Requests, time.Now()) })
+	err := m.state.Table.Flush(ctx)
+	if err != nil && m.state.Table.DiskFull() != nil {
+		unwritten := func(name string) bool { return m.state.Table.Unwritten(record.VolumePrefix + name + "/") }
+		granted, err = slices.DeleteFunc(granted, unwritten), nil
+	}
+	return rpc.LeasesResponse{Granted: granted}, err
+}
+
+// lease tells the driver until when containers may run. The fence stops them then, even if this agent is dead.
+func (m *Manager) lease(ctx context.Context, e action.Lease) error {
+	if d := state.DriverWith[runtime.Leaser](m.state); d != nil {
+		return d.Lease(ctx, e.Containers, e.Until)
+	}
+	return nil
+}
+
+// firstLease returns the function for runtime.Spec.Lease, by which a driver learns until when a task that it starts may run.
+func (m *Manager) firstLease(labels runtime.Labels) func() (time.Time, error) {
+	return func() (until time.Time, err error) {
+		m.state.Update(func(c *core.Core) { until, err = c.Volumes().FirstLease(labels, time.Now()) })
+		return until, err
+	}
+}

@@ -1,0 +1,144 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volumes/aside"
+	"github.com/exitae337/orchestergo/peer/volumes/migrate"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/replicate"
+	"github.com/exitae337/orchestergo/peer/volumes/scrub"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+var errNoVolumes = errors.New("no driver of this node has named volumes")
+
+// An Alerter knows what needs attention in the cluster.
+type Alerter interface {
+	// Alerts lists the alerts.
+	Alerts(ctx context.Context) ([]api.Alert, error)
+	// Input returns the facts from which they are made.
+	Input() alerts.Input
+}
+
+// A Manager looks after the volumes of one node. It is safe for concurrent use.
+type Manager struct {
+	state   *state.State
+	cfg     *state.Config      // that of state
+	log     logrus.FieldLogger // that of state
+	alerter Alerter
+
+	// canCopy says that a driver shows the files of volumes, and that there are tunnels through which to send them.
+	// Only such a node has the next three.
+	canCopy    bool
+	migrator   *migrate.Migrator     // moves named volumes from and to other nodes
+	replicator *replicate.Replicator // keeps replicas of named volumes, on and from other nodes
+	scrubber   *scrub.Scrubber       // verifies the replicas on this node
+
+	views     views
+	mounted   atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
+	inspector *inspector
+	sizes     volumeSizes
+
+	mountsMu     sync.Mutex // held while Mounted is written to disk; taken before the core
+	engineMu     sync.Mutex // held while the id of the container engine is read or written; taken before the core
+	warnOfFormer sync.Once  // see MayJoin
+}
+
+// New returns the Manager of a node whose table is open, and registers its RPC handlers. Tunnels may be nil in virtual
+// time.
+func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
+	files := state.DriverWith[runtime.FilesDriver](s)
+	m := &Manager{state: s, cfg: &s.Config, log: s.Log, alerter: alerter, canCopy: files != nil && tunnels != nil}
+	if state.DriverWith[runtime.EngineRenamer](s) != nil {
+		s.Update((*core.Core).EnableComparisons)
+	}
+	m.inspector = m.newInspector()
+	m.loadMounts()
+	if m.canCopy {
+		m.openCopying(files, tunnels)
+	}
+	m.registerHandlers()
+	return m
+}
+
+// openCopying begins to accept migrations and replicas of named volumes from other nodes.
+func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel) {
+	d := paths.Recovering{FilesDriver: driver}
+	turns, keeper := &paths.Locks{}, &aside.Saver{Engine: d, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
+	m.replicator = replicate.Open(replicate.Config{
+		Engine: d, Freezer: state.DriverWith[runtime.Freezer](m.state), Tunnel: tunnels, Prepare: m.prepareForData,
+		Accepts: m.acceptsReplica, Locks: turns, Log: m.log,
+		Aside: keeper, Known: m.volumeFacts, Notify: m.announce, Fault: m.noteFault,
+		Now: m.cfg.Now, Dir: filepath.Join(m.cfg.Dir.Path, "copies"),
+	})
+	m.migrator = migrate.Open(migrate.Config{
+		Dir: filepath.Join(m.cfg.Dir.Path, "carried"), Engine: d, Tunnel: tunnels,
+		Prepare: m.prepareForData, Removed: m.isRemoved, Locks: turns, MayReplace: m.mayReplace,
+		Aside: keeper, Log: m.log,
+		Vacate: m.replicator.Vacate, Left: func(name string) time.Time { return m.volumeFacts(name).Left },
+	})
+	m.scrubber = scrub.New(scrub.Config{
+		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
+		Verify:  m.verifyAndTell, Verified: m.replicator.Verified, Check: m.replicator.Check, Update: m.askForUpdate, Log: m.log,
+	})
+}
+
+// registerHandlers has this node serve the operations about volumes.
+func (m *Manager) registerHandlers() {
+	e := m.state.RPC
+	rpc.Announce.Handle(e, m.serveAnnounce)
+	rpc.CompareEngine.Handle(e, m.serveCompareEngine)
+	rpc.RequestLeases.Handle(e, m.serveLeaseRequests)
+	rpc.ReplicaState.Handle(e, m.serveReplicaState)
+	rpc.ListReplicas.Handle(e, m.serveListReplicas)
+	rpc.VolumeSizes.Handle(e, m.serveVolumeSizes)
+	rpc.ListSnapshots.Handle(e, m.serveListSnapshots)
+	rpc.ReplicateNow.Handle(e, m.serveReplicateNow)
+	rpc.Promote.Handle(e, m.servePromote)
+	rpc.Verify.HandleStream(e, m.serveVerify)
+	rpc.CheckVolumes.Handle(e, m.serveCheckVolumes)
+	rpc.CreateVolume.Handle(e, m.serveCreateVolume)
+	rpc.RestoreVolume.Handle(e, m.serveRestoreVolume)
+	rpc.CheckDiverged.Handle(e, m.serveCheckDiverged)
+	rpc.FindVolumes.Handle(e, m.serveFindVolumes)
+	rpc.TaskVolumes.Handle(e, m.serveTaskVolumes)
+	rpc.RemoveTaskVolume.Handle(e, m.serveRemoveTaskVolume)
+}
+
+// Run verifies replicas, removes views that no task reads, and tells cloned engines apart, until ctx ends. It returns
+// nil.
+func (m *Manager) Run(ctx context.Context) error {
+	var work sync.WaitGroup
+	work.Go(func() { m.watchEngine(ctx) })
+	work.Go(func() { m.inspector.run(ctx, m.state.View) })
+	if m.canCopy {
+		work.Go(func() { m.watchViews(ctx) })
+		work.Go(func() { m.scrubber.Run(ctx) })
+	}
+	work.Wait()
+	return nil
+}
+
+// Close releases what New took. Call it when the flows have stopped, and before the tunnels close. It may be called
+// again.
+func (m *Manager) Close() {
+	if m.canCopy {
+		m.replicator.Close()
+	}
+}

@@ -1,0 +1,78 @@
+package migrate
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirtest"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
+)
+
+// FuzzReceive sends a node arbitrary bytes as a migration. A volume with its own data stays as it is, and another one gets data only from
+// a migration that has finished.
+func FuzzReceive(f *testing.F) {
+	first := func(volume string) message {
+		return message{Volume: volume, Life: 1, Jobs: []string{"web"}, Timeline: timeline.Timeline{{From: 1, To: 2}}, Sparse: true}
+	}
+	create := message{Step: dirsync.Step{Do: dirsync.Create, Name: "file"}}
+	write := message{Step: dirsync.Step{Do: dirsync.Write, Name: "file", Data: []byte("new")}}
+	link := message{Step: dirsync.Step{
+		Do: dirsync.Create, Name: "file", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../../_data/file"},
+	}}
+	last := message{End: true, Last: true}
+	types, _ := testkit.Gob[message](f)
+	for _, messages := range [][]message{
+		{first("db"), create, {End: true}, write, last},
+		{first("db"), create, write, {End: true}},
+		{first("db"), link, write, last},
+		{first("own"), create, write, last},
+		{first("../own"), write, last},
+	} {
+		_, b := testkit.Gob(f, messages...)
+		f.Add(b)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		stream, ends := slices.Concat(types, b), false
+		for in := gob.NewDecoder(bytes.NewReader(stream)); ; {
+			var m message
+			if in.Decode(&m) != nil {
+				break
+			}
+			if s := m.Step; !dirtest.Harmless(s.Entry.Mode, s.Name, s.From, s.Entry.Link) {
+				return
+			}
+			ends = ends || m.End && m.Last
+		}
+		notes := filepath.Join(t.TempDir(), "notes")
+		n, send := volumetest.NewFuzzed(t)
+		Open(Config{
+			Dir: notes, Engine: n.Engine, Tunnel: n.Tunnel, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(),
+			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
+		})
+		_, err := n.MakeVolume(t.Context(), api.Volume{Source: "own"}, 1)
+		testkit.Must(t, err)
+		testkit.Write(t, filepath.Join(n.At("own"), "file"), "own data")
+		own := filepath.Dir(n.At("own"))
+		before := dirtest.Describe(t, own)
+
+		send(migrateProtocol, stream)
+		if got := dirtest.Describe(t, own); !maps.Equal(got, before) {
+			t.Errorf("the volume with its own data has %v, want %v", got, before)
+		}
+		if got, _ := os.ReadDir(n.At("db")); len(got) > 0 && !ends {
+			t.Errorf("the volume has %v before the last round, want nothing", got)
+		}
+	})
+}

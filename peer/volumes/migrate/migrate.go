@@ -1,0 +1,186 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
+	"github.com/exitae337/orchestergo/peer/volumes/aside"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const migrateProtocol protocol.ID = "/orch/carry/1" // one stream per volume, on a data connection
+
+const (
+	partialTTL       = time.Hour // how long the data of an interrupted migration are kept
+	progressInterval = 500 * time.Millisecond
+)
+
+// Config configures a [Migrator]. All fields but Left and Vacate are required.
+type Config struct {
+	// MayReplace returns an error if what orch has left on this node under the name of a volume must stay as it is. It may be nil.
+	MayReplace func(ctx context.Context, volume string) error
+
+	Dir    string // holds a marker file for each unfinished incoming migration; created on demand
+	Engine runtime.FilesDriver
+	Tunnel *tunnel.Tunnel
+	// Prepare fetches what the tasks of a job need to start on this node, such as images.
+	Prepare func(ctx context.Context, job string) error
+	// Removed reports whether this node's volume of that name is about to be deleted.
+	Removed func(name string) bool
+	// Left returns when tasks moved away from this node's volume of that name, or the zero time if they never did. It may be nil.
+	Left func(name string) time.Time
+	// Vacate sets aside this node's replica of a volume, just before a migration installs data in the volume. It may be nil.
+	Vacate func(ctx context.Context, name string) error
+	Locks  *paths.Locks // the per-volume locks, shared with package replicate
+	Aside  *aside.Saver // preserves the data that a migration would overwrite
+	Log    logrus.FieldLogger
+}
+
+// Migrator sends volumes to other nodes, and receives theirs. It stops serving when Config.Tunnel is closed.
+type Migrator struct {
+	cfg Config
+}
+
+// Open returns a Migrator that accepts migrations from other nodes. It also removes the data of abandoned ones.
+func Open(cfg Config) *Migrator {
+	mig := &Migrator{cfg: cfg}
+	cfg.Tunnel.Handle(migrateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: mig.serve})
+	mig.removeAbandoned()
+	return mig
+}
+
+// Check returns those of the named volumes that exist on this node with data that orch has not put there. A migration must not overwrite
+// these. Check fails if this node can neither send nor receive volumes.
+func (mig *Migrator) Check(ctx context.Context, names []string) (foreign []string, err error) {
+	for _, name := range names {
+		own, err := mig.isForeign(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if own {
+			foreign = append(foreign, name)
+		}
+	}
+	return foreign, nil
+}
+
+func (mig *Migrator) isForeign(ctx context.Context, name string) (bool, error) {
+	v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
+	if errors.Is(err, runtime.ErrNoVolume) {
+		return false, nil
+	}
+	if err != nil {
+		if lost, failure := mig.cfg.Engine.LostVolumes(ctx, []string{name}); failure == nil && len(lost) == 0 {
+			return true, nil // the volume exists but cannot be read, so it may have data
+		}
+		return false, err
+	}
+	p, err := paths.Open(v.Dir)
+	if err != nil {
+		return false, err
+	}
+	defer p.Close()
+	foreign, err := mig.hasForeignData(name, p)
+	if err == nil && !foreign && mig.cfg.MayReplace != nil {
+		err = mig.cfg.MayReplace(ctx, name)
+	}
+	return foreign, err
+}
+
+// hasForeignData reports whether a volume has data that a user or another program has put there. Data that tasks have left behind do not
+// count, even if the machine was restored from a backup of them, or a file system is mounted in them.
+func (mig *Migrator) hasForeignData(name string, p *paths.Parent) (bool, error) {
+	has, err := p.Content()
+	if err != nil || has != paths.Foreign {
+		return false, err
+	}
+	var left time.Time
+	if mig.cfg.Left != nil {
+		left = mig.cfg.Left(name)
+	}
+	return left.IsZero() || p.CheckReplaceable() == nil && !p.UnchangedSince(left), nil
+}
+
+// Lost returns those of the named volumes that the engine does not have. It fails if this node cannot read one of the others.
+func (mig *Migrator) Lost(ctx context.Context, names []string) (lost []string, err error) {
+	for _, name := range names {
+		v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
+		if errors.Is(err, runtime.ErrNoVolume) {
+			lost = append(lost, name)
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, err := os.Stat(v.Dir); err != nil {
+			return nil, err
+		}
+	}
+	return lost, nil
+}
+
+// message is what the sender of a migration sends. The first one has the fields up to Unnamed, and each later one a Step or End.
+//
+// It is encoded with gob, so the names and types of its fields must not change.
+type message struct {
+	Volume   string
+	Life     int64             // the incarnation with which the receiver's engine creates the volume if it is missing
+	Dir      string            // the host directory that the volume is bound to; "" if the engine chooses it
+	Jobs     []string          // the jobs whose tasks move with the volume
+	Timeline timeline.Timeline // the ancestry of the data, so that existing replicas accept the new primary
+	Outdated bool              // the receiver's data are obsolete, see Volume.Outdated
+	Chosen   bool              // see Volume.Chosen
+	Sparse   bool              // the sender understands dirsync.State.Sparse; release 585abb0 does not
+
+	Unnamed runtime.TaskVolume // see Volume.Unnamed
+
+	Step dirsync.Step
+	End  bool // ends a round, and asks for a reply
+	Last bool // with End: the round was the final one, so the receiver installs the data
+
+	Lineage lineage.Lineage // with Last: the moves that the data has been through, including this one; nil from earlier releases
+}
+
+// reply is the receiver's response to the first message, and to each with End.
+//
+// It is encoded with gob, so the names and types of its fields must not change.
+type reply struct {
+	Error      string
+	Unprepared bool // Error is from Config.Prepare
+
+	Foreign bool  // the receiver refuses: its volume of that name has somebody else's data
+	Made    int64 // the incarnation with which the receiver's engine has labelled the volume
+	Free    int64 // free bytes on the receiver's disk
+	Has     dirsync.State
+}
+
+func (r reply) err() error {
+	if r.Error == "" {
+		return nil
+	}
+
+	err := fmt.Errorf("%.500s", r.Error)
+	if r.Unprepared {
+		return UnpreparedError{err}
+	}
+	return err
+}
+
+// An UnpreparedError says that the receiver could not fetch what the tasks need, such as their image.
+type UnpreparedError struct{ error }
+
+// isNotExist reports whether err says that a file does not exist.
+func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }

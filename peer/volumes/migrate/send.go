@@ -1,0 +1,191 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/stream"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Pre-copy repeats rounds until one takes less than shortRound, at most maxRounds times. The final round, for which the tasks are
+// stopped, takes about as long as the one before it.
+const (
+	shortRound = time.Second
+	maxRounds  = 6
+)
+
+// Volume describes a named volume that is to be migrated.
+type Volume struct {
+	Name        string
+	Incarnation int64    // the incarnation with which the receiver's engine creates the volume if it is missing
+	Jobs        []string // the jobs whose tasks move with the volume
+	// Outdated says that tasks have moved away from the receiver's volume of that name. Its data are then set aside and replaced, even if
+	// they have changed since.
+	Outdated bool
+	// Chosen says that a user has named the receiver. If that has no such volume, but files in the directory for which the volume stands,
+	// these are set aside too: the user was told that the data are copied.
+	Chosen bool
+	// Unnamed, unless its name is "", is the volume of a task that the receiver creates for the data, in place of one of the same name.
+	Unnamed runtime.TaskVolume
+	// InUse says that other tasks go on writing to the volume here, so that the receiver gets their files as they are at the time.
+	InUse bool
+}
+
+// Migration is the sending side of the migration of one volume. It is not safe for concurrent use.
+type Migration struct {
+	// Foreign says that the receiver has refused, because its volume of that name has somebody else's data. Nothing can be sent then.
+	Foreign bool
+	Made    int64 // the incarnation with which the receiver's engine has labelled the volume
+
+	name   string
+	inUse  bool
+	engine runtime.FilesDriver
+	client *stream.Client
+	parent *paths.Parent
+	data   *os.Root
+	source *dirsync.Source
+	free   int64           // free bytes on the receiver's disk
+	moves  lineage.Lineage // nil until the final round
+}
+
+// Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
+func (mig *Migrator) Begin(ctx context.Context, to peer.ID, v Volume) (*Migration, error) {
+	s := &Migration{name: v.Name, inUse: v.InUse, engine: mig.cfg.Engine}
+	if err := s.begin(ctx, mig.cfg.Tunnel, to, v); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v Volume) error {
+	here, err := s.engine.VolumeFiles(ctx, v.Name)
+	if err != nil {
+		return err
+	}
+	s.parent, err = paths.Open(here.Dir)
+	if err != nil {
+		return err
+	}
+	s.data, err = s.parent.OpenRoot(s.parent.Data)
+	if err != nil {
+		return err
+	}
+	s.client, err = stream.Open(ctx, via, to, migrateProtocol)
+	if err != nil {
+		return err
+	}
+	ancestry, err := timeline.Load(s.parent)
+	if err != nil {
+		return err
+	}
+	has, err := s.call(ctx, message{
+		Volume: cmp.Or(v.Unnamed.Name, v.Name), Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true,
+		Outdated: v.Outdated, Chosen: v.Chosen, Unnamed: v.Unnamed,
+	})
+	if err != nil {
+		return err
+	}
+	s.Foreign = has.Foreign
+	s.Made = has.Made
+	s.free = has.Free
+	s.source = dirsync.NewSource(s.data, has.Has)
+	s.source.Throttled = true
+	return nil
+}
+
+// Close ends the migration. If it is unfinished, the receiver keeps the data for an hour, so that a retry can resume.
+func (s *Migration) Close() {
+	if s.client != nil {
+		s.client.Close()
+	}
+	if s.data != nil {
+		_ = s.data.Close()
+	}
+	if s.parent != nil {
+		_ = s.parent.Close()
+	}
+}
+
+func (s *Migration) call(ctx context.Context, m message) (r reply, err error) {
+	if err := s.client.Call(ctx, m, &r); err != nil {
+		return r, err
+	}
+	return r, r.err()
+}
+
+// Precopy sends the volume while programs still write to it, until little is left for Finish. It calls progress with a text such as "40%
+// of 2 GB".
+func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
+	for range maxRounds {
+		began := time.Now()
+		if err := s.round(ctx, false, progress); err != nil {
+			return err
+		}
+		if time.Since(began) < shortRound {
+			break
+		}
+	}
+	return nil
+}
+
+// Finish sends the remaining changes, and fails if a container still writes to the volume. When it succeeds, the receiver has installed
+// all data.
+func (s *Migration) Finish(ctx context.Context) error {
+	if s.inUse {
+		return s.round(ctx, true, func(string) {})
+	}
+
+	here, err := s.engine.VolumeFiles(ctx, s.name)
+	if err != nil {
+		return err
+	}
+	if len(here.Writers) > 0 {
+		return fmt.Errorf("container %s still writes to volume %s", strings.Join(here.Writers, ", "), s.name)
+	}
+	s.moves, err = lineage.AddMove(s.parent)
+	if err != nil {
+		return err
+	}
+	if err := s.round(ctx, true, func(string) {}); err != nil {
+		return err
+	}
+	return s.parent.MarkTransferred(s.parent.Data)
+}
+
+func (s *Migration) round(ctx context.Context, last bool, progress func(string)) error {
+	defer context.AfterFunc(ctx, s.client.Close)()
+	var reported time.Time
+	s.source.Progress = func(r dirsync.Round) error {
+		if r.Read == 0 && r.Allocated-r.Present > s.free && !last {
+			return fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Allocated))
+		}
+		if now := time.Now(); now.Sub(reported) >= progressInterval {
+			reported = now
+			progress(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Allocated)), api.Bytes(r.Allocated)))
+		}
+		return ctx.Err()
+	}
+	_, err := s.source.Round(last, func(step dirsync.Step) error {
+		return s.client.Send(message{Step: step})
+	})
+	if err != nil {
+		return errors.Join(ctx.Err(), err)
+	}
+	_, err = s.call(ctx, message{End: true, Last: last, Lineage: s.moves})
+	return err
+}

@@ -1,0 +1,75 @@
+package volumes
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
+)
+
+// loadMounts reads from disk on which file systems the data of tasks were, and tells the core.
+func (m *Manager) loadMounts() {
+	path := m.cfg.Dir.File(identity.Mounts)
+	b, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	var all map[string]core.Mounted
+	if err == nil {
+		err = json.Unmarshal(b, &all)
+	}
+	if err != nil {
+		m.log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
+	}
+	m.state.Update(func(c *core.Core) { c.SetMounted(all) })
+	m.mounted.Store(&all)
+}
+
+// findMounts asks a driver on which file systems directories are.
+func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
+	e.At = map[string]string{}
+	if d, ok := m.state.Drivers[e.Driver].(runtime.MountDriver); ok {
+		for _, dir := range e.Dirs {
+			e.At[dir] = d.MountPoint(ctx, dir)
+		}
+	}
+	return ctx.Err()
+}
+
+// saveMounts writes to disk on which file systems the core knows the data of tasks to be.
+func (m *Manager) saveMounts() error {
+	m.mountsMu.Lock()
+	defer m.mountsMu.Unlock()
+	var all map[string]core.Mounted
+	m.state.Read(func(c *core.Core) {
+		all = c.Mounted()
+		m.mounted.Store(&all)
+	})
+	b, err := json.Marshal(all)
+	if err == nil {
+		err = atomicfile.Save(m.cfg.Dir.File(identity.Mounts), b)
+	}
+	if err != nil {
+		m.log.WithError(err).Warn("after a restart it will not be known on which disks the data of tasks are")
+	}
+	return err
+}
+
+// Unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It is called outside
+// the core's lock, and reads nothing while all data are on the root file system.
+func (m *Manager) Unmounted() []string {
+	noted := m.mounted.Load()
+	d := state.DriverWith[runtime.MountDriver](m.state)
+	if noted == nil || d == nil {
+		return nil
+	}
+	return core.Unmounted(*noted, d.IsMounted)
+}

@@ -1,0 +1,55 @@
+package volumes
+
+import (
+	"context"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
+
+// withAnonymous moves a task whose only data are set, its anonymous volumes.
+func (mv *move) withAnonymous(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
+	paths, from := reason.List(set.Paths()), w.NameOf(set.Node)
+	switch {
+	case mv.to.ID == set.Node:
+		mv.note = "stays on " + from
+	case mv.withoutData:
+		mv.note = reason.New(reason.MovesWithout, paths, from).String()
+	default:
+		mv.note = reason.New(reason.AnonymousCopied, paths, mv.to.Name).String()
+		if err := mv.checkCanCopy(ctx, w, set); err != nil {
+			return err
+		}
+	}
+
+	mv.follows = true
+	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes().MoveAnonymous(mv.slot, mv.to.ID, mv.withoutData, now)
+	})
+}
+
+// checkCanCopy fails if the node of set or the target cannot read and write the files of volumes, as with rootless Docker.
+func (mv *move) checkCanCopy(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
+	name := set.Volumes[0].Name
+	if name == "" || mv.to.ID == "" || volumes.OnEngineOf(w, mv.to.ID, set.Node) {
+		return nil
+	}
+
+	for _, node := range []api.NodeID{set.Node, mv.to.ID} {
+		_, _, err := mv.checkVolumes(ctx, node, rpc.CheckVolumesRequest{Volumes: []string{name}, Send: true})
+		if api.CodeOf(err) == api.NotMovable {
+			return rpc.AsError(err).WithHint("with --without-data, the task starts there with new anonymous volumes")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,33 @@
+package volumes
+
+import (
+	"context"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
+
+// checkPaths fails if the move would stop a running task that cannot start on the target, because a path which it writes to is missing
+// there. A target that cannot tell does not prevent the move.
+func (mv *move) checkPaths(ctx context.Context, w *world.World) error {
+	j, a := w.Job(mv.slot.Job), w.Slots(mv.slot)
+	runsElsewhere := a != nil && a.State == api.Running && a.Owner() != mv.to.ID && w.Node(a.Owner()).Up()
+	if j == nil || !runsElsewhere || mv.to.ID == "" || mv.withoutData {
+		return nil
+	}
+
+	lacks := func(node api.NodeID, path string) bool {
+		has, err := rpc.PreparePath.Call(ctx, mv.state.RPC, node, rpc.PathRequest{Path: path})
+		return err == nil && has.Found == api.PathMissing
+	}
+
+	for _, path := range j.Spec.Data() {
+		// If the path is missing even where the task runs, the agents do not see the file systems of their engines.
+		if lacks(mv.to.ID, path) && !lacks(a.Owner(), path) {
+			return api.Errorf(api.NotMovable, "%s mounts %s, which %s does not have and a move does not copy", mv.slot, path, mv.to.Name).
+				WithHint("stop %s, copy that path to %s, and move the task then", mv.slot.Job, mv.to.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,206 @@
+// Package paths knows the layout of a named volume on the disk, where its data came from, and who may change it.
+//
+// Packages migrate and replicate keep their directories and metadata files next to the volume's data directory, in its [Parent]. So these
+// are on the same disk as the data, and are removed when the engine deletes the volume.
+package paths
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+)
+
+// The directories that orch keeps next to the data directory of a volume.
+const (
+	ReplicaDir = "orch-copy"  // a replica in the format of package snapshot; the volume stays empty, so no container can change it
+	PartialDir = "orch-part"  // a tree that is still being filled, and will replace the volume's data
+	SpareDir   = "orch-spare" // the volume's former data directory, until it is deleted
+)
+
+// Parent is the open directory that contains a volume's data directory, and what orch keeps next to it.
+type Parent struct {
+	*os.Root
+	Data string // the name of the data directory within the parent
+}
+
+// Open opens the parent of the data directory dir, after recovering from an interrupted [Parent.Swap]. The caller must close it.
+func Open(dir string) (*Parent, error) {
+	if err := dirsync.RecoverSwap(dir); err != nil {
+		return nil, err
+	}
+	root, err := os.OpenRoot(filepath.Dir(dir))
+	if err != nil {
+		return nil, err
+	}
+	return &Parent{root, filepath.Base(dir)}, nil
+}
+
+// Sibling returns the name within the parent of one of orch's files or directories for this volume. The engine gives each of its volumes
+// a parent of its own, where name is used as it is. A volume that is bound to a host directory shares the parent with others, so there
+// the name is hidden and includes that of the data directory.
+func (p *Parent) Sibling(name string) string {
+	if p.Data == "_data" {
+		return name
+	}
+	return "." + p.Data + "." + name
+}
+
+// Content classifies the data of a volume by where they came from.
+type Content int
+
+// The kinds of content.
+const (
+	Empty       Content = iota
+	Transferred         // orch has received or sent these data, and they are unchanged since. That is no proof that they exist elsewhere
+	Foreign             // a task or a user has written these data
+)
+
+// Content reports whether the volume is empty, has data as orch has transferred them, or has other data. It may walk the whole tree.
+func (p *Parent) Content() (Content, error) {
+	data, err := p.OpenRoot(p.Data)
+	if err != nil {
+		return Empty, err
+	}
+	defer data.Close()
+	f, err := data.Open(".")
+	if err != nil {
+		return Empty, err
+	}
+	defer f.Close()
+	if _, err := f.Readdirnames(1); errors.Is(err, io.EOF) {
+		return Empty, nil
+	} else if err != nil {
+		return Empty, err
+	}
+	marks, err := p.ReadFile(p.Sibling(string(transferredFile)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return Foreign, nil
+	}
+	if err != nil {
+		return Empty, err
+	}
+	if mark, err := p.Fingerprint(p.Data); err != nil || !strings.Contains(string(marks), mark) {
+		return Foreign, err
+	}
+	return Transferred, nil
+}
+
+// Fingerprint returns a hash of the tree dir that differs after any change to it. It reads no file contents.
+func (p *Parent) Fingerprint(dir string) (string, error) {
+	root, err := p.OpenRoot(dir)
+	if err != nil {
+		return "", err
+	}
+	defer root.Close()
+	return dirsync.Fingerprint(root)
+}
+
+// MarkTransferred records a fingerprint of the tree dir, which has come from another node or has been sent to one. As the volume's data,
+// that tree counts as [Transferred] until somebody changes it. If the volume's current data count as Transferred, they still do
+// afterwards, since dir may not have replaced them yet.
+func (p *Parent) MarkTransferred(dir string) error {
+	marks, err := p.Fingerprint(dir)
+	if err != nil {
+		return err
+	}
+	if was, err := p.Content(); err == nil && was == Transferred {
+		before, err := p.Fingerprint(p.Data)
+		if err != nil {
+			return err
+		}
+		marks += "\n" + before
+	}
+	name := p.Sibling(string(transferredFile))
+	if err := p.WriteFile(name+".new", []byte(marks), 0o600); err != nil {
+		return err
+	}
+	return p.Rename(name+".new", name)
+}
+
+// MarkForeign forgets the fingerprints of MarkTransferred, so that the volume's data count as [Foreign] and are protected.
+func (p *Parent) MarkForeign() error { return p.RemoveMeta(transferredFile) }
+
+// Install flushes the directory tree to the disk, and atomically makes it the data directory of the volume, which must be empty.
+// Afterwards the name tree is an empty directory, and the data count as [Transferred].
+func (p *Parent) Install(tree string) error {
+	if err := errors.Join(p.MarkTransferred(tree), dirsync.SyncFS(p.Root)); err != nil {
+		return err
+	}
+	if !p.IsEmpty(p.Data) {
+		return fmt.Errorf("%s: %w", filepath.Join(p.Name(), p.Data), erase.ErrNoReason)
+	}
+	return p.Swap(p, tree)
+}
+
+// Swap atomically and durably exchanges the volume's data directory with the directory dir of other, which must be on the same disk.
+func (p *Parent) Swap(other *Parent, dir string) error {
+	return InCommonRoot(filepath.Join(other.Name(), dir), filepath.Join(p.Name(), p.Data), func(above *os.Root, a, b string) error {
+		if err := dirsync.Swap(above, a, b); err != nil {
+			return err
+		}
+		return dirsync.SyncFS(p.Root)
+	})
+}
+
+// InCommonRoot opens the nearest common ancestor of the absolute paths a and b, and calls do with it and both paths relative to it.
+func InCommonRoot(a, b string, do func(above *os.Root, a, b string) error) error {
+	dir := filepath.Dir(a)
+	for dir != "/" && !strings.HasPrefix(b, dir+"/") {
+		dir = filepath.Dir(dir)
+	}
+	above, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer above.Close()
+	return do(above, strings.TrimLeft(a[len(dir):], "/"), strings.TrimLeft(b[len(dir):], "/"))
+}
+
+// IsEmpty reports whether the directory dir is known to be empty or missing. It returns false on any other error.
+func (p *Parent) IsEmpty(dir string) bool {
+	f, err := p.Open(dir)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	defer f.Close()
+	_, err = f.Readdirnames(1)
+	return errors.Is(err, io.EOF)
+}
+
+// UnchangedSince reports whether no file or directory of the volume has an mtime after t.
+func (p *Parent) UnchangedSince(t time.Time) bool {
+	return filepath.WalkDir(filepath.Join(p.Name(), p.Data), func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := entry.Info()
+		if err == nil && info.ModTime().After(t) {
+			err = errors.New("it was modified")
+		}
+		return err
+	}) == nil
+}
+
+// CheckReplaceable returns an error if the data directory cannot be swapped for another, because a file system is mounted at or below it.
+// The error tells the user what to do.
+func (p *Parent) CheckReplaceable() error {
+	dir := filepath.Join(p.Name(), p.Data)
+	points, err := mounts.In(dir)
+	switch {
+	case err != nil || len(points) == 0:
+		return err
+	case points[0] == ".":
+		return fmt.Errorf("%s is a mount point there: let the volume stand for a directory below it, such as %s",
+			dir, filepath.Join(dir, "data"))
+	}
+	return fmt.Errorf("another file system is mounted at %s there: unmount it first", filepath.Join(dir, points[0]))
+}

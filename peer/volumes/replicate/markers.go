@@ -1,0 +1,52 @@
+package replicate
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
+)
+
+// A replica vanishes with its volume if somebody runs docker volume prune. To notice that, the node keeps a marker file for each complete
+// replica in Config.Dir. The file is named after the volume and holds its incarnation. It is emptied when orch itself removes or promotes
+// the replica.
+
+// markComplete records in a marker file that this node has a complete replica of a volume.
+func (rep *Replicator) markComplete(volume string) {
+	rep.writeMarker(volume, fmt.Sprint(rep.known(volume).Incarnation))
+}
+
+// markGone empties the marker file of a volume, since this node is no longer expected to have a complete replica.
+func (rep *Replicator) markGone(volume string) { rep.writeMarker(volume, "") }
+
+// reportIfLost is called when this node finds no complete replica of a volume. It publishes an event if the marker says that it had one.
+func (rep *Replicator) reportIfLost(volume string) {
+	if rep.markedIncarnation(volume) == fmt.Sprint(rep.known(volume).Incarnation) {
+		rep.notify(volume, api.EventVolumeDamaged,
+			"its copy has gone with all earlier moments, as after docker volume prune, and is made anew")
+		rep.markGone(volume)
+	}
+}
+
+func (rep *Replicator) markedIncarnation(volume string) string {
+	if rep.cfg.Dir == "" {
+		return ""
+	}
+	b, _ := os.ReadFile(filepath.Join(rep.cfg.Dir, volume)) // a missing file counts as an empty one
+	return string(b)
+}
+
+func (rep *Replicator) writeMarker(volume, incarnation string) {
+	if rep.cfg.Dir == "" || rep.markedIncarnation(volume) == incarnation {
+		return
+	}
+	err := os.MkdirAll(rep.cfg.Dir, 0o700)
+	if err == nil {
+		err = atomicfile.Save(filepath.Join(rep.cfg.Dir, volume), []byte(incarnation))
+	}
+	if err != nil {
+		rep.cfg.Log.WithError(err).WithField("volume", volume).Warn("it cannot be noted whether this node has a whole copy")
+	}
+}

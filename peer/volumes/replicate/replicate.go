@@ -1,0 +1,222 @@
+package replicate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/transport/p2p"
+	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
+	"github.com/exitae337/orchestergo/peer/volumes/aside"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const replicateProtocol protocol.ID = "/orch/copies/1" // one stream per volume group, on a data connection
+
+// Config configures a [Replicator]. Freezer, Known, Fault, Notify, Now and Dir are optional.
+type Config struct {
+	Engine runtime.FilesDriver
+	// Freezer freezes containers while the last changes for a snapshot are read. Without it, programs that write meanwhile can cause a
+	// snapshot of a state that the volume never had.
+	Freezer runtime.Freezer
+	Tunnel  *tunnel.Tunnel
+	// Prepare fetches what the tasks of a job need to start on this node, such as images.
+	Prepare func(ctx context.Context, job string) error
+	// Accepts reports whether this node should hold a replica of the volume for the given primary. It also returns the incarnation with
+	// which the engine creates the volume if it is missing.
+	Accepts func(volume string, primary peer.ID) (incarnation int64, ok bool)
+	Locks   *paths.Locks // the per-volume locks, shared with package migrate
+	Aside   *aside.Saver // preserves the data that replication would overwrite
+	// Known returns what the cluster's table says about a volume on this node.
+	Known func(volume string) Known
+	// Fault reports to the cluster what this node keeps failing to do with a volume. An empty text clears the report.
+	Fault func(volume, text string)
+	// Notify publishes a cluster event about a volume of this node.
+	Notify func(volume string, t api.EventType, text string)
+	Now    func() time.Time // the wall clock; nil means time.Now
+	Dir    string           // holds a marker file for each complete replica of this node; created on demand
+	Log    logrus.FieldLogger
+}
+
+// Replicator plays both roles of replication on a node: it sends snapshots of the volumes of which the node is the primary, and keeps the
+// node's replicas of other volumes.
+type Replicator struct {
+	cfg Config
+
+	mu     sync.Mutex // guards groups and closed
+	groups map[string]*volumeGroup
+	closed bool
+	open   sync.WaitGroup // counts the volume groups that are not closed yet
+
+	undeleted sync.Map // has a key "volume/incarnation" once an event has said that a mount blocks the deletion
+	failures  failureCounts
+
+	changing sync.RWMutex // read-locked while snapshots are applied to replicas, write-locked while views are created
+}
+
+// Open returns a Replicator that serves other nodes' requests. The caller must call Close before it closes cfg.Tunnel.
+func Open(cfg Config) *Replicator {
+	rep := &Replicator{cfg: cfg, groups: map[string]*volumeGroup{}, failures: failureCounts{count: map[string]int{}}}
+	cfg.Tunnel.Handle(replicateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Serve: rep.serve})
+	cfg.Tunnel.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: rep.serveComparison})
+	return rep
+}
+
+// Close stops sending to other nodes, and waits until all outgoing connections are closed.
+func (rep *Replicator) Close() {
+	rep.mu.Lock()
+	rep.closed = true
+	for _, g := range rep.groups {
+		g.cancel()
+	}
+	rep.mu.Unlock()
+	rep.open.Wait()
+}
+
+// version is the protocol version that this node announces in the first message and in the reply to it. Version 1 adds reply.Names,
+// message.Part, message.Changes and [dirsync.State.Sparse]. Release 585abb0 announces none, which reads as version 0.
+const version = 1
+
+// message is what a primary sends to a node with replicas. The first one has Volumes. Each later one has a Step, a Part or an At.
+//
+// It is encoded with gob, so the names and types of its fields must not change.
+type message struct {
+	Volumes   []string            // the volumes of the group, sorted
+	Dirs      []string            // for each volume, the host directory that it is bound to, or ""
+	Jobs      []string            // the jobs whose tasks would start on the receiver after a failover
+	Timelines []timeline.Timeline // the ancestry of each volume; nil from release 585abb0
+	Lineages  []lineage.Lineage   // the moves that each volume has been through; nil from earlier releases
+
+	Volume int // the index in Volumes of the volume that Step or Part belongs to
+	Step   dirsync.Step
+	Part   map[string]dirsync.Entry // a batch of the volume's Names, sent ahead of the message with At
+
+	// At ends a delta: with all steps so far, the replicas are at the snapshot of this time, in ns since 1970. If the message has neither
+	// Names nor Changes, nothing has changed since the last snapshot.
+	At      int64
+	Names   []map[string]dirsync.Entry // for each volume, all its entries by path, except those sent in a Part
+	Changes []map[string]dirsync.Entry // instead of Names: only the entries that differ from the last snapshot
+
+	Version int // the sender's protocol version; only in the first message
+}
+
+// reply is the response of a node with replicas to the first message, and to each message with At. The fields from Made on are set only
+// in the first reply.
+//
+// It is encoded with gob, so the names and types of its fields must not change.
+type reply struct {
+	Busy bool // only a keepalive: the node is still working, and the real reply follows
+
+	Error   string
+	Refused bool  // Error is an ErrRefused
+	Newer   bool  // Error is an ErrNewer
+	Clock   int64 // the node's wall clock, in ns since 1970; 0 from release 585abb0
+
+	Made  []int64 // for each volume, the incarnation with which the node's engine has labelled it
+	Free  int64   // free bytes on the node's disk
+	At    int64   // the snapshot time of the replicas, in ns since 1970; 0 or less if they have none
+	Has   []dirsync.State
+	Names []map[string]dirsync.Entry // the entries of each replica by path, with the replica's own file IDs
+
+	Version int
+}
+
+func (r reply) err() error {
+	if r.Error == "" {
+		return nil
+	}
+	if r.Newer {
+		return ErrNewer
+	}
+	if r.Refused {
+		return fmt.Errorf("%w: %.500s", ErrRefused, r.Error)
+	}
+	return fmt.Errorf("%.500s", r.Error)
+}
+
+// ErrRefused is the error in Updated.Failed for a node that cannot hold a new replica: its disk is too small, or it has a volume of that
+// name with somebody else's data.
+var ErrRefused = errors.New("it can have no copy")
+
+// Update is the request for one round of replication. This node must be the primary of the volumes.
+type Update struct {
+	Volumes  []string      // all named volumes of one volume group
+	Jobs     []string      // the jobs whose tasks would start on a replica's node after a failover
+	To       []peer.ID     // the nodes that should have replicas; connections to all others are closed
+	MaxPause time.Duration // how long containers may be frozen
+	// Last says that the tasks have stopped, and that a replica is about to be promoted. The update then rereads every file that may have
+	// had a write in flight, however long that takes.
+	Last     bool
+	Progress func(string) // is called often with the progress of an initial sync; may be nil
+}
+
+// Updated is the result of an update.
+type Updated struct {
+	At     time.Time                    // the snapshot time of the replicas that are current; zero if none is
+	Pause  time.Duration                // how long the containers were frozen; 0 if nothing had changed
+	Sent   int64                        // compressed bytes sent to each node that was already in sync
+	Made   map[peer.ID]map[string]int64 // by node and volume, the incarnation with which the engine has labelled it
+	Failed map[peer.ID]error            // the nodes whose replicas are stale or not complete yet, and why
+}
+
+// Update takes a snapshot of a volume group and sends it to the replicas. If no replica is in sync yet, it waits for the initial sync of
+// the first. Further initial syncs that take long go on in the background, and Updated.Failed has their progress.
+func (rep *Replicator) Update(ctx context.Context, u Update) (out Updated, err error) {
+	g, end, err := rep.lockGroup(ctx, u)
+	if err != nil {
+		return out, err
+	}
+	defer end()
+	if u.Last {
+		if err := g.markTransferred(ctx); err != nil {
+			return out, err
+		}
+	}
+	g.sent = 0
+	g.awaitReplicas(ctx, u.Progress)
+	out.At, out.Pause, err = g.update(ctx, u)
+	if g.reconnect(u) { // only an update finds out that a stream has ended, as by a reload of the other agent
+		g.awaitReplicas(ctx, u.Progress)
+		if g.needsRepeat() {
+			out.At, out.Pause, err = g.update(ctx, u)
+		}
+	}
+	out.Sent = g.sent
+	out.Made = map[peer.ID]map[string]int64{}
+	out.Failed = map[peer.ID]error{}
+	for _, id := range u.To {
+		r := g.remotes[id]
+		if r.isCaughtUp() && r.made != nil {
+			out.Made[id] = map[string]int64{}
+			for i, name := range g.names {
+				out.Made[id][name] = r.made[i]
+			}
+		}
+		if why := r.staleReason(); why != nil {
+			out.Failed[id] = why
+		} else if err != nil {
+			out.Failed[id] = err
+		}
+	}
+	g.dropFailed()
+	return out, err
+}
+
+// isValidGroup reports whether names can be the volumes of a group: 1 to 256 names, sorted and distinct.
+func isValidGroup(names []string) bool {
+	return len(names) > 0 && len(names) <= 256 && slices.IsSorted(names) && len(slices.Compact(slices.Clone(names))) == len(names)
+}
+
+var errClosed = errors.New("this node is stopping")

@@ -1,0 +1,104 @@
+package replicate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
+)
+
+// Verify reads this node's replica of a volume against its checksums, and returns the paths of the files that differ, or "." if its index
+// is damaged. It records the damage with the replica, so that the next updates repair it. The replica can be updated meanwhile. Verify
+// calls progress with the bytes read and the total, and stops if that returns an error. It fails with ErrNoReplica unless the replica is
+// complete.
+func (rep *Replicator) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
+	root, err := rep.openReplica(ctx, volume)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	lostBefore := lostHistory(root)
+	damaged, err = snapshot.Verify(ctx, root, progress)
+	switch {
+	case errors.Is(err, snapshot.ErrIncomplete):
+		return nil, ErrNoReplica
+	case errors.Is(err, snapshot.ErrDamaged):
+		damaged, err = []string{"."}, nil
+	}
+	if len(damaged) > 0 {
+		rep.notify(volume, api.EventVolumeDamaged,
+			"its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again",
+			len(damaged), damaged[0])
+	}
+	if lostHistory(root) > lostBefore {
+		rep.notify(volume, api.EventVolumeHistory, "%s", historyDamaged(volume))
+	}
+	return damaged, err
+}
+
+// LostHistory returns a sentence for users if Verify has found damage in the older snapshots of a volume's replica, and otherwise "".
+func (rep *Replicator) LostHistory(ctx context.Context, volume string) string {
+	root, err := rep.openReplica(ctx, volume)
+	if err != nil {
+		return ""
+	}
+	defer root.Close()
+	if lostHistory(root) == 0 {
+		return ""
+	}
+	return historyDamaged(volume)
+}
+
+func lostHistory(root *os.Root) int {
+	n, _ := snapshot.DamagedRecords(root) // snapshot.Verify reports the same error
+	return n
+}
+
+func historyDamaged(volume string) string {
+	return fmt.Sprintf("a part of the history of its copy is damaged, and cannot be fetched again: "+
+		"orch volume history %s lists the moments that remain", volume)
+}
+
+// Verified returns when Verify last read the replica of a volume to its end, or the zero time.
+func (rep *Replicator) Verified(ctx context.Context, volume string) (time.Time, error) {
+	root, err := rep.openReplica(ctx, volume)
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer root.Close()
+	return snapshot.Verified(root), nil
+}
+
+// Check returns an error unless the replica of a volume is complete and all its known damage is repaired. It is much cheaper than Verify.
+func (rep *Replicator) Check(ctx context.Context, volume string) error {
+	root, err := rep.openReplica(ctx, volume)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	damaged, err := snapshot.Check(root)
+	if err != nil {
+		return err
+	}
+	if len(damaged) > 0 {
+		return fmt.Errorf("%.200q has not been fetched again yet", damaged[0])
+	}
+	at, err := snapshot.Time([]*os.Root{root})
+	if err == nil && at.IsZero() {
+		err = ErrNoReplica
+	}
+	return err
+}
+
+// openReplica opens the replica directory of a volume, or fails with ErrNoReplica. The caller must close it.
+func (rep *Replicator) openReplica(ctx context.Context, volume string) (*os.Root, error) {
+	root, err := rep.replicaRoot(ctx, volume)
+	if root == nil && err == nil {
+		err = ErrNoReplica
+	}
+	return root, err
+}

@@ -1,0 +1,167 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
+)
+
+// CommitOrAbort is the second phase of the commit, for the replicas of one volume group. If all have prepared the next snapshot, it
+// applies their deltas. Otherwise it discards the deltas, so either way all end at the same snapshot. It is also the crash recovery: it
+// can be called again after an error, and by another process.
+func CommitOrAbort(all []*Store) error {
+	at, err := newestCommon(rootsOf(all))
+	if err != nil {
+		return err
+	}
+	for _, s := range all { // no replica may change before all have committed
+		if next, err := readTimeOrZero(s.root, preparedFile); err != nil {
+			return err
+		} else if !next.IsZero() && next.Equal(at) {
+			if err := s.inOrder(s.rename(preparedFile, committedFile), s.sync(".")); err != nil {
+				return err
+			}
+		}
+	}
+	var changed []*Store
+	for _, s := range all {
+		applied, err := s.applyOrDiscard()
+		if err != nil {
+			return err
+		}
+		if applied {
+			changed = append(changed, s)
+		}
+	}
+	for _, s := range changed { // last, so that trouble with one history leaves no replica behind the others
+		if err := s.prune(false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applyOrDiscard applies the store's delta if it is committed, and discards it otherwise.
+func (s *Store) applyOrDiscard() (applied bool, err error) {
+	s.release()
+	s.prepared = false
+	s.complete, err = exists(s.root, indexFile)
+	if err != nil {
+		return false, err
+	}
+	applied, err = exists(s.root, committedFile)
+	if err != nil {
+		return false, err
+	}
+	if err := s.importLegacy(); err != nil {
+		return false, err
+	}
+	if applied {
+		if err = s.apply(); errors.Is(err, ErrDamaged) { // the files may be in any state between two snapshots
+			applied, err = false, s.invalidateIndex()
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	return applied, s.discardDelta()
+}
+
+// apply applies the committed delta to the files, and makes its index the current one. It can be repeated after a crash.
+func (s *Store) apply() error {
+	defer s.release()
+	if err := s.inOrder(s.prepareLegacy, s.checkDelta, func() error { return s.retryIfFull(s.publish) }, s.fixSizes); err != nil {
+		return err
+	}
+	err := readSteps(s.root, func(step dirsync.Step) error {
+		return s.retryIfFull(func() error { return s.files.apply(erase.Replicated, step) })
+	})
+	if err != nil {
+		return err
+	}
+	if err := s.inOrder(s.files.close, s.files.sync, s.rename(committedFile, indexFile), s.sync(".")); err != nil {
+		return err
+	}
+	s.release()
+	s.complete = true
+	return s.inOrder(s.remove(erase.Replicated, damagedIndexFile), s.dropRepaired)
+}
+
+// checkDelta returns an ErrDamaged if the file of the committed delta is shorter than its index says.
+func (s *Store) checkDelta() error {
+	var h indexMeta
+	if err := readJSON(s.root, committedFile, &h); errors.Is(err, sstable.ErrNoTable) { // release 585abb0 does not record the size
+		return nil
+	} else if err != nil {
+		return err
+	}
+	size, err := sizeOf(s.root, deltaFile)
+	if err == nil && size < h.Difference && h.Difference > 0 {
+		return fmt.Errorf("%w: its last difference is not whole", ErrDamaged)
+	}
+	return err
+}
+
+// invalidateIndex gives up an index that cannot be trusted. The replica is then like one whose initial sync was interrupted: the primary
+// sends all entries, and the blocks that differ. The undo records stay on the disk until they expire, but cannot be restored.
+func (s *Store) invalidateIndex() error {
+	s.release()
+	err := s.inOrder(
+		s.files.close,
+		func() error { return unlessMissing(s.root.Rename(indexFile, damagedIndexFile)) },
+		s.sync("."),
+		s.remove(erase.Unfinished, committedFile),
+		s.sync("."),
+		s.remove(erase.Scratch, damageDir),
+	)
+	if err == nil {
+		s.complete = false
+	}
+	return err
+}
+
+// discardDelta removes the delta and the temporary files that belong to it. It removes preparedFile first, since that file vouches that
+// the delta is complete.
+func (s *Store) discardDelta() error {
+	return s.inOrder(s.files.close, s.closeDelta, s.remove(erase.Unfinished, preparedFile), s.remove(erase.Unfinished, deltaFile),
+		s.remove(erase.Unfinished, draftFile), s.remove(erase.Unfinished, mergedFile), s.dropBases)
+}
+
+// dropBases removes the base files that the current index does not refer to.
+func (s *Store) dropBases() error {
+	names, err := list(s.root, ".")
+	if err != nil {
+		return err
+	}
+	var h indexMeta
+	if err := readJSON(s.root, indexFile, &h); err != nil {
+		if errors.Is(err, ErrDamaged) { // or the index has the format of release 585abb0, without a base
+			return nil
+		}
+		return unlessMissing(err)
+	}
+	for _, name := range names {
+		if strings.HasPrefix(name, basePrefix) && name != h.Base {
+			if err := s.inOrder(s.remove(erase.Scratch, name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// replaceIndex atomically replaces the replica's index with x. It sets the file's mtime to unchangedUntil, the latest time at which the
+// volume was known to be as the index describes it.
+func (s *Store) replaceIndex(x *index, unchangedUntil time.Time) error {
+	defer s.release()
+	return s.inOrder(
+		func() error { return s.retryIfFull(func() error { return x.save(s.root, newFile) }) },
+		func() error { return s.root.Chtimes(newFile, unchangedUntil, unchangedUntil) },
+		s.rename(newFile, indexFile), s.sync("."),
+	)
+}

@@ -1,0 +1,212 @@
+package snapshot
+
+import (
+	"bufio"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
+)
+
+// The names in the directory of a replica. The package comment describes the first five.
+const (
+	filesDir         = "files"
+	deltaFile        = "difference"
+	indexFile        = "names"
+	preparedFile     = "next"
+	committedFile    = "sure"
+	newFile          = "new"           // an index that is being written
+	changeFile       = "change"        // a temporary table of changes to the index
+	unshareFile      = "own"           // a private copy that is about to replace a file with other hard links
+	damagedIndexFile = "names.damaged" // a damaged index, kept until the replica is complete again
+)
+
+// ErrDamaged says that a part of a replica is not as it was written. The primary repairs that when it connects again.
+var ErrDamaged = sstable.ErrDamaged
+
+// Store is the replica of one volume on the disk, with its snapshots. It is not safe for concurrent use.
+type Store struct {
+	// Notify, unless nil, is called with a sentence for users when snapshots are lost or dropped before their time.
+	Notify func(text string)
+
+	root  *os.Root
+	alive func() error
+	free  func() int64 // returns the free bytes on the disk
+
+	clone    bool // the replica was made by Clone
+	complete bool // the replica has an index, and so a snapshot
+	files    files
+	current  *index        // the index of the current snapshot; nil until it is needed
+	pending  *pending      // tracks the steps of the next delta; nil until it is needed
+	prepared bool          // Prepare has succeeded, and CommitOrAbort has not been called since
+	delta    *os.File      // the delta file while it is being written, or nil
+	buffer   *bufio.Writer // buffers the writes to delta
+	size     int64         // the uncompressed bytes that the delta writes
+
+	reported map[string]bool       // the damage notes that State has reported to the primary
+	metas    map[string]recordMeta // caches the metadata of undo records, by file name
+	prunedAt time.Time             // when prune last ran
+}
+
+// Open opens the replica in the directory root, which may be empty. The Store calls alive before each change to the disk, and stops if
+// that returns an error. [CommitOrAbort] must be called before anything else, to recover from a crash.
+func Open(root *os.Root, alive func() error) (*Store, error) {
+	// Remove what a crash may have left.
+	if err := errors.Join(erase.Tree(erase.Scratch, root, Tree), erase.File(erase.Scratch, root, unshareFile)); err != nil {
+		return nil, err
+	}
+	if _, err := root.Lstat(indexFile); errors.Is(err, fs.ErrNotExist) {
+		if err := root.MkdirAll(filesDir, 0o700); err != nil {
+			return nil, err
+		}
+	}
+	clone, err := exists(root, cloneFile)
+	if err != nil {
+		return nil, err
+	}
+	free := func() int64 { return dirsync.FreeBytes(root) }
+	return &Store{
+		root: root, alive: alive, free: free, clone: clone,
+		files: files{root: root, written: map[uint64]bool{}, disposable: clone},
+	}, nil
+}
+
+// Close closes the replica's files, and root. A delta that is not prepared is deleted.
+func (s *Store) Close() error {
+	s.release()
+	err := s.files.close()
+	if s.delta != nil {
+		err = errors.Join(err, s.closeDelta(), erase.File(erase.Unfinished, s.root, deltaFile))
+	}
+	return errors.Join(err, s.root.Close())
+}
+
+// index returns the index of the current snapshot. It is empty while the replica is not complete.
+func (s *Store) index() (x *index, err error) {
+	if s.current == nil && s.complete {
+		s.current, err = openIndex(s.root, indexFile)
+	} else if s.current == nil {
+		s.current = &index{}
+	}
+	return s.current, err
+}
+
+// release closes the cached index, and forgets the pending steps.
+func (s *Store) release() {
+	if s.current != nil {
+		s.current.close()
+	}
+	s.current, s.pending = nil, nil
+}
+
+// begin makes the store ready for the steps of a delta: all files get checksums, and s.pending is set.
+func (s *Store) begin() error {
+	if s.prepared {
+		return errors.New("the copy is prepared for a moment, and was not settled")
+	}
+	if s.pending != nil {
+		return nil
+	}
+	x, err := s.checksummedIndex()
+	if err != nil {
+		return err
+	}
+	if s.complete {
+		s.pending = newPending(x)
+		return nil
+	}
+	s.pending, err = scanFiles(s.root, x, s.alive)
+	return err
+}
+
+// Add adds a step to the next delta. While the replica is not complete, it applies the step at once. After an error, [CommitOrAbort] must
+// be called before anything else.
+func (s *Store) Add(step dirsync.Step) error {
+	if err := s.inOrder(s.begin); err != nil {
+		return err
+	}
+	if err := s.pending.add(step); err != nil {
+		return err
+	}
+	if !s.complete {
+		return s.retryIfFull(func() error { return s.files.apply(erase.Unfinished, step) })
+	}
+	if s.delta == nil {
+		err := s.retryIfFull(func() (err error) {
+			s.delta, err = s.root.Create(deltaFile)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		s.size, s.buffer = 0, bufio.NewWriterSize(deltaWriter{s}, bufferSize)
+	}
+	s.size += step.Len()
+	return writeStep(s.buffer, step)
+}
+
+// deltaWriter writes to the delta file of a store, and drops old snapshots if the disk is full.
+type deltaWriter struct{ s *Store }
+
+func (a deltaWriter) Write(b []byte) (written int, err error) {
+	err = a.s.retryIfFull(func() error {
+		n, err := a.s.delta.Write(b[written:])
+		written += n
+		return err
+	})
+	return written, err
+}
+
+func (s *Store) closeDelta() error {
+	if s.delta == nil {
+		return nil
+	}
+	err := s.delta.Close()
+	s.delta, s.buffer = nil, nil
+	return err
+}
+
+// MarkUnchanged records that the volume was still as in the current snapshot at the later time at, which [Time] then returns. The error
+// is ErrDamaged if the replica has damage that waits for repair.
+func (s *Store) MarkUnchanged(at time.Time) error {
+	return s.inOrder(
+		func() error { return s.checkNewDamage(nil) },
+		func() error { return s.root.Chtimes(indexFile, at, at) },
+		s.pruneIdle,
+	)
+}
+
+// inOrder calls the steps in order until one fails. It checks s.alive before each.
+func (s *Store) inOrder(steps ...func() error) error {
+	for _, step := range steps {
+		if err := s.alive(); err != nil {
+			return err
+		}
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Store) rename(from, to string) func() error {
+	return func() error { return s.root.Rename(from, to) }
+}
+
+func (s *Store) remove(why erase.Reason, name string) func() error {
+	return func() error { return erase.Tree(why, s.root, name) }
+}
+
+func (s *Store) sync(name string) func() error {
+	return func() error { return syncFile(s.root, name) }
+}
+
+func (s *Store) notify(text string) {
+	if s.Notify != nil {
+		s.Notify(text)
+	}
+}

@@ -1,0 +1,90 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
+)
+
+// The unnamed volumes of tasks, such as those for the VOLUME lines of images, have no volume records in the table. Each node asks its
+// engine for them.
+
+// endWait is how long a node waits for the end of a task whose volume it is to delete.
+const endWait = time.Minute
+
+// taskVolumes asks all nodes for the anonymous volumes of their tasks, or with a name for that one. Nodes that do not respond, and those
+// of earlier releases, have none.
+func (m *Manager) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
+	out := state.ListFromAll(ctx, m.state, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
+		return slices.DeleteFunc(resp.Volumes, func(v api.VolumeCopy) bool { return name != "" && v.Name != name })
+	})
+	slices.SortFunc(out, func(a, b api.VolumeCopy) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
+	return out
+}
+
+// serveTaskVolumes lists the anonymous volumes of this node's own tasks.
+func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
+	d := state.DriverWith[runtime.VolumeDriver](m.state)
+	if d == nil {
+		return resp, nil
+	}
+	all, err := d.TaskVolumes(ctx)
+	if err != nil {
+		return resp, err
+	}
+	w := m.state.View()
+	for _, v := range all {
+		if !w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: w.Engine}).Exists() { // else a job has mounted it by name since
+			resp.Volumes = append(resp.Volumes, status.TaskVolume(w, v))
+		}
+	}
+	return resp, nil
+}
+
+// removeTaskVolume has the nodes with an anonymous volume of that name delete it, or only the node from unless that is "". It returns
+// what was deleted.
+func (m *Manager) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
+	all := slices.DeleteFunc(m.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
+	for _, v := range all {
+		if _, err := rpc.RemoveTaskVolume.Allow(endWait).Call(ctx, m.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// serveRemoveTaskVolume deletes an anonymous volume of this node, unless a task uses it. A task that is being stopped may still have it
+// mounted, so it tries for endWait.
+func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (none rpc.Empty, _ error) {
+	own, err := m.serveTaskVolumes(ctx, none)
+	i := slices.IndexFunc(own.Volumes, func(v api.VolumeCopy) bool { return v.Name == req.Name })
+	switch {
+	case err != nil:
+		return none, err
+	case i < 0:
+		return none, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", m.cfg.Name, req.Name)
+	case own.Volumes[i].Used:
+		return none, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, own.Volumes[i].Jobs[0]).
+			WithHint("orch rm --volumes JOB removes a job with its volumes")
+	}
+	ctx, cancel := context.WithTimeout(ctx, endWait)
+	defer cancel()
+	for {
+		err := state.DriverWith[runtime.VolumeDriver](m.state).RemoveTaskVolume(ctx, req.Name)
+		if err == nil {
+			return none, nil
+		}
+		if !timing.Sleep(ctx, time.Second) {
+			return none, err
+		}
+	}
+}

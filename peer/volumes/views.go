@@ -1,0 +1,162 @@
+package volumes
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
+)
+
+// This file gives tasks views, which are fixed snapshots of replicas to read, and removes them when the tasks have ended.
+
+const (
+	viewPause   = 10 * time.Second    // between two checks for views that no task reads any more
+	viewLasts   = 30 * 24 * time.Hour // how long the views of another agent on the same engine are left alone
+	readerGrace = 5 * time.Second     // for a task to end, when the replica that it reads is about to be promoted
+)
+
+// views tracks the views of this node's tasks: fixed snapshots of replicas that tasks mount to read. They are on the disk of the engine,
+// so that tasks outlive this agent.
+type views struct {
+	mu      sync.Mutex           // guards the fields below
+	starts  map[string]time.Time // when the start of a task was over, by viewOf; zero while it is under way
+	cleared bool                 // no view is left on the disk
+}
+
+// viewOf returns the name under which the snapshots that an attempt reads are kept. It has the node's id, since nodes may share an engine.
+func viewOf(l runtime.Labels) string {
+	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Incarnation, l.Slot, l.Epoch)
+}
+
+// view returns the function for runtime.Spec.View, which makes the snapshots of the replicas that a task reads, or nil if it reads none.
+// Call over when the start of the task is over.
+func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[string]string, error), over func()) {
+	var names []string
+	for _, v := range spec.Access.Volumes {
+		if v.OfCopy() {
+			names = append(names, v.Source)
+		}
+	}
+	if len(names) == 0 || !m.canCopy {
+		return nil, func() {}
+	}
+	name := viewOf(spec.Labels)
+	note := func(at time.Time) {
+		m.views.mu.Lock()
+		defer m.views.mu.Unlock()
+		if m.views.starts == nil {
+			m.views.starts = map[string]time.Time{}
+		}
+		m.views.starts[name], m.views.cleared = at, false
+	}
+	note(time.Time{})
+	return func(ctx context.Context) (map[string]string, error) {
+		k := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Incarnation, Slot: spec.Labels.Slot}
+		if err := m.state.View().CheckReplicas(k); err != nil {
+			return nil, err
+		}
+		if err := m.checkCurrent(ctx, names); err != nil {
+			return nil, err
+		}
+		return m.replicator.View(ctx, name, names)
+	}, func() { note(time.Now()) }
+}
+
+// checkCurrent fails if this node's replica of one of the volumes is old, so that no backup succeeds with stale data.
+func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
+	for _, name := range volumes {
+		at, err := m.replicator.SnapshotTime(ctx, []string{name})
+		if err != nil {
+			return err
+		}
+		if why := m.state.View().WhyTooOld(name, at); why != nil && !at.IsZero() {
+			return why.Err()
+		}
+		if err := m.checkFollows(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkFollows fails if this node's replica of a volume is an old primary that the new one has yet to update. However recent its
+// data are, tasks have not gone on with them.
+func (m *Manager) checkFollows(ctx context.Context, name string) error {
+	unproven, err := m.replicator.IsUnproven(ctx, name)
+	if unproven && m.state.View().CanUpdateReplicas(name) {
+		return reason.New(reason.ReplicaNotWhole, name).Err()
+	}
+	return err
+}
+
+// watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.
+func (m *Manager) watchViews(ctx context.Context) {
+	for timing.Sleep(ctx, timing.OnGrid(viewPause)) {
+		m.DropViews(ctx)
+	}
+}
+
+// DropViews removes the snapshots of replicas that were made for tasks which have ended, also for those of an earlier agent.
+func (m *Manager) DropViews(ctx context.Context) {
+	list := state.Get(m.state, (*core.Core).Listing)
+	read := map[string]bool{}
+	for _, h := range list.Containers {
+		read[viewOf(h.Labels)] = h.State != runtime.Exited
+	}
+	m.views.mu.Lock()
+	for name, over := range m.views.starts {
+		read[name] = read[name] || over.IsZero() || !over.Before(list.At)
+		if !over.IsZero() && over.Before(list.At) {
+			delete(m.views.starts, name)
+		}
+	}
+	idle := m.views.cleared || list.At.IsZero() || len(list.Unlisted) > 0 || !m.canCopy
+	m.views.mu.Unlock()
+	if idle {
+		return
+	}
+	some, err := m.replicator.DropViews(ctx, func(name string, made time.Time) bool {
+		own := strings.HasPrefix(name, string(m.state.ID)+".")
+		return read[name] || !own && time.Since(made) < viewLasts
+	})
+	if err != nil {
+		m.log.WithError(err).Debug("what ended tasks have read of copies cannot be removed yet")
+	}
+	m.views.mu.Lock()
+	defer m.views.mu.Unlock()
+	m.views.cleared = !some && len(m.views.starts) == 0
+}
+
+// endReaders ends the tasks that read this node's replicas of volumes, which are about to be promoted and written to. If it cannot end
+// one, the volumes get files of their own, apart from that task's view.
+func (m *Manager) endReaders(ctx context.Context, volumes []string) {
+	var ends []action.Container
+	m.state.Update(func(c *core.Core) { ends = c.EndReaders(volumes, time.Now()) })
+	if len(ends) == 0 {
+		return
+	}
+	var ending sync.WaitGroup
+	for _, h := range ends {
+		ending.Go(func() {
+			if err := m.state.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
+				m.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn(
+					"a task that reads a copy of a volume cannot be ended")
+			}
+		})
+	}
+	ending.Wait()
+	_ = m.state.AskLoop(ctx, func(loop state.Executor) error { // without a new list, the views only stay longer
+		loop.ListContainers(ctx)
+		return nil
+	})
+	m.DropViews(ctx)
+}
