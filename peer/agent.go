@@ -65,7 +65,7 @@ func (p *Peer) ReleasedImages() []string { return deploys.Images(p.state.View())
 
 // SetDisk tells the node how much room its disk has. It is for tests in virtual time, whose nodes do not look at a real disk.
 func (p *Peer) SetDisk(d world.Disk) {
-	p.state.Update(func(c *core.Core) { c.SetDisk(d) })
+	p.state.Update(func(c *core.Core) { c.Machine.SetDisk(d) })
 }
 
 // Addresses returns the addresses at which other nodes reach this node's gossip and its libp2p streams.

@@ -123,7 +123,7 @@ func (p *Peer) helpers() []peer.ID {
 
 // endProbation tells the core that a member has reached this node, so that it may become ready.
 func (p *Peer) endProbation() {
-	p.state.Update((*core.Core).NoteJoined)
+	p.state.Update(func(c *core.Core) { c.Membership.NoteJoined() })
 	p.state.Wake()
 }
 

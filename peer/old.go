@@ -66,7 +66,7 @@ func (p *Peer) countOldAgents(ctx context.Context) error {
 			continue
 		}
 		if count != told {
-			p.state.Update(func(c *core.Core) { c.SetOldAgents(count) })
+			p.state.Update(func(c *core.Core) { c.Publisher.SetOldAgents(count) })
 			told = count
 		}
 		if count == 0 {

@@ -50,7 +50,7 @@ func (k *Keeper) watchService(ctx context.Context) {
 func (k *Keeper) ownService() (own addresses.Service) {
 	unopened := k.closedPorts()
 	k.state.Read(func(c *core.Core) {
-		own = addresses.ServiceOf(c.World(time.Now()), unopened, func(driver string) bool { return c.DriverFault(driver) != "" })
+		own = addresses.ServiceOf(c.World(time.Now()), unopened, func(driver string) bool { return c.Machine.DriverFault(driver) != "" })
 		_, nodeState := c.FloatingAddresses()
 		own.Draining = isDraining(nodeState)
 	})

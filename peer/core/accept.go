@@ -16,15 +16,15 @@ import (
 )
 
 // Accept decides whether this node takes each slot of an award from the auctioneer from. The award's records (see [AwardRecords]) have to
-// be in the table already. Lost lists those of [Core.VolumesHere] that the engine does not have. An accepted slot counts against the
+// be in the table already. Lost lists those of [volumes.Manager.VolumesHere] that the engine does not have. An accepted slot counts against the
 // node's resources at once.
 //
 // It returns the new records of the accepted slots, and of the declined slots of a job that runs at most once: these have to be on disk
-// before [Core.Answer] is sent. It also returns a refusal for each slot, which is nil if the slot was accepted.
-func (c *Core) Accept(
+// before [Bidder.Answer] is sent. It also returns a refusal for each slot, which is nil if the slot was accepted.
+func (bd *Bidder) Accept(
 	from api.NodeID, aw bidding.Award, job gossip.Record, lost []string, now time.Time,
 ) ([]gossip.Record, []*api.Refusal) {
-	w := c.view(now)
+	w := bd.view(now)
 	refusals := make([]*api.Refusal, len(aw.Slots))
 	var out []gossip.Record
 	var kept bidding.KeptRoom
@@ -34,44 +34,43 @@ func (c *Core) Accept(
 			refusals[i] = &api.Refusal{Code: bidding.CodeMalformed, Retry: bidding.RetryNever, Reason: "no such slot"}
 			continue
 		}
-		st := c.slotView(w, k, job)
-		st.DataElsewhere = c.gateAward(w, k, lost)
-		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot,
+		st := bd.slotView(w, k, job)
+		st.DataElsewhere = bd.gateAward(w, k, lost)
+		st.LastSeq = bd.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot,
 			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot}, aw.Seq)
-		st.Rival = c.rival(from, k, now)
-		if c.faults.Standing != nil {
-			c.faults.Standing(&st)
+		st.Rival = bd.rival(from, k, now)
+		if bd.faults.Standing != nil {
+			bd.faults.Standing(&st)
 		}
-		j := c.jobFor(k)
+		j := bd.table.jobFor(k)
 		if i == 0 {
-			kept = c.keptFrom(w, &st.Job, k)
+			kept = bd.keptFrom(w, &st.Job, k)
 		}
-		b := c.bidder(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot})
+		b := bd.stateFor(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot})
 		b.Kept = kept
 		if s.IfSpare > 0 && !w.Bug.TrustsOldBids() {
-			b.Use = c.useInScores(now)
+			b.Use = bd.usage.useInScores(now)
 		}
 		v := bidding.Consider(aw, s, st, b)
 		refusals[i] = v.Refusal
 		if v.Refusal != nil && st.LabelEpoch < s.Epoch {
-			if r, ok := c.decline(k, s.Epoch, v.Refusal.Reason, now); ok {
+			if r, ok := bd.decline(k, s.Epoch, v.Refusal.Reason, now); ok {
 				out = append(out, r)
 			}
 		}
 		if !v.Accept || v.Already {
 			continue
 		}
-		r, err := c.acceptedRecord(w, j, k, from, aw, s, v)
+		r, err := bd.acceptedRecord(w, j, k, from, aw, s, v)
 		if err != nil {
 			refusals[i] = malformed(err)
 			continue
 		}
-		c.preempt(v.Victims, j, k, now)
-		alone := st.LabelEpoch == 0 && !(st.Known && st.Owner == c.cfg.ID) // the ledger has no other attempt at the slot
-		c.applyRecord(r, now)
+		bd.preempt(v.Victims, j, k, now)
+		alone := st.LabelEpoch == 0 && !(st.Known && st.Owner == bd.cfg.ID) // the ledger has no other attempt at the slot
+		bd.table.applyRecord(r, now)
 		if alone {
-			claim := c.claimOf(j, c.index.Slot(k))
-			c.ledgerCache.add(&claim, c.index.Commitments)
+			bd.ledger.noteAccepted(j, k)
 		}
 		out = append(out, r)
 	}
@@ -79,13 +78,13 @@ func (c *Core) Accept(
 }
 
 // acceptedRecord returns the record by which this node accepts slot k of j, on the terms of v.
-func (c *Core) acceptedRecord(
+func (bd *Bidder) acceptedRecord(
 	w *world.World, j *record.Job, k record.SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, v bidding.Verdict,
 ) (gossip.Record, error) {
 	a := &record.Assignment{
 		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: v.StopFirst, Auction: aw.Auction, Auctioneer: from,
-		WinReason: reason.Cut(s.Won, 100), AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
-		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)},
+		WinReason: reason.Cut(s.Won, 100), AcceptedAt: w.Now, Key: k, Prepared: bd.prefetcher.isPrepared(j),
+		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
 	}
 	a.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
 	a.SetReason(reason.FromText(s.Reason))
@@ -94,10 +93,10 @@ func (c *Core) acceptedRecord(
 		a.SetReason(reason.New(reason.AwaitsRoom, p))
 		a.WinReason = reason.New(reason.WonByPreempting, p).String()
 	}
-	old := c.index.Slot(k)
+	old := bd.index.Slot(k)
 	a.WorkingSet = w.ExpectedWorkingSet(j, k.Slot)
 	a.Since = s.Epoch
-	if old != nil && old.Owner() == c.cfg.ID && !old.Declined {
+	if old != nil && old.Owner() == bd.cfg.ID && !old.Declined {
 		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
 	}
 	if old != nil && old.Hash == j.Hash && (old.State == api.Failed || w.Now.Sub(old.Crashes.Last) < record.SteadyAfter) {
@@ -107,7 +106,7 @@ func (c *Core) acceptedRecord(
 		a.Preemptions = old.Preemptions
 	}
 	if !j.Spec.StopFirst() {
-		a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0
+		a.OwnsNetwork = len(bd.index.Sidecars[k.Job]) > 0
 		if !v.StopFirst {
 			a.Earlier = w.EarlierOf(old)
 		}
@@ -135,17 +134,17 @@ func replaces(j *record.Job, old *record.Assignment, needsPorts bool) string {
 }
 
 // slotView returns what this node knows of slot k, for the decision about its award. Award is the job record that came with the award.
-func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
-	j := c.jobFor(k)
+func (bd *Bidder) slotView(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
+	j := bd.table.jobFor(k)
 	st := bidding.SlotView{Incarnation: k.Incarnation}
 	if j != nil {
-		st.Job = c.withAddresses(j.Spec)
+		st.Job = bd.machine.withAddresses(j.Spec)
 		// If the latest record cannot be read, j is an older version.
-		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.CanRead(k.Job)
+		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && bd.index.CanRead(k.Job)
 		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
-		st.NotPrepared = c.unprepared(j, w.Now)
+		st.NotPrepared = bd.prefetcher.unprepared(j, w.Now)
 	}
-	a := c.index.Slot(k)
+	a := bd.index.Slot(k)
 	if a != nil {
 		st.Known = true
 		st.Epoch = a.Epoch()
@@ -154,14 +153,14 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 		st.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
 		if n := w.Nodes[a.Owner()]; n != nil {
 			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.IsMember() && !n.Up()
-			if n.Up() && n.GossipOnly && j != nil && a.Stuck(j.Spec, w.Now.Sub(c.index.ChangedAt(k))) {
+			if n.Up() && n.GossipOnly && j != nil && a.Stuck(j.Spec, w.Now.Sub(bd.index.ChangedAt(k))) {
 				st.OwnerAlive = false // nobody would hear what becomes of the task, so the plan places it elsewhere
 			}
 		}
 	}
-	c.viewContainers(&st, k)
+	bd.viewContainers(&st, k)
 	if j.Lifecycle().AtMostOnce {
-		if a != nil && a.State == record.Awarded && a.Owner() == c.cfg.ID {
+		if a != nil && a.State == record.Awarded && a.Owner() == bd.cfg.ID {
 			st.Epoch-- // the record is the note of this award, which is not decided yet
 		} else {
 			st.MayHaveRun = a != nil && !a.Declined
@@ -172,29 +171,21 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 }
 
 // viewContainers adds to st what the containers of slot k on this node show.
-func (c *Core) viewContainers(st *bidding.SlotView, k record.SlotKey) {
-	j, a := c.jobFor(k), c.index.Slot(k)
-	for _, h := range c.listing.Containers {
+func (bd *Bidder) viewContainers(st *bidding.SlotView, k record.SlotKey) {
+	j, a := bd.table.jobFor(k), bd.index.Slot(k)
+	for _, h := range bd.machine.listing.Containers {
 		if h.Key() != k {
 			continue
 		}
 		st.LabelEpoch = max(st.LabelEpoch, h.Labels.Epoch)
 		if h.State != runtime.Exited {
 			st.RunsOldInstance = true
-			if a != nil && a.Owner() == c.cfg.ID && endsFirst(st.Job, &h) {
+			if a != nil && a.Owner() == bd.cfg.ID && endsFirst(st.Job, &h) {
 				st.Job.Update.Order = api.StopFirst
 			}
 			st.CanKeep = st.CanKeep || h.State == runtime.Running && h.Labels.TemplateHash == hashOf(j)
 		}
 	}
-}
-
-// jobFor returns the job of slot k in the version that the slot should run, or nil.
-func (c *Core) jobFor(k record.SlotKey) *record.Job {
-	if c.faults.Bug.SpreadsCanaries() {
-		return c.index.Jobs[k.Job]
-	}
-	return c.index.Jobs[k.Job].ForSlot(k.Slot)
 }
 
 func hashOf(j *record.Job) string {
@@ -206,18 +197,18 @@ func hashOf(j *record.Job) string {
 
 // Answer returns this node's answer to an award: the refusals, and its records of the job and the slots. The auctioneer goes by the
 // records, whatever became of the award.
-func (c *Core) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refusal, now time.Time) bidding.Answer {
+func (bd *Bidder) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refusal, now time.Time) bidding.Answer {
 	ans := bidding.Answer{Wire: wire.MaxVersion}
-	if r, ok := c.cfg.Cluster.Get(job.Key); ok {
+	if r, ok := bd.cfg.Cluster.Get(job.Key); ok {
 		ans.Job = record.Marshal(r)
 	}
 	for i, s := range aw.Slots {
 		as := bidding.AnswerSlot{Slot: s.Slot, Refusal: refusals[i]}
 		if as.Refusal != nil {
-			c.correctBid(&as, now)
+			bd.correctBid(&as, now)
 		}
 		if k, ok := awardKey(job, s.Slot); ok {
-			if r, ok := c.cfg.Cluster.Get(k.Record()); ok {
+			if r, ok := bd.cfg.Cluster.Get(k.Record()); ok {
 				as.Record = record.Marshal(r)
 			}
 		}
@@ -293,18 +284,18 @@ type caller struct {
 
 // noteCall remembers for spreadTime who has called for bids for a job whose tasks must not run twice, so that this node notices two
 // auctioneers at once.
-func (c *Core) noteCall(from api.NodeID, call bidding.Call, now time.Time) {
-	maps.DeleteFunc(c.callers, func(_ caller, at time.Time) bool { return now.Sub(at) >= spreadTime })
+func (bd *Bidder) noteCall(from api.NodeID, call bidding.Call, now time.Time) {
+	maps.DeleteFunc(bd.callers, func(_ caller, at time.Time) bool { return now.Sub(at) >= spreadTime })
 	if record.IsExclusive(call.Job) && !call.Dry {
-		c.callers[caller{call.Job.Name, call.Incarnation, from}] = now
+		bd.callers[caller{call.Job.Name, call.Incarnation, from}] = now
 	}
 }
 
 // rival returns the highest-ranked node that has lately called for bids for the job of slot k, if it ranks above the auctioneer, or "".
 // It counts even if it seems to be dead: its awards may not be known here yet.
-func (c *Core) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) api.NodeID {
+func (bd *Bidder) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) api.NodeID {
 	first := auctioneer
-	for who, at := range c.callers {
+	for who, at := range bd.callers {
 		if who.job == k.Job && who.incarnation == k.Incarnation && now.Sub(at) < spreadTime &&
 			world.Rendezvous(k.Job, who.from) > world.Rendezvous(k.Job, first) {
 			first = who.from
@@ -314,4 +305,38 @@ func (c *Core) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) api
 		return ""
 	}
 	return first
+}
+
+// correctBid adds to the answer for a refused slot the figure of this node's bid that no longer holds, if that is the reason.
+func (bd *Bidder) correctBid(as *bidding.AnswerSlot, now time.Time) {
+	ledger, _ := bd.ledger.Committed()
+	switch as.Refusal.Code {
+	case bidding.CodeOverfills:
+		as.Spare = bd.usage.memoryUse(now).Spare(ledger.Free())
+	case bidding.CodeOutbid:
+		b := bidding.Bidder{Ledger: ledger, Use: bd.usage.useInScores(now)}
+		as.Headroom = b.Headroom()
+	}
+}
+
+// decline returns the record by which this node refuses the award of a slot that runs at most once, and applies it to the index. It
+// proves that nothing was started, so the slot can be awarded again. The result is false unless the slot's record is the still undecided
+// note of that award.
+func (bd *Bidder) decline(k record.SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
+	a := bd.index.Slot(k)
+	if a == nil || a.State != record.Awarded || a.Owner() != bd.cfg.ID || a.Epoch() != epoch {
+		return gossip.Record{}, false
+	}
+	no := *a
+	no.State = api.Stopped
+	no.Declined = true
+	no.FinishedAt = now
+	no.SetReason(reason.FromText(reason.Cut(why, 200)))
+	no.Stamp = bd.writer.Next(a.Stamp)
+	r, err := no.Record(now)
+	if err != nil {
+		return r, false
+	}
+	bd.table.applyRecord(r, now)
+	return r, true
 }

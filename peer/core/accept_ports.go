@@ -37,8 +37,8 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 
 // settlePorts updates the required ports in a, the next version of the record old. An attempt that serves has none. One that begins to
 // stop for an update notes those of the next attempt, since its open ports are gone when that is accepted.
-func (c *Core) settlePorts(old, a *record.Assignment) {
-	j := c.index.Jobs[a.Key.Job]
+func (t *Table) settlePorts(old, a *record.Assignment) {
+	j := t.index.Jobs[a.Key.Job]
 	switch {
 	case j == nil || a.OwesPort(j):
 	case a.Good() || a.State == api.Complete:
@@ -47,8 +47,8 @@ func (c *Core) settlePorts(old, a *record.Assignment) {
 		a.PortsDeferred = false
 	case old.Good() && a.State == api.Stopping && !a.IsCurrent(j):
 		next := j.ForSlot(a.Key.Slot)
-		requirePorts(c.index, next, a, old.Hash, old.Listens)
-		deferPorts(c.index, next, a, old.Hash, old.Listens)
+		requirePorts(t.index, next, a, old.Hash, old.Listens)
+		deferPorts(t.index, next, a, old.Hash, old.Listens)
 	}
 }
 

@@ -49,12 +49,12 @@ func TestUpdateHasToServeItsDomains(t *testing.T) {
 		s.Runs(j, "b", func(a *record.Assignment) { a.Listens = "8080 9100" })
 		spec := j.Spec.Spec()
 		spec.Command, spec.Domains = []string{"new"}, parse(tt.after)
-		r := nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)
+		r := nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)
 		award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
-		if accepted, refusals := s.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
+		if accepted, refusals := s.Bidder.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
 			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
 		}
-		a := s.Slot(j.Slot(0))
+		a := s.Table.Slot(j.Slot(0))
 		a.State, a.Listens = api.Running, tt.listens
 		if got := a.MissingPort(&spec); got != tt.missing || got != 0 && a.Good() {
 			t.Errorf("%s: it misses port %d and is good: %t; want port %d", name, got, a.Good(), tt.missing)
@@ -85,17 +85,17 @@ func TestDomainKeepsItsPortThroughAStop(t *testing.T) {
 	for _, version := range []string{"second", "third"} {
 		spec := j.Spec.Spec()
 		spec.Command = []string{version}
-		r := nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)
-		epoch := s.Slot(k).Epoch()
-		s.Release(action.Release{Key: k, Epoch: epoch, Job: r.Stamp}, s.Now)
+		r := nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)
+		epoch := s.Table.Slot(k).Epoch()
+		s.Tasks.Release(action.Release{Key: k, Epoch: epoch, Job: r.Stamp}, s.Now)
 		s.Report(action.Report{Key: k, Epoch: epoch, State: api.Stopped, Container: &runtime.Container{}}, s.Now)
 		award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: epoch, Slots: []bidding.AwardSlot{{Epoch: epoch + 1}}}
-		if accepted, refusals := s.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
+		if accepted, refusals := s.Bidder.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
 			t.Fatalf("the node refuses the %s version: %+v", version, refusals)
 		}
 		metrics := &runtime.Container{State: runtime.Running, Listens: []uint16{9100}}
 		s.Report(action.Report{Key: k, Epoch: epoch + 1, State: api.Running, Proven: true, Container: metrics}, s.Now)
-		if a := s.Slot(k); !a.Good() || !a.HoldsUpUpdate(s.Job("site")) {
+		if a := s.Table.Slot(k); !a.Good() || !a.HoldsUpUpdate(s.Table.Job("site")) {
 			t.Errorf("the %s version: got %+v, want a good task that holds up its update", version, a)
 		}
 		w := s.World(s.Now)

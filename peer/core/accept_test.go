@@ -21,22 +21,22 @@ import (
 func TestEarlierCopyGoesOn(t *testing.T) {
 	s := nodetest.New(t)
 	s.Now = s.Now.Add(time.Hour)
-	good := s.Job("web").Hash
-	nodetest.Put(t, s.Core, s.Table, nodetest.Replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.Now)
+	good := s.Table.Job("web").Hash
+	nodetest.Put(t, s.Core, s.Replica, nodetest.Replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.Now)
 	since := s.Now.Add(-time.Minute)
 	failed := record.Assignment{
-		State: api.Failed, Hash: s.Job("web").Hash, Replaces: good, StartedAt: s.Now,
-		Key: s.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
+		State: api.Failed, Hash: s.Table.Job("web").Hash, Replaces: good, StartedAt: s.Now,
+		Key: s.Table.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
 		Earlier: &record.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
-	nodetest.Learn(t, s.Core, s.Table, &failed, s.Now)
-	r := nodetest.Put(t, s.Core, s.Table, change.Of(action.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.Now)
+	nodetest.Learn(t, s.Core, s.Replica, &failed, s.Now)
+	r := nodetest.Put(t, s.Core, s.Replica, change.Of(action.RollBack{Job: "web", ETag: s.Table.Job("web").ETag, Why: "it crashed"}), s.Now)
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
-	s.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+	s.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
-		Labels: runtime.Labels{Job: "web", Incarnation: s.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
+		Labels: runtime.Labels{Job: "web", Incarnation: s.Table.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
 	}}}, nil, s.Now)
-	accepted, refusals := s.Accept("b", award, r, nil, s.Now)
+	accepted, refusals := s.Bidder.Accept("b", award, r, nil, s.Now)
 	if len(accepted) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals)
 	}
@@ -46,7 +46,7 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 			t.Errorf("the node wants to %v, want nothing", actions)
 		}
 	}
-	if a := s.Slot(failed.Key); a.State != api.Running || a.ContainerID != "c1" || a.Replaces != "" || a.Earlier != nil {
+	if a := s.Table.Slot(failed.Key); a.State != api.Running || a.ContainerID != "c1" || a.Replaces != "" || a.Earlier != nil {
 		t.Errorf("the record is %+v, want it to run in c1, and to be good", a)
 	}
 }
@@ -70,19 +70,19 @@ func TestGuestMakesRoom(t *testing.T) {
 		}
 		nodetest.Create(t, c, table, vpn, now)
 		r := nodetest.Create(t, c, table, app, now)
-		runs(c.Job("vpn"), c.Job("vpn").Hash)
-		runs(c.Job("app"), "old")
-		c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+		runs(c.Table.Job("vpn"), c.Table.Job("vpn").Hash)
+		runs(c.Table.Job("app"), "old")
+		c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 			ID: "app", State: runtime.Running, StartedAt: now,
-			Labels: runtime.Labels{Job: "app", Incarnation: c.Job("app").Incarnation(),
+			Labels: runtime.Labels{Job: "app", Incarnation: c.Table.Job("app").Incarnation(),
 				Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
 		}}}, nil, now)
-		accepted, refusals := c.Accept("b",
+		accepted, refusals := c.Bidder.Accept("b",
 			bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
 		if len(accepted) != 1 {
 			t.Fatalf("with the network %q, the node refuses the slot: %+v", network, refusals[0])
 		}
-		if got := c.Slot(c.Job("app").Slot(0)).StopFirst; got != want {
+		if got := c.Table.Slot(c.Table.Job("app").Slot(0)).StopFirst; got != want {
 			t.Errorf("with the network %q, the earlier copy stops first: %t, want %t", network, got, want)
 		}
 	}
@@ -123,12 +123,12 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 		if tt.update != nil {
 			tt.update(&spec)
 		}
-		r := nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)
+		r := nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)
 		award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
-		if accepted, refusals := s.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
+		if accepted, refusals := s.Bidder.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
 			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
 		}
-		if a := s.Slot(j.Slot(0)); a.RequiredPorts != tt.want || (a.Replaces != "") != tt.trial {
+		if a := s.Table.Slot(j.Slot(0)); a.RequiredPorts != tt.want || (a.Replaces != "") != tt.trial {
 			t.Errorf("%s: the ports to answer are %q, and it replaces %q; want %q, and a trial: %v", name, a.RequiredPorts, a.Replaces, tt.want, tt.trial)
 		}
 	}

@@ -17,13 +17,13 @@ func keepsImageVolumes(spec *api.Job) bool {
 }
 
 // mountAnonymous adds the anonymous volumes of the task that s starts to run, its specification for the driver.
-func (c *Core) mountAnonymous(s action.Start, run *runtime.Spec, now time.Time) {
-	j := c.versionToStart(s)
-	if j == nil || !c.mayHaveAnonymous(j, s.Key) {
+func (t *Tasks) mountAnonymous(s action.Start, run *runtime.Spec, now time.Time) {
+	j := t.versionToStart(s)
+	if j == nil || !t.mayHaveAnonymous(j, s.Key) {
 		return
 	}
 
-	w := c.view(now)
+	w := t.view(now)
 	run.Anonymous = w.AnonymousMounts(j, s.Key)
 	run.Inherited = w.InheritedVolumes(&j.Spec, s.Key)
 
@@ -31,15 +31,15 @@ func (c *Core) mountAnonymous(s action.Start, run *runtime.Spec, now time.Time) 
 	byName.Volumes = world.MountsByName(&j.Spec, run.Anonymous)
 	run.Access = byName.Access().For(s.Key.Slot)
 
-	if old := c.listedContainer(run.Again); old != nil && hasOutdatedMounts(old, run) {
+	if old := t.machine.listedContainer(run.Again); old != nil && hasOutdatedMounts(old, run) {
 		run.Again = ""
 	}
 }
 
 // mayHaveAnonymous reports whether the table has anything to say about anonymous volumes of slot k of j. It spares most starts a view of
 // the cluster.
-func (c *Core) mayHaveAnonymous(j *record.Job, k record.SlotKey) bool {
-	return len(j.Spec.Scratch) > 0 || world.SharesAnonymous(&j.Spec) || c.index.Anonymous[k.Pin()].Exists()
+func (t *Tasks) mayHaveAnonymous(j *record.Job, k record.SlotKey) bool {
+	return len(j.Spec.Scratch) > 0 || world.SharesAnonymous(&j.Spec) || t.index.Anonymous[k.Pin()].Exists()
 }
 
 // hasOutdatedMounts reports whether the exited container old has other anonymous volumes than run names: its data have been on another

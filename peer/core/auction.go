@@ -21,46 +21,46 @@ import (
 const maxAuctions = 16
 
 // BeginAuction begins the auction a, and returns its lot: the slots, the call for bids, and the nodes to ask. The caller holds the
-// auction, and has to call [Core.EndAuction]. It returns false if the job is changing at the moment or too many auctions are under way;
+// auction, and has to call [Auctioneer.EndAuction]. It returns false if the job is changing at the moment or too many auctions are under way;
 // the next tick asks for the auction again.
-func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool) {
-	j := c.index.Jobs[a.Job]
-	job, ok := c.cfg.Cluster.Get(record.JobKey(a.Job))
-	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
+func (au *Auctioneer) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool) {
+	j := au.index.Jobs[a.Job]
+	job, ok := au.cfg.Cluster.Get(record.JobKey(a.Job))
+	if len(au.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
 		return bidding.Lot{}, false
 	}
 	if j.HasCanaries() {
 		j = j.ForSlot(a.Slots[0]) // all slots of an auction want the same version
 	}
-	w := c.view(now)
-	lot := c.emptyLot(w, j, a)
+	w := au.view(now)
+	lot := au.emptyLot(w, j, a)
 	lot.JobRecord = record.Marshal(job)
 	holders := w.PreferredNodesOf(j, a.Slots)
 	for _, i := range a.Slots {
 		why := reason.FromText(a.Reason)
 		if !a.Move {
-			why = w.WhyUnserved(j, c.index.Slot(j.Slot(i)))
+			why = w.WhyUnserved(j, au.index.Slot(j.Slot(i)))
 		} else if a.To != "" {
 			why = reason.Stored(a.Reason, reason.KindRebalanced)
 		} else if a.Spare {
 			why = reason.Stored(a.Reason, reason.KindSpare)
 		}
-		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, why))
+		lot.Slots = append(lot.Slots, au.lotSlot(w, j, i, holders, why))
 	}
-	index.Own(c.index.Owned, &c.auctions)[a.Job] = true
+	index.Own(au.index.Owned, &au.auctions)[a.Job] = true
 	return lot, true
 }
 
 // emptyLot returns the lot for an auction of slots of j, without the slots: it says which nodes to ask, and what to ask them. The table
 // need not have j.
-func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding.Lot {
+func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding.Lot {
 	call := bidding.Call{
-		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Incarnation: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
+		Wire: wire.MaxVersion, Auction: au.cfg.NewID(), Job: j.Spec, Incarnation: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
 		Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Size: w.SizeInCall(j, a.Slots),
 	}
 	call.Job.Ports = j.Spec.HostPorts() // the others take nothing of a node
 	for i := range w.Wanted(j) {
-		s := c.index.Slot(j.Slot(i))
+		s := au.index.Slot(j.Slot(i))
 		if s == nil || !s.State.Live() || slices.Contains(a.Slots, i) {
 			continue
 		}
@@ -92,19 +92,19 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 	if len(holders) == 0 {
 		w.AnnotateCandidates(j, a.Slots, able)
 		onlyChosen(w, a, able)
-		ask, notAsked, more = bidding.Shortlist(call, able, c.cfg.Random)
+		ask, notAsked, more = bidding.Shortlist(call, able, au.cfg.Random)
 	}
 	for some := range slices.Chunk(able, bidding.ShortlistBest) { // all are asked, since no other node can take what one has
 		if len(holders) > 0 {
-			yes, no, _ := bidding.Shortlist(call, some, c.cfg.Random)
+			yes, no, _ := bidding.Shortlist(call, some, au.cfg.Random)
 			ask, notAsked = append(ask, yes...), append(notAsked, no...)
 		}
 	}
 	lot := bidding.Lot{
 		ID: call.Auction, Call: call, Candidates: ask, NotAsked: append(notAsked, lacking...), More: more, Known: len(all),
-		Reason: a.Reason, Auctioneer: c.cfg.ID, AuctioneerName: c.cfg.Name, Boot: c.cfg.Boot, StopFirst: j.Spec.StopFirst(),
+		Reason: a.Reason, Auctioneer: au.cfg.ID, AuctioneerName: au.cfg.Name, Boot: au.cfg.Boot, StopFirst: j.Spec.StopFirst(),
 		Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
-		Seed:   world.Rendezvous(call.Auction, c.cfg.ID),
+		Seed:   world.Rendezvous(call.Auction, au.cfg.ID),
 	}
 	if record.IsExclusive(j.Spec) {
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
@@ -114,14 +114,14 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 
 // lotSlot returns what an auction says about slot i of j: the epoch to award, the slot's record and pin, and its failures. Holders are
 // the nodes that data tie the auction's slots to.
-func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeID, why *reason.Reason) bidding.LotSlot {
+func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeID, why *reason.Reason) bidding.LotSlot {
 	k := j.Slot(i)
-	a := c.index.Slot(k)
+	a := au.index.Slot(k)
 	s := bidding.LotSlot{
-		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
+		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, au.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
 		Reason: why.String(), ReasonCode: string(why.Kind()), MayPreempt: why.Kind() != reason.KindSpare && w.MayPreempt(j, k),
 	}
-	if r, ok := c.cfg.Cluster.Get(k.Pin().Record()); ok {
+	if r, ok := au.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Pin = record.Marshal(r)
 	}
 	if a == nil {
@@ -130,7 +130,7 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < record.SteadyAfter {
 		s.Failures = a.Failures
 	}
-	if r, ok := c.cfg.Cluster.Get(k.Record()); ok {
+	if r, ok := au.cfg.Cluster.Get(k.Record()); ok {
 		s.Record = record.Marshal(r)
 	}
 	return s
@@ -138,9 +138,9 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 
 // dryLot returns the lot of a dry auction, which awards nothing: it asks the nodes for which may is true whether they would take a slot
 // of j, wherever its data are. Some is false if there is no such node.
-func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool) {
+func (au *Auctioneer) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool) {
 	j = j.ForSlot(slot)
-	w, nodes := c.view(now), map[api.NodeID]*world.Node{}
+	w, nodes := au.view(now), map[api.NodeID]*world.Node{}
 	for id, n := range w.Nodes {
 		if may(n) {
 			nodes[id] = n
@@ -155,7 +155,7 @@ func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may
 	w.Anonymous = nil
 	w.Volumes = nil
 	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
-	lot = c.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
+	lot = au.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
 	if record.IsExclusive(j.Spec) || j.Lifecycle().AtMostOnce {
 		lot.Call.Incarnation-- // bidders refuse a slot of such a job that a node has had, so ask for one that none has
 	}
@@ -187,19 +187,19 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 
 // AwardToSend returns an award as it is to be sent to the node to now, or a refusal if its job has gone from the table since the auction
 // began. The award carries the job's record, and must not bring a removed job back.
-func (c *Core) AwardToSend(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
+func (au *Auctioneer) AwardToSend(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
 	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
 		return aw, malformed(err)
 	}
-	if cur, ok := c.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
+	if cur, ok := au.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
 		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job has gone since the auction began"}
 	}
-	aw.Unsynced = to != c.cfg.ID && !c.cfg.Cluster.Synced(to)
+	aw.Unsynced = to != au.cfg.ID && !au.cfg.Cluster.Synced(to)
 	return aw, nil
 }
 
-// AnswerRecords returns the records in a node's answer to an award. They have to be merged into the table before [Core.Outcomes] is
+// AnswerRecords returns the records in a node's answer to an award. They have to be merged into the table before [Auctioneer.Outcomes] is
 // called.
 func AnswerRecords(ans bidding.Answer) []gossip.Record {
 	var recs []gossip.Record
@@ -232,22 +232,22 @@ func answerRecord(s bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
 
 // Outcomes returns for each slot of an award whether the node from has accepted it and whether it is still unserved, going by that node's
 // answer.
-func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, now time.Time) []bidding.Outcome {
+func (au *Auctioneer) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, now time.Time) []bidding.Outcome {
 	bySlot := map[int]bidding.AnswerSlot{}
 	for _, s := range ans.Slots {
 		bySlot[s.Slot] = s
 	}
-	nodes := c.nodes(now)
-	job, once := c.awardsOnce(aw)
+	nodes := au.peers.nodes(now)
+	job, once := au.awardsOnce(aw)
 	out := make([]bidding.Outcome, 0, len(aw.Slots))
 	for _, s := range aw.Slots {
 		if once {
-			out = append(out, c.outcomeOnce(from, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
+			out = append(out, au.outcomeOnce(from, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
 			continue
 		}
 		o := bidding.Outcome{Slot: s.Slot, Refusal: bySlot[s.Slot].Refusal, Spare: bySlot[s.Slot].Spare, Headroom: bySlot[s.Slot].Headroom}
 		if _, a := answerRecord(bySlot[s.Slot]); a != nil {
-			n, j := nodes[a.Owner()], c.index.Jobs[a.Key.Job]
+			n, j := nodes[a.Owner()], au.index.Jobs[a.Key.Job]
 			o.Epoch = a.Epoch()
 			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from // even if it has failed by now: the plan waits before the next attempt
 			frozen := j != nil && j.Spec.Frozen()                  // then the owner may only be out of reach, and still run the task

@@ -31,11 +31,11 @@ func TestNextAwardIsAboveWhatWasAccepted(t *testing.T) {
 	c, _, r := nodetest.NewCore(t, now, new([]members.Member))
 	of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
 	for want := uint64(1); want < 4; want++ {
-		lot, ok := c.BeginAuction(of, now)
+		lot, ok := c.Auctioneer.BeginAuction(of, now)
 		if !ok || len(lot.Slots) != 1 || lot.Slots[0].Epoch != want {
 			t.Fatalf("the lot is %+v, %v; want epoch %d", lot.Slots, ok, want)
 		}
-		c.EndAuction(of, lot.ID, bidding.Result{Placed: []bidding.Placed{{Slot: 0, Epoch: want, Node: "b"}}}, now)
+		c.Auctioneer.EndAuction(of, lot.ID, bidding.Result{Placed: []bidding.Placed{{Slot: 0, Epoch: want, Node: "b"}}}, now)
 	}
 }
 
@@ -49,11 +49,11 @@ func TestAwardOfOldVersionIsRefused(t *testing.T) {
 		next := old
 		next.Stamp.Minor++
 		next.Value = []byte(`{"spec":{"name":"web","driver":"fake"},"format":99}`)
-		c.Apply(now, table.Load(now, next).Changed, nil)
+		c.Table.Apply(now, table.Load(now, next).Changed, nil)
 		if !checks {
 			c.Plant(core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob = true }})
 		}
-		accepted, refusals := c.Accept("b",
+		accepted, refusals := c.Bidder.Accept("b",
 			bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, old, nil, now)
 		if took := len(accepted) == 1; took == checks || checks && refusals[0].Code != bidding.CodeStaleJob {
 			t.Errorf("version check %v: the node accepted %d slots, refusals %+v", checks, len(accepted), refusals)
@@ -88,12 +88,12 @@ func TestFrozenSlotOfAnotherIsLeftAlone(t *testing.T) {
 		if tt.unknown {
 			recs = recs[:2]
 		}
-		c.Apply(now, table.Load(now, recs...).Changed, nil)
+		c.Table.Apply(now, table.Load(now, recs...).Changed, nil)
 		told, err := json.Marshal(slot)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := c.Outcomes("b", bidding.Award{Slots: []bidding.AwardSlot{{Epoch: 1}}},
+		got := c.Auctioneer.Outcomes("b", bidding.Award{Slots: []bidding.AwardSlot{{Epoch: 1}}},
 			bidding.Answer{Slots: []bidding.AnswerSlot{{Record: told}}}, now)
 		if len(got) != 1 || got[0].Epoch != 1 || got[0].Unserved != tt.unserved {
 			t.Errorf("on_partition %s, owner unknown %v: got outcomes %+v, want one with Unserved %v",
@@ -149,9 +149,9 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 		of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
 		for range 8 { // then the next pause would be two minutes
 			auctions()
-			lot, _ := c.BeginAuction(of, now)
+			lot, _ := c.Auctioneer.BeginAuction(of, now)
 			refusal := bidding.NodeRefusal{Node: api.NodeID(others[1].ID), Refusal: api.Refusal{Code: tt.code}}
-			c.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0,
+			c.Auctioneer.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0,
 				Refusals: []bidding.NodeRefusal{refusal, {Node: "a", Refusal: api.Refusal{Code: bidding.CodeNoRoom}}}}}}, now)
 		}
 		early := looks(4)
@@ -198,7 +198,7 @@ func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 		&[]members.Member{{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Since: now, Tags: tags}})
 	old := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`),
 		Stamp: gossip.Stamp{Major: 1, Mid: first, Minor: 1, Writer: first + ".b2"}, Time: now.UnixMilli()}
-	c.Apply(now, table.Load(now, old).Changed, nil)
+	c.Table.Apply(now, table.Load(now, old).Changed, nil)
 	moves := func(looks int) (after int) {
 		for i := range looks {
 			now = now.Add(time.Second)
@@ -225,16 +225,16 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	c, table, r := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 	now = now.Add(5 * time.Second)
 	const before = 4
-	recs, refusals := c.Accept("b",
+	recs, refusals := c.Bidder.Accept("b",
 		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 5, Failures: before}}}, r, nil, now)
 	if len(recs) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals[0])
 	}
-	c.Apply(now, table.Load(now, recs...).Changed, nil)
+	c.Table.Apply(now, table.Load(now, recs...).Changed, nil)
 	life := int64(r.Stamp.Major)
 	c.Report(action.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
-	spec := c.Job("web")
-	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Incarnation: life, TemplateHash: spec.Hash, Slots: []int{0}},
+	spec := c.Table.Job("web")
+	bid := c.Bidder.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Incarnation: life, TemplateHash: spec.Hash, Slots: []int{0}},
 		core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
 	if bid.Refusal == nil || bid.Refusal.Code != bidding.CodeExcluded {
 		t.Errorf("at the next auction the node bids %+v, want a refusal with code %s", bid, bidding.CodeExcluded)
@@ -255,7 +255,7 @@ func TestOneTakesOver(t *testing.T) {
 	})
 	takesCare := func(want bool, when string) {
 		t.Helper()
-		if got := c.Coordinates("web", int64(r.Stamp.Major), now); got != want {
+		if got := c.Auctioneer.Coordinates("web", int64(r.Stamp.Major), now); got != want {
 			t.Errorf("%s: takes care of the job: %v, want %v", when, got, want)
 		}
 	}
@@ -297,14 +297,14 @@ func TestWaitForSilentNodeEnds(t *testing.T) {
 		{ID: "b", Boot: "b2", Status: members.Alive, Since: now, Tags: ready},
 		{ID: "c", Boot: "b3", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
 	})
-	if !c.IsResponsive("b", now.Add(5*time.Second)) {
+	if !c.Peers.IsResponsive("b", now.Add(5*time.Second)) {
 		t.Error("the auctioneer does not wait for a node that has just joined")
 	}
 	later := now.Add(5 * time.Minute)
-	if c.IsResponsive("b", later) {
+	if c.Peers.IsResponsive("b", later) {
 		t.Error("after five minutes the auctioneer still waits for a node that only gossip reaches")
 	}
-	if !c.IsResponsive("c", later) {
+	if !c.Peers.IsResponsive("c", later) {
 		t.Error("after five minutes the auctioneer does not wait for a node that it can reach")
 	}
 }
@@ -332,10 +332,10 @@ func TestSilentOwnerLosesBatchTask(t *testing.T) {
 		r := nodetest.Create(t, c, table, spec, now)
 		slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", r.Stamp.Major), Value: fmt.Appendf(nil, `{"state":%q}`, tt.task),
 			Stamp: gossip.Stamp{Major: 1, Mid: other, Minor: 1, Writer: other + ".b2"}, Time: now.UnixMilli()}
-		c.Apply(now, table.Load(now, slot).Changed, nil)
+		c.Table.Apply(now, table.Load(now, slot).Changed, nil)
 		for seq, after := range []time.Duration{5 * time.Second, 2 * time.Minute} {
 			now = now.Add(after)
-			recs, refusals := c.Accept("b",
+			recs, refusals := c.Bidder.Accept("b",
 				bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: uint64(seq + 1), Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
 			got := ""
 			if len(recs) == 0 {
@@ -367,7 +367,7 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 			life := int64(nodetest.Create(t, c, table, spec, now).Stamp.Major)
 			slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", life), Value: fmt.Appendf(nil, `{"state":%q}`, state),
 				Stamp: gossip.Stamp{Major: 3, Mid: "b", Minor: 1, Writer: "b.b2"}, Time: now.UnixMilli()}
-			c.Apply(now, table.Load(now, slot).Changed, nil)
+			c.Table.Apply(now, table.Load(now, slot).Changed, nil)
 
 			want, wait := map[int]uint64{}, time.Duration(0)
 			if kind != "service" {
@@ -376,11 +376,11 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 					want[0] = 3
 				}
 			}
-			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: life, Slots: []int{0, 1}},
+			if got := c.Bidder.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: life, Slots: []int{0, 1}},
 				core.LocalFacts{}, now).Taken; !maps.Equal(got, want) {
 				t.Errorf("%s, %s: the bid says that slots %v are taken, want %v", kind, state, got, want)
 			}
-			if lot, ok := c.BeginAuction(action.Auction{Job: "once", Incarnation: life, Slots: []int{0}}, now); !ok ||
+			if lot, ok := c.Auctioneer.BeginAuction(action.Auction{Job: "once", Incarnation: life, Slots: []int{0}}, now); !ok ||
 				lot.Deadline != wait {
 				t.Errorf("%s: the auction waits for %s, want %s", kind, lot.Deadline, wait)
 			}
@@ -400,10 +400,10 @@ func TestRivals(t *testing.T) {
 			spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
 			r := nodetest.Create(t, c, table, spec, now)
 			for _, caller := range []api.NodeID{"b", "d"} {
-				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry},
+				c.Bidder.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry},
 					core.LocalFacts{}, now)
 			}
-			_, refusals := c.Accept(from,
+			_, refusals := c.Bidder.Accept(from,
 				bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
 			if refusals[0] != nil && refusals[0].Code == bidding.CodeRival {
 				refused++
@@ -423,12 +423,12 @@ func TestWhoIsOutrankedWaits(t *testing.T) {
 	c, _, r := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 	nodetest.Tick(c, now)
 	of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
-	lot, ok := c.BeginAuction(of, now)
+	lot, ok := c.Auctioneer.BeginAuction(of, now)
 	if !ok {
 		t.Fatal("the node does not begin an auction")
 	}
 	rival := bidding.NodeRefusal{Node: "b", Refusal: api.Refusal{Code: bidding.CodeRival, Retry: "after"}}
-	c.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Refusals: []bidding.NodeRefusal{rival}}}}, now)
+	c.Auctioneer.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Refusals: []bidding.NodeRefusal{rival}}}}, now)
 	for _, after := range []time.Duration{4 * time.Second, 6 * time.Second} {
 		want := after > 5*time.Second
 		got := slices.ContainsFunc(nodetest.Tick(c, now.Add(after)), func(a action.Action) bool { _, ok := a.(action.Auction); return ok })
@@ -475,7 +475,7 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 			if got := strings.Contains(strings.Join(acts, "\n"), "place web[0]"); got == tt.asked {
 				t.Errorf("node a places the slot: %v, want %v (its actions are %q)", got, !tt.asked, acts)
 			}
-			lot, ok := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(next.Stamp.Major), Slots: []int{0}}, now)
+			lot, ok := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: int64(next.Stamp.Major), Slots: []int{0}}, now)
 			if !ok {
 				t.Fatal("node a does not begin an auction")
 			}

@@ -2,14 +2,16 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -22,45 +24,65 @@ const (
 	codeCordoned  = "cordoned"
 )
 
+// Bidder is this node in the auctions of any coordinator: it answers calls for bids, and accepts or refuses awards. It owns the memory of
+// recent calls and awards, by which it recognizes late awards and rival auctioneers.
+type Bidder struct {
+	*basis
+	table       *Table
+	machine     *Machine
+	phase       *Phase
+	failures    *failureMemory
+	ledger      *Ledger
+	mounts      *Mounts
+	usage       *Usage
+	prefetcher  *Prefetcher
+	volumes     *volumes.Manager
+	view        viewFunc
+	waitingJobs func() []string // the jobs for which room may have to be kept
+
+	awards  *bidding.LatestSeq   // the latest awards that this node has received
+	callers map[caller]time.Time // when each auctioneer last called for bids for a job that must not run twice
+}
+
 // LocalFacts is what this machine already has of the things that a job needs. The caller asks the engine before a bid.
 type LocalFacts struct {
 	Image   bool // the engine has the job's image
-	Volumes int  // how many of the volumes that [Core.NewVolumes] lists the engine has
+	Volumes int  // how many of the volumes that [volumes.Manager.NewVolumes] lists the engine has
 
 	Found []bidding.Found // what an earlier cluster has left of [volumes.Manager.Unrecorded], without the engine
 	Seen  world.Seen      // for the gate
 }
 
 // Bid returns this node's answer to a call for bids from the auctioneer from.
-func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time.Time) bidding.Bid {
-	call.Job = c.withAddresses(call.Job)
-	if c.endsAnyFirst(call) {
+func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time.Time) bidding.Bid {
+	call.Job = bd.machine.withAddresses(call.Job)
+	if bd.endsAnyFirst(call) {
 		call.Job.Update.Order = api.StopFirst
 	}
-	c.noteCall(from, call, now)
-	w := c.view(now)
-	b := c.bidder(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
-	if held := c.gateBid(w, call, here); held != nil && (b.Misfit == nil || held.Code == bidding.CodeDataFound) {
+	bd.noteCall(from, call, now)
+	w := bd.view(now)
+	b := bd.stateFor(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
+	if held := bd.gateBid(w, call, here); held != nil && (b.Misfit == nil || held.Code == bidding.CodeDataFound) {
 		b.Misfit = held // a user has to hear of data that are in use, whatever else speaks against this node
 	}
 	for _, f := range here.Found {
-		f.Engine = cmp.Or(c.engine, string(c.cfg.ID))
+		f.Engine = cmp.Or(bd.machine.engine, string(bd.cfg.ID))
 		b.Found = append(b.Found, f)
 	}
-	if c.faults.Bug.HidesFoundVolumes() {
+	if bd.faults.Bug.HidesFoundVolumes() {
 		b.Found = nil
 	}
-	use := c.useInScores(now)
+	use := bd.usage.useInScores(now)
 	knowsUse := use.Excess+use.Other > 0 || use.CPUs > 0 || w.KnowsUse()
 	if knowsUse {
 		b.Use = use
 	}
 	if !call.Dry && len(call.Slots) > 0 {
-		b.Kept = c.keptFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
+		b.Kept = bd.keptFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
 	}
 	b.HasImage = here.Image
 	b.HasVolumes = here.Volumes
-	b.NewVolumes = len(c.NewVolumes(call))
+	b.NewVolumes = len(bd.volumes.NewVolumes(call))
 	bid := bidding.MakeBid(call, b)
 	if knowsUse && call.Size > 0 {
 		bid.Headroom = b.Headroom()
@@ -68,57 +90,75 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 	return bid
 }
 
-// bidder returns the state of this node that decides its bid for slots of a job: its resources, and every reason to refuse. Hash is the
+// stateFor returns the state of this node that decides its bid for slots of a job: its resources, and every reason to refuse. Hash is the
 // job's template hash.
-func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string, slots []int) bidding.Bidder {
-	ledger, _ := c.Ledger()
+func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash string, slots []int) bidding.Bidder {
+	ledger, _ := bd.ledger.Committed()
 	b := bidding.Bidder{
-		ID: c.cfg.ID, Name: c.cfg.Name, Drivers: map[string]string{}, Zone: c.zone(),
-		Allow: c.cfg.Allow, Addresses: c.addresses, MaxStarts: c.cfg.MaxStarts, Starting: c.ledgerCache.starting, Ledger: ledger,
-		OldInstances: map[int]uint64{}, Taken: map[int]uint64{}, Victims: func() []bidding.Victim { return c.victims(w, &j) },
+		ID: bd.cfg.ID, Name: bd.cfg.Name, Drivers: map[string]string{}, Zone: bd.machine.zone(),
+		Allow: bd.cfg.Allow, Addresses: bd.machine.addresses, MaxStarts: bd.cfg.MaxStarts, Starting: bd.ledger.cache.starting, Ledger: ledger,
+		OldInstances: map[int]uint64{}, Taken: map[int]uint64{}, Victims: func() []bidding.Victim { return bd.victims(w, &j) },
 	}
-	for _, name := range c.cfg.Drivers {
-		b.Drivers[name] = c.driverFaults[name]
+	for _, name := range bd.cfg.Drivers {
+		b.Drivers[name] = bd.machine.driverFaults[name]
 	}
 	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
 	// can. It stops doing so when the deadline of its drain has passed.
-	only := !c.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(c.index.Jobs[j.Name], slots), c.cfg.ID)
-	b.NotAccepting = c.whyClosed(only)
-	b.MaxPerNode, b.Misfit = j.MaxPerNode, c.misfit(j)
-	b.RecentFailures, b.Excluded = c.excluded(j.Name, hash, w.Now)
+	only := !bd.phase.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(bd.index.Jobs[j.Name], slots), bd.cfg.ID)
+	b.NotAccepting = bd.whyClosed(only)
+	b.MaxPerNode, b.Misfit = j.MaxPerNode, bd.misfit(j)
+	b.RecentFailures, b.Excluded = bd.failures.excluded(j.Name, hash, w.Now)
 	if only {
 		b.Excluded = nil
-		b.Misfit = refuseMisplacedData(w, c.index.Jobs[j.Name], slots)
+		b.Misfit = refuseMisplacedData(w, bd.index.Jobs[j.Name], slots)
 		b.MaxPerNode = 0
 	}
 	if b.Misfit == nil {
-		b.Misfit = cmp.Or(c.absentImage(j.PinnedImage(), w.Now), c.ingressTaken(j))
+		b.Misfit = cmp.Or(bd.failures.absentImage(j.PinnedImage(), w.Now), bd.ingressTaken(j))
 	}
 	if !j.GPUs.IsZero() {
-		b.GPUs, b.UsingGPUs = c.cfg.GPUs, c.usingGPUs()
+		b.GPUs, b.UsingGPUs = bd.cfg.GPUs, bd.machine.usingGPUs()
 	}
 	if j.SpreadOver != "" {
-		b.Zone = c.ownLabels()[j.SpreadOver]
+		b.Zone = bd.machine.ownLabels()[j.SpreadOver]
 	}
 	asked := map[int]bool{}
 	for _, i := range slots {
 		asked[i] = true
-		a := c.index.Slot(record.SlotKey{Job: j.Name, Incarnation: incarnation, Slot: i})
+		a := bd.index.Slot(record.SlotKey{Job: j.Name, Incarnation: incarnation, Slot: i})
 		switch {
 		case a == nil || !a.Accepted():
-		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), c.index.Jobs[j.Name].Lifecycle().AtMostOnce:
+		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), bd.index.Jobs[j.Name].Lifecycle().AtMostOnce:
 			b.Taken[i] = a.Epoch()
 		}
 	}
-	for _, h := range c.listing.Containers {
+	for _, h := range bd.machine.listing.Containers {
 		if l := h.Labels; l.Job == j.Name && l.Incarnation == incarnation && asked[l.Slot] && h.State != runtime.Exited {
 			b.OldInstances[l.Slot] = l.Epoch
 		}
 	}
-	if c.faults.Bidder != nil {
-		c.faults.Bidder(&b)
+	if bd.faults.Bidder != nil {
+		bd.faults.Bidder(&b)
 	}
 	return b
+}
+
+// refusalWithData returns why this node would not bid for a slot of j even if it had the data, or nil.
+func (bd *Bidder) refusalWithData(j *record.Job, slot int, now time.Time) *api.Refusal {
+	j = j.ForSlot(slot)
+	call := bidding.Call{Wire: wire.MaxVersion, Job: bd.machine.withAddresses(j.Spec), Incarnation: j.Incarnation(), Slots: []int{slot}}
+
+	b := bd.stateFor(bd.view(now), call.Job, call.Incarnation, j.Hash, call.Slots)
+	b.NotAccepting = bd.whyClosed(true) // these three do not hold for a node with the data
+	b.Excluded = nil
+	b.MaxPerNode = 0
+
+	call.MayPreempt = true
+	bid := bidding.MakeBid(call, b)
+	if len(bid.Preemptions) > 0 {
+		return nil
+	}
+	return bid.Refusal
 }
 
 // refuseMisplacedData returns the refusal of slots of the new job j if this node has their data and does not meet its
@@ -133,25 +173,15 @@ func refuseMisplacedData(w *world.World, j *record.Job, slots []int) *api.Refusa
 	return nil
 }
 
-// usingGPUs counts the tasks of this node that use its GPUs.
-func (c *Core) usingGPUs() (count int) {
-	for _, h := range c.listing.Containers {
-		if j := c.index.Jobs[h.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && h.State != runtime.Exited {
-			count++
-		}
-	}
-	return count
-}
-
 // whyClosed returns why this node takes no tasks at all, or nil. Only says that no other node can take them, since their data are here: a
 // drain or cordon then does not count.
-func (c *Core) whyClosed(only bool) *api.Refusal {
-	m, state := c.index.Members[c.cfg.ID], c.state()
+func (bd *Bidder) whyClosed(only bool) *api.Refusal {
+	m, state := bd.index.Members[bd.cfg.ID], bd.phase.state()
 	switch {
-	case !c.acts():
-		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: c.notReady.String()}
-	case c.DiskFull():
-		return c.refuseIfFull()
+	case !bd.phase.acts():
+		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: bd.phase.notReady.String()}
+	case bd.machine.DiskFull():
+		return bd.refuseIfFull()
 	case only:
 		return nil
 	case state == world.StateDraining || state == world.StateLeaving:
@@ -162,112 +192,27 @@ func (c *Core) whyClosed(only bool) *api.Refusal {
 	return nil
 }
 
-// recentFailures is what a node remembers of the tasks of one job that have failed on it lately.
-type recentFailures struct {
-	hash  string // the template hash of the tasks
-	count int
-	at    time.Time // the time of the last failure
-	until time.Time // this node sits out the auctions of the job until then
-	task  string    // the task that failed last
-}
-
-// blame remembers that a task failed here, and keeps this node out of the job's auctions for a while: a node where every task fails at
-// once always looks the emptiest. The node sits out for longer than the slot itself waits, so that other nodes come first, and for at
-// least as long as the failed start took, since others may hear of the failure late. If another task fails meanwhile, it was started
-// before, and counts as the same failure.
-func (c *Core) blame(a *record.Assignment, now time.Time) {
-	for job, f := range c.failures {
-		if now.Sub(f.at) > record.SteadyAfter {
-			delete(c.failures, job)
-		}
-	}
-	f := c.failures[a.Key.Job]
-	if f == nil || f.hash != a.Hash {
-		f = &recentFailures{hash: a.Hash}
-		c.failures[a.Key.Job] = f
-	}
-	if !now.Before(f.until) {
-		f.count++
-	}
-	pause := 2 * bidding.Backoff(max(f.count, a.Failures), 1)
-	if a.StartedAt.IsZero() && !a.AcceptedAt.IsZero() {
-		pause = max(pause, min(now.Sub(a.AcceptedAt), bidding.BackoffMax))
-	}
-	f.at = now
-	f.until = now.Add(pause)
-	f.task = a.Key.String()
-}
-
-// excluded returns how often tasks of a job with that template hash have failed here lately and, while this node sits out the job's
-// auctions for that, the refusal that says so.
-func (c *Core) excluded(job, hash string, now time.Time) (failures int, refusal *api.Refusal) {
-	f := c.failures[job]
-	if f == nil || f.hash != hash || now.Sub(f.at) >= record.SteadyAfter {
-		return 0, nil
-	}
-	if left := f.until.Sub(now); left > 0 {
-		refusal = &api.Refusal{
-			Code: bidding.CodeExcluded, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Millisecond)),
-			Reason: fmt.Sprintf("%s failed here %s ago, sits out for %s more", f.task, now.Sub(f.at).Round(time.Second),
-				left.Round(time.Second)),
-		}
-	}
-	return f.count, refusal
-}
-
-// ownLabels returns the labels of this node, including those that users gave it.
-func (c *Core) ownLabels() map[string]string {
-	if m := c.index.Members[c.cfg.ID]; m != nil && !m.Removed {
-		return c.labels(m.Given)
-	}
-	return c.labels(nil)
-}
-
 // misfit returns the refusal of a job whose placement constraints this node does not meet, or nil.
-func (c *Core) misfit(j api.Job) *api.Refusal {
+func (bd *Bidder) misfit(j api.Job) *api.Refusal {
 	if j.Anywhere() {
 		return nil
 	}
-	own := api.Traits{ID: c.cfg.ID, Name: c.cfg.Name, OS: c.cfg.OS, Arch: c.cfg.Arch, Labels: c.ownLabels(), GPUs: c.cfg.GPUs}
+	own := api.Traits{ID: bd.cfg.ID, Name: bd.cfg.Name, OS: bd.cfg.OS, Arch: bd.cfg.Arch, Labels: bd.machine.ownLabels(), GPUs: bd.cfg.GPUs}
 	if why := j.Misfit(own); why != "" {
 		return &api.Refusal{Code: bidding.CodeConstraint, Retry: bidding.RetryNever, Reason: why}
 	}
 	return nil
 }
 
-// noteAbsent remembers that an image does not exist for the platform of this machine. A bid must not wait for a registry, so a node finds
-// that out when it pulls the image.
-func (c *Core) noteAbsent(image string, now time.Time) {
-	for other, at := range c.absentImages {
-		if now.Sub(at) >= world.ImageAbsentFor {
-			delete(c.absentImages, other)
-		}
-	}
-	c.absentImages[image] = now
-}
-
-// absentImage returns the refusal of tasks whose image was lately found not to exist for the platform of this machine, or nil.
-func (c *Core) absentImage(image string, now time.Time) *api.Refusal {
-	at, known := c.absentImages[image]
-	left := at.Add(world.ImageAbsentFor).Sub(now)
-	if !known || left <= 0 {
-		return nil
-	}
-	return &api.Refusal{
-		Code: bidding.CodeNoPlatform, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Second)),
-		Reason: fmt.Sprintf("image %s does not exist for %s/%s", image, c.cfg.OS, c.cfg.Arch),
-	}
-}
-
 // ingressTaken returns the refusal of a job that wants a host port which another job publishes as an ingress port on every node, or nil.
-func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
+func (bd *Bidder) ingressTaken(spec api.Job) *api.Refusal {
 	own := spec.HostPorts()
 	if len(own) == 0 {
 		return nil
 	}
-	ingress := record.IngressOwners(c.index.SortedJobs())
+	ingress := record.IngressOwners(bd.index.SortedJobs())
 	for _, p := range own {
-		if j := c.index.DomainPortOwner(p.Published); j != nil && p.Protocol != "udp" && !c.cfg.NoDomains {
+		if j := bd.index.DomainPortOwner(p.Published); j != nil && p.Protocol != "udp" && !bd.cfg.NoDomains {
 			return &api.Refusal{
 				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
 				Reason: reason.New(reason.PortOfDomains, p.Published, j.Spec.Name).String(),
@@ -284,4 +229,34 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 		}
 	}
 	return nil
+}
+
+// codeDiskFull is the code of the refusal of a node whose disk is full.
+const codeDiskFull = "disk_full"
+
+// refuseIfFull returns the refusal of all tasks if the disk is full, or nil.
+func (bd *Bidder) refuseIfFull() *api.Refusal {
+	if !bd.machine.DiskFull() {
+		return nil
+	}
+	return &api.Refusal{
+		Code: codeDiskFull, Retry: bidding.RetryAfter, After: api.Duration(2 * time.Second),
+		Reason: reason.New(reason.DiskFullRefuse).String(),
+	}
+}
+
+// endsAnyFirst reports whether this node has a container in one of the slots of a call for bids that has to stop before the next attempt
+// starts here.
+func (bd *Bidder) endsAnyFirst(call bidding.Call) bool {
+	return slices.ContainsFunc(bd.machine.listing.Containers, func(h action.Container) bool {
+		ofJob := h.Labels.Job == call.Job.Name && h.Labels.Incarnation == call.Incarnation
+		inCall := ofJob && slices.Contains(call.Slots, h.Labels.Slot)
+		return inCall && h.State != runtime.Exited && endsFirst(call.Job, &h)
+	})
+}
+
+// endsFirst reports whether a container of j has to stop before the next attempt starts on the same node, since that inherits its
+// anonymous volumes, or listens on the same ports in a network that both share.
+func endsFirst(j api.Job, h *action.Container) bool {
+	return len(h.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")
 }

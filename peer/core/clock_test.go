@@ -46,15 +46,15 @@ type timed struct {
 func newTimed(t *testing.T, schedule string, others, rank int) timed {
 	s := timed{Node: &nodetest.Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, spec: api.NewJob()}
 	var all []members.Member
-	s.Core, s.Table, _ = nodetest.NewCore(t, s.Now, &all)
+	s.Core, s.Replica, _ = nodetest.NewCore(t, s.Now, &all)
 	for _, id := range []string{"a", "b", "c", "d"}[:1+others] {
-		all = append(all, members.Member{ID: id, Boot: "b1", Status: members.Alive, Tags: s.Tags()})
+		all = append(all, members.Member{ID: id, Boot: "b1", Status: members.Alive, Tags: s.Publisher.Tags()})
 	}
 	s.spec.Name, s.spec.Driver, s.spec.Type, s.spec.Schedule = "r", "fake", api.BatchJob, schedule
 	for slices.Index(world.Ranks(s.spec.Name, api.FormatThree, s.World(s.Now).Nodes), "a") != rank {
 		s.spec.Name += "r"
 	}
-	nodetest.Create(t, s.Core, s.Table, s.spec, s.Now)
+	nodetest.Create(t, s.Core, s.Replica, s.spec, s.Now)
 	return s
 }
 
@@ -66,7 +66,7 @@ func (s timed) want(what string, by time.Duration, want ...string) {
 	for range 2 { // a timer may have to be reset first
 		for _, a := range nodetest.Tick(s.Core, s.Now) {
 			if r, ok := a.(action.Rewrite); ok {
-				nodetest.Put(s.T, s.Core, s.Table, change.Of(r), s.Now)
+				nodetest.Put(s.T, s.Core, s.Replica, change.Of(r), s.Now)
 			}
 			if run, ok := a.(action.BeginRun); ok {
 				got = append(got, run.Due.Format("15:04"))
@@ -81,14 +81,14 @@ func (s timed) want(what string, by time.Duration, want ...string) {
 // wantNext checks when users are told that the job runs next.
 func (s timed) wantNext(what string, after time.Duration) {
 	s.T.Helper()
-	if got, want := s.ShowJob(s.Job(s.spec.Name), s.Now).Status.NextRun, s.Now.Add(after); got == nil || !got.Equal(want) {
+	if got, want := s.ShowJob(s.Table.Job(s.spec.Name), s.Now).Status.NextRun, s.Now.Add(after); got == nil || !got.Equal(want) {
 		s.T.Errorf("%s: the next run is at %v, want %v", what, got, want)
 	}
 }
 
 // hasLast reports whether the record of the job has the field that earlier releases do not know.
 func (s timed) hasLast() bool {
-	r, _ := s.Table.Get(record.JobKey(s.spec.Name))
+	r, _ := s.Replica.Get(record.JobKey(s.spec.Name))
 	return bytes.Contains(r.Value, []byte(`"last"`))
 }
 
@@ -107,7 +107,7 @@ func TestRunsGoOnAfterAClockWasAhead(t *testing.T) {
 		s.want("in between", 5*time.Minute)
 		s.want("at the time after that", 5*time.Minute, "00:30")
 		s.want("when the time of the wrong run has passed", ahead, s.Now.Add(ahead).Format("15:04"))
-		if j := s.Job(s.spec.Name); s.hasLast() || j.Incarnation() != s.Now.UnixMilli() {
+		if j := s.Table.Job(s.spec.Name); s.hasLast() || j.Incarnation() != s.Now.UnixMilli() {
 			t.Errorf("the job has the life %d and the timer %+v, want its time as its life again", j.Incarnation(), j.Timer)
 		}
 	}
@@ -146,10 +146,10 @@ func TestTimesInTheFutureDoNotCount(t *testing.T) {
 	}
 	wrongs := map[string]func(timed) []change.Change{
 		"a run": func(s timed) []change.Change {
-			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.Now})}
+			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Table.Job(s.spec.Name).ETag, Due: s.Now})}
 		},
 		"a skipped run": func(s timed) []change.Change {
-			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.Now, Skip: true})}
+			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Table.Job(s.spec.Name).ETag, Due: s.Now, Skip: true})}
 		},
 		"a change": func(s timed) []change.Change { return []change.Change{changed(s, "0-59/10 * * * *")} },
 		"a new job": func(s timed) []change.Change {
@@ -167,10 +167,10 @@ func TestTimesInTheFutureDoNotCount(t *testing.T) {
 			t.Run(wrong+", then "+mend, func(t *testing.T) {
 				s := newTimed(t, "*/10 * * * *", 0, 0)
 				for _, ch := range wrongly(timed{&nodetest.Node{Core: s.Core, Now: s.Now.Add(coretest.Year)}, s.spec}) {
-					nodetest.Put(t, s.Core, s.Table, ch, s.Now.Add(coretest.Year))
+					nodetest.Put(t, s.Core, s.Replica, ch, s.Now.Add(coretest.Year))
 				}
 				for _, ch := range mending(s) {
-					nodetest.Put(t, s.Core, s.Table, ch, s.Now)
+					nodetest.Put(t, s.Core, s.Replica, ch, s.Now)
 				}
 				if mend != "nothing" {
 					s.wantNext("at once", 10*time.Minute)
@@ -208,7 +208,7 @@ func TestWhoseClockBeginsRuns(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newTimed(t, "0 3 * * *", tt.others, tt.rank)
 			s.Now = s.Now.Add(3 * time.Hour)
-			s.SetClocks(tt.ahead, s.Now)
+			s.Clock.SetComparison(tt.ahead, s.Now)
 			for at := time.Duration(0); at < 2*time.Minute; at += time.Second {
 				if at == tt.after {
 					s.want("after "+at.String(), min(at, time.Second), "03:00")
@@ -222,30 +222,30 @@ func TestWhoseClockBeginsRuns(t *testing.T) {
 
 func TestClockThatJumpsIsComparedFirst(t *testing.T) {
 	s := newTimed(t, "0 3 * * *", 2, 0)
-	s.SetClocks([]time.Duration{0, 0}, s.Now)
+	s.Clock.SetComparison([]time.Duration{0, 0}, s.Now)
 	s.want("before", time.Second)
-	if s.ClocksDue(s.Now) || !s.ClocksDue(s.Now.Add(10*time.Hour)) || !s.ClocksDue(s.Now.Add(-time.Hour)) {
+	if s.Clock.ComparisonDue(s.Now) || !s.Clock.ComparisonDue(s.Now.Add(10*time.Hour)) || !s.Clock.ComparisonDue(s.Now.Add(-time.Hour)) {
 		t.Error("clocks are to be compared just after they were, or not after a jump")
 	}
 	s.want("after the jump", 10*time.Hour)
-	s.SetClocks([]time.Duration{0, 0}, s.Now)
+	s.Clock.SetComparison([]time.Duration{0, 0}, s.Now)
 	s.want("when the others have that time too", time.Second, "03:00")
 }
 
 func TestWrongClockForgetsNoHome(t *testing.T) {
 	s := newTimed(t, "0 3 * * *", 0, 0)
-	home, err := s.Keep(s.Job("web").Slot(0), 1, []string{"/srv"}, nil, s.Now)
+	home, err := s.Keep(s.Table.Job("web").Slot(0), 1, []string{"/srv"}, nil, s.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.MustTake(&home)
-	nodetest.Put(t, s.Core, s.Table, change.Remove("web", api.WriteOptions{}), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Remove("web", api.WriteOptions{}), s.Now)
 	goneAfter := func(d, others time.Duration) bool {
 		s.Now = s.Now.Add(d)
-		s.SetClocks([]time.Duration{others}, s.Now)
+		s.Clock.SetComparison([]time.Duration{others}, s.Now)
 		nodetest.Tick(s.Core, s.Now)
-		s.Apply(s.Now, s.Table.Load(s.Now, s.Outbox()...).Changed, nil)
-		r, _ := s.Table.Get(home.Key)
+		s.Table.Apply(s.Now, s.Replica.Load(s.Now, s.Table.Outbox()...).Changed, nil)
+		r, _ := s.Replica.Get(home.Key)
 		return r.Removed
 	}
 	if goneAfter(time.Hour, 0) || goneAfter(coretest.Year, -coretest.Year) {

@@ -33,6 +33,18 @@ const (
 	tieWait = 10 * time.Second
 )
 
+// CloneCheck owns the verdict whether this agent is the original of its node, and keeps a clone from acting.
+type CloneCheck struct {
+	*basis
+	table   *Table
+	machine *Machine
+	phase   *Phase
+	peers   *Peers
+
+	standing standing
+	clones   []members.Member // other agents that gossip knows to be clones
+}
+
 // Origin is what an agent finds out about itself before it begins to gossip, to tell whether it runs on a clone of its node's machine.
 type Origin struct {
 	Address  string // the address of the agent's gossip
@@ -58,21 +70,21 @@ type standing struct {
 
 // SetOrigin tells the Core where the agent starts. It is called after the table was loaded. An agent at another address than the recorded
 // one begins to check whether it is a clone. Without this call, the agent is the original.
-func (c *Core) SetOrigin(o Origin) {
+func (c *CloneCheck) SetOrigin(o Origin) {
 	c.standing = standing{Origin: o, is: members.Original, newHardware: o.Foreign}
 	at := c.recordedAddress()
 	switch {
 	case o.Clone:
 		c.standAs(members.Clone)
 	case at != "" && at != o.Address:
-		c.BeginCloneCheck(nil, c.cfg.Started)
+		c.Begin(nil, c.cfg.Started)
 		c.standing.Foreign = o.Foreign
 	}
 }
 
-// BeginCloneCheck keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or
+// Begin keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or
 // in the cluster of one of the peers.
-func (c *Core) BeginCloneCheck(peers []string, now time.Time) {
+func (c *CloneCheck) Begin(peers []string, now time.Time) {
 	s := &c.standing
 	s.since = now
 	s.calls = slices.Clone(peers)
@@ -86,22 +98,25 @@ func (c *Core) BeginCloneCheck(peers []string, now time.Time) {
 }
 
 // standAs sets whether this agent is the original, a clone, or still checking. The last two make the node unready.
-func (c *Core) standAs(s members.Standing) {
+func (c *CloneCheck) standAs(s members.Standing) {
 	c.standing.is = s
 	if s.Excluded() {
-		c.notReady = c.whyApart()
+		c.phase.notReady = c.whyApart()
 	}
 }
 
 // Standing returns whether this agent is the original of its node, a clone, or still checking. For a clone it also returns the address of
 // the original.
-func (c *Core) Standing() (is members.Standing, original string) {
+func (c *CloneCheck) Standing() (is members.Standing, original string) {
 	return cmp.Or(c.standing.is, members.Original), c.standing.Original
 }
 
+// isExcluded reports whether this agent is a clone, or still checks whether it is.
+func (c *CloneCheck) isExcluded() bool { return c.standing.is.Excluded() }
+
 // OriginalAddresses returns the addresses at which this agent has to look for the original, while it checks whether it is a clone.
 // Otherwise it returns nil.
-func (c *Core) OriginalAddresses() []string {
+func (c *CloneCheck) OriginalAddresses() []string {
 	if c.standing.is != members.Checking {
 		return nil
 	}
@@ -109,13 +124,13 @@ func (c *Core) OriginalAddresses() []string {
 }
 
 // recordedAddress returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
-func (c *Core) recordedAddress() string {
+func (c *CloneCheck) recordedAddress() string {
 	return record.MemberAddress(c.cfg.Cluster.Get(record.MemberKey(c.cfg.ID)))
 }
 
 // JudgeTwins decides whether this agent is the original or a clone, given its twins: the other agents with its node's key. Called is what
-// [Core.OriginalAddresses] returned. The caller has tried these addresses before it listed the twins.
-func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) {
+// [CloneCheck.OriginalAddresses] returned. The caller has tried these addresses before it listed the twins.
+func (c *CloneCheck) JudgeTwins(twins []members.Twin, called []string, now time.Time) {
 	s := &c.standing
 	s.Address = c.cfg.Cluster.Address() // its port may have been chosen since
 	if s.moved && s.is == members.Original && c.cfg.Cluster.EverSynced() && c.recordedAddress() == s.Address {
@@ -141,16 +156,16 @@ func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) 
 }
 
 // checked reports whether this agent has searched for an original long enough to conclude that it is no clone.
-func (c *Core) checked(now time.Time) bool {
+func (c *CloneCheck) checked(now time.Time) bool {
 	waited := now.Sub(c.standing.since)
 	if c.standing.Foreign && waited < originalWait {
 		return false
 	}
-	return c.Alone() || len(c.Alive()) > 0 || waited >= c.cfg.Settle // the original may have moved too, and the others know where
+	return c.table.Alone() || len(c.peers.Alive()) > 0 || waited >= c.cfg.Settle // the original may have moved too, and the others know where
 }
 
 // yieldsTo reports whether this agent has to count as a clone of t, a live agent with the same key.
-func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
+func (c *CloneCheck) yieldsTo(t members.Member, now time.Time) bool {
 	s := &c.standing
 	if s.is == members.Checking {
 		return !t.Standing.Excluded() || s.joins && t.Standing == members.Checking
@@ -166,10 +181,10 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 
 // losesAgainst reports whether this agent yields to t when both claim to be the original. The address in the member
 // record decides, and failing that, the agent that does not act yet or has started later yields first.
-func (c *Core) losesAgainst(t members.Member, now time.Time) bool {
+func (c *CloneCheck) losesAgainst(t members.Member, now time.Time) bool {
 	s := &c.standing
 	acts := t.Tags[world.TagState] != world.StateStarting
-	first := acts && !c.acts() || acts == c.acts() && c.startedAfter(t)
+	first := acts && !c.phase.acts() || acts == c.phase.acts() && c.startedAfter(t)
 	theirs := t.GossipAddr().String()
 	recorded := c.recordedAddress()
 	switch {
@@ -201,13 +216,13 @@ func (s *standing) tiedFor(now time.Time) time.Duration {
 }
 
 // startedAfter reports whether this agent started later than t. The ids of the boots break a tie.
-func (c *Core) startedAfter(t members.Member) bool {
+func (c *CloneCheck) startedAfter(t members.Member) bool {
 	return cmp.Or(cmp.Compare(c.cfg.Started.UnixMilli(), t.Started), cmp.Compare(c.cfg.Boot, t.Boot)) > 0
 }
 
 // whyApart returns why this agent must not act as its node, which is that it is a clone or still checks whether it is. Otherwise it
 // returns nil.
-func (c *Core) whyApart() *reason.Reason {
+func (c *CloneCheck) whyApart() *reason.Reason {
 	s := c.standing
 	switch {
 	case s.is == members.Clone:
@@ -222,14 +237,14 @@ func (c *Core) whyApart() *reason.Reason {
 
 // CloneError returns the error with which a clone answers a request to join a cluster. Original is the address of the agent that has the
 // same key.
-func (c *Core) CloneError(original string) error {
+func (c *CloneCheck) CloneError(original string) error {
 	return api.Errorf(api.JoinFailed, "%s", reason.New(reason.SameKey, original)).WithHint(reason.TryOwnKey, c.standing.Dir)
 }
 
 // twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one that
-// this process has ended, does not count: gossip has just not forgotten it yet. Only [Core.JudgeTwins] can tell a live agent with this
+// this process has ended, does not count: gossip has just not forgotten it yet. Only [CloneCheck.JudgeTwins] can tell a live agent with this
 // node's address from an earlier run.
-func (c *Core) twin() (members.Member, bool) {
+func (c *CloneCheck) twin() (members.Member, bool) {
 	for _, m := range c.cfg.Cluster.Members() {
 		otherAgent := m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && !slices.Contains(c.cfg.Ended, m.Boot)
 		if otherAgent && m.Status == members.Alive && m.GossipAddr().String() != c.cfg.Cluster.Address() {
@@ -241,7 +256,7 @@ func (c *Core) twin() (members.Member, bool) {
 
 // whyTwinned returns the reason that another live agent has this node's key, and that it is not decided yet which one is the original, or
 // nil.
-func (c *Core) whyTwinned() *reason.Reason {
+func (c *CloneCheck) whyTwinned() *reason.Reason {
 	if c.standing.sameAddress {
 		return reason.New(reason.HasTwin, c.standing.Address)
 	}
@@ -255,7 +270,7 @@ func (c *Core) whyTwinned() *reason.Reason {
 // addressToRecord returns the address to write to this node's member record, which has the address old now. Recording a new address makes
 // this agent the original. So it keeps old while another agent has the same key, and after a move until it has compared tables with
 // another member: a clone that is cut off would otherwise win once it is back.
-func (c *Core) addressToRecord(old string) string {
+func (c *CloneCheck) addressToRecord(old string) string {
 	own := c.cfg.Cluster.Address()
 	if own == old {
 		return own
@@ -264,18 +279,18 @@ func (c *Core) addressToRecord(old string) string {
 	if twinned && (t.Standing != members.Unreported || c.standing.moved) {
 		return old
 	}
-	if c.standing.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
+	if c.standing.moved && !c.table.Alone() && !c.cfg.Cluster.EverSynced() {
 		return old
 	}
 	return own
 }
 
 // MustStop lists the containers that have to be stopped because this agent is a clone, or is on other hardware and may be one.
-func (c *Core) MustStop() (out []action.Container) {
+func (c *CloneCheck) MustStop() (out []action.Container) {
 	if s := c.standing; s.is != members.Clone && (s.is != members.Checking || !s.Foreign) {
 		return nil
 	}
-	for _, h := range c.listing.Containers {
+	for _, h := range c.machine.listing.Containers {
 		if h.State != runtime.Exited {
 			out = append(out, h)
 		}
@@ -284,4 +299,4 @@ func (c *Core) MustStop() (out []action.Container) {
 }
 
 // SetClones says which other agents gossip knows to be clones. The list must not be changed afterwards.
-func (c *Core) SetClones(all []members.Member) { c.clones = all }
+func (c *CloneCheck) SetClones(all []members.Member) { c.clones = all }

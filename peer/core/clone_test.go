@@ -34,24 +34,24 @@ func bootAtHome(t *testing.T, name string, foreign bool, now time.Time) *boot {
 	}}
 	b.Core = core.New(core.Config{
 		ID: id, Boot: name, Name: "n1", Started: now,
-		Cluster: atHome{nodetest.Cluster{Table: table, Others: &[]members.Member{b.Member}}}, Log: testkit.Quiet(),
+		Cluster: atHome{nodetest.Cluster{Replica: table, Others: &[]members.Member{b.Member}}}, Log: testkit.Quiet(),
 	})
 	r, err := (&record.Member{ID: id, Name: "n1", Address: homeAddress, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Record(now)
 	testkit.Must(t, err)
-	b.Apply(now, table.Load(now, r).Changed, nil)
-	b.SetOrigin(core.Origin{Address: homeAddress, Foreign: foreign})
-	b.SetContainers(nil, nil, now)
+	b.Table.Apply(now, table.Load(now, r).Changed, nil)
+	b.CloneCheck.SetOrigin(core.Origin{Address: homeAddress, Foreign: foreign})
+	b.Machine.SetContainers(nil, nil, now)
 	return b
 }
 
 // asTwin returns b as other agents with its key see it: not at all once it is a clone.
 func (b *boot) asTwin() []members.Twin {
 	m := b.Member
-	m.Standing, _ = b.Core.Standing()
+	m.Standing, _ = b.Core.CloneCheck.Standing()
 	if m.Standing == members.Clone {
 		return nil
 	}
-	m.Tags = b.Core.Tags()
+	m.Tags = b.Core.Publisher.Tags()
 	return []members.Twin{{Member: m, Answers: true}}
 }
 
@@ -83,15 +83,15 @@ func TestCloneWithTheAddressOfTheOriginal(t *testing.T) {
 		for range 60 {
 			now = now.Add(time.Second)
 			seen1, seen2 := first.asTwin(), second.asTwin()
-			first.JudgeTwins(seen2, nil, now)
-			second.JudgeTwins(seen1, nil, now)
+			first.CloneCheck.JudgeTwins(seen2, nil, now)
+			second.CloneCheck.JudgeTwins(seen1, nil, now)
 			nodetest.Tick(first.Core, now)
 			nodetest.Tick(second.Core, now)
-			if !tt.secondActs && first.Ready() == nil && second.Ready() == nil {
+			if !tt.secondActs && first.Phase.Ready() == nil && second.Phase.Ready() == nil {
 				t.Fatalf("%s: the second has begun to act beside the first", tt.what)
 			}
 		}
-		got := [2]bool{first.Ready() == nil, second.Ready() == nil}
+		got := [2]bool{first.Phase.Ready() == nil, second.Phase.Ready() == nil}
 		if want := [2]bool{tt.wantSecondGoes, !tt.wantSecondGoes}; got != want || len(first.asTwin())+len(second.asTwin()) != 1 {
 			t.Errorf("%s: the first and the second act: %v, want %v and one clone", tt.what, got, want)
 		}

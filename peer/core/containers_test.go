@@ -24,8 +24,8 @@ func TestLeftoverWaits(t *testing.T) {
 		table, others := gossip.NewTable(record.Rules()),
 			[]members.Member{{ID: "b", Status: members.Alive, Tags: map[string]string{"synced": "yes"}}}
 		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Fresh: true,
-			Started: started, Leftover: set, Cluster: nodetest.Cluster{Table: table, Others: &others}, Log: testkit.Quiet()})
-		c.SetContainers(nil, nil, started)
+			Started: started, Leftover: set, Cluster: nodetest.Cluster{Replica: table, Others: &others}, Log: testkit.Quiet()})
+		c.Machine.SetContainers(nil, nil, started)
 		nodetest.Tick(c, started)
 		others = append(others, members.Member{ID: "dead", Status: members.Failed, Since: died})
 		for after, want := range map[time.Duration]string{wait - time.Millisecond: "", wait: "nobody knows its job"} {
@@ -40,7 +40,7 @@ func TestLeftoverWaits(t *testing.T) {
 // copy that it ran all the time.
 func TestContainerOfAnAttempt(t *testing.T) {
 	s := nodetest.NewServiceNode(t, time.Now())
-	j := s.Job("web")
+	j := s.Table.Job("web")
 	s.Runs(j, "a", func(a *record.Assignment) { a.Stamp.Major, a.ContainerID = 3, "c1" })
 	held := func(id string, epoch uint64, state runtime.State) action.Container {
 		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state,
@@ -48,11 +48,11 @@ func TestContainerOfAnAttempt(t *testing.T) {
 	}
 	removed := held("of a removed job of that name", 1, runtime.Running)
 	removed.Labels.Incarnation--
-	s.SetContainers([]action.Container{removed, held("c0", 0, runtime.Exited),
+	s.Machine.SetContainers([]action.Container{removed, held("c0", 0, runtime.Exited),
 		held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.Now)
 	for epoch, want := range []string{"", "c1", "", "c1"} {
 		got := ""
-		if h := s.RunningContainer(api.TaskID{Job: "web", Epoch: uint64(epoch)}); h != nil {
+		if h := s.Machine.RunningContainer(api.TaskID{Job: "web", Epoch: uint64(epoch)}); h != nil {
 			got = h.ID
 		}
 		if got != want {

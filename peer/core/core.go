@@ -14,7 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
@@ -76,7 +75,7 @@ type Config struct {
 
 	Zones record.Zones // finds the time zones of schedules
 
-	// ChecksMounts says that the caller can tell where file systems are mounted, and calls [Core.SetUnmounted].
+	// ChecksMounts says that the caller can tell where file systems are mounted, and calls [Mounts.SetUnmounted].
 	ChecksMounts bool
 
 	// These functions are called when something happens. Each may be nil.
@@ -86,88 +85,133 @@ type Config struct {
 	Retried   func(job string)         // an auction found no node for a slot of the job
 }
 
-// Core is what one node knows and decides. A real node and the simulator call the same methods: they tell it what has happened, and
-// execute what it decides. Its state changes when it is told something and when it ticks (see [Core.Wake] and [Core.Tick]), never when it
-// is only asked. The time passed to it must not go back. A Core is not safe for concurrent use.
+// Core is what one node knows and decides. All state belongs to its parts. Core itself has what spans them: the tick, the snapshot, and
+// users' edits.
+//
+// A real node and the simulator call the same methods: they tell a part what has happened, and execute what it decides. The state changes
+// when a part is told something and when the node ticks (see [Core.Wake] and [Core.Tick]), never when it is only asked. The time must not
+// go back. A Core and its parts are not safe for concurrent use, and need one lock for all.
 type Core struct {
+	*basis
+
+	// The node itself: its table, its machine, and the work under way.
+	Table    *Table
+	Machine  *Machine
+	Phase    *Phase
+	Clock    *Clock
+	flows    *flowSet
+	failures *failureMemory
+	Ledger   *Ledger
+	Mounts   *Mounts
+	Usage    *Usage
+
+	// The node as a member of its cluster.
+	Peers       *Peers
+	Freshness   *Freshness
+	CloneCheck  *CloneCheck
+	EngineCheck *EngineCheck
+	Membership  *Membership
+	Publisher   *Publisher
+	Departure   *Departure
+
+	// Placing and running tasks.
+	Auctioneer  *Auctioneer
+	Prefetcher  *Prefetcher
+	Bidder      *Bidder
+	Tasks       *Tasks
+	runTimer    *runTimer
+	housekeeper *housekeeper
+
+	Volumes *volumes.Manager
+}
+
+// basis is the data that all parts read: which node this is, and the decoded table. It has no behaviour.
+type basis struct {
 	cfg    Config
 	log    logrus.FieldLogger
 	writer record.Writer
+	index  *index.Index
 	faults Faults
-
-	// The table, and the work that follows from it.
-	index      *index.Index
-	outbox     []gossip.Record  // records that are in the index, but not yet in the table
-	slotsStale bool             // slots may have left the table since the last tick, see forgetSlots
-	tendedAt   time.Time        // when tendProjects last ran
-	unnamed    unnamedValues    // see collectValues
-	loss       *world.TableLoss // nil unless the table was damaged or lost
-	flows      []*nodeFlow      // the flows under way, oldest first
-	hookRuns   []*hookRun       // the flows that wait for hooks
-	volumes    *volumes.Manager
-
-	// This node as a member.
-	notReady  *reason.Reason // why the node does not act yet; nil once it does
-	actsSince time.Time      // when the node began to act, or went on after a stall
-	joined    bool           // other nodes are known to reach this one
-	lastTick  tickTime
-	viewState viewState
-	clock     clockCheck
-	departure departure
-	published publication
-	standing  standing         // whether this agent is the original or a clone of its node
-	clones    []members.Member // other agents that gossip knows to be clones
-
-	// The other nodes, and auctions.
-	contacts     map[api.NodeID]*world.Contact
-	tagCache     tagCache
-	lastNodes    map[api.NodeID]*world.Node       // the nodes as they were at the last tick
-	empty        emptyNodes                       // which of them have no tasks
-	steady       plan.Steady                      // the jobs that a tick need not examine
-	rankCache    world.RankCache                  // a cache of the order in which nodes coordinate each job
-	memory       map[record.SlotKey]*world.Memory // what auctions have shown about each slot; shared with Worlds until it is written
-	auctions     map[string]bool                  // jobs with an auction of this node under way; shared like memory
-	awards       *bidding.LatestSeq               // the latest awards that this node has received
-	waiting      waiting                          // the tasks that wait for a node
-	callers      map[caller]time.Time             // when each auctioneer last called for bids for a job that must not run twice
-	preparing    map[preparationKey]*preparation  // the fetch of a job's image before an award
-	failures     map[string]*recentFailures       // by job: its tasks that failed here lately
-	absentImages map[string]time.Time             // images that do not exist for this machine's platform, and when that was found out
-
-	// This node's machine and tasks.
-	slots         map[record.SlotKey]*slotState
-	listing       action.Listing
-	stopAsked     map[string]time.Time  // by container: when this boot first told it to end
-	ledgerCache   *ledgerCache          // the resources that tasks have; nil if they have to be counted again
-	driverFaults  map[string]string     // by driver: why it cannot be used, or ""
-	addresses     []netip.Addr          // of the machine; nil if they are not known
-	engine        string                // the id of the container engine; "" while it is not known
-	compared      map[api.NodeID]string // by node: the boot whose engine was compared with this one; nil turns that off
-	pinsCheckedAt time.Time             // when this node last looked for expired pins, or started
-	mounts        mountState
-	disk          diskState
-	use           useState
-	oldAgents     int
 }
+
+// A viewFunc returns what the node knows now, see [Core.view].
+type viewFunc func(now time.Time) *world.World
 
 // New returns the Core of a node that knows nothing yet.
 func New(cfg Config) *Core {
 	cfg.Drivers = slices.Sorted(slices.Values(cfg.Drivers))
 	cfg.Forget = cmp.Or(cfg.Forget, forgetAfter)
 	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
-	c := &Core{
+
+	c := &Core{basis: &basis{
 		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: index.New(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
-		notReady: reason.New(reason.Starting), pinsCheckedAt: cfg.Started, tagCache: tagCache{},
-		contacts: map[api.NodeID]*world.Contact{}, memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
-		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
-		preparing: map[preparationKey]*preparation{}, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{},
-		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, driverFaults: map[string]string{},
-		viewState: viewState{catchUp: newCatchUp(booted, cfg.Started, catchUpPatience), off: map[api.NodeID]bool{}},
-	}
-	c.volumes = volumes.New(volumes.Config{
+	}}
+	c.Volumes = volumes.New(volumes.Config{
 		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
 	}, volumeHost{c})
+
+	// A part refers only to parts that were made before it. The ways back to c are viewFunc, tableListener and volumeHost.
+	c.makeNodeParts()
+	c.makeMemberParts()
+	c.makeSchedulingParts()
 	return c
+}
+
+func (c *Core) makeNodeParts() {
+	c.Table = &Table{basis: c.basis, listener: c}
+	c.Machine = &Machine{basis: c.basis, driverFaults: map[string]string{}}
+	c.Phase = &Phase{basis: c.basis, notReady: reason.New(reason.Starting)}
+	c.Clock = &Clock{basis: c.basis}
+	c.flows = &flowSet{}
+	c.failures = &failureMemory{basis: c.basis, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{}}
+	c.Ledger = &Ledger{basis: c.basis, table: c.Table, machine: c.Machine, busy: map[record.SlotKey]*work{}}
+	c.Mounts = &Mounts{basis: c.basis, machine: c.Machine, volumes: c.Volumes, recorded: map[record.SlotKey]bool{}}
+	c.Usage = &Usage{basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, view: c.view}
+}
+
+func (c *Core) makeMemberParts() {
+	c.Peers = &Peers{basis: c.basis, phase: c.Phase, ledger: c.Ledger, contacts: map[api.NodeID]*world.Contact{}, tagCache: tagCache{}}
+	c.Freshness = &Freshness{
+		basis: c.basis, phase: c.Phase, peers: c.Peers,
+		catchUp: newCatchUp(booted, c.cfg.Started, catchUpPatience), off: map[api.NodeID]bool{},
+	}
+	c.CloneCheck = &CloneCheck{basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, peers: c.Peers}
+	c.EngineCheck = &EngineCheck{basis: c.basis, machine: c.Machine, cloneCheck: c.CloneCheck, view: c.view}
+	c.Membership = &Membership{
+		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, usage: c.Usage, peers: c.Peers,
+		cloneCheck: c.CloneCheck, engineCheck: c.EngineCheck,
+	}
+	c.Publisher = &Publisher{
+		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, ledger: c.Ledger, peers: c.Peers,
+		freshness: c.Freshness,
+	}
+	c.Departure = &Departure{
+		basis: c.basis, machine: c.Machine, phase: c.Phase, flows: c.flows, ledger: c.Ledger, membership: c.Membership,
+		volumes: c.Volumes,
+	}
+}
+
+func (c *Core) makeSchedulingParts() {
+	c.Auctioneer = &Auctioneer{
+		basis: c.basis, table: c.Table, phase: c.Phase, flows: c.flows, peers: c.Peers, view: c.view,
+		memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
+	}
+	c.Prefetcher = &Prefetcher{
+		basis: c.basis, table: c.Table, machine: c.Machine, flows: c.flows, failures: c.failures, mounts: c.Mounts, view: c.view,
+		preparing: map[preparationKey]*preparation{},
+	}
+	c.Bidder = &Bidder{
+		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, failures: c.failures, ledger: c.Ledger,
+		mounts: c.Mounts, usage: c.Usage, prefetcher: c.Prefetcher, volumes: c.Volumes, view: c.view,
+		waitingJobs: c.Auctioneer.waitingJobs, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
+	}
+	c.Tasks = &Tasks{
+		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, clock: c.Clock, flows: c.flows, failures: c.failures,
+		ledger: c.Ledger, mounts: c.Mounts, volumes: c.Volumes, view: c.view,
+		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{},
+	}
+	c.runTimer = &runTimer{basis: c.basis, table: c.Table, phase: c.Phase, clock: c.Clock, due: map[record.SlotKey]dueFor{}}
+	c.housekeeper = &housekeeper{basis: c.basis, table: c.Table, clock: c.Clock, volumes: c.Volumes, pinsCheckedAt: c.cfg.Started}
 }
 
 // NewWriter returns the name under which one boot of a node stamps the records that it writes.
@@ -190,7 +234,7 @@ type Faults struct {
 // Plant makes the node misbehave as m says. Only tests and the simulator call it.
 func (c *Core) Plant(m Faults) {
 	c.faults = m
-	c.volumes.Plant(m.Bug)
+	c.Volumes.Plant(m.Bug)
 }
 
 // SetRandom replaces Config.Random. Only tests do that.
@@ -202,12 +246,12 @@ func (c *Core) World(now time.Time) *world.World { return c.snapshot(c.view(now)
 // view returns what this node knows now, like World, but shares the Core's state: the result is valid only until the Core changes.
 func (c *Core) view(now time.Time) *world.World {
 	w := &world.World{
-		Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen(), NotReady: c.notReady, NodeName: c.cfg.Name,
-		Engine: c.engine, Loss: c.loss, Clones: c.clones, EmptySince: c.empty.since,
+		Self: c.cfg.ID, Now: now, Nodes: c.Peers.nodes(now), Unseen: c.Peers.unseen(), NotReady: c.Phase.notReady, NodeName: c.cfg.Name,
+		Engine: c.Machine.engine, Loss: c.Table.loss, Clones: c.CloneCheck.clones, EmptySince: c.Auctioneer.empty.since,
 	}
-	w.Clock = c.clockState(w.Nodes, now)
+	w.Clock = c.Clock.state(w.Nodes, now)
 	c.attachIndex(w, c.index)
-	w.Stale, w.StaleSince = c.whyStale(w)
+	w.Stale, w.StaleSince = c.Freshness.whyStale(w)
 	return w
 }
 
@@ -232,7 +276,7 @@ func (c *Core) attachIndex(w *world.World, x *index.Index) {
 	w.Job = x.Job
 	w.Sidecars = x.SidecarsOf
 	w.Changed = x.ChangedAt
-	w.Memory = c.memory
-	w.Auctions = c.auctions
+	w.Memory = c.Auctioneer.memory
+	w.Auctions = c.Auctioneer.auctions
 	w.Bug = c.faults.Bug
 }

@@ -46,7 +46,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 			t.Fatal(err)
 		}
 		at := now.Add(-time.Duration(random.IntN(int(started))) / time.Duration(1+random.IntN(1000)))
-		c.Apply(at, table.Load(at, r).Changed, nil)
+		c.Table.Apply(at, table.Load(at, r).Changed, nil)
 	}
 	for i := range jobs {
 		j := coretest.Job(fmt.Sprintf("job-%d", i), random.IntN(5))
@@ -103,13 +103,13 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 	}
 	nodetest.Tick(c, now)
 	for i := range jobs { // each job had an auction, to place or to move its tasks, and no node took any
-		j := c.Job(fmt.Sprintf("job-%d", i))
+		j := c.Table.Job(fmt.Sprintf("job-%d", i))
 		of := action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Move: oneIn(2)}
 		var left bidding.Result
 		for slot := range 5 {
 			left.Unplaced = append(left.Unplaced, bidding.UnplacedSlot{Slot: slot, Why: "no node has room"})
 		}
-		c.EndAuction(of, "sheet-2", left, now)
+		c.Auctioneer.EndAuction(of, "sheet-2", left, now)
 	}
 	return c
 }
@@ -157,17 +157,17 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 			}
 		}
 		for _, j := range c.World(now).AllJobs() {
-			c.EndAuction(action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation()}, "sheet-3",
+			c.Auctioneer.EndAuction(action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation()}, "sheet-3",
 				bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
 			for i := range 5 {
-				if a := c.Slot(j.Slot(i)); a != nil {
+				if a := c.Table.Slot(j.Slot(i)); a != nil {
 					next := *a
 					next.State, next.Stamp.Major = api.Failed, a.Stamp.Major+1
 					r, err := next.Record(now)
 					if err != nil {
 						t.Fatal(err)
 					}
-					c.Apply(now, []gossip.Record{r}, nil)
+					c.Table.Apply(now, []gossip.Record{r}, nil)
 				}
 			}
 		}

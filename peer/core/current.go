@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -75,8 +75,13 @@ func newCatchUp(after absence, now time.Time, patience time.Duration) *catchUp {
 	return &catchUp{after: after, since: now, patience: patience, until: now.Add(patience), met: map[api.NodeID]bool{}}
 }
 
-// viewState is what a node remembers to tell whether its view is current.
-type viewState struct {
+// Freshness says whether this node's view is current. It notices stalls, and owns the wait for other members after a boot or a stall.
+type Freshness struct {
+	*basis
+	phase *Phase
+	peers *Peers
+
+	lastTick   tickTime
 	catchUp    *catchUp            // nil once the node has caught up
 	off        map[api.NodeID]bool // the members that were gone while the view was current, also in an earlier boot
 	offChanged bool                // off has to be stored
@@ -84,73 +89,73 @@ type viewState struct {
 
 // catchUpAt returns the node's catchUp, or nil. That includes one for a stall that has ended just now: other goroutines can ask for a World
 // before the next tick. Short stalls in a row begin only one, or a slow node would never act.
-func (c *Core) catchUpAt(now time.Time) *catchUp {
-	stall := c.stallBefore(now)
+func (f *Freshness) catchUpAt(now time.Time) *catchUp {
+	stall := f.stallBefore(now)
 	switch {
-	case !c.acts() || stall == 0 || c.faults.Bug.ActsAfterSleep():
+	case !f.phase.acts() || stall == 0 || f.faults.Bug.ActsAfterSleep():
 	case stall >= sleepAfter:
 		return newCatchUp(slept, now, catchUpPatience)
-	case c.viewState.catchUp != nil || c.lastTick.late:
+	case f.catchUp != nil || f.lastTick.late:
 	case stall < lagLimit:
 		return newCatchUp(lagged, now, patiencePerStall*stall)
 	default:
 		return newCatchUp(stalled, now, patiencePerStall*stall)
 	}
-	return c.viewState.catchUp
+	return f.catchUp
 }
 
 // noteSyncs notes with which members a node that is ready has synced, and ends its catchUp if that is over.
-func (c *Core) noteSyncs(now time.Time) {
-	u := c.viewState.catchUp
-	if u == nil || !c.acts() {
+func (f *Freshness) noteSyncs(now time.Time) {
+	u := f.catchUp
+	if u == nil || !f.phase.acts() {
 		return
 	}
-	nodes := c.nodes(now)
+	nodes := f.peers.nodes(now)
 	hasWitness := false
 	for id, n := range nodes {
-		if id == c.cfg.ID || !c.hasMet(u, n, now) {
+		if id == f.cfg.ID || !f.hasMet(u, n, now) {
 			continue
 		}
 		if !u.met[id] {
 			u.met[id] = true
 			u.until = now.Add(min(u.patience, catchUpLimit-now.Sub(u.since)))
 		}
-		hasWitness = hasWitness || n.Coordinates() && (!n.Stale || c.faults.Bug.TrustsAnyWitness())
+		hasWitness = hasWitness || n.Coordinates() && (!n.Stale || f.faults.Bug.TrustsAnyWitness())
 	}
 	if hasWitness || u.after == stalled && len(u.met) >= stallSyncs {
 		u.witnessAt = cmp.Or(u.witnessAt, now)
 	} else {
 		u.witnessAt = time.Time{}
 	}
-	if len(c.awaited(u, nodes, now)) > 0 {
+	if len(f.awaited(u, nodes, now)) > 0 {
 		return
 	}
 	if !now.Before(u.until) {
-		c.log.Info("waits no longer for other members, and acts on what it knows")
+		f.log.Info("waits no longer for other members, and acts on what it knows")
 	}
-	c.viewState.catchUp = nil
+	f.catchUp = nil
 }
 
 // hasMet reports whether this node has synced with n since the absence of u. After a stall, a connection may only seem to be open.
-func (c *Core) hasMet(u *catchUp, n *world.Node, now time.Time) bool {
+func (f *Freshness) hasMet(u *catchUp, n *world.Node, now time.Time) bool {
 	trustsConnection := u.after == booted || u.after == lagged && now.Sub(u.since) >= NewFor
-	return u.met[n.ID] || trustsConnection && c.cfg.Cluster.Synced(n.ID) || c.cfg.Cluster.SyncedSince(n.ID, u.since)
+	return u.met[n.ID] || trustsConnection && f.cfg.Cluster.Synced(n.ID) || f.cfg.Cluster.SyncedSince(n.ID, u.since)
 }
 
 // awaited returns the members for which u, which may be nil, still waits.
-func (c *Core) awaited(u *catchUp, nodes map[api.NodeID]*world.Node, now time.Time) (out []*world.Node) {
+func (f *Freshness) awaited(u *catchUp, nodes map[api.NodeID]*world.Node, now time.Time) (out []*world.Node) {
 	switch {
 	case u == nil || !now.Before(u.until):
 		return nil
-	case u.after == booted && (c.cfg.Fresh || c.faults.Bug.ActsAfterBoot()):
+	case u.after == booted && (f.cfg.Fresh || f.faults.Bug.ActsAfterBoot()):
 		return nil
 	case u.after == lagged && len(u.met) > 0:
 		return nil
 	}
 	expectsAll := u.after == slept && len(u.met) == 0 // a laptop may lose its network before it sleeps
 	for id, n := range nodes {
-		expected := expectsAll || n.Up() || !c.viewState.off[id]
-		if id != c.cfg.ID && n.IsMember() && expected && !c.hasMet(u, n, now) && !u.isVouchedFor(n, now) {
+		expected := expectsAll || n.Up() || !f.off[id]
+		if id != f.cfg.ID && n.IsMember() && expected && !f.hasMet(u, n, now) && !u.isVouchedFor(n, now) {
 			out = append(out, n)
 		}
 	}
@@ -167,9 +172,9 @@ func (u *catchUp) isVouchedFor(n *world.Node, now time.Time) bool {
 }
 
 // whyStale returns why the view w may be old and since when, or nil if it is current.
-func (c *Core) whyStale(w *world.World) (*reason.Reason, time.Time) {
-	u := c.catchUpAt(w.Now)
-	if awaited := c.awaited(u, w.Nodes, w.Now); len(awaited) > 0 {
+func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
+	u := f.catchUpAt(w.Now)
+	if awaited := f.awaited(u, w.Nodes, w.Now); len(awaited) > 0 {
 		first := slices.MinFunc(awaited, func(a, b *world.Node) int { return cmp.Compare(a.ID, b.ID) })
 		whom := reason.FromText(w.NameOf(first.ID))
 		if len(awaited) > 1 {
@@ -179,86 +184,103 @@ func (c *Core) whyStale(w *world.World) (*reason.Reason, time.Time) {
 		if u.after == booted {
 			code = reason.StaleAfterBoot
 		}
-		return reason.New(code, c.cfg.Name, whom, u.until.UTC().Format(time.RFC3339)), u.since
+		return reason.New(code, f.cfg.Name, whom, u.until.UTC().Format(time.RFC3339)), u.since
 	}
 	if relay := awaitedRelay(w.Nodes); relay != nil {
-		return reason.New(reason.StaleBehindRelay, c.cfg.Name, w.NameOf(relay.ID)), relay.Contact.GoodbyeAt
+		return reason.New(reason.StaleBehindRelay, f.cfg.Name, w.NameOf(relay.ID)), relay.Contact.GoodbyeAt
 	}
 	return nil, time.Time{}
 }
 
-// doubtsReplacement reports whether a, an attempt of this node, replaces a task that may still run. Agents that are killed together
-// accept each other's slots in their last moments. What they have not started by then is work for another node, so it waits for a
-// current view. Tasks with data have their own guards.
-func (c *Core) doubtsReplacement(w *world.World, a *record.Assignment) bool {
-	if !a.StartedAt.IsZero() || !a.AcceptedAt.Before(c.cfg.Started) || w.Holders(w.Job(a.Key.Job), a.Key) != nil {
-		return false
-	}
-	for id, n := range w.Nodes {
-		if id != w.Self && n.IsMember() && a.AuctionKind == reason.KindOwnerFailed(w.NameOf(id)) {
-			return !w.IsCurrent() || n.Up() && w.Now.Sub(n.Since) < reclaimTime
-		}
-	}
-	return false
-}
-
 // wasStale reports whether the view was not current when the node last looked. A lag is over before gossip could tell of it.
-func (c *Core) wasStale() bool {
-	u := c.viewState.catchUp
-	return u != nil && u.after != lagged || awaitedRelay(c.lastNodes) != nil
+func (f *Freshness) wasStale() bool {
+	u := f.catchUp
+	return u != nil && u.after != lagged || awaitedRelay(f.peers.lastNodes) != nil
 }
 
 // DueSyncs returns the members with which the caller should begin a sync now, so that this node catches up. They are connected, since a
 // new connection begins with a sync anyway.
-func (c *Core) DueSyncs(now time.Time) (ids []api.NodeID) {
-	u := c.viewState.catchUp
+func (f *Freshness) DueSyncs(now time.Time) (ids []api.NodeID) {
+	u := f.catchUp
 	if u == nil || u.after == booted || u.after == lagged || !u.witnessAt.IsZero() || now.Before(u.syncAt) {
 		return nil
 	}
 	u.syncAt = now.Add(syncPause)
-	for id := range c.lastNodes {
-		if id != c.cfg.ID && !u.met[id] && c.cfg.Cluster.Synced(id) {
+	for id := range f.peers.lastNodes {
+		if id != f.cfg.ID && !u.met[id] && f.cfg.Cluster.Synced(id) {
 			ids = append(ids, id)
 		}
 	}
-	self := string(c.cfg.ID) // each node asks other members first
+	self := string(f.cfg.ID) // each node asks other members first
 	slices.SortFunc(ids, func(a, b api.NodeID) int { return cmp.Compare(world.Rendezvous(self, a), world.Rendezvous(self, b)) })
 	return ids[:min(len(ids), stallSyncs)]
 }
 
 // noteOff notes which members are off, so that this node does not wait for them after its next absence.
-func (c *Core) noteOff(w *world.World) {
-	v := &c.viewState
-	for id := range v.off {
+func (f *Freshness) noteOff(w *world.World) {
+	for id := range f.off {
 		if n := w.Node(id); n.Up() || !n.IsMember() {
-			delete(v.off, id)
-			v.offChanged = true
+			delete(f.off, id)
+			f.offChanged = true
 		}
 	}
 	if !w.IsCurrent() {
 		return
 	}
 	for id, n := range w.Nodes {
-		if n.IsMember() && n.PresenceAt(w.Now, offAfter) == world.Gone && !v.off[id] {
-			v.off[id] = true
-			v.offChanged = true
+		if n.IsMember() && n.PresenceAt(w.Now, offAfter) == world.Gone && !f.off[id] {
+			f.off[id] = true
+			f.offChanged = true
 		}
 	}
 }
 
 // OffMembersToStore returns the members that are off, if they have changed since the last call. The caller stores them for
-// [Core.LoadOffMembers].
-func (c *Core) OffMembersToStore() (ids []api.NodeID, changed bool) {
-	if !c.viewState.offChanged {
+// [Freshness.LoadOffMembers].
+func (f *Freshness) OffMembersToStore() (ids []api.NodeID, changed bool) {
+	if !f.offChanged {
 		return nil, false
 	}
-	c.viewState.offChanged = false
-	return slices.Sorted(maps.Keys(c.viewState.off)), true
+	f.offChanged = false
+	return slices.Sorted(maps.Keys(f.off)), true
 }
 
 // LoadOffMembers says which members were off when the previous boot ended.
-func (c *Core) LoadOffMembers(ids []api.NodeID) {
+func (f *Freshness) LoadOffMembers(ids []api.NodeID) {
 	for _, id := range ids {
-		c.viewState.off[id] = true
+		f.off[id] = true
 	}
+}
+
+// stallAfter is the gap between two ticks that counts as a stall of the agent: other nodes may have stepped in for it meanwhile.
+const stallAfter = plan.PatienceMin
+
+// tickTime says when a node last ticked, so that it notices a stall.
+type tickTime struct {
+	at   time.Time // by the wall clock
+	late bool      // that tick came after a stall
+}
+
+// noteStall notes the time of a tick, and reports whether the agent has not run for a while before it. After such a stall, other nodes
+// may have acted in this one's place, and it has yet to hear of that. So it catches up, and waits as if it had just become ready.
+// A node that is late at every tick waits only once, or no node would act when all of them are slow.
+func (f *Freshness) noteStall(now time.Time) (late bool) {
+	f.catchUp = f.catchUpAt(now)
+
+	late = f.stallBefore(now) > 0
+	if f.phase.acts() && late && !f.lastTick.late {
+		f.phase.actsSince = now
+	}
+
+	f.lastTick = tickTime{at: now.Round(0), late: late}
+	return late
+}
+
+// stallBefore returns the time since the last tick if that counts as a stall, and otherwise 0.
+func (f *Freshness) stallBefore(now time.Time) time.Duration {
+	wall := now.Round(0) // the monotonic clock stands still while a machine sleeps
+	if gap := wall.Sub(f.lastTick.at); gap > stallAfter {
+		return gap
+	}
+	return 0
 }

@@ -89,7 +89,7 @@ func TestNodeThatWakesAloneWaitsAndThenActs(t *testing.T) {
 		t.Errorf("before its first tick the node has turn %d, want none", got)
 	}
 	nodetest.Tick(c, now)
-	if got := c.DueSyncs(now); len(got) != 2 {
+	if got := c.Freshness.DueSyncs(now); len(got) != 2 {
 		t.Errorf("got syncs with %v, want b and c", got)
 	}
 	all[1].Status, all[2].Status = members.Failed, members.Failed
@@ -103,7 +103,7 @@ func TestNodeThatWakesAloneWaitsAndThenActs(t *testing.T) {
 	}
 	for _, job := range []string{"web", "nightly"} {
 		const want = "node a was asleep or stalled, and waits to hear from b and 1 more until 2026-01-01T08:01:30Z"
-		if got := status.OfJob(c.World(now), c.Job(job)).Reason; !strings.Contains(got, want) {
+		if got := status.OfJob(c.World(now), c.Table.Job(job)).Reason; !strings.Contains(got, want) {
 			t.Errorf("%s: got the reason %q, want %q", job, got, want)
 		}
 	}

@@ -16,7 +16,7 @@
 //
 // Each returns [action.Action] values. They go by how things are, not by what happened before. So there is no code for the death of a
 // node, for an update, or for two instances of a task after a partition. In each case a slot is not as wanted, and the same auction
-// puts it right. Records that the core writes are in its index at once, and reach the table through [Core.Outbox].
+// puts it right. Records that the core writes are in its index at once, and reach the table through [Table.Outbox].
 //
 // # Flows
 //

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -20,12 +21,9 @@ import (
 func (c *Core) Editor() *change.Editor {
 	return &change.Editor{
 		Self: c.cfg.ID, Name: c.cfg.Name, Version: c.cfg.Version, OwnPorts: c.cfg.OwnPorts, Writer: c.writer, Zones: c.cfg.Zones,
-		Index: c.index, NotReady: c.Ready(), ClockOff: c.ClockOff(), World: c.view,
+		Index: c.index, NotReady: c.Phase.Ready(), ClockOff: c.Clock.Offset(), World: c.view,
 	}
 }
-
-// Isolated reports whether the cluster enforces the networks of jobs.
-func (c *Core) Isolated() bool { return c.index.Isolation.Isolated }
 
 // ShowJob returns a job as users see it now.
 func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
@@ -77,11 +75,11 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 			a.Slots = append(a.Slots, id.Index)
 		}
 	}
-	lot := c.emptyLot(w, next, a)
+	lot := c.Auctioneer.emptyLot(w, next, a)
 	lot.Dry = true
 	holders := w.PreferredNodesOf(next, a.Slots)
 	for _, i := range a.Slots {
-		lot.Slots = append(lot.Slots, c.lotSlot(w, next, i, holders, reason.FromText(a.Reason)))
+		lot.Slots = append(lot.Slots, c.Auctioneer.lotSlot(w, next, i, holders, reason.FromText(a.Reason)))
 	}
 	return job, lot, nil
 }
@@ -104,7 +102,29 @@ func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
 		next.Project, next.Stamp = project, c.writer.Next(old.Stamp)
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		if r, err := next.Record(now); err == nil && len(r.Value) <= gossip.MaxValue {
-			c.put(next.Record, now)
+			c.Table.put(next.Record, now)
 		}
 	}
+}
+
+// FloatingAddresses returns the floating addresses, and the state that this node gossips. It builds no snapshot, so that a cluster
+// without such addresses pays nothing for them.
+func (c *Core) FloatingAddresses() (all []*record.Address, nodeState string) {
+	return c.index.SortedAddresses(), c.Phase.state()
+}
+
+// EditProject begins a change to the releases or the lock of a project. It must not be used after the next call that changes c.
+func (c *Core) EditProject(name string, now time.Time) *deploys.Edit {
+	return deploys.Of(c.view(now), name).Edit(c.writer)
+}
+
+// NoteDeployed gives the open release of its project, if there is one, a job that was just put. Old is its version before, or nil.
+func (c *Core) NoteDeployed(old *record.Job, written api.Job, now time.Time) {
+	project := written.Labels[api.LabelProject]
+	if !c.index.ProjectLocks[project].Held(now) {
+		return
+	}
+	e := c.EditProject(project, now)
+	e.Note(old, written)
+	c.Table.putEdit(e, now)
 }

@@ -25,14 +25,24 @@ import (
 // compareWait is how long a node that is new on its engine waits for a [Comparison] of engines before it acts without one.
 const compareWait = 20 * time.Second
 
-// EnableComparisons turns on comparisons of engines: the caller promises to execute those that [Core.ToCompare] returns. A node that is new
+// EngineCheck finds out whether the nodes with this node's engine id really share its engine, and moves the volumes to a new id if not.
+type EngineCheck struct {
+	*basis
+	machine    *Machine
+	cloneCheck *CloneCheck
+	view       viewFunc
+
+	compared map[api.NodeID]string // by node: the boot whose engine was compared with this one; nil turns comparisons off
+}
+
+// EnableComparisons turns on comparisons of engines: the caller promises to execute those that [EngineCheck.ToCompare] returns. A node that is new
 // on its engine then waits for one before it acts.
-func (c *Core) EnableComparisons() { c.compared = map[api.NodeID]string{} }
+func (e *EngineCheck) EnableComparisons() { e.compared = map[api.NodeID]string{} }
 
 // sharers lists the other live nodes that have the id of this node's engine, in the order in which they joined.
-func (c *Core) sharers(w *world.World) (out []*world.Node) {
+func (e *EngineCheck) sharers(w *world.World) (out []*world.Node) {
 	for id, n := range w.Nodes {
-		if id != c.cfg.ID && n.Alive && c.engine != "" && n.Engine() == c.engine {
+		if id != e.cfg.ID && n.Alive && e.machine.engine != "" && n.Engine() == e.machine.engine {
 			out = append(out, n)
 		}
 	}
@@ -71,23 +81,23 @@ type EngineView struct {
 
 // ToCompare returns the comparison of engines that is due, or nil. If other live nodes have this node's engine id and one of them was on
 // that engine before this one, a comparison is due once for each boot of the oldest.
-func (c *Core) ToCompare(now time.Time) *Comparison {
-	if c.compared == nil || c.standing.is.Excluded() || !c.anySharer() {
+func (e *EngineCheck) ToCompare(now time.Time) *Comparison {
+	if e.compared == nil || e.cloneCheck.isExcluded() || !e.anySharer() {
 		return nil
 	}
-	w := c.view(now)
-	self, all := w.Node(c.cfg.ID), c.sharers(w)
-	out := &Comparison{Engine: c.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
+	w := e.view(now)
+	self, all := w.Node(e.cfg.ID), e.sharers(w)
+	out := &Comparison{Engine: e.machine.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
 	for _, n := range all {
 		out.With, out.boots = append(out.With, n.ID), append(out.boots, n.Boot)
-		if self.Engine() != c.engine || byJoining(n, self) < 0 {
+		if self.Engine() != e.machine.engine || byJoining(n, self) < 0 {
 			out.older++
 		}
 	}
-	if out.older == 0 || c.compared[out.With[0]] == out.boots[0] {
+	if out.older == 0 || e.compared[out.With[0]] == out.boots[0] {
 		return nil
 	}
-	for _, v := range c.volumesOf(c.engine) {
+	for _, v := range e.volumesOf(e.machine.engine) {
 		out.Volumes = append(out.Volumes, v.Key.Name)
 	}
 	return out
@@ -95,9 +105,9 @@ func (c *Core) ToCompare(now time.Time) *Comparison {
 
 // anySharer reports whether another member has this node's engine id in its record. It is a cheap first test for ToCompare, which is
 // called often.
-func (c *Core) anySharer() bool {
-	for id, m := range c.index.Members {
-		if id != c.cfg.ID && !m.Removed && m.Engine == c.engine && c.engine != "" {
+func (e *EngineCheck) anySharer() bool {
+	for id, m := range e.index.Members {
+		if id != e.cfg.ID && !m.Removed && m.Engine == e.machine.engine && e.machine.engine != "" {
 			return true
 		}
 	}
@@ -105,8 +115,8 @@ func (c *Core) anySharer() bool {
 }
 
 // volumesOf lists the records of the volumes of an engine, by name.
-func (c *Core) volumesOf(engine string) (out []*record.Volume) {
-	for k, v := range c.index.VolumeRecords {
+func (e *EngineCheck) volumesOf(engine string) (out []*record.Volume) {
+	for k, v := range e.index.VolumeRecords {
 		if k.Engine == engine && !v.Removed {
 			out = append(out, v)
 		}
@@ -116,12 +126,12 @@ func (c *Core) volumesOf(engine string) (out []*record.Volume) {
 }
 
 // whyUncompared returns the reason that this node is new on its engine and still waits for a comparison of engines, or nil.
-func (c *Core) whyUncompared(now time.Time) *reason.Reason {
-	if own := c.index.Members[c.cfg.ID]; own != nil && !own.Removed && own.Engine == c.engine || now.Sub(c.cfg.Started) >= compareWait {
+func (e *EngineCheck) whyUncompared(now time.Time) *reason.Reason {
+	if own := e.index.Members[e.cfg.ID]; own != nil && !own.Removed && own.Engine == e.machine.engine || now.Sub(e.cfg.Started) >= compareWait {
 		return nil
 	}
-	if due := c.ToCompare(now); due != nil {
-		return reason.New(reason.ComparesEngine, c.view(now).NameOf(due.With[0]))
+	if due := e.ToCompare(now); due != nil {
+		return reason.New(reason.ComparesEngine, e.view(now).NameOf(due.With[0]))
 	}
 	return nil
 }
@@ -129,7 +139,7 @@ func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 // EvaluateComparison evaluates a comparison of engines that the caller has filled in. If an older node has another engine with the
 // same id, it returns a new id for this node's engine, and the node that keeps the present one. Otherwise both results are empty.
 // Of several nodes on one engine, only the oldest gets a new id.
-func (c *Core) EvaluateComparison(done *Comparison) (id string, keeper api.NodeID) {
+func (e *EngineCheck) EvaluateComparison(done *Comparison) (id string, keeper api.NodeID) {
 	var sibling bool
 	for _, other := range done.With[:done.older] {
 		a, answered := done.Answers[other]
@@ -143,20 +153,20 @@ func (c *Core) EvaluateComparison(done *Comparison) (id string, keeper api.NodeI
 	}
 	_, answered := done.Answers[done.With[0]]
 	if first := done.Answers[done.With[0]]; answered && (keeper == "" || first.Same) {
-		c.compared[done.With[0]] = done.boots[0]
+		e.compared[done.With[0]] = done.boots[0]
 	}
-	if keeper == "" || sibling || done.Engine != c.engine || c.readsReplicas() {
+	if keeper == "" || sibling || done.Engine != e.machine.engine || e.readsReplicas() {
 		return "", ""
 	}
-	sum := sha256.Sum256([]byte(done.Engine + "/" + string(c.cfg.ID))) // the same again after a crash
+	sum := sha256.Sum256([]byte(done.Engine + "/" + string(e.cfg.ID))) // the same again after a crash
 	return base32.StdEncoding.EncodeToString(sum[:])[:26], keeper
 }
 
 // readsReplicas reports whether a task on this node reads a replica. The snapshot that it sees is stored under the id of the engine, so
 // that id must not change now.
-func (c *Core) readsReplicas() bool {
-	return slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
-		j := c.index.Jobs[h.Labels.Job]
+func (e *EngineCheck) readsReplicas() bool {
+	return slices.ContainsFunc(e.machine.listing.Containers, func(h action.Container) bool {
+		j := e.index.Jobs[h.Labels.Job]
 		return h.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(h.Labels.Slot)) > 0
 	})
 }
@@ -169,40 +179,40 @@ type Split struct {
 	Names  []string        // the volumes that move to the new id
 }
 
-// SplitEngine returns the records that move this engine's volumes to the new id which [Core.EvaluateComparison] has returned. A
+// SplitEngine returns the records that move this engine's volumes to the new id which [EngineCheck.EvaluateComparison] has returned. A
 // volume that both machines have stays listed on both, and tasks go on with the one that they have used.
-func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
+func (e *EngineCheck) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
 	var before, after []*record.Volume
-	for _, v := range c.volumesOf(done.Engine) {
+	for _, v := range e.volumesOf(done.Engine) {
 		if !slices.Contains(done.Volumes, v.Key.Name) {
 			return s, api.Errorf(api.Stale, "volume %s was made meanwhile", v.Key.Name)
 		}
 		made, here := done.Here[v.Key.Name]
 		there := done.holder(v.Key.Name)
 		own := *v
-		own.Node = c.cfg.ID
-		own.NodeName = c.cfg.Name
+		own.Node = e.cfg.ID
+		own.NodeName = e.cfg.Name
 		own.Key.Engine = id
-		own.Stamp = c.writer.First(uint64(c.index.NextVolumeIncarnation(own.Key, now)))
-		if !c.goesAlong(done, v) {
+		own.Stamp = e.writer.First(uint64(e.index.NextVolumeIncarnation(own.Key, now)))
+		if !e.goesAlong(done, v) {
 			if here && !v.Replica {
 				own.Incarnation = made
 				before = append(before, spare(own, now))
 			}
 			continue
 		}
-		if v == record.PrimaryOf(c.index.Volumes[v.Key.Name]) {
+		if v == record.PrimaryOf(e.index.Volumes[v.Key.Name]) {
 			own.Outrank(v) // it comes first while both records are there
 		}
 		if here {
 			own.Incarnation = made
 		}
-		left := c.writer.Deleted(v) // its engine is to delete nothing
+		left := e.writer.Deleted(v) // its engine is to delete nothing
 		if there != "" && !v.Replica {
 			left = spare(*v, now)
 			left.Node = there
-			left.NodeName = c.view(now).NameOf(there)
-			left.Stamp = c.writer.Next(v.Stamp)
+			left.NodeName = e.view(now).NameOf(there)
+			left.Stamp = e.writer.Next(v.Stamp)
 		}
 		before = append(before, &own)
 		after = append(after, left)
@@ -239,16 +249,16 @@ func (done *Comparison) holder(volume string) api.NodeID {
 }
 
 // goesAlong reports whether the record of a volume is about this node's engine, and not about another one with the same id.
-func (c *Core) goesAlong(done *Comparison, v *record.Volume) bool {
-	ours := func(id api.NodeID) bool { return id == c.cfg.ID || done.Answers[id].Same }
+func (e *EngineCheck) goesAlong(done *Comparison, v *record.Volume) bool {
+	ours := func(id api.NodeID) bool { return id == e.cfg.ID || done.Answers[id].Same }
 	made, here := done.Here[v.Key.Name]
 	there := done.holder(v.Key.Name) != ""
 	switch {
 	case here && there:
-		for _, k := range c.index.SlotsMounting(v.Key.Name) { // a task may have gone from one machine to the other
-			a := c.index.Slot(k)
+		for _, k := range e.index.SlotsMounting(v.Key.Name) { // a task may have gone from one machine to the other
+			a := e.index.Slot(k)
 			hasUsedIt := a != nil && !v.Replica && !a.StartedAt.IsZero()
-			if hasUsedIt && (a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
+			if hasUsedIt && (a.Owner() == e.cfg.ID || slices.Contains(done.With, a.Owner())) {
 				return ours(a.Owner())
 			}
 		}

@@ -42,11 +42,11 @@ func sharingID(t *testing.T, now time.Time, writer api.NodeID, member bool) (*co
 		{ID: string(firstOfID), Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "first"}}}
 	table := gossip.NewTable(record.Rules())
 	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own",
-		Fresh: true, Started: now, Cluster: nodetest.Cluster{Table: table, Others: &all}, Log: testkit.Quiet()})
-	c.Apply(now, table.Load(now, recs...).Changed, nil)
+		Fresh: true, Started: now, Cluster: nodetest.Cluster{Replica: table, Others: &all}, Log: testkit.Quiet()})
+	c.Table.Apply(now, table.Load(now, recs...).Changed, nil)
 	c.SetEngine(sharedID)
-	c.SetContainers(nil, nil, now)
-	c.EnableComparisons()
+	c.Machine.SetContainers(nil, nil, now)
+	c.EngineCheck.EnableComparisons()
 	return c, table
 }
 
@@ -59,12 +59,12 @@ func TestEngineIsCompared(t *testing.T) {
 		if c.Wake(now) {
 			t.Fatal("the node acts before it has compared its engine")
 		}
-		due := c.ToCompare(now)
-		if id, _ := c.EvaluateComparison(due); id != "" || c.ToCompare(now) == nil {
+		due := c.EngineCheck.ToCompare(now)
+		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.ToCompare(now) == nil {
 			t.Errorf("without an answer: got the id %q, want none and another comparison", id)
 		}
 		due.Answers[firstOfID] = view
-		if id, _ := c.EvaluateComparison(due); id != "" || c.ToCompare(now) != nil || !c.Wake(now) {
+		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.ToCompare(now) != nil || !c.Wake(now) {
 			t.Errorf("with the answer %+v: got the id %q, want that the node acts with the one that it has", view, id)
 		}
 	}
@@ -92,7 +92,7 @@ func TestEngineIsSplit(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, table := sharingID(t, now, tt.writer, true)
-			due, view := c.ToCompare(now), core.EngineView{}
+			due, view := c.EngineCheck.ToCompare(now), core.EngineView{}
 			if tt.there {
 				view.Has = []string{"data"}
 			}
@@ -100,11 +100,11 @@ func TestEngineIsSplit(t *testing.T) {
 			if tt.here != 0 {
 				due.Here["data"] = tt.here
 			}
-			id, keeper := c.EvaluateComparison(due)
+			id, keeper := c.EngineCheck.EvaluateComparison(due)
 			if !record.ValidEngine(id) || id == sharedID || keeper != firstOfID {
 				t.Fatalf("got the id %q and the keeper %s, want a new id and the first node", id, keeper)
 			}
-			split, err := c.SplitEngine(due, id, now)
+			split, err := c.EngineCheck.SplitEngine(due, id, now)
 			testkit.Must(t, err)
 			listed := func() (nodes []string) {
 				all, err := status.Volumes(c.World(now), "data")
@@ -117,19 +117,19 @@ func TestEngineIsSplit(t *testing.T) {
 				}
 				return nodes
 			}
-			c.Apply(now, table.Load(now, split.Before...).Changed, nil)
+			c.Table.Apply(now, table.Load(now, split.Before...).Changed, nil)
 			c.SetEngine(id)
 			c.SetRandom(func() float64 { return 0 })
 			nodetest.Tick(c, now)
 			if got := listed(); got[0] != tt.want[0] {
 				t.Errorf("halfway, tasks use the volume on %s, want on %s", got[0], tt.want[0])
 			}
-			c.Apply(now, table.Load(now, split.After...).Changed, nil)
+			c.Table.Apply(now, table.Load(now, split.After...).Changed, nil)
 			if got := listed(); !slices.Equal(got, tt.want) {
 				t.Errorf("the volume is listed on %v, want on %v", got, tt.want)
 			}
 			c.SetEngine(sharedID)
-			if got := c.Volumes().Undeleted(); len(got) > 0 {
+			if got := c.Volumes.Undeleted(); len(got) > 0 {
 				t.Errorf("the other engine is to delete %v, want nothing", got)
 			}
 		})

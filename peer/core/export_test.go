@@ -10,18 +10,18 @@ import (
 
 // Steps of flows and ticks that tests take one by one.
 
-func (c *Core) Report(r action.Report, now time.Time)  { c.report(r, now) }
-func (c *Core) Starting(s action.Start, now time.Time) { c.noteStarting(s, now) }
+func (c *Core) Report(r action.Report, now time.Time)  { c.Tasks.report(r, now) }
+func (c *Core) Starting(s action.Start, now time.Time) { c.Tasks.noteStarting(s, now) }
 
 func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
-	return c.pinRecord(k, epoch, local, shared, now)
+	return c.Tasks.pinRecord(k, epoch, local, shared, now)
 }
 
 // ClockOff returns how far a clock is off if those of the other nodes are so far ahead of it.
 func ClockOff(others ...time.Duration) time.Duration {
-	c := Core{clock: clockCheck{ahead: others}}
-	return c.ClockOff()
+	c := Clock{ahead: others}
+	return c.Offset()
 }
 
 // Contacts counts the nodes that c remembers something about.
-func Contacts(c *Core) int { return len(c.contacts) }
+func Contacts(c *Core) int { return len(c.Peers.contacts) }

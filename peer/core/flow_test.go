@@ -22,22 +22,22 @@ func TestStartWithoutItsJob(t *testing.T) {
 	c, _, _ := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 	spec := api.NewJob()
 	spec.Name, spec.Driver = "shop", "fake"
-	c.Load(nodetest.Create(t, elsewhere, table, spec, now))
-	k := c.Job("shop").Slot(0)
-	a := record.Assignment{State: api.Accepted, Hash: c.Job("shop").Hash, Key: k, Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
+	c.Table.Load(nodetest.Create(t, elsewhere, table, spec, now))
+	k := c.Table.Job("shop").Slot(0)
+	a := record.Assignment{State: api.Accepted, Hash: c.Table.Job("shop").Hash, Key: k, Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 	r, err := a.Record(now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Load(r)
+	c.Table.Load(r)
 
 	f := c.Flow(action.Start{Key: k, Epoch: 1})
 	f.Cancel = func() {}
 	var got []string
 	for e := f.Resume(nil, now); e != nil; e = f.Resume(nil, now) {
 		got = append(got, fmt.Sprintf("%T", e))
-		c.Apply(now, nil, []string{record.JobPrefix + "shop"})
-		if c.Job("shop") != nil {
+		c.Table.Apply(now, nil, []string{record.JobPrefix + "shop"})
+		if c.Table.Job("shop") != nil {
 			t.Fatal("the job is still there")
 		}
 	}

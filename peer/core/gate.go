@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -21,17 +20,17 @@ const dataPause = 5 * time.Second
 
 // gateBid returns the refusal of a call for bids while data on this node are not ready, or nil. Where the data are is left to the
 // award, since one call covers slots with different nodes.
-func (c *Core) gateBid(w *world.World, call bidding.Call, here LocalFacts) *api.Refusal {
+func (bd *Bidder) gateBid(w *world.World, call bidding.Call, here LocalFacts) *api.Refusal {
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
 	seen := here.Seen
-	if c.unsureOfVolumes() && here.Volumes == 0 {
-		seen.Unknown = c.NewVolumes(call)
+	if bd.unsureOfVolumes() && here.Volumes == 0 {
+		seen.Unknown = bd.volumes.NewVolumes(call)
 	}
 	j := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}} // its record may not have arrived
 	for _, i := range call.Slots {
-		verdicts := w.Gate(j, j.Slot(i), c.cfg.ID, seen)
+		verdicts := w.Gate(j, j.Slot(i), bd.cfg.ID, seen)
 		if held := verdicts.In(world.DataForeign, world.DataIncomplete, world.DataUnknown, world.DataUnfilled); held != nil {
 			return refusalFor(held)
 		}
@@ -41,47 +40,19 @@ func (c *Core) gateBid(w *world.World, call bidding.Call, here LocalFacts) *api.
 
 // gateAward returns the refusal of slot k for its data, or since it has to run beside a task on another node, or nil. Lost has
 // the volumes that the engine should have, and does not.
-func (c *Core) gateAward(w *world.World, k record.SlotKey, lost []string) *api.Refusal {
-	j := c.index.Jobs[k.Job]
-	if c.missingDisk(k) != "" { // its data do not count as lost: the attempt waits, and names the disk
+func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lost []string) *api.Refusal {
+	j := bd.index.Jobs[k.Job]
+	if bd.mounts.missingDisk(k) != "" { // its data do not count as lost: the attempt waits, and names the disk
 		lost = nil
 	}
-	verdicts := w.Gate(j, k, c.cfg.ID, world.Seen{Lost: lost})
+	verdicts := w.Gate(j, k, bd.cfg.ID, world.Seen{Lost: lost})
 	if held := cmp.Or(verdicts.In(world.DataLost), verdicts.Held()); held != nil {
 		return refusalFor(held)
 	}
-	if h := w.Holders(j, k); h != nil && !slices.Contains(h.Nodes, c.cfg.ID) {
+	if h := w.Holders(j, k); h != nil && !slices.Contains(h.Nodes, bd.cfg.ID) {
 		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: h.Why.String()}
 	}
 	return nil
-}
-
-// gateStart returns an [action.ElsewhereError] if s must not start on the data that this node has. Much may have happened since
-// the award, above all before a restart in place.
-func (c *Core) gateStart(s action.Start, now time.Time) error {
-	j := c.versionToStart(s)
-	if j == nil || len(j.Spec.Volumes) == 0 && !c.mayHaveAnonymous(j, s.Key) {
-		return nil
-	}
-	if held := c.view(now).Gate(j, s.Key, c.cfg.ID, world.Seen{}).Held(); held != nil {
-		return action.ElsewhereError{Why: held.Why}
-	}
-	return nil
-}
-
-// versionToStart returns the job of the start s with the specification that s runs, or nil if the job is gone.
-func (c *Core) versionToStart(s action.Start) *record.Job {
-	j, a := c.index.Jobs[s.Key.Job], c.index.Slot(s.Key)
-	if j == nil || a == nil || j.Incarnation() != s.Key.Incarnation {
-		return nil
-	}
-
-	version := *j
-	version.Spec = *j.SpecFor(a)
-	if c.isEarlier(a, s.Epoch) {
-		version.Spec = *cmp.Or(j.SpecOf(a.Earlier.Hash), &j.Spec)
-	}
-	return &version
 }
 
 // refusalFor returns the refusal of a task that the verdict v holds.
@@ -112,3 +83,28 @@ func refuseForNow(code string, why *reason.Reason) *api.Refusal {
 
 // RefuseInUse returns the refusal of tasks whose data another cluster uses for the reason why, or nil if why is nil.
 func RefuseInUse(why *reason.Reason) *api.Refusal { return refuseForNow(bidding.CodeDataFound, why) }
+
+// codeTableLost is the code of the refusal of a job whose volumes may be on another node.
+const codeTableLost = "table_lost"
+
+// unsureOfVolumes reports whether the table was lost and there are members on other engines, which may have volumes that the table lacks.
+func (bd *Bidder) unsureOfVolumes() bool {
+	if bd.table.loss == nil {
+		return false
+	}
+	for id, m := range bd.index.Members {
+		if id != bd.cfg.ID && !m.Removed && m.Engine != bd.machine.engine {
+			return true
+		}
+	}
+	return false
+}
+
+// MayBeElsewhere lists the named volumes of slots that this node must not make, since the lost table may have had them on another node.
+func (bd *Bidder) MayBeElsewhere(job string, slots []int) []string {
+	j := bd.index.Jobs[job]
+	if j == nil || !bd.unsureOfVolumes() {
+		return nil
+	}
+	return bd.volumes.NewVolumes(bidding.Call{Job: j.Spec, Slots: slots})
+}

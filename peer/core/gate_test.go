@@ -17,7 +17,7 @@ func TestStartPassesTheGate(t *testing.T) {
 		v.Plant(core.Faults{Bug: bug})
 		v.Award(1)
 		v.MakeVolumes(1)
-		own := *v.Volumes().OwnRecord("data")
+		own := *v.Volumes.OwnRecord("data")
 		own.BecomeReplica()
 		own.Stamp.Minor++
 		r, err := own.Record(v.Now)
@@ -27,9 +27,9 @@ func TestStartPassesTheGate(t *testing.T) {
 		v.Take(r)
 		f := v.Flow(action.Start{Key: v.Key, Epoch: 1})
 		for f.Resume(nil, v.Now) != nil {
-			v.Take(v.Outbox()...)
+			v.Take(v.Table.Outbox()...)
 		}
-		if got := v.Slot(v.Key); got.State != want {
+		if got := v.Table.Slot(v.Key); got.State != want {
 			t.Errorf("bug %d: got the state %s (%s), want %s", bug, got.State, got.Reason, want)
 		}
 	}

@@ -25,14 +25,14 @@ type hookRun struct {
 }
 
 // runHooks executes e in the flow f. The error is [runtime.ErrNoLease] if the task must not write any more.
-func (c *Core) runHooks(f *flow.Flow, e effect.RunHooks) error {
+func (t *Tasks) runHooks(f *flow.Flow, e effect.RunHooks) error {
 	run := &hookRun{flow: f, key: e.Container.Key()}
-	if !c.mayRunHooks(run.key, f.Now) {
+	if !t.mayRunHooks(run.key, f.Now) {
 		return runtime.ErrNoLease
 	}
-	c.hookRuns = append(c.hookRuns, run)
+	t.hookRuns = append(t.hookRuns, run)
 	err := f.Do(e)
-	c.hookRuns = slices.DeleteFunc(c.hookRuns, func(other *hookRun) bool { return other == run })
+	t.hookRuns = slices.DeleteFunc(t.hookRuns, func(other *hookRun) bool { return other == run })
 	if run.cancelled {
 		return runtime.ErrNoLease
 	}
@@ -40,14 +40,14 @@ func (c *Core) runHooks(f *flow.Flow, e effect.RunHooks) error {
 }
 
 // mayRunHooks reports whether this node holds the leases that the task of slot k needs.
-func (c *Core) mayRunHooks(k record.SlotKey, now time.Time) bool {
-	return c.volumes.MayWrite(c.view(now), k, true) || c.faults.Bug.HooksOutlastLease()
+func (t *Tasks) mayRunHooks(k record.SlotKey, now time.Time) bool {
+	return t.volumes.MayWrite(t.view(now), k, true) || t.faults.Bug.HooksOutlastLease()
 }
 
 // watchHooks cancels the flows that run hooks in a task whose lease ends. The next tick stops that task.
-func (c *Core) watchHooks(now time.Time) {
-	for _, run := range c.hookRuns {
-		if !c.mayRunHooks(run.key, now) {
+func (t *Tasks) watchHooks(now time.Time) {
+	for _, run := range t.hookRuns {
+		if !t.mayRunHooks(run.key, now) {
 			run.cancelled = true
 			run.flow.Cancel()
 		}
@@ -56,13 +56,13 @@ func (c *Core) watchHooks(now time.Time) {
 
 // hooksOf returns the hooks of the version of its job that a container with these labels was made from. It returns none if this node
 // does not know that version any more.
-func (c *Core) hooksOf(l runtime.Labels) (postStart, preStop []api.Hook) {
-	if j := c.index.Jobs[l.Job]; j != nil && !j.Removed && j.Incarnation() == l.Incarnation {
+func (t *Tasks) hooksOf(l runtime.Labels) (postStart, preStop []api.Hook) {
+	if j := t.index.Jobs[l.Job]; j != nil && !j.Removed && j.Incarnation() == l.Incarnation {
 		if spec := j.SpecOf(l.TemplateHash); spec != nil {
 			return spec.PostStart, spec.PreStop
 		}
 	}
-	for _, v := range slices.Backward(c.index.Versions.Of[l.Job]) {
+	for _, v := range slices.Backward(t.index.Versions.Of[l.Job]) {
 		if spec := v.SpecOf(l.TemplateHash); spec != nil && v.Incarnation() == l.Incarnation {
 			return spec.PostStart, spec.PreStop
 		}
@@ -72,27 +72,27 @@ func (c *Core) hooksOf(l runtime.Labels) (postStart, preStop []api.Hook) {
 
 // postStart runs hooks in the container h, which f has just started. If one fails, it stops the container before it returns the error,
 // since the next attempt would take a container that runs for a good one.
-func (f *nodeFlow) postStart(h action.Container, hooks []api.Hook) error {
-	c := f.core
+func (f *taskFlow) postStart(h action.Container, hooks []api.Hook) error {
+	t := f.tasks
 	if f.start.Restarts == 0 { // else the record says why the task had ended
 		r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Starting}
-		if a := c.index.Slot(r.Key); a != nil && a.State.Live() {
-			c.report(r.Because(reason.New(reason.RunsPostStart)), f.Now)
+		if a := t.index.Slot(r.Key); a != nil && a.State.Live() {
+			t.report(r.Because(reason.New(reason.RunsPostStart)), f.Now)
 		}
 	}
 	_ = f.Do(effect.List{}) // only containers that are listed reach services, and keep their leases
-	failure := c.runHooks(f.Flow, effect.RunHooks{Container: h, Hooks: hooks, Within: f.Timeout})
+	failure := t.runHooks(f.Flow, effect.RunHooks{Container: h, Hooks: hooks, Within: f.Timeout})
 	if failure == nil || f.unwanted || errors.Is(failure, runtime.ErrNoLease) {
 		return failure
 	}
 	_ = f.Do(effect.List{})
 	hasExited := func(o action.Container) bool { return o.ID == h.ID && o.State == runtime.Exited }
-	if slices.ContainsFunc(c.listing.Containers, hasExited) {
+	if slices.ContainsFunc(t.machine.listing.Containers, hasExited) {
 		return runtime.ErrBusy // the program has ended by itself, and the next tick says how
 	}
-	log := c.log.WithField("task", h.Labels.Task())
+	log := t.log.WithField("task", h.Labels.Task())
 	log.WithError(failure).Warn("post_start failed")
-	c.noteStopAsked(h.ID, f.Now)
+	t.noteStopAsked(h.ID, f.Now)
 	err := f.Do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)})
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		log.WithError(err).Warn("stop failed, trying again")
@@ -103,12 +103,12 @@ func (f *nodeFlow) postStart(h action.Container, hooks []api.Hook) error {
 
 // endContainer runs the pre_stop hooks of the container h in the flow f, and then stops it. The hooks have the time grace, and then the
 // program has it. A hook that fails is only logged: updates, drains and moves rely on the end of the task.
-func (c *Core) endContainer(f *flow.Flow, h action.Container, grace time.Duration) error {
-	_, hooks := c.hooksOf(h.Labels)
+func (t *Tasks) endContainer(f *flow.Flow, h action.Container, grace time.Duration) error {
+	_, hooks := t.hooksOf(h.Labels)
 	canRun := h.State == runtime.Running && h.Reason != runtime.Paused
 	if len(hooks) > 0 && canRun && grace > 0 {
-		if err := c.runHooks(f, effect.RunHooks{Container: h, Hooks: hooks, Within: grace}); err != nil {
-			c.log.WithField("task", h.Labels.Task()).WithError(err).Warn("pre_stop failed, stopping all the same")
+		if err := t.runHooks(f, effect.RunHooks{Container: h, Hooks: hooks, Within: grace}); err != nil {
+			t.log.WithField("task", h.Labels.Task()).WithError(err).Warn("pre_stop failed, stopping all the same")
 		}
 	}
 	return f.Do(effect.End{Container: h, Grace: grace})

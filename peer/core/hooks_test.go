@@ -17,7 +17,7 @@ import (
 
 // addPreStop returns the change that gives the job of n a hook.
 func addPreStop(n *nodetest.Primary) change.Change {
-	spec := n.Job("db").Spec
+	spec := n.Table.Job("db").Spec
 	spec.PreStop = []api.Hook{{Command: []string{"flush"}}}
 	return change.Replace(spec, api.WriteOptions{})
 }
@@ -36,9 +36,9 @@ func TestNoHookOutlastsTheLease(t *testing.T) {
 			m.Tags["r"] = "5"
 		}
 		n.Pass(time.Second)
-		nodetest.Put(t, n.Core, n.Table, addPreStop(n), n.Now)
+		nodetest.Put(t, n.Core, n.Replica, addPreStop(n), n.Now)
 		n.Plant(core.Faults{Bug: bug})
-		j := n.Job("db")
+		j := n.Table.Job("db")
 		labels := runtime.Labels{Job: "db", Incarnation: j.Incarnation(), Epoch: 1, TemplateHash: j.Hash}
 		h := action.Container{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: labels}}
 		cancelled := false
@@ -57,7 +57,7 @@ func TestNoHookOutlastsTheLease(t *testing.T) {
 		v.Quorum = &record.Quorum{
 			Voters: []api.NodeID{nodetest.ID("n1"), nodetest.ID("n2"), nodetest.ID("n3")}, LeaseTime: api.Duration(time.Minute),
 		}
-		nodetest.Learn(t, n.Core, n.Table, &v, n.Now)
+		nodetest.Learn(t, n.Core, n.Replica, &v, n.Now)
 		for range 60 { // no voter grants anything
 			n.Now = n.Now.Add(time.Second)
 			nodetest.Tick(n.Core, n.Now)

@@ -13,24 +13,24 @@ import (
 
 // keptFrom returns the capacity that this node withholds from slot k of a job with that spec, and from the other slots of its auction. The
 // table need not have the job.
-func (c *Core) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.KeptRoom) {
-	if !slices.ContainsFunc(c.waiting.jobs, func(name string) bool { return name != k.Job }) || w.Bug.KeepsNoRoom() {
+func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.KeptRoom) {
+	if !slices.ContainsFunc(bd.waitingJobs(), func(name string) bool { return name != k.Job }) || w.Bug.KeepsNoRoom() {
 		return nil
 	}
 
 	asker := asker{priority: spec.Priority, class: world.ClassOf(spec)}
 	isDown := asker.class == world.ClassService
-	if j := c.index.Jobs[k.Job]; j != nil && j.Incarnation() == k.Incarnation {
+	if j := bd.index.Jobs[k.Job]; j != nil && j.Incarnation() == k.Incarnation {
 		if isReplaced(w, j, k) {
 			return nil
 		}
 		isDown = isDown && w.IsDown(j)
 	}
 
-	q := w.QueueForBid(c.waiting.jobs, k.Job)
-	asker.locate(q, k.Job, c.cfg.ID)
+	q := w.QueueForBid(bd.waitingJobs(), k.Job)
+	asker.locate(q, k.Job, bd.cfg.ID)
 	for at, t := range q.Waiters {
-		if t.Seat.Node != c.cfg.ID || t.Key.Job == k.Job || c.cannotStart(t.Job, w.Now) {
+		if t.Seat.Node != bd.cfg.ID || t.Key.Job == k.Job || bd.cannotStart(t.Job, w.Now) {
 			continue
 		}
 		if room, ok := asker.yieldsTo(t, at); ok {
@@ -112,61 +112,8 @@ func isReplaced(w *world.World, j *record.Job, k record.SlotKey) bool {
 }
 
 // cannotStart reports whether this node has lately failed to fetch the image of j, or to run its tasks.
-func (c *Core) cannotStart(j *record.Job, now time.Time) bool {
-	_, excluded := c.excluded(j.Spec.Name, j.Hash, now)
-	image := c.unprepared(j, now)
-	return excluded != nil || c.absentImage(j.Spec.PinnedImage(), now) != nil || image != nil && image.Code == bidding.CodeNotPrepared
-}
-
-// noteComingRoom rewords why slots of j are unplaced if a node is making room for them, since users then need only wait.
-func (c *Core) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedSlot, now time.Time) {
-	if j == nil || j.Removed || len(unplaced) == 0 {
-		return
-	}
-	w := c.view(now)
-	keepers := keepersOf(w, j, c.waiting.jobs)
-	for _, left := range unplaced {
-		if j.Lifecycle().Global {
-			left = ofOwnNode(left)
-		}
-		k := j.Slot(left.Slot)
-		if why := whyRoomComes(w, left, keepers[left.Slot]); why != nil && w.VacancyOf(k) != nil {
-			v := c.memoryOf(k).Vacancy
-			v.Why = why.String()
-			v.RoomComes = true
-		}
-	}
-}
-
-// keepersOf returns the nodes that keep their capacity for slots of j while other tasks end, by slot number. Jobs names the jobs that have
-// unserved slots. Batch work of the usual priority has none: it is expected to wait.
-func keepersOf(w *world.World, j *record.Job, jobs []string) map[int]api.NodeID {
-	if world.ClassOf(&j.Spec) == world.ClassBatch && j.Spec.Priority <= 0 {
-		return nil
-	}
-
-	keepers := map[int]api.NodeID{}
-	for _, t := range w.QueueForBid(jobs, j.Spec.Name).Waiters {
-		if t.Key.Job == j.Spec.Name && t.Seat.Node != "" && (!t.Seat.Fits || w.HasEndingTasks(t.Seat.Node, j)) {
-			keepers[t.Key.Slot] = t.Seat.Node
-		}
-	}
-	return keepers
-}
-
-// whyRoomComes says which node is making room for an unplaced slot, or returns nil. Keeper is the node that keeps room for it by the
-// table, or "". It does not count if it has refused for more than room.
-func whyRoomComes(w *world.World, left bidding.UnplacedSlot, keeper api.NodeID) *reason.Reason {
-	for _, r := range left.Refusals {
-		switch code := r.Refusal.Code; {
-		case code == bidding.CodePreparing:
-			return reason.New(reason.RoomAfterFetch, w.NameOf(r.Node), r.Refusal.Reason)
-		case r.Node == keeper && code != bidding.CodeNoRoom && code != bidding.CodeRoomKept:
-			keeper = ""
-		}
-	}
-	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // earlier releases keep no room
-		return nil
-	}
-	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(world.ReserveFor.Minutes()))
+func (bd *Bidder) cannotStart(j *record.Job, now time.Time) bool {
+	_, excluded := bd.failures.excluded(j.Spec.Name, j.Hash, now)
+	image := bd.prefetcher.unprepared(j, now)
+	return excluded != nil || bd.failures.absentImage(j.Spec.PinnedImage(), now) != nil || image != nil && image.Code == bidding.CodeNotPrepared
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -20,70 +21,83 @@ const removalTries = 5
 // senderWait is how long a node that leaves waits for a migration from a node that has not yet heard of that.
 const senderWait = 5 * time.Second
 
-// departure is how far a node is with leaving its cluster.
-type departure struct {
-	leaving       bool
+// Departure takes this node out of its cluster. It owns the wait for tasks and data to move, and the last steps after that.
+type Departure struct {
+	*basis
+	machine    *Machine
+	phase      *Phase
+	flows      *flowSet
+	ledger     *Ledger
+	membership *Membership
+	volumes    *volumes.Manager
+
 	forced        bool      // the node does not wait for its tasks to move
 	leftAt        time.Time // the time of the first tick since the node began to leave
 	awaitsVolumes bool      // the node stays for data that jobs need on it, or that are migrating to it
 }
 
 // Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait until they run elsewhere. Once
-// [Core.HasLeft] is true, the caller stops ticking, and executes the flow of [Core.Depart].
-func (c *Core) Leave(force bool) error {
-	if err := c.Ready(); err != nil {
+// [Departure.HasLeft] is true, the caller stops ticking, and executes the flow of [Departure.Depart].
+func (d *Departure) Leave(force bool) error {
+	if err := d.phase.Ready(); err != nil {
 		return err
 	}
-	c.departure.leaving, c.departure.forced = true, c.departure.forced || force
+
+	d.phase.leaving = true
+	d.forced = d.forced || force
 	return nil
 }
 
 // HasLeft reports whether the node is leaving and has nothing left to wait for.
-func (c *Core) HasLeft() bool {
-	if !c.departure.leaving || c.departure.forced {
-		return c.departure.leaving
+func (d *Departure) HasLeft() bool {
+	if !d.phase.leaving || d.forced {
+		return d.phase.leaving
 	}
-	if _, tasks := c.Ledger(); tasks > 0 || c.departure.awaitsVolumes || c.departure.leftAt.IsZero() {
+
+	// Data that jobs need would leave with the node. Only a tick finds out whether there are any.
+	if _, tasks := d.ledger.Committed(); tasks > 0 || d.awaitsVolumes || d.leftAt.IsZero() {
 		return false
 	}
-	for _, m := range c.slots {
-		if m.work != nil {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool { return h.State != runtime.Exited })
+
+	runs := func(container action.Container) bool { return container.State != runtime.Exited }
+	return len(d.ledger.busySlots()) == 0 && !slices.ContainsFunc(d.machine.listing.Containers, runs)
+}
+
+// abandonsTasks reports whether a node that drains or leaves no longer waits for its tasks to move.
+func (d *Departure) abandonsTasks(now time.Time) bool {
+	return d.forced || d.phase.drainExpired(now) && !d.phase.leaving
 }
 
 // noteLeaving notes whether a node that leaves has to stay for data that a job needs, or that are migrating to it.
 // They would leave the cluster with it.
-func (c *Core) noteLeaving(w *world.World) {
-	if !c.departure.leaving {
-		c.departure.leftAt, c.departure.awaitsVolumes = time.Time{}, false
+func (d *Departure) noteLeaving(w *world.World) {
+	if !d.phase.leaving {
+		d.leftAt, d.awaitsVolumes = time.Time{}, false
 		return
 	}
-	if c.departure.leftAt.IsZero() {
-		c.departure.leftAt = w.Now
+	if d.leftAt.IsZero() {
+		d.leftAt = w.Now
 	}
-	expects := w.Now.Sub(c.departure.leftAt) < senderWait && c.expectsVolume(w)
-	needed := len(w.NeededOn(c.cfg.ID)) > 0 || len(w.AnonymousToSend(w.Node(c.cfg.ID))) > 0
-	c.departure.awaitsVolumes = (expects || needed) && !c.faults.Bug.LeavesEarly()
+	expects := w.Now.Sub(d.leftAt) < senderWait && d.expectsVolume(w)
+	needed := len(w.NeededOn(d.cfg.ID)) > 0 || len(w.AnonymousToSend(w.Node(d.cfg.ID))) > 0
+	d.awaitsVolumes = (expects || needed) && !d.faults.Bug.LeavesEarly()
 }
 
 // expectsVolume reports whether a volume may be migrating to this node.
-func (c *Core) expectsVolume(w *world.World) bool {
+func (d *Departure) expectsVolume(w *world.World) bool {
 	moving := func(id api.NodeID) bool { return w.Node(id).Moving() }
-	for name := range c.index.Volumes {
+	for name := range d.index.Volumes {
 		primary := w.PrimaryOf(name)
-		if primary == nil || c.engine == "" || primary.Key.Engine == c.engine {
+		if primary == nil || d.machine.engine == "" || primary.Key.Engine == d.machine.engine {
 			continue
 		}
-		if primary.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.NodesWith(primary), moving) {
+		if primary.MigrateTo == d.cfg.ID || slices.ContainsFunc(w.NodesWith(primary), moving) {
 			return true
 		}
 	}
 
-	for _, set := range c.index.Anonymous {
-		if set.Node != c.cfg.ID && (set.MoveTo == c.cfg.ID || moving(set.Node)) {
+	for _, set := range d.index.Anonymous {
+		if set.Node != d.cfg.ID && (set.MoveTo == d.cfg.ID || moving(set.Node)) {
 			return true
 		}
 	}
@@ -92,31 +106,31 @@ func (c *Core) expectsVolume(w *world.World) bool {
 
 // Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node ends in any
 // case.
-func (c *Core) Depart() *flow.Flow {
-	return c.flow(func(f *nodeFlow) {
+func (d *Departure) Depart() *flow.Flow {
+	return d.flows.add(func(f *flow.Flow) {
 		_ = f.Do(effect.List{}) // a container may have started since the last list
-		if err := f.Do(effect.EndAll{Containers: c.listing.Containers}); err != nil {
-			c.log.WithError(err).Error("containers could not be stopped, and are left behind")
+		if err := f.Do(effect.EndAll{Containers: d.machine.listing.Containers}); err != nil {
+			d.log.WithError(err).Error("containers could not be stopped, and are left behind")
 		}
 		_ = f.Do(effect.List{})
-		if err := f.storeRemoval(); err != nil {
-			c.log.WithError(err).Warn(reason.New(reason.StillMember).String())
+		if err := d.storeRemoval(f); err != nil {
+			d.log.WithError(err).Warn(reason.New(reason.StillMember).String())
 		}
 		if err := f.Do(effect.Withdraw{}); err != nil {
-			c.log.WithError(err).Warn("this node has not left cleanly")
+			d.log.WithError(err).Warn("this node has not left cleanly")
 		}
-		for _, a := range c.volumes.Undeleted() { // no task has them any more
+		for _, a := range d.volumes.Undeleted() { // no task has them any more
 			if err := f.Do(effect.DeleteOf(a)); err != nil {
-				c.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
+				d.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
 			}
 		}
-	}).Flow
+	})
 }
 
 // storeRemoval stores the record that removes this node from the members, and tries again if another write wins over it.
-func (f *nodeFlow) storeRemoval() error {
+func (d *Departure) storeRemoval(f *flow.Flow) error {
 	for range removalTries {
-		r, err := f.core.Removal(f.core.cfg.ID, f.Now)
+		r, err := d.membership.Removal(d.cfg.ID, f.Now)
 		if r == nil || err != nil {
 			return err
 		}

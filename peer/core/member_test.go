@@ -22,16 +22,16 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	if n := c.World(now).Nodes[coretest.Somebody]; n == nil || status.OfNode(c.World(now), n) != api.NodeFailed {
 		t.Fatalf("the dead node is %+v, want failed", n)
 	}
-	r, err := c.Removal(coretest.Somebody, now)
+	r, err := c.Membership.Removal(coretest.Somebody, now)
 	if err != nil || r == nil {
 		t.Fatalf("Removal: %v, %v; want a record", r, err)
 	}
-	c.Apply(now, table.Load(now, *r).Changed, nil)
+	c.Table.Apply(now, table.Load(now, *r).Changed, nil)
 	if n := c.World(now).Nodes[coretest.Somebody]; n != nil && !n.Left {
 		t.Errorf("after its removal the node is %s, want left", status.OfNode(c.World(now), n))
 	}
 	for _, id := range []api.NodeID{coretest.Somebody, "nobody"} {
-		if r, err := c.Removal(id, now); err != nil || r != nil {
+		if r, err := c.Membership.Removal(id, now); err != nil || r != nil {
 			t.Errorf("Removal of %s: %v, %v; want no record", id, r, err)
 		}
 	}

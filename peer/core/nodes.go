@@ -32,54 +32,65 @@ const longestGoodbye = 10 * time.Minute
 // maxContacts is how many nodes this one remembers before it ignores the goodbyes of nodes that it has never seen.
 const maxContacts = 1024
 
+// Peers owns what this node remembers of the other nodes, and joins that with gossip and the table into a view of each.
+type Peers struct {
+	*basis
+	phase  *Phase
+	ledger *Ledger
+
+	contacts  map[api.NodeID]*world.Contact
+	tagCache  tagCache
+	lastNodes map[api.NodeID]*world.Node // the nodes as they were at the last tick
+}
+
 // contact returns what this node remembers of another one, to be changed. It adds an entry if there is none.
-func (c *Core) contact(id api.NodeID) *world.Contact {
-	known := c.contacts[id]
+func (p *Peers) contact(id api.NodeID) *world.Contact {
+	known := p.contacts[id]
 	if known == nil {
 		known = &world.Contact{}
-		c.contacts[id] = known
+		p.contacts[id] = known
 	}
 	return known
 }
 
 // rememberContacts keeps what the views of the nodes say for later ticks. Only Wake and Tick call it, so that a query between two ticks
 // changes nothing.
-func (c *Core) rememberContacts(nodes map[api.NodeID]*world.Node) {
+func (p *Peers) rememberContacts(nodes map[api.NodeID]*world.Node) {
 	for id, n := range nodes {
-		*c.contact(id) = n.Contact
+		*p.contact(id) = n.Contact
 	}
 }
 
 // nodes returns this node's view of all nodes, itself included: those that gossip names, alive or not, and members that it has not seen
 // at all.
-func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
-	newest := c.cfg.Cluster.Newest()
+func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
+	newest := p.cfg.Cluster.Newest()
 	out := make(map[api.NodeID]*world.Node, len(newest))
 	views := make([]world.Node, 0, len(newest)) // in one allocation
 	for _, m := range newest {
-		views = append(views, *c.tagCache.node(&m))
+		views = append(views, *p.tagCache.node(&m))
 		n := &views[len(views)-1]
-		c.completeGossiped(n, &m, now)
-		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way
+		p.completeGossiped(n, &m, now)
+		n.Member = !p.index.Forgotten[n.ID] // its record may be on its way
 		out[n.ID] = n
 	}
-	if len(c.tagCache) > 2*len(newest) {
-		clear(c.tagCache) // most of these nodes are gone
+	if len(p.tagCache) > 2*len(newest) {
+		clear(p.tagCache) // most of these nodes are gone
 	}
-	for id, r := range c.index.Members {
+	for id, r := range p.index.Members {
 		n := out[id]
 		if n == nil {
 			if r.Removed {
 				continue
 			}
-			unseen := c.unseen()
+			unseen := p.unseen()
 			n = &unseen
 			n.ID = id
 			n.Name = r.Name
 			n.Reason = "not seen since this node started"
-			n.Since = c.cfg.Started
+			n.Since = p.cfg.Started
 			out[id] = n
-			if known := c.contacts[id]; known != nil {
+			if known := p.contacts[id]; known != nil {
 				n.Contact = *known
 				n.Contact.Drivers = nil
 			}
@@ -91,9 +102,9 @@ func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
 			n.Left = true
 		}
 	}
-	c.awaitRelays(out, now)
-	if self := out[c.cfg.ID]; self != nil && !self.New && now.Sub(c.actsSince) < 2*NewFor {
-		self.New = othersBegin(c.cfg.ID, out)
+	p.awaitRelays(out, now)
+	if self := out[p.cfg.ID]; self != nil && !self.New && now.Sub(p.phase.actsSince) < 2*NewFor {
+		self.New = othersBegin(p.cfg.ID, out)
 	}
 	return out
 }
@@ -110,43 +121,43 @@ func othersBegin(self api.NodeID, nodes map[api.NodeID]*world.Node) bool {
 }
 
 // unseen returns the view of a member that this node has not seen since it started: it counts as unknown, not dead, for bootGrace.
-func (c *Core) unseen() world.Node {
-	return world.Node{AbsentSince: c.cfg.Started, UnknownUntil: c.cfg.Started.Add(bootGrace)}
+func (p *Peers) unseen() world.Node {
+	return world.Node{AbsentSince: p.cfg.Started, UnknownUntil: p.cfg.Started.Add(bootGrace)}
 }
 
 // completeGossiped fills in the view of a node that has only its ID and its tags. m is what gossip says of its latest boot.
-func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time) {
+func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time) {
 	id := n.ID
-	n.Excess = c.index.Reserved[id].Excess
+	n.Excess = p.index.Reserved[id].Excess
 	n.Boot = m.Boot
 	n.Address = m.GossipAddr()
 	n.Since = m.Since
 	n.AbsentSince = m.Since
 	n.Alive, n.Left = m.Status == members.Alive, m.Status == members.Left
-	if known := c.contacts[id]; known != nil {
+	if known := p.contacts[id]; known != nil {
 		n.Contact = *known
 	}
-	if id == c.cfg.ID {
+	if id == p.cfg.ID {
 		n.Alive = true
 		n.Left = false
-		n.State = c.state()
-		n.New = now.Sub(c.actsSince) < NewFor
+		n.State = p.phase.state()
+		n.New = now.Sub(p.phase.actsSince) < NewFor
 		n.ReadsFormat = record.Format
 		n.SetsAside = true
 		n.MovesByVolume = true
-		ledger, tasks := c.Ledger()
+		ledger, tasks := p.ledger.Committed()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.NoteDrivers(now)
 		return
 	}
-	n.Reserve(c.index.Reserved[id])
-	route := c.cfg.Cluster.RouteTo(string(id))
+	n.Reserve(p.index.Reserved[id])
+	route := p.cfg.Cluster.RouteTo(string(id))
 	n.Undialable = route.Undialable
 	n.Via = api.NodeID(route.Via)
 	n.LinkBroken = route.Broken
 	n.PathNarrow = route.Narrow
 	if n.Alive {
-		if dead, why, since := c.cfg.Cluster.Dead(string(id)); dead {
+		if dead, why, since := p.cfg.Cluster.Dead(string(id)); dead {
 			n.Alive = false
 			n.Reason = why
 			n.AbsentSince = since
@@ -157,14 +168,14 @@ func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time)
 	}
 	if n.Alive {
 		n.SilentSince = route.SilentSince
-		c.completeAlive(n, m.Started, now)
+		p.completeAlive(n, m.Started, now)
 	} else {
-		c.completeAbsent(n, now)
+		p.completeAbsent(n, now)
 	}
 }
 
 // completeAlive fills in the rest of the view of a live node. Started is when its agent started, in Unix ms by its own clock.
-func (c *Core) completeAlive(n *world.Node, started int64, now time.Time) {
+func (p *Peers) completeAlive(n *world.Node, started int64, now time.Time) {
 	known := &n.Contact
 	known.Seen = true
 	known.AbsentSince = time.Time{}
@@ -179,7 +190,7 @@ func (c *Core) completeAlive(n *world.Node, started int64, now time.Time) {
 		known.ActingSince = now
 		known.MetAt = time.Time{}
 	}
-	n.Unsynced = !c.cfg.Cluster.Synced(n.ID)
+	n.Unsynced = !p.cfg.Cluster.Synced(n.ID)
 	if !n.Unsynced {
 		known.MetAt = now
 	}
@@ -191,7 +202,7 @@ func (c *Core) completeAlive(n *world.Node, started int64, now time.Time) {
 
 // completeAbsent fills in the rest of the view of a node that is not alive: since when it is absent, and until when it does not count as
 // dead.
-func (c *Core) completeAbsent(n *world.Node, now time.Time) {
+func (p *Peers) completeAbsent(n *world.Node, now time.Time) {
 	n.State = ""
 	known := &n.Contact
 	known.Drivers = nil
@@ -201,7 +212,7 @@ func (c *Core) completeAbsent(n *world.Node, now time.Time) {
 	known.AbsentSince = n.AbsentSince
 	// A member behind NAT has to call this node. Until it has, gossip about it is only what others remember.
 	if (!known.Seen || n.Undialable && known.MetAt.IsZero()) && !n.Left {
-		n.UnknownUntil = c.cfg.Started.Add(bootGrace)
+		n.UnknownUntil = p.cfg.Started.Add(bootGrace)
 	}
 	if known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(n.UnknownUntil) && known.GoodbyeUntil.After(now) {
 		n.UnknownUntil = known.GoodbyeUntil
@@ -213,11 +224,11 @@ func (c *Core) completeAbsent(n *world.Node, now time.Time) {
 // NoteGoodbye notes that the agent of the node from stops, and means to be back within that time. Until then, for ten minutes at most, the
 // node does not count as dead, nor do the members that are reached through it. Boot is the boot that ends. The caller has authenticated
 // from.
-func (c *Core) NoteGoodbye(from api.NodeID, boot string, within time.Duration, now time.Time) {
-	if c.contacts[from] == nil && len(c.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
+func (p *Peers) NoteGoodbye(from api.NodeID, boot string, within time.Duration, now time.Time) {
+	if p.contacts[from] == nil && len(p.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
 		return
 	}
-	known := c.contact(from)
+	known := p.contact(from)
 	known.GoodbyeBoot = boot
 	known.Lingers = false
 	known.GoodbyeAt = now
@@ -226,20 +237,20 @@ func (c *Core) NoteGoodbye(from api.NodeID, boot string, within time.Duration, n
 }
 
 // NoteLingering adds to the goodbye of a node that its agent carries connections until its successor does.
-func (c *Core) NoteLingering(from api.NodeID) {
-	if known := c.contacts[from]; known != nil {
+func (p *Peers) NoteLingering(from api.NodeID) {
+	if known := p.contacts[from]; known != nil {
 		known.Lingers = true
 	}
 }
 
 // Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may be called at any time.
-func (c *Core) Alive() []string {
+func (p *Peers) Alive() []string {
 	var out []string
-	for id, m := range c.cfg.Cluster.Newest() {
-		if api.NodeID(id) == c.cfg.ID || m.Status != members.Alive {
+	for id, m := range p.cfg.Cluster.Newest() {
+		if api.NodeID(id) == p.cfg.ID || m.Status != members.Alive {
 			continue
 		}
-		if dead, _, _ := c.cfg.Cluster.Dead(id); !dead {
+		if dead, _, _ := p.cfg.Cluster.Dead(id); !dead {
 			out = append(out, id)
 		}
 	}
@@ -248,14 +259,14 @@ func (c *Core) Alive() []string {
 }
 
 // GoneSince returns when a node was seen to go, or zero while it is alive.
-func (c *Core) GoneSince(id api.NodeID) time.Time {
-	m, known := c.cfg.Cluster.Newest()[string(id)]
-	dead, _, since := c.cfg.Cluster.Dead(string(id))
+func (p *Peers) GoneSince(id api.NodeID) time.Time {
+	m, known := p.cfg.Cluster.Newest()[string(id)]
+	dead, _, since := p.cfg.Cluster.Dead(string(id))
 	switch {
-	case id == c.cfg.ID:
+	case id == p.cfg.ID:
 		return time.Time{}
 	case !known:
-		return c.cfg.Started
+		return p.cfg.Started
 	case m.Status != members.Alive:
 		return m.Since
 	case dead:
@@ -266,7 +277,40 @@ func (c *Core) GoneSince(id api.NodeID) time.Time {
 
 // IsResponsive reports whether it is worth waiting for a node's answer to an award: the node is alive, and has lately been reached by more
 // than gossip.
-func (c *Core) IsResponsive(id api.NodeID, now time.Time) bool {
-	n := c.nodes(now)[id]
+func (p *Peers) IsResponsive(id api.NodeID, now time.Time) bool {
+	n := p.nodes(now)[id]
 	return n != nil && n.Alive && !n.GossipOnly
+}
+
+// A tagCache has the parsed tags of each node. Each view of the nodes needs them, and they seldom change.
+type tagCache map[api.NodeID]*parsedTags
+
+type parsedTags struct {
+	revision uint64
+	node     world.Node
+}
+
+// node returns a node that has only the ID of m and what its tags say. The caller must not change it.
+func (cache tagCache) node(m *members.Member) *world.Node {
+	id := api.NodeID(m.ID)
+	p := cache[id]
+	if p == nil || m.Revision == 0 || p.revision != m.Revision {
+		p = &parsedTags{m.Revision, world.Node{ID: id}}
+		p.node.ReadTags(m.Tags)
+		cache[id] = p
+	}
+	return &p.node
+}
+
+// longDead reports whether gossip has reported a node dead or gone for Config.Leftover. Cluster.Dead, which is faster, does not count. A
+// node that gossip does not name was dead before this one started.
+func (p *Peers) longDead(id api.NodeID, now time.Time) bool {
+	since := p.cfg.Started
+	if m, ok := p.cfg.Cluster.Newest()[string(id)]; ok {
+		if m.Status == members.Alive {
+			return false
+		}
+		since = m.Since
+	}
+	return now.Sub(since) >= p.cfg.Leftover
 }

@@ -38,18 +38,18 @@ func TestAbsentMemberIsForgottenAfterAWeek(t *testing.T) {
 		c, table, _ := nodetest.NewCore(t, started, &tt.others)
 		member := gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`),
 			Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: started.Add(-10 * week).UnixMilli()}
-		c.Apply(started, table.Load(started, member).Changed, nil)
+		c.Table.Apply(started, table.Load(started, member).Changed, nil)
 		removal, err := nodetest.NextRecord(c, change.Remove("web", api.WriteOptions{}), started.Add(time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Apply(started, table.Load(started.Add(time.Hour), *removal).Changed, nil)
+		c.Table.Apply(started, table.Load(started.Add(time.Hour), *removal).Changed, nil)
 
 		// waits reports whether the member counts, and whether the removal is still in the table.
 		waits := func(now time.Time) (counts, known bool) {
 			heard := map[string]int64{away: tt.since.UnixMilli()}
-			members := slices.DeleteFunc(c.TombstoneWitnesses(heard, now), func(p gossip.Member) bool { return p.ID == "a" })
-			c.Apply(now, nil, table.Expire(now, members))
+			members := slices.DeleteFunc(c.Peers.TombstoneWitnesses(heard, now), func(p gossip.Member) bool { return p.ID == "a" })
+			c.Table.Apply(now, nil, table.Expire(now, members))
 			_, known = table.Get(removal.Key)
 			return len(members) == 1, known
 		}
@@ -75,7 +75,7 @@ func TestAbsenceOutlastsRestarts(t *testing.T) {
 	const away = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
 	started := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, table, _ := nodetest.NewCore(t, started, &[]members.Member{{ID: "a", Boot: "b1"}})
-	c.Apply(started, table.Load(started,
+	c.Table.Apply(started, table.Load(started,
 		gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Changed, nil)
 	for _, tt := range []struct {
 		up, ago time.Duration
@@ -86,7 +86,7 @@ func TestAbsenceOutlastsRestarts(t *testing.T) {
 		{2 * time.Hour, 6 * 24 * time.Hour, true},
 	} {
 		now := started.Add(tt.up)
-		got := slices.ContainsFunc(c.TombstoneWitnesses(map[string]int64{away: now.Add(-tt.ago).UnixMilli()}, now),
+		got := slices.ContainsFunc(c.Peers.TombstoneWitnesses(map[string]int64{away: now.Add(-tt.ago).UnixMilli()}, now),
 			func(p gossip.Member) bool { return p.ID == away })
 		if got != tt.counts {
 			t.Errorf("this node is up for %v, and nobody has compared tables with the member for %v: it counts: %v, want %v",
@@ -102,12 +102,12 @@ func TestGoodbyesAreBounded(t *testing.T) {
 	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: "b", Boot: "b2", Status: members.Alive, Since: now}}
 	c, _, _ := nodetest.NewCore(t, now, &others)
 	for i := range 5000 {
-		c.NoteGoodbye(api.NodeID(fmt.Sprint("n", i)), "boot", time.Hour, now)
+		c.Peers.NoteGoodbye(api.NodeID(fmt.Sprint("n", i)), "boot", time.Hour, now)
 	}
 	if got := core.Contacts(c); got > 1100 {
 		t.Errorf("%d nodes are remembered, want at most 1100", got)
 	}
-	c.NoteGoodbye("b", "b2", time.Hour, now)
+	c.Peers.NoteGoodbye("b", "b2", time.Hour, now)
 	others[1].Status = members.Failed
 	if n := c.World(now.Add(time.Minute)).Node("b"); status.OfNode(c.World(now), n) != api.NodeRestarting {
 		t.Errorf("a real node that said goodbye is %s, want restarting", status.OfNode(c.World(now), n))

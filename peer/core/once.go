@@ -17,62 +17,47 @@ import (
 const awarderGap = 1000
 
 // nextEpoch returns the epoch for the next award of a slot of j. A is the record of the slot, or nil.
-func (c *Core) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
+func (au *Auctioneer) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
 	epoch := uint64(1)
 	if a != nil {
 		epoch += a.Epoch()
 	}
-	if j.Lifecycle().AtMostOnce && (a == nil || a.Auctioneer != c.cfg.ID) {
+	if j.Lifecycle().AtMostOnce && (a == nil || a.Auctioneer != au.cfg.ID) {
 		epoch += awarderGap * j.Awarder.After
 	}
 	return epoch
 }
 
 // AwardsOnce reports whether an award is for a job whose tasks run at most once, and if so returns the job's name.
-func (c *Core) AwardsOnce(aw bidding.Award) (job string, once bool) {
-	j, once := c.awardsOnce(aw)
+func (au *Auctioneer) AwardsOnce(aw bidding.Award) (job string, once bool) {
+	j, once := au.awardsOnce(aw)
 	if !once {
 		return "", false
 	}
 	return j.Spec.Name, true
 }
 
-func (c *Core) awardsOnce(aw bidding.Award) (*record.Job, bool) {
+func (au *Auctioneer) awardsOnce(aw bidding.Award) (*record.Job, bool) {
 	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
 		return nil, false
 	}
-	j := c.index.Jobs[strings.TrimPrefix(job.Key, record.JobPrefix)]
+	j := au.index.Jobs[strings.TrimPrefix(job.Key, record.JobPrefix)]
 	return j, j.Lifecycle().AtMostOnce && j.Incarnation() == int64(job.Stamp.Major)
-}
-
-// AwardDisks returns on how many nodes' disks the note of an award has to be. Of three members two suffice, so that one may be off. A later
-// awarder asks all members, so it misses a note only if all nodes that had it were removed or have lost their disks.
-func (c *Core) AwardDisks(now time.Time) int {
-	members := 0
-	for _, m := range c.index.Members {
-		if !m.Removed {
-			members++
-		}
-	}
-	if members == durableDisks {
-		return durableDisks - 1
-	}
-	return c.DurableDisks(now)
 }
 
 // NoteAward records an award before it is sent to the node to, if its job runs each task at most once: it writes a note, a slot record in
 // the state Awarded, for each slot. It returns the award with these notes, and their keys. The award must not be sent before the notes
-// are on as many disks as [Core.AwardDisks] says, and not at all if there is a refusal. Awards of other jobs are returned unchanged.
-func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (bidding.Award, []string, *api.Refusal) {
-	j, once := c.awardsOnce(aw)
+// are on as many disks as [Peers.AwardDisks] says, and not at all if there is a refusal. Awards of other jobs are returned unchanged.
+func (au *Auctioneer) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (bidding.Award, []string, *api.Refusal) {
+	j, once := au.awardsOnce(aw)
 	if !once {
 		return aw, nil, nil
 	}
 	slots := slices.Clone(aw.Slots)
 	keys := make([]string, len(aw.Slots))
 	for i, s := range slots {
-		k, a := j.Slot(s.Slot), c.index.Slot(j.Slot(s.Slot))
+		k, a := j.Slot(s.Slot), au.index.Slot(j.Slot(s.Slot))
 		if a != nil && a.Epoch() >= s.Epoch && a.State != record.Awarded {
 			return aw, nil, &api.Refusal{
 				Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
@@ -81,13 +66,13 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 		}
 		if a == nil || a.Epoch() < s.Epoch {
 			note := &record.Assignment{
-				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, WinReason: reason.Cut(s.Won, 100), Key: k,
-				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: string(c.writer)},
+				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: au.cfg.ID, WinReason: reason.Cut(s.Won, 100), Key: k,
+				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: string(au.writer)},
 			}
 			note.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
-			c.put(note.Record, now)
+			au.table.put(note.Record, now)
 		}
-		r, err := c.index.Slot(k).Record(now)
+		r, err := au.index.Slot(k).Record(now)
 		if err != nil {
 			return aw, nil, malformed(err)
 		}
@@ -99,33 +84,11 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 
 // outcomeOnce returns what came of the award of a slot that runs at most once, by the newest record of the slot that is known here. While
 // that is only the awarder's own note of the award, the slot is neither accepted nor unserved.
-func (c *Core) outcomeOnce(from api.NodeID, k record.SlotKey, s bidding.AwardSlot, refusal *api.Refusal) bidding.Outcome {
+func (au *Auctioneer) outcomeOnce(from api.NodeID, k record.SlotKey, s bidding.AwardSlot, refusal *api.Refusal) bidding.Outcome {
 	o := bidding.Outcome{Slot: s.Slot, Refusal: refusal, Epoch: s.Epoch}
-	if a := c.index.Slot(k); a != nil {
+	if a := au.index.Slot(k); a != nil {
 		o.Epoch, o.Unserved = max(a.Epoch(), s.Epoch), a.Declined
 		o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from && a.Accepted()
 	}
 	return o
-}
-
-// decline returns the record by which this node refuses the award of a slot that runs at most once, and applies it to the index. It
-// proves that nothing was started, so the slot can be awarded again. The result is false unless the slot's record is the still undecided
-// note of that award.
-func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
-	a := c.index.Slot(k)
-	if a == nil || a.State != record.Awarded || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
-		return gossip.Record{}, false
-	}
-	no := *a
-	no.State = api.Stopped
-	no.Declined = true
-	no.FinishedAt = now
-	no.SetReason(reason.FromText(reason.Cut(why, 200)))
-	no.Stamp = c.writer.Next(a.Stamp)
-	r, err := no.Record(now)
-	if err != nil {
-		return r, false
-	}
-	c.applyRecord(r, now)
-	return r, true
 }

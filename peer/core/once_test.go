@@ -32,7 +32,7 @@ func onceCore(t *testing.T, now time.Time, room api.Resources, to api.NodeID) (c
 		t.Fatal(err)
 	}
 	aw = bidding.Award{Wire: wire.MaxVersion, Boot: "b1", Seq: 1, Job: value, Slots: []bidding.AwardSlot{{Epoch: 1}}}
-	aw, keys, refusal := c.NoteAward(to, aw, now)
+	aw, keys, refusal := c.Auctioneer.NoteAward(to, aw, now)
 	if len(keys) != 1 || refusal != nil {
 		t.Fatalf("the award is noted under keys %q, refusal %+v, want one key", keys, refusal)
 	}
@@ -59,7 +59,7 @@ func TestAwardAtMostOnceIsFinal(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c, job, aw := onceCore(t, now, test.room, test.to)
 			code := func() string {
-				_, refusals := c.Accept("a", aw, job, nil, now)
+				_, refusals := c.Bidder.Accept("a", aw, job, nil, now)
 				if refusals[0] == nil {
 					return ""
 				}
@@ -69,7 +69,7 @@ func TestAwardAtMostOnceIsFinal(t *testing.T) {
 				t.Errorf("the award is refused with code %q, want %q", got, test.code)
 			}
 			k := record.SlotKey{Job: "import", Incarnation: int64(job.Stamp.Major)}
-			if a := c.Slot(k); a.State != test.state || a.Declined != (test.state == api.Stopped) {
+			if a := c.Table.Slot(k); a.State != test.state || a.Declined != (test.state == api.Stopped) {
 				t.Errorf("the slot is %s, declined: %v; want %s", a.State, a.Declined, test.state)
 			}
 			aw.Seq, aw.Slots = 2, []bidding.AwardSlot{{Epoch: 2}}
@@ -92,7 +92,7 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 		{Key: fmt.Sprintf("a/import/%d/0", life), Stamp: gossip.Stamp{Major: 6, Mid: "b", Minor: 3, Writer: "b.1"}, Value: []byte(
 			`{"state":"failed","template_hash":"x","failures":6,"exit_code":3}`)},
 	}
-	c.Apply(now, table.Load(now, old...).Changed, nil)
+	c.Table.Apply(now, table.Load(now, old...).Changed, nil)
 	now = now.Add(time.Hour)
 	i := slices.IndexFunc(nodetest.Tick(c, now), func(a action.Action) bool { return a.String() == "take over import" })
 	if i < 0 {
@@ -102,7 +102,7 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 	if err != nil || r == nil {
 		t.Fatalf("take the job over: %v, %v", r, err)
 	}
-	c.Apply(now, table.Load(now, *r).Changed, nil)
+	c.Table.Apply(now, table.Load(now, *r).Changed, nil)
 	if got := nodetest.FormatOf(t, *r); got != api.FormatTwo || int64(r.Stamp.Major) != int64(life) {
 		t.Errorf("the job has format %d and life %d, want 2 and %d", got, r.Stamp.Major, life)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -26,24 +25,24 @@ const recordDataPause = 5 * time.Second
 
 // pathsToPin lists the directories and exclusive volumes that an attempt of this node writes to, unless the slot's pin has them all. It
 // fails if another node has the data. It lists none if the attempt is no longer this node's.
-func (c *Core) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
-	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
-	if !c.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation {
+func (t *Tasks) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
+	a, j := t.index.Slot(k), t.index.Jobs[k.Job]
+	if !t.table.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation {
 		return nil, nil
 	}
-	return reconcile.PathsToPin(j, a, c.index.Pins[k.Pin()], c.cfg.ID)
+	return reconcile.PathsToPin(j, a, t.index.Pins[k.Pin()], t.cfg.ID)
 }
 
 // pinRecord returns the record that pins slot k to this node. Local has the exclusive volumes and the directories that only this node
-// has, shared the directories on network file systems. The record has to be on as many disks as [Core.DurableDisks] says before the attempt
+// has, shared the directories on network file systems. The record has to be on as many disks as [Peers.DurableDisks] says before the attempt
 // starts.
-func (c *Core) pinRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
-	pin := &record.Pin{Node: c.cfg.ID, NodeName: c.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
+func (t *Tasks) pinRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
+	pin := &record.Pin{Node: t.cfg.ID, NodeName: t.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
 	// With the incarnation as its major part, the stamp is above those of all pins that have expired.
-	pin.Stamp = gossip.Stamp{Major: uint64(k.Incarnation), Mid: record.PinMid(k, epoch), Minor: 1, Writer: string(c.writer)}
-	if old := c.index.Pins[pin.Key]; old != nil {
+	pin.Stamp = gossip.Stamp{Major: uint64(k.Incarnation), Mid: record.PinMid(k, epoch), Minor: 1, Writer: string(t.writer)}
+	if old := t.index.Pins[pin.Key]; old != nil {
 		again := old.Stamp.Mid == pin.Stamp.Mid
-		pin.Unused, pin.Left = old.Node != c.cfg.ID || old.Unused, record.WithoutNode(old.Left, c.cfg.ID)
+		pin.Unused, pin.Left = old.Node != t.cfg.ID || old.Unused, record.WithoutNode(old.Left, t.cfg.ID)
 		pin.Stamp.Major = old.Stamp.Major
 		if again {
 			pin.Stamp.Minor = old.Stamp.Minor + 1
@@ -60,10 +59,10 @@ const maxClaims = 10
 
 // secureData records the pin and makes the volumes of the attempt that f starts, unless the table has them already. It fetches the image
 // first, so that no slot is tied to a node that cannot start its task.
-func (f *nodeFlow) secureData(job *api.Job, spec *runtime.Spec) error {
+func (f *taskFlow) secureData(job *api.Job, spec *runtime.Spec) error {
 	k, epoch := f.start.Key, f.start.Epoch
-	paths, err := f.core.pathsToPin(k, epoch)
-	volumes, fault := f.core.volumes.VolumesToMake(k, epoch, f.Now)
+	paths, err := f.tasks.pathsToPin(k, epoch)
+	volumes, fault := f.tasks.volumes.VolumesToMake(k, epoch, f.Now)
 	if err := cmp.Or(err, fault); err != nil || len(paths)+len(volumes) == 0 {
 		return err
 	}
@@ -75,31 +74,31 @@ func (f *nodeFlow) secureData(job *api.Job, spec *runtime.Spec) error {
 }
 
 // recordRunning records the pin, the volumes and the mount points of a task that is running already.
-func (f *nodeFlow) recordRunning(a action.RecordPin) {
-	driver := f.core.index.Jobs[a.Key.Job].Spec.Driver
-	if !f.core.hasDriver(driver) {
+func (f *taskFlow) recordRunning(a action.RecordPin) {
+	driver := f.tasks.index.Jobs[a.Key.Job].Spec.Driver
+	if !f.tasks.machine.hasDriver(driver) {
 		return
 	}
 	err := f.recordData(driver, a.Key, a.Epoch)
 	f.noteMounts(driver, a.Key)
 	if err != nil && !errors.As(err, new(action.ElsewhereError)) {
-		f.core.log.WithField("task", a.Key.String()).WithError(err).
+		f.tasks.log.WithField("task", a.Key.String()).WithError(err).
 			Warn("this node could not be recorded as the one with the task's data, trying again")
 	}
 }
 
 // recordData stores the pin of an attempt's slot, and then makes and records its named volumes.
-func (f *nodeFlow) recordData(driver string, k record.SlotKey, epoch uint64) error {
+func (f *taskFlow) recordData(driver string, k record.SlotKey, epoch uint64) error {
 	if err := f.claimPin(driver, k, epoch); err != nil {
 		return err
 	}
-	return f.core.volumes.MakeVolumes(f.Flow, driver, f.job, k, epoch)
+	return f.tasks.volumes.MakeVolumes(f.Flow, driver, f.job, k, epoch)
 }
 
 // claimPin stores the record that pins slot k to this node, if the attempt needs one. It fails if another node has the data.
-func (f *nodeFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error {
+func (f *taskFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error {
 	for range maxClaims {
-		paths, err := f.core.pathsToPin(k, epoch)
+		paths, err := f.tasks.pathsToPin(k, epoch)
 		if err != nil || len(paths) == 0 {
 			return err
 		}
@@ -109,7 +108,7 @@ func (f *nodeFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error
 			return err
 		}
 		local := slices.DeleteFunc(paths, func(path string) bool { return slices.Contains(found.Shared, path) })
-		r, err := f.core.pinRecord(k, epoch, local, found.Shared, f.Now)
+		r, err := f.tasks.pinRecord(k, epoch, local, found.Shared, f.Now)
 		if err != nil {
 			return err
 		}
@@ -122,12 +121,12 @@ func (f *nodeFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error
 
 // liftFences removes the exclusive volumes from the pins on this node whose job incarnation has ended, once none of its containers is
 // left here. Until then, such a pin keeps a new job of that name from writing to the volumes on another node.
-func (c *Core) liftFences(l *reconcile.State, now time.Time) {
+func (t *Tasks) liftFences(l *reconcile.State, now time.Time) {
 	if len(l.Unlisted) > 0 {
 		return // an engine may have containers that it has not listed
 	}
-	for k, pin := range c.index.Pins {
-		if pin.Node != c.cfg.ID || !slices.ContainsFunc(pin.Sources, func(s string) bool { return !record.IsPath(s) }) || c.runsAt(k, pin) {
+	for k, pin := range t.index.Pins {
+		if pin.Node != t.cfg.ID || !slices.ContainsFunc(pin.Sources, func(s string) bool { return !record.IsPath(s) }) || t.runsAt(k, pin) {
 			continue
 		}
 		next := *pin
@@ -135,55 +134,36 @@ func (c *Core) liftFences(l *reconcile.State, now time.Time) {
 		if len(next.Sources) == 0 {
 			next.Node, next.NodeName = "", ""
 		}
-		next.Stamp = c.writer.Next(pin.Stamp)
-		c.put(next.Record, now)
+		next.Stamp = t.writer.Next(pin.Stamp)
+		t.table.put(next.Record, now)
 	}
 }
 
 // runsAt reports whether a task may still write under a pin of this node: its job incarnation goes on, or a container of the slot is left
 // here or is being started.
-func (c *Core) runsAt(k record.PinKey, pin *record.Pin) bool {
-	j := c.index.Jobs[k.Job]
-	if !c.index.CanRead(k.Job) || j != nil && !j.Removed && pin.OfIncarnation(j.Slot(k.Slot)) {
+func (t *Tasks) runsAt(k record.PinKey, pin *record.Pin) bool {
+	j := t.index.Jobs[k.Job]
+	if !t.index.CanRead(k.Job) || j != nil && !j.Removed && pin.OfIncarnation(j.Slot(k.Slot)) {
 		return true
 	}
-	for slot, m := range c.slots {
-		if slot.Pin() == k && m.work != nil {
+	for slot := range t.ledger.busySlots() {
+		if slot.Pin() == k {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.listing.Containers, func(listed action.Container) bool {
+	return slices.ContainsFunc(t.machine.listing.Containers, func(listed action.Container) bool {
 		return listed.Key().Pin() == k && listed.State != runtime.Exited
 	})
 }
 
-// pinChecks is how often in Config.Forget a node checks for pins of removed jobs.
-const pinChecks = 1000
-
-// pinsAtOnce is how many pins a node writes at most in one check for pins of removed jobs.
-const pinsAtOnce = 500
-
-// expirePins notes in the pins of removed jobs since when these are removed, and removes the pins after Config.Forget. It also removes
-// the records of anonymous volumes that are gone. Only the node that ranks first for a job does so, and only if it trusts its table and its
-// clock.
-func (c *Core) expirePins(w *world.World) {
-	if w.Now.Sub(c.pinsCheckedAt) < c.cfg.Forget/pinChecks || !c.incarnationsKnown(w) || !c.trustsDates(w) {
+// noteMounts remembers on which file systems the directories of slot k are, and has that saved to disk if it is news.
+func (f *taskFlow) noteMounts(driver string, k record.SlotKey) {
+	dirs := f.tasks.mounts.dataOf(k)
+	if len(dirs) == 0 {
 		return
 	}
-	c.pinsCheckedAt = w.Now
-	c.volumes.ForgetAnonymous(w)
-
-	var out []*record.Pin
-	for k, pin := range c.index.Pins {
-		next := pin.Expire(c.index.Jobs[k.Job], c.cfg.Forget, w.Now)
-		if next == nil || !c.index.CanRead(k.Job) || w.MayBeFenced(pin) || !w.Duty(k.Job, api.FormatTwo).IsFirst() {
-			continue
-		}
-		next.Stamp = c.writer.Next(pin.Stamp)
-		out = append(out, next)
-	}
-	slices.SortFunc(out, func(a, b *record.Pin) int { return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), a.Key.Slot-b.Key.Slot) })
-	for _, pin := range out[:min(len(out), pinsAtOnce)] {
-		c.put(pin.Record, w.Now)
+	find := &effect.FindMounts{Driver: driver, Dirs: dirs}
+	if f.Do(find) == nil && f.tasks.mounts.noteMounted(k, find.At) {
+		_ = f.Do(effect.SaveMounts{}) // a failure is logged, and means that a missing disk is not noticed after a restart
 	}
 }

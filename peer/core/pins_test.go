@@ -23,8 +23,8 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 	})
 	value := `{"node":"` + string(nodetest.ID("n2")) + `","name":"n2","sources":["/srv/data"]}`
 	c.Take(gossip.Record{Key: "h/db/0", Value: []byte(value), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: c.Now.UnixMilli()})
-	j := c.Job("db")
-	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+	j := c.Table.Job("db")
+	c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: c.Now,
 		Labels: runtime.Labels{Cluster: "c", Job: "db", Incarnation: j.Incarnation(), Epoch: 1, Node: nodetest.ID("n1"), TemplateHash: j.Hash},
 	}}}, nil, c.Now)
@@ -35,7 +35,7 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 				c.CarryOut(c.Flow(a))
 			}
 		}
-		c.Take(c.Outbox()...)
+		c.Take(c.Table.Outbox()...)
 	}
 	if h := c.World(c.Now).Pins(j.Slot(0).Pin()); h.Node != nodetest.ID("n1") || strings.Join(h.Sources, " ") != "/srv/data" {
 		t.Errorf("the home is %+v, want n1 with /srv/data", h)
@@ -62,18 +62,18 @@ func TestHomesOfRemovedJobsGo(t *testing.T) {
 		spec.Name, spec.Driver, spec.Type = "pg", "fake", tt.kind
 		spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
 		nodetest.Create(t, c, table, spec, now)
-		home, err := c.Keep(c.Job("pg").Slot(0), 1, []string{"/srv"}, nil, now)
+		home, err := c.Keep(c.Table.Job("pg").Slot(0), 1, []string{"/srv"}, nil, now)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Apply(now, table.Load(now, home).Changed, nil)
+		c.Table.Apply(now, table.Load(now, home).Changed, nil)
 		if tt.removed {
 			nodetest.Put(t, c, table, change.Remove("pg", api.WriteOptions{}), now)
 		}
 		there := func(after time.Duration) bool {
 			for range 2 {
 				nodetest.Tick(c, now.Add(after))
-				c.Apply(now, table.Load(now, c.Outbox()...).Changed, nil)
+				c.Table.Apply(now, table.Load(now, c.Table.Outbox()...).Changed, nil)
 				after += time.Hour
 			}
 			r, ok := table.Get(home.Key)
@@ -96,9 +96,9 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 	r.Value = []byte(
 		`{"spec":{"name":"web","driver":"fake","image":"pg","volumes":[{"type":"bind","source":"/srv","target":"/data"}]},"updated_at":"2026-01-01T00:00:00Z"}`)
 	r.Stamp.Minor++
-	c.Apply(now, table.Load(now, r).Changed, nil)
-	j := c.Job("web")
-	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+	c.Table.Apply(now, table.Load(now, r).Changed, nil)
+	j := c.Table.Job("web")
+	c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: now,
 		Labels: runtime.Labels{Cluster: "c", Job: "web", Incarnation: j.Incarnation(),
 			Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
@@ -108,7 +108,7 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 		if slices.ContainsFunc(nodetest.Tick(c, now), func(a action.Action) bool { _, ok := a.(action.RecordPin); return ok }) {
 			return
 		}
-		c.Apply(now, table.Load(now, c.Outbox()...).Changed, nil)
+		c.Table.Apply(now, table.Load(now, c.Table.Outbox()...).Changed, nil)
 	}
 	t.Error("the node does not record that it has the data")
 }

@@ -42,7 +42,7 @@ func placed(t *testing.T, now time.Time, ch func(*api.Job)) (*core.Core, gossip.
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Apply(now, table.Load(now, member, *next).Changed, nil)
+	c.Table.Apply(now, table.Load(now, member, *next).Changed, nil)
 	return c, *next
 }
 
@@ -51,7 +51,7 @@ func placed(t *testing.T, now time.Time, ch func(*api.Job)) (*core.Core, gossip.
 func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.Constraints = []string{"node.labels.rack==r1"} })
-	lot, ok := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
+	lot, ok := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
 	if !ok {
 		t.Fatal("no auction begins")
 	}
@@ -61,10 +61,10 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 	}
 	const own = "does not meet the constraint node.labels.rack==r1 (has no label rack)"
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
+	if bid := c.Bidder.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
 		t.Errorf("the node bids %v, refusal %+v; want %q", bid.Scores, bid.Refusal, own)
 	}
-	_, refusals := c.Accept(nodetest.There,
+	_, refusals := c.Bidder.Accept(nodetest.There,
 		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
 	if refusals[0] == nil || refusals[0].Reason != own {
 		t.Errorf("the answer to the award is %+v, want %q", refusals[0], own)
@@ -75,7 +75,7 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 func TestAcceptKeepsToTheMaximum(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.MaxPerNode = 1 })
-	accepted, refusals := c.Accept(nodetest.There,
+	accepted, refusals := c.Bidder.Accept(nodetest.There,
 		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}, {Slot: 1, Epoch: 1}}}, r, nil, now)
 	if len(accepted) != 1 || refusals[1] == nil || refusals[1].Code != bidding.CodeMaxPerNode {
 		t.Errorf("%d slots are accepted, refusals %+v; want one of each", len(accepted), refusals)
@@ -85,10 +85,10 @@ func TestAcceptKeepsToTheMaximum(t *testing.T) {
 func TestCallCountsCopiesByLabel(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.SpreadOver = "rack" })
-	slot := gossip.Record{Key: c.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`),
+	slot := gossip.Record{Key: c.Table.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`),
 		Stamp: gossip.Stamp{Major: 1, Mid: string(nodetest.There), Minor: 1, Writer: string(nodetest.There) + ".b2"}, Time: now.UnixMilli()}
-	c.Apply(now, []gossip.Record{slot}, nil)
-	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
+	c.Table.Apply(now, []gossip.Record{slot}, nil)
+	lot, _ := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
 	if got := lot.Call.Zones; len(got) != 2 || got["r2"] != 1 || got[""] != 0 {
 		t.Errorf("copies by rack are %v, want one in r2 and none on nodes without a rack", got)
 	}
@@ -107,14 +107,14 @@ func TestDataWinsOverConstraints(t *testing.T) {
 		j.Image, j.Constraints = "pg", []string{"node.labels.rack==r2"}
 		j.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
 	})
-	j := c.Job("web")
+	j := c.Table.Job("web")
 	home, err := c.Keep(j.Slot(0), 1, []string{"/srv"}, nil, now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`),
 		Stamp: gossip.Stamp{Major: 1, Mid: string(nodetest.Here), Minor: 1, Writer: string(nodetest.Here) + ".b1"}, Time: now.UnixMilli()}
-	c.Apply(now, []gossip.Record{home, slot}, nil)
+	c.Table.Apply(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)
 	if status.ShouldReplace(w, j, j.Slot(0)) {
 		t.Error("the task should leave its data")
@@ -123,12 +123,12 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	if got := status.Task(w, j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
 		t.Errorf("users are told %q, want %q", got, want)
 	}
-	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}, Move: true}, now)
+	lot, _ := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}, Move: true}, now)
 	if len(lot.Candidates) != 1 || lot.Candidates[0].ID != nodetest.Here {
 		t.Fatalf("asked are %+v, want only a", lot.Candidates)
 	}
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal != nil {
+	if bid := c.Bidder.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal != nil {
 		t.Errorf("a refuses: %+v", bid.Refusal)
 	}
 }
@@ -141,7 +141,7 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 		"nothing changes": func(*testing.T, *core.Core) *gossip.Record { return nil },
 		"a label": func(t *testing.T, c *core.Core) *gossip.Record {
 			rack := "r1"
-			m, _, err := c.Amend(core.Label(api.LabelChange{"rack": &rack}), now)
+			m, _, err := c.Membership.Amend(core.Label(api.LabelChange{"rack": &rack}), now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -152,7 +152,7 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 			return &r
 		},
 		"the job": func(t *testing.T, c *core.Core) *gossip.Record {
-			spec := c.Job("web").Spec
+			spec := c.Table.Job("web").Spec
 			spec.Constraints = nil
 			r, err := nodetest.NextRecord(c, change.Replace(spec, api.WriteOptions{}), now)
 			if err != nil {
@@ -177,15 +177,15 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 			auctions()
 		}
 		for range 9 { // the pause grows to minutes
-			lot, _ := c.BeginAuction(of, now)
-			c.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0}, {Slot: 1}}}, now)
+			lot, _ := c.Auctioneer.BeginAuction(of, now)
+			c.Auctioneer.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0}, {Slot: 1}}}, now)
 		}
 		if n := auctions(); n != 0 {
 			t.Fatalf("%s: %d auctions during the pause", name, n)
 		}
 		next := change(t, c)
 		if next != nil {
-			c.Apply(now, []gossip.Record{*next}, nil)
+			c.Table.Apply(now, []gossip.Record{*next}, nil)
 		}
 		if got, want := auctions() > 0, next != nil; got != want {
 			t.Errorf("%s: the slots are auctioned again: %v, want %v", name, got, want)
@@ -198,20 +198,20 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 func TestImageForOtherPlatforms(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.Image = "web:arm" })
-	j := c.Job("web")
+	j := c.Table.Job("web")
 	k := j.Slot(0)
-	if accepted, refusals := c.Accept(nodetest.There,
+	if accepted, refusals := c.Bidder.Accept(nodetest.There,
 		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now); len(accepted) != 1 {
 		t.Fatalf("the node does not accept the slot: %+v", refusals[0])
 	}
 	c.Report(action.Report{Key: k, Epoch: 1, State: api.Failed, Failed: true, NoPlatform: true, Reason: "x"}, now)
-	if a := c.Slot(k); a.State != api.Failed || a.Failures != 0 {
+	if a := c.Table.Slot(k); a.State != api.Failed || a.Failures != 0 {
 		t.Errorf("the task is %s after %d failures, want failed and none", a.State, a.Failures)
 	}
-	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}}, now)
+	lot, _ := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}}, now)
 	lot.Call.Wire = wire.MaxVersion
 	bid := func(after time.Duration) string {
-		if refusal := c.Bid(nodetest.Here, lot.Call, core.LocalFacts{}, now.Add(after)).Refusal; refusal != nil {
+		if refusal := c.Bidder.Bid(nodetest.Here, lot.Call, core.LocalFacts{}, now.Add(after)).Refusal; refusal != nil {
 			return refusal.Code + ": " + refusal.Reason
 		}
 		return ""
@@ -224,9 +224,9 @@ func TestImageForOtherPlatforms(t *testing.T) {
 		t.Errorf("after an hour it refuses: %q", got)
 	}
 	old := runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Slot: 1, Epoch: 1, Node: nodetest.Here, TemplateHash: "old"}
-	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}},
+	c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}},
 		nil, now)
-	f := c.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
+	f := c.Prefetcher.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
 	if f == nil {
 		t.Fatal("the node does not pull the image before it stops the old copy")
 	}

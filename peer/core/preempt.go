@@ -15,9 +15,9 @@ import (
 // only the new attempt, it gives that back.
 
 // victims returns what this node may stop for a task of spec. The ledger gives their sizes, so that old instances count too.
-func (c *Core) victims(w *world.World, spec *api.Job) []bidding.Victim {
-	ledger, _ := c.Ledger()
-	victims := w.Victims(spec)[c.cfg.ID]
+func (bd *Bidder) victims(w *world.World, spec *api.Job) []bidding.Victim {
+	ledger, _ := bd.ledger.Committed()
+	victims := w.Victims(spec)[bd.cfg.ID]
 	for _, v := range victims {
 		for i, t := range v.Tasks {
 			v.Tasks[i].Resources = ledger.Used().Sub(ledger.Without(t.Job, t.Incarnation, t.Slot).Used())
@@ -27,24 +27,24 @@ func (c *Core) victims(w *world.World, spec *api.Job) []bidding.Victim {
 }
 
 // preempt records that the victims stop for slot k of j. The next tick stops them.
-func (c *Core) preempt(victims []bidding.Victim, j *record.Job, k record.SlotKey, now time.Time) {
+func (bd *Bidder) preempt(victims []bidding.Victim, j *record.Job, k record.SlotKey, now time.Time) {
 	mark := func(a *record.Assignment) {
 		if a.State == api.Stopping {
 			return
 		}
-		if !c.index.Jobs[a.Key.Job].Lifecycle().Batch {
+		if !bd.index.Jobs[a.Key.Job].Lifecycle().Batch {
 			a.Replaces = a.LastGood()
 		}
-		if a.Earlier != nil && a.Earlier.Node == c.cfg.ID {
+		if a.Earlier != nil && a.Earlier.Node == bd.cfg.ID {
 			a.Earlier = nil // it stops too, and must not be started again
 		}
 		a.State = api.Stopping
 		a.Preemptions = a.Preemptions.With(k.Job, now)
-		a.SetReason(reason.New(reason.Preempted, c.cfg.Name, k, j.Spec.Priority))
+		a.SetReason(reason.New(reason.Preempted, bd.cfg.Name, k, j.Spec.Priority))
 	}
 	for _, v := range victims {
 		for _, t := range v.Tasks {
-			c.updateSlot(record.SlotKey{Job: t.Job, Incarnation: t.Incarnation, Slot: t.Slot}, t.Epoch, now, mark)
+			bd.table.updateSlot(record.SlotKey{Job: t.Job, Incarnation: t.Incarnation, Slot: t.Slot}, t.Epoch, now, mark)
 		}
 	}
 }

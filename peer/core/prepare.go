@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -25,6 +26,19 @@ const (
 	preparedFor  = time.Minute     // how long a fetched image counts as present; images are removed too
 	prepareAgain = 5 * time.Second // the pause after a failed fetch
 )
+
+// Prefetcher fetches the image of a job before anything is stopped or moved for it, and owns the progress of these fetches.
+type Prefetcher struct {
+	*basis
+	table    *Table
+	machine  *Machine
+	flows    *flowSet
+	failures *failureMemory
+	mounts   *Mounts
+	view     viewFunc
+
+	preparing map[preparationKey]*preparation
+}
 
 // preparation is how far a node is with fetching the image of a job before it accepts an award.
 type preparation struct {
@@ -54,35 +68,35 @@ func PullAfterFetch(pull string) string {
 
 // Prepare returns the flow that fetches the job's image, if this node can accept a slot of the award only by having an old instance
 // or a victim stopped first. It returns nil if no fetch is needed, or if one is under way or was tried a moment ago.
-func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
-	w := c.view(now)
+func (pf *Prefetcher) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
+	w := pf.view(now)
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
-		j := c.jobFor(k)
+		j := pf.table.jobFor(k)
 		if !valid || j == nil || j.Incarnation() != k.Incarnation {
 			continue
 		}
-		canFetch := j.Spec.Image != "" && c.hasDriver(j.Spec.Driver)
-		stops := s.MayPreempt || c.stopsFor(w, j, k, s.StopFirst)
+		canFetch := j.Spec.Image != "" && pf.machine.hasDriver(j.Spec.Driver)
+		stops := s.MayPreempt || pf.stopsFor(w, j, k, s.StopFirst)
 		if !canFetch || !stops {
 			continue
 		}
-		p := c.preparing[preparationOf(j)]
+		p := pf.preparing[preparationOf(j)]
 		switch {
 		case p == nil || p.hash != j.Hash:
 			p = &preparation{hash: j.Hash}
-			c.preparing[preparationOf(j)] = p
+			pf.preparing[preparationOf(j)] = p
 		case p.ended.IsZero(), p.ready && now.Sub(p.ended) < preparedFor, !p.ready && now.Sub(p.ended) < prepareAgain:
 			return nil
 		}
 		p.begun = now
 		p.ended = time.Time{}
 		p.ready = false
-		return c.flow(func(f *nodeFlow) {
+		return pf.flows.add(func(f *flow.Flow) {
 			f.OnProgress = func(_ api.TaskState, detail string) {
 				p.progress, f.ProgressAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
 			}
-			err := f.fetchFor(j)
+			err := fetchFor(f, j)
 			p.ended = f.Now
 			p.ready = err == nil
 			p.failure = ""
@@ -91,62 +105,68 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow
 				p.failure = err.Error()
 			}
 			if errors.Is(err, runtime.ErrNoPlatform) {
-				c.noteAbsent(j.Spec.PinnedImage(), f.Now)
+				pf.failures.noteAbsent(j.Spec.PinnedImage(), f.Now)
 			}
-		}).Flow
+		})
 	}
 	return nil
 }
 
 // PrepareJob returns the flow that fetches the image of a job, or nil if the job is gone or this node lacks its driver. The flow ends by
 // calling done. It fails without fetching if the job had a volume here on a disk that is not mounted.
-func (c *Core) PrepareJob(job string, done func(error)) *flow.Flow {
-	j := c.index.Jobs[job]
-	if j == nil || j.Removed || !c.hasDriver(j.Spec.Driver) {
+func (pf *Prefetcher) PrepareJob(job string, done func(error)) *flow.Flow {
+	j := pf.index.Jobs[job]
+	if j == nil || j.Removed || !pf.machine.hasDriver(j.Spec.Driver) {
 		return nil
 	}
-	return c.flow(func(f *nodeFlow) {
-		if why := c.whyNoDisk(j); why != nil {
+	return pf.flows.add(func(f *flow.Flow) {
+		if why := pf.mounts.whyNoDisk(j); why != nil {
 			done(why.Err())
 			return
 		}
-		done(f.fetchFor(j))
-	}).Flow
+		done(fetchFor(f, j))
+	})
 }
 
 // fetchFor fetches the image of j, and gives up after the job's start timeout without progress.
-func (f *nodeFlow) fetchFor(j *record.Job) error {
+func fetchFor(f *flow.Flow, j *record.Job) error {
 	image, pull := imageOf(&j.Spec)
 	f.Timeout = time.Duration(j.Spec.StartTimeout)
-	return f.fetch(effect.Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
+	return fetch(f, effect.Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
 		Labels: runtime.Labels{TemplateHash: j.Hash}, Image: image, Pull: pull, Access: j.Spec.Access(),
 	}})
 }
 
 // stopsFor reports whether a running instance of slot k, here or on another node, would have to stop before a new one starts on this
 // node. Allowed says that the award lets this node stop its own instance first.
-func (c *Core) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed bool) bool {
-	a := c.index.Slot(k)
-	runsElsewhere := a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping)
+func (pf *Prefetcher) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed bool) bool {
+	a := pf.index.Slot(k)
+	runsElsewhere := a != nil && a.Owner() != pf.cfg.ID && (a.State.Live() || a.State == api.Stopping)
 	if j.Spec.StopFirst() && runsElsewhere && w.Node(a.Owner()).Up() {
 		return true
 	}
-	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
+	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(pf.machine.listing.Containers, func(h action.Container) bool {
 		kept := h.State == runtime.Running && h.Labels.TemplateHash == j.Hash
 		return h.Key() == k && h.State != runtime.Exited && !kept
 	})
 }
 
+// forgetFetches forgets which images were fetched for a job.
+func (pf *Prefetcher) forgetFetches(job string) {
+	delete(pf.preparing, preparationKey{job: job})
+	delete(pf.preparing, preparationKey{job: job, canary: true})
+}
+
 // isPrepared reports whether this node has fetched the image for the present template of j.
-func (c *Core) isPrepared(j *record.Job) bool {
-	p := c.preparing[preparationOf(j)]
+func (pf *Prefetcher) isPrepared(j *record.Job) bool {
+	p := pf.preparing[preparationOf(j)]
 	return p != nil && p.hash == j.Hash && p.ready
 }
 
 // unprepared returns the refusal by which this node keeps an old instance of j from being stopped before the new image is here, or nil if
 // the image is fetched or j has none.
-func (c *Core) unprepared(j *record.Job, now time.Time) *api.Refusal {
-	p := c.preparing[preparationOf(j)]
+func (pf *Prefetcher) unprepared(j *record.Job, now time.Time) *api.Refusal {
+	p := pf.preparing[preparationOf(j)]
 	switch {
 	case j.Spec.Image == "":
 		return nil
@@ -177,4 +197,15 @@ func imageOf(spec *api.Job) (image, pull string) {
 		return spec.Image, spec.Pull
 	}
 	return spec.PinnedImage(), PullAfterFetch(spec.Pull)
+}
+
+// fetch executes the fetch of an image, and gives up after f.Timeout without progress.
+func fetch(f *flow.Flow, e effect.Fetch) error {
+	f.Deadline = f.Now.Add(f.Timeout)
+	err := f.Do(e)
+	f.Deadline = time.Time{}
+	if err != nil && f.TimedOut {
+		return fmt.Errorf("image %s was not fetched within its start timeout", e.Spec.Image)
+	}
+	return err
 }

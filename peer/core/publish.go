@@ -3,9 +3,13 @@ package core
 import (
 	"cmp"
 	"maps"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -21,6 +25,20 @@ const (
 	stoppingPerNode = 100 * time.Millisecond
 )
 
+// Publisher makes the tags that this node gossips about itself, and remembers which of them the other nodes have.
+type Publisher struct {
+	*basis
+	table     *Table
+	machine   *Machine
+	phase     *Phase
+	ledger    *Ledger
+	peers     *Peers
+	freshness *Freshness
+
+	published publication
+	oldAgents int // how many agents stay for their connections after a reload
+}
+
 // publication is what a node remembers of the tags that it has gossiped.
 type publication struct {
 	tags      map[string]string // the latest; nil before the first
@@ -29,18 +47,18 @@ type publication struct {
 }
 
 // TagsToGossip returns this node's tags if the caller has to gossip them now, and otherwise nil.
-func (c *Core) TagsToGossip(now time.Time) map[string]string {
-	tags := c.Tags()
-	if !c.tagsAreDue(tags, now) {
+func (p *Publisher) TagsToGossip(now time.Time) map[string]string {
+	tags := p.Tags()
+	if !p.tagsAreDue(tags, now) {
 		return nil
 	}
-	c.published = publication{tags: tags, at: now}
+	p.published = publication{tags: tags, at: now}
 	return tags
 }
 
 // tagsAreDue reports whether the present tags of this node have to be gossiped now.
-func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
-	last := &c.published
+func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
+	last := &p.published
 	moreSince := last.moreSince
 	last.moreSince = time.Time{}
 	if maps.Equal(last.tags, tags) {
@@ -52,14 +70,14 @@ func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
 	var believed, truth world.Node
 	believed.ReadTags(last.tags)
 	truth.ReadTags(tags)
-	if c.allCorrectFigures() {
-		believed.Reserve(c.index.Reserved[c.cfg.ID])
-		if c.faults.Bug.KeepsFiguresToItself() {
+	if p.allCorrectFigures() {
+		believed.Reserve(p.index.Reserved[p.cfg.ID])
+		if p.faults.Bug.KeepsFiguresToItself() {
 			return false
 		}
 		if truth.Tasks > believed.Tasks {
 			last.moreSince = cmp.Or(moreSince, now)
-			if now.Sub(last.moreSince) < min(time.Duration(len(c.lastNodes))*stoppingPerNode, figuresEvery) {
+			if now.Sub(last.moreSince) < min(time.Duration(len(p.peers.lastNodes))*stoppingPerNode, figuresEvery) {
 				return false
 			}
 		}
@@ -69,7 +87,7 @@ func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
 	switch {
 	case (believed.Tasks == 0) != (truth.Tasks == 0): // somebody may be waiting for a drain to end
 		return true
-	case off.CPUs*20 >= c.cfg.Capacity.CPUs || off.Memory*20 >= c.cfg.Capacity.Memory: // a twentieth of the capacity
+	case off.CPUs*20 >= p.cfg.Capacity.CPUs || off.Memory*20 >= p.cfg.Capacity.Memory: // a twentieth of the capacity
 		return true
 	}
 	const rounding = 1 << 20 // tags have whole MiB
@@ -80,11 +98,63 @@ func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
 
 // allCorrectFigures reports whether all live nodes correct gossiped figures with the table. Release 0.3.0 does not, and is
 // recognized by the newest job format that it reads.
-func (c *Core) allCorrectFigures() bool {
-	for _, n := range c.lastNodes {
+func (p *Publisher) allCorrectFigures() bool {
+	for _, n := range p.peers.lastNodes {
 		if n.Alive && !n.CanRead(api.FormatFour) {
 			return false
 		}
 	}
 	return true
 }
+
+// Limits in bytes, so that all tags fit beside their names and what gossip adds.
+const (
+	tagRoom  = 397 // for all values together
+	maxFault = 120
+	maxZone  = 128
+
+	oldAgentsRoom = 8 // for that tag with its name, which tagRoom does not allow for
+)
+
+// Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
+func (p *Publisher) Tags() map[string]string {
+	var drivers, faults []string
+	for _, name := range p.cfg.Drivers {
+		if why := p.machine.driverFaults[name]; why != "" {
+			faults = append(faults, name+": "+why)
+		} else {
+			drivers = append(drivers, name)
+		}
+	}
+	ledger, tasks := p.ledger.Committed()
+	tags := map[string]string{
+		world.TagName: p.cfg.Name, world.TagVersion: world.EncodeVersion(p.cfg.Version, p.cfg.Commit), world.TagState: p.phase.state(),
+		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(p.cfg.Allow, ","),
+		world.TagCapacity: world.EncodeResources(p.cfg.Capacity),
+		world.TagFree:     world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: p.machine.zone(),
+		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "3", world.TagTableLost: "", world.TagStale: "",
+		world.TagDisk: world.EncodeDisk(p.machine.disk.Disk, p.machine.disk.shortage),
+	}
+	if p.table.loss != nil {
+		tags[world.TagTableLost] = "1"
+	}
+	if p.phase.acts() && p.freshness.wasStale() {
+		tags[world.TagStale] = "1"
+	}
+	if p.cfg.Snap {
+		tags[world.TagSnap] = "1"
+	}
+	room := tagRoom
+	for _, v := range tags {
+		room -= len(v)
+	}
+	if p.oldAgents > 0 && room >= oldAgentsRoom {
+		tags[world.TagOldAgents] = strconv.Itoa(p.oldAgents)
+		room -= oldAgentsRoom
+	}
+	tags[world.TagFault] = reason.Shorten(strings.Join(faults, "; "), min(room, maxFault))
+	return tags
+}
+
+// SetOldAgents records how many agents of this node stay for their connections after a reload.
+func (p *Publisher) SetOldAgents(count int) { p.oldAgents = count }

@@ -21,7 +21,7 @@ func gossiping(t *testing.T, nodes int) *nodetest.Fleet {
 	t.Helper()
 	f := nodetest.NewFleet(t, nodes, 0, 0)
 	look(f)
-	if f.TagsToGossip(f.Now) == nil {
+	if f.Publisher.TagsToGossip(f.Now) == nil {
 		t.Fatal("got no first tags")
 	}
 	f.Now = f.Now.Add(time.Minute)
@@ -33,10 +33,10 @@ func runTask(t *testing.T, f *nodetest.Fleet, name string, cpus api.CPUs, owner 
 	t.Helper()
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Resources.CPUs = name, "fake", cpus
-	nodetest.Create(t, f.Core, f.Table, spec, f.Now)
-	j, id := f.Job(name), f.Nodes[owner].ID
+	nodetest.Create(t, f.Core, f.Replica, spec, f.Now)
+	j, id := f.Table.Job(name), f.Nodes[owner].ID
 	a := &record.Assignment{State: api.Running, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: id, Minor: 1, Writer: id + ".b1"}}
-	nodetest.Learn(t, f.Core, f.Table, a, f.Now)
+	nodetest.Learn(t, f.Core, f.Replica, a, f.Now)
 	return a
 }
 
@@ -49,13 +49,13 @@ func holdTasks(f *nodetest.Fleet, cpus ...api.CPUs) {
 			ID: name, State: runtime.Running, Labels: runtime.Labels{Job: name, Incarnation: 1, Epoch: 1, Resources: api.Resources{CPUs: c}},
 		}})
 	}
-	f.SetContainers(all, nil, f.Now)
+	f.Machine.SetContainers(all, nil, f.Now)
 }
 
 // gossipsAfter returns after how many seconds the node gossips its tags, or -1 if it does not within a minute.
 func gossipsAfter(f *nodetest.Fleet) int {
 	for s := range 60 {
-		if f.TagsToGossip(f.Now) != nil {
+		if f.Publisher.TagsToGossip(f.Now) != nil {
 			return s
 		}
 		f.Now = f.Now.Add(time.Second)
@@ -73,7 +73,7 @@ func TestNodeThatFillsUpGossipsNothing(t *testing.T) {
 	f.Nodes[2].Tags = maps.Clone(f.Nodes[2].Tags)
 	f.Nodes[2].Tags[world.TagReads] = "3"
 	look(f)
-	if got := f.TagsToGossip(f.Now)[world.TagTasks]; got != "1" {
+	if got := f.Publisher.TagsToGossip(f.Now)[world.TagTasks]; got != "1" {
 		t.Errorf("beside a node of release 0.3.0 it gossips %q tasks, want 1", got)
 	}
 }
@@ -116,7 +116,7 @@ func TestGossipOfTasksThatAreBeingStopped(t *testing.T) {
 
 func TestOtherTagsAreGossipedAtOnce(t *testing.T) {
 	f := gossiping(t, 200)
-	f.SetDriverFault("fake", "it hangs")
+	f.Machine.SetDriverFault("fake", "it hangs")
 	if got := gossipsAfter(f); got != 0 {
 		t.Errorf("a driver that fails is gossiped after %d s, want at once", got)
 	}
@@ -132,7 +132,7 @@ func TestWhoHasAPart(t *testing.T) {
 	for i := range 100 {
 		a := runTask(t, f, fmt.Sprint("new-", i), 10, 1)
 		job, slot := []gossip.Record{{Key: record.JobKey(a.Key.Job)}}, []gossip.Record{{Key: a.Key.Record()}}
-		coordinator := f.World(f.Now).Coordinator(f.Job(a.Key.Job))
+		coordinator := f.World(f.Now).Coordinator(f.Table.Job(a.Key.Job))
 		others := func(ids ...api.NodeID) []api.NodeID {
 			slices.Sort(ids)
 			return slices.DeleteFunc(slices.Compact(ids), func(id api.NodeID) bool { return id == self })
@@ -147,7 +147,7 @@ func TestWhoHasAPart(t *testing.T) {
 		earlier := api.NodeID(f.Nodes[2].ID)
 		next := *a
 		next.Stamp.Major, next.Earlier = 2, &record.Earlier{Node: earlier, Epoch: 1, Hash: a.Hash}
-		nodetest.Learn(t, f.Core, f.Table, &next, f.Now)
+		nodetest.Learn(t, f.Core, f.Replica, &next, f.Now)
 		if got, want := f.Awaiting(slot), others(coordinator, earlier); !slices.Equal(got, want) {
 			t.Errorf("%v await a second attempt, want %v", got, want)
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -50,30 +52,30 @@ func (q *waiting) mayProbe(now time.Time) bool {
 }
 
 // noteQueue returns the queue of this tick, and notes its seats in the vacancies.
-func (c *Core) noteQueue(w *world.World) *world.Queue {
+func (au *Auctioneer) noteQueue(w *world.World) *world.Queue {
 	jobs := map[string]bool{}
 	for k, m := range w.Memory {
 		if m.Vacancy != nil {
 			jobs[k.Job] = true
 		}
 	}
-	c.waiting.jobs = slices.Sorted(maps.Keys(jobs))
-	q := w.Queue(c.waiting.jobs)
+	au.waiting.jobs = slices.Sorted(maps.Keys(jobs))
+	q := w.Queue(au.waiting.jobs)
 
-	before := c.waiting.seated
-	c.waiting.seated = nil
+	before := au.waiting.seated
+	au.waiting.seated = nil
 	hasSeat := map[record.SlotKey]bool{}
 	for _, t := range q.Waiters {
 		if t.Seat.Node != "" && w.VacancyOf(t.Key) != nil {
 			hasSeat[t.Key] = true
-			c.waiting.seated = append(c.waiting.seated, t.Key)
-			noteSeat(c.memoryOf(t.Key).Vacancy, t, w)
+			au.waiting.seated = append(au.waiting.seated, t.Key)
+			noteSeat(au.memoryOf(t.Key).Vacancy, t, w)
 		}
 	}
 
 	for _, k := range before {
 		if !hasSeat[k] && w.VacancyOf(k) != nil {
-			v := c.memoryOf(k).Vacancy
+			v := au.memoryOf(k).Vacancy
 			v.ReadyOn = ""
 			v.UnusedSince = time.Time{}
 		}
@@ -119,8 +121,8 @@ func noteSeat(v *world.Vacancy, t *world.Waiter, w *world.World) {
 }
 
 // inQueueOrder returns the actions of the scheduler with the auctions in the order of the queue, since a node holds only a few at once. It
-// leaves out the auctions and the requests to higher ranks that [Core.putOff] has delayed.
-func (c *Core) inQueueOrder(w *world.World, q *world.Queue, actions []action.Action) []action.Action {
+// leaves out the auctions and the requests to higher ranks that [Auctioneer.putOff] has delayed.
+func (au *Auctioneer) inQueueOrder(w *world.World, q *world.Queue, actions []action.Action) []action.Action {
 	if w.Bug.AuctionsByName() {
 		return actions
 	}
@@ -132,26 +134,26 @@ func (c *Core) inQueueOrder(w *world.World, q *world.Queue, actions []action.Act
 		case action.Auction:
 			auctions = append(auctions, a)
 		case action.AskHigher:
-			if !c.isBacklog(w, q, a.Job, a.Slots) {
+			if !au.isBacklog(w, q, a.Job, a.Slots) {
 				others = append(others, a)
 				continue
 			}
-			c.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) { v.AskAt = until })
+			au.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) { v.AskAt = until })
 		default:
 			others = append(others, a)
 		}
 	}
 	slices.SortFunc(auctions, func(a, b action.Auction) int {
-		return q.First(c.index.Jobs[a.Job]).Compare(q.First(c.index.Jobs[b.Job]))
+		return q.First(au.index.Jobs[a.Job]).Compare(q.First(au.index.Jobs[b.Job]))
 	})
 
 	for _, a := range auctions {
-		if a.Move || !c.isBacklog(w, q, a.Job, a.Slots) || c.waiting.mayProbe(w.Now) {
+		if a.Move || !au.isBacklog(w, q, a.Job, a.Slots) || au.waiting.mayProbe(w.Now) {
 			others = append(others, a)
 			continue
 		}
 		why := whyQueued(w, q, a.Job).String()
-		c.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) {
+		au.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) {
 			v.RetryAt = until
 			v.Why = why
 		})
@@ -174,17 +176,70 @@ func whyQueued(w *world.World, q *world.Queue, job string) *reason.Reason {
 }
 
 // isBacklog reports whether the slots are batch work that waits only for its turn.
-func (c *Core) isBacklog(w *world.World, q *world.Queue, job string, slots []int) bool {
-	j := c.index.Jobs[job]
+func (au *Auctioneer) isBacklog(w *world.World, q *world.Queue, job string, slots []int) bool {
+	j := au.index.Jobs[job]
 	return q.Blocks(job) && world.ClassOf(&j.Spec) == world.ClassBatch && w.LacksOnlyCapacity(j, j.Slot(slots[0]))
 }
 
 // putOff calls delay with the vacancy of each slot and the time of its next try. A seat ends that wait.
-func (c *Core) putOff(job string, slots []int, now time.Time, delay func(v *world.Vacancy, until time.Time)) {
-	until := now.Add(probeDelay/2 + time.Duration(c.cfg.Random()*float64(probeDelay/2)))
+func (au *Auctioneer) putOff(job string, slots []int, now time.Time, delay func(v *world.Vacancy, until time.Time)) {
+	until := now.Add(probeDelay/2 + time.Duration(au.cfg.Random()*float64(probeDelay/2)))
 	for _, i := range slots {
-		v := c.memoryOf(c.index.Jobs[job].Slot(i)).Vacancy
+		v := au.memoryOf(au.index.Jobs[job].Slot(i)).Vacancy
 		v.WaitsForRoom = true
 		delay(v, until)
 	}
+}
+
+// noteComingRoom rewords why slots of j are unplaced if a node is making room for them, since users then need only wait.
+func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedSlot, now time.Time) {
+	if j == nil || j.Removed || len(unplaced) == 0 {
+		return
+	}
+	w := au.view(now)
+	keepers := keepersOf(w, j, au.waiting.jobs)
+	for _, left := range unplaced {
+		if j.Lifecycle().Global {
+			left = ofOwnNode(left)
+		}
+		k := j.Slot(left.Slot)
+		if why := whyRoomComes(w, left, keepers[left.Slot]); why != nil && w.VacancyOf(k) != nil {
+			v := au.memoryOf(k).Vacancy
+			v.Why = why.String()
+			v.RoomComes = true
+		}
+	}
+}
+
+// keepersOf returns the nodes that keep their capacity for slots of j while other tasks end, by slot number. Jobs names the jobs that have
+// unserved slots. Batch work of the usual priority has none: it is expected to wait.
+func keepersOf(w *world.World, j *record.Job, jobs []string) map[int]api.NodeID {
+	if world.ClassOf(&j.Spec) == world.ClassBatch && j.Spec.Priority <= 0 {
+		return nil
+	}
+
+	keepers := map[int]api.NodeID{}
+	for _, t := range w.QueueForBid(jobs, j.Spec.Name).Waiters {
+		if t.Key.Job == j.Spec.Name && t.Seat.Node != "" && (!t.Seat.Fits || w.HasEndingTasks(t.Seat.Node, j)) {
+			keepers[t.Key.Slot] = t.Seat.Node
+		}
+	}
+	return keepers
+}
+
+// whyRoomComes says which node is making room for an unplaced slot, or returns nil. Keeper is the node that keeps room for it by the
+// table, or "". It does not count if it has refused for more than room.
+func whyRoomComes(w *world.World, left bidding.UnplacedSlot, keeper api.NodeID) *reason.Reason {
+	for _, r := range left.Refusals {
+		switch code := r.Refusal.Code; {
+		case code == bidding.CodePreparing:
+			return reason.New(reason.RoomAfterFetch, w.NameOf(r.Node), r.Refusal.Reason)
+		case r.Node == keeper && code != bidding.CodeNoRoom && code != bidding.CodeRoomKept:
+			keeper = ""
+		}
+	}
+	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // earlier releases keep no room
+		return nil
+	}
+	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(world.ReserveFor.Minutes()))
 }

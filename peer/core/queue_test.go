@@ -29,7 +29,7 @@ func enqueue(f *nodetest.Fleet, name string, cpus api.CPUs, priority int) api.Jo
 	spec.Priority = priority
 
 	f.Now = f.Now.Add(time.Millisecond)
-	nodetest.Create(f.T, f.Core, f.Table, spec, f.Now)
+	nodetest.Create(f.T, f.Core, f.Replica, spec, f.Now)
 	return spec
 }
 
@@ -75,8 +75,8 @@ func TestWaiterThatLeavesCapacityUnusedIsSkipped(t *testing.T) {
 				f.Now = f.Now.Add(time.Second)
 				nodetest.Tick(f.Core, f.Now)
 			}
-			call := bidding.Call{Wire: wire.MaxVersion, Job: next, Incarnation: f.Job("next").Incarnation(), Slots: []int{0}}
-			return len(f.Bid("other", call, core.LocalFacts{}, f.Now).Scores) > 0
+			call := bidding.Call{Wire: wire.MaxVersion, Job: next, Incarnation: f.Table.Job("next").Incarnation(), Slots: []int{0}}
+			return len(f.Bidder.Bid("other", call, core.LocalFacts{}, f.Now).Scores) > 0
 		}
 
 		if bidsAfter(25) {
@@ -93,11 +93,11 @@ func TestRecordedAwardKeepsItsCapacity(t *testing.T) {
 	f := emptyNode(t, 0)
 	enqueue(f, "once", 7000, 0)
 	enqueue(f, "next", 7000, 0)
-	j, node := f.Job("once"), f.Nodes[0].ID
+	j, node := f.Table.Job("once"), f.Nodes[0].ID
 	note := record.Assignment{
 		State: record.Awarded, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: node, Writer: node + ".b1"},
 	}
-	nodetest.Learn(t, f.Core, f.Table, &note, f.Now)
+	nodetest.Learn(t, f.Core, f.Replica, &note, f.Now)
 
 	for after, want := range map[time.Duration]bool{time.Second: true, world.UnusedLimit: false} {
 		if got := f.World(f.Now.Add(after)).Queue([]string{"next"}).Blocks("next"); got != want {

@@ -30,15 +30,15 @@ func addReader(c *nodetest.Primary, volume string) {
 
 // whyReaderWaits returns why the task that reads a copy is not placed.
 func whyReaderWaits(c *nodetest.Primary) string {
-	j := c.Job("backup")
+	j := c.Table.Job("backup")
 	return status.WhyWaits(c.World(c.Now), j, j.Slot(0)).String()
 }
 
 // askedForReader returns which nodes are asked to take that task, and why the others are not.
 func askedForReader(c *nodetest.Primary) (asked []string, not string) {
 	c.T.Helper()
-	j := c.Job("backup")
-	lot, ok := c.BeginAuction(action.Auction{Job: "backup", Incarnation: j.Incarnation(), Slots: []int{0}}, c.Now)
+	j := c.Table.Job("backup")
+	lot, ok := c.Auctioneer.BeginAuction(action.Auction{Job: "backup", Incarnation: j.Incarnation(), Slots: []int{0}}, c.Now)
 	if !ok {
 		c.T.Fatal("there is no auction")
 	}
@@ -81,7 +81,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 	if got := whyReaderWaits(c); !strings.HasPrefix(got, "the copy of volume data is on n2, which has been away since ") {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
-	k := c.Job("backup").Slot(0)
+	k := c.Table.Job("backup").Slot(0)
 	if err := c.World(c.Now).CheckReplicas(k); err == nil {
 		t.Error("the home of the volume would start the task")
 	}
@@ -90,22 +90,22 @@ func TestReaderWaitsForACopy(t *testing.T) {
 // TestReadersEnd has a node take over with copies that its tasks read.
 func TestReadersEnd(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "3", nil)
-	own, _ := c.Table.Get("v/data/engineofn1")
+	own, _ := c.Replica.Get("v/data/engineofn1")
 	own.Value, own.Stamp.Minor, own.Stamp.Writer = []byte(`{"node":"`+string(nodetest.ID("n1"))+
 		`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
 	c.Take(own)
 	addReader(c, "data")
-	job, _ := c.Table.Get(record.JobKey("backup"))
-	v := &nodetest.VolumeNode{Node: c.Node, JobRecord: job, Key: c.Job("backup").Slot(0)}
+	job, _ := c.Replica.Get(record.JobKey("backup"))
+	v := &nodetest.VolumeNode{Node: c.Node, JobRecord: job, Key: c.Table.Job("backup").Slot(0)}
 	v.Award(1)
 	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.Now,
 		Labels: runtime.Labels{Job: "backup", Incarnation: v.Key.Incarnation, Epoch: 1, Node: nodetest.ID("n1")}}}
-	c.SetContainers([]action.Container{held}, nil, c.Now)
-	if got := c.EndReaders([]string{"other"}, c.Now); len(got) != 0 {
+	c.Machine.SetContainers([]action.Container{held}, nil, c.Now)
+	if got := c.Tasks.EndReaders([]string{"other"}, c.Now); len(got) != 0 {
 		t.Errorf("%v ends for a volume that it does not read", got)
 	}
-	got := c.EndReaders([]string{"data"}, c.Now)
-	if a := c.Slot(v.Key); len(got) != 1 || got[0].ID != "r" || a.State != api.Failed ||
+	got := c.Tasks.EndReaders([]string{"data"}, c.Now)
+	if a := c.Table.Slot(v.Key); len(got) != 1 || got[0].ID != "r" || a.State != api.Failed ||
 		a.Reason != "node a has begun to use its copy of volume data, so nobody can read that any more" {
 		t.Errorf("%d tasks end, want 1; its record says %s: %s", len(got), a.State, a.Reason)
 	}

@@ -54,9 +54,9 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		table := gossip.NewTable(record.Rules())
 		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a",
 			Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now,
-			Cluster: besideOld{nodetest.Cluster{Table: table, Others: &tt.others}}, Log: testkit.Quiet()})
-		c.SetContainers(nil, nil, now)
-		c.Apply(now, table.Load(now, tt.table...).Changed, nil)
+			Cluster: besideOld{nodetest.Cluster{Replica: table, Others: &tt.others}}, Log: testkit.Quiet()})
+		c.Machine.SetContainers(nil, nil, now)
+		c.Table.Apply(now, table.Load(now, tt.table...).Changed, nil)
 		if ready := c.Wake(now); ready != tt.ready {
 			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.World(now).NotReady.String())
 		}

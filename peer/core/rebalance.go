@@ -20,39 +20,39 @@ const RebalanceWait = spreadTime
 
 // AskToMove notes that a user wants the attempt with that epoch at slot k moved to the node to. If this node coordinates the job, the
 // plan auctions the slot. Why is the reason for that auction.
-func (c *Core) AskToMove(k record.SlotKey, epoch uint64, to api.NodeID, why string, now time.Time) {
-	if j := c.index.Jobs[k.Job]; j.Wants(k.Slot) && j.Incarnation() == k.Incarnation {
-		c.memoryOf(k).Rebalancing = world.Rebalancing{Epoch: epoch, To: to, Why: why, Until: now.Add(RebalanceWait)}
+func (au *Auctioneer) AskToMove(k record.SlotKey, epoch uint64, to api.NodeID, why string, now time.Time) {
+	if j := au.index.Jobs[k.Job]; j.Wants(k.Slot) && j.Incarnation() == k.Incarnation {
+		au.memoryOf(k).Rebalancing = world.Rebalancing{Epoch: epoch, To: to, Why: why, Until: now.Add(RebalanceWait)}
 	}
 }
 
-// MoveAnswer reports whether the request of [Core.AskToMove] is over, and if so why the slot has not moved. The refusal is "" if the
+// MoveAnswer reports whether the request of [Auctioneer.AskToMove] is over, and if so why the slot has not moved. The refusal is "" if the
 // slot has got a later attempt than that epoch.
-func (c *Core) MoveAnswer(k record.SlotKey, epoch uint64, now time.Time) (over bool, refusal string) {
+func (au *Auctioneer) MoveAnswer(k record.SlotKey, epoch uint64, now time.Time) (over bool, refusal string) {
 	var r world.Rebalancing
-	if m := c.memory[k]; m != nil {
+	if m := au.memory[k]; m != nil {
 		r = m.Rebalancing
 	}
-	a := c.index.Slot(k)
+	a := au.index.Slot(k)
 	switch {
 	case a != nil && a.Epoch() > epoch:
 		return true, ""
 	case r.Epoch == epoch && r.Until.IsZero():
 		return true, r.Refusal
-	case c.auctions[k.Job], now.Before(r.Until):
+	case au.auctions[k.Job], now.Before(r.Until):
 		return false, ""
 	}
-	return true, cmp.Or(r.Refusal, reason.New(reason.MoveNotBegun, c.cfg.Name).String())
+	return true, cmp.Or(r.Refusal, reason.New(reason.MoveNotBegun, au.cfg.Name).String())
 }
 
 // MoveLot returns the lot of a dry auction which asks whether the node that m names would take the task. The table does not say all
 // that makes a node refuse. It returns false if the job or the node has gone.
-func (c *Core) MoveLot(m rebalance.Move, now time.Time) (bidding.Lot, bool) {
-	j := c.index.Jobs[m.Key.Job]
+func (au *Auctioneer) MoveLot(m rebalance.Move, now time.Time) (bidding.Lot, bool) {
+	j := au.index.Jobs[m.Key.Job]
 	if !j.Wants(m.Key.Slot) {
 		return bidding.Lot{}, false
 	}
-	lot, some := c.dryLot(j, m.Key.Slot, "rebalance", now, func(n *world.Node) bool { return n.ID == m.To })
+	lot, some := au.dryLot(j, m.Key.Slot, "rebalance", now, func(n *world.Node) bool { return n.ID == m.To })
 	lot.Call.MayPreempt = false
 	return lot, some
 }
@@ -69,8 +69,8 @@ func onlyChosen(w *world.World, a action.Auction, all []bidding.Candidate) {
 
 // endRebalancing notes the result of the auction a, which a rebalance has asked for. The task is well where it is, so the auction is held
 // again only if the node has refused for a moment, and the request lasts until then.
-func (c *Core) endRebalancing(a action.Auction, result bidding.Result, now time.Time) {
-	m := c.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: a.Slots[0]})
+func (au *Auctioneer) endRebalancing(a action.Auction, result bidding.Result, now time.Time) {
+	m := au.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: a.Slots[0]})
 	until := m.Rebalancing.Until
 	m.Rebalancing.Until, m.Rebalancing.Refusal = time.Time{}, ""
 	for _, left := range result.Unplaced {
@@ -94,8 +94,8 @@ type emptyNodes struct {
 }
 
 // noteEmpty notes since when nodes have been empty.
-func (c *Core) noteEmpty(w *world.World) {
-	if w.Now.Sub(c.empty.checkedAt) >= emptyCheck {
-		c.empty = emptyNodes{rebalance.EmptySince(w, c.empty.since), w.Now}
+func (au *Auctioneer) noteEmpty(w *world.World) {
+	if w.Now.Sub(au.empty.checkedAt) >= emptyCheck {
+		au.empty = emptyNodes{rebalance.EmptySince(w, au.empty.since), w.Now}
 	}
 }

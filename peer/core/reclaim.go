@@ -37,9 +37,9 @@ type reclaims struct {
 
 // yieldToStarted gives up the displaced tasks whose replacements have started. It is called after a boot: no agent has looked after
 // these tasks, and the replacements have served.
-func (c *Core) yieldToStarted(now time.Time) {
-	maps.DeleteFunc(c.index.Displaced, func(k record.SlotKey, _ *record.Assignment) bool {
-		other := c.index.Slot(k)
+func (t *Tasks) yieldToStarted(now time.Time) {
+	maps.DeleteFunc(t.index.Displaced, func(k record.SlotKey, _ *record.Assignment) bool {
+		other := t.index.Slot(k)
 		return other == nil || !other.StartedAt.IsZero() && !isNewSpare(other, now)
 	})
 }
@@ -51,26 +51,26 @@ func isNewSpare(a *record.Assignment, now time.Time) bool {
 }
 
 // recallDisplaced finds the tasks that new spares displaced while the previous boot was stopping. Only their containers are left to go by.
-func (c *Core) recallDisplaced(now time.Time) {
-	for i := range c.listing.Containers {
-		container := &c.listing.Containers[i]
+func (t *Tasks) recallDisplaced(now time.Time) {
+	for i := range t.machine.listing.Containers {
+		container := &t.machine.listing.Containers[i]
 		k := container.Key()
-		other := c.index.Slot(k)
-		if container.State != runtime.Running || c.index.Displaced[k] != nil || !isNewSpare(other, now) || other.Owner() == c.cfg.ID {
+		other := t.index.Slot(k)
+		if container.State != runtime.Running || t.index.Displaced[k] != nil || !isNewSpare(other, now) || other.Owner() == t.cfg.ID {
 			continue
 		}
 
-		mine := c.attemptOf(container)
+		mine := t.attemptOf(container)
 		mine.Health = container.Health
 		if mine.Good() {
-			c.index.Displaced[k] = mine
+			t.index.Displaced[k] = mine
 		}
 	}
 }
 
 // reclaim decides once about each attempt of this node that another node's record has displaced (l.Displaced), and writes a record with a
 // higher epoch for each whose task is to stay. It puts the new records into l, too.
-func (c *Core) reclaim(w *world.World, l *reconcile.State) {
+func (t *Tasks) reclaim(w *world.World, l *reconcile.State) {
 	sidecar := func(k record.SlotKey) int { // a sidecar stays only if its network owner does, so owners come first
 		if j := l.Jobs[k.Job]; j != nil && j.Spec.NetworkOf() != "" {
 			return 1
@@ -84,16 +84,16 @@ func (c *Core) reclaim(w *world.World, l *reconcile.State) {
 			continue // and nothing is stopped meanwhile
 		}
 		mine, other := l.Displaced[k], l.Slots[k]
-		delete(c.index.Displaced, k)
-		if other == nil || !l.Outlasts(mine, other) || !c.faults.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
+		delete(t.index.Displaced, k)
+		if other == nil || !l.Outlasts(mine, other) || !t.faults.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
 			continue
 		}
-		if !c.countReclaim(w, other) {
+		if !t.countReclaim(w, other) {
 			continue
 		}
 
 		a := *mine
-		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
+		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(t.cfg.ID), Minor: 1, Writer: string(t.writer)}
 		a.Since = mine.OwnedSince()
 		a.ReusedContainer = mine.ContainerID
 		a.AcceptedAt = l.Now
@@ -102,19 +102,19 @@ func (c *Core) reclaim(w *world.World, l *reconcile.State) {
 		a.SetAuctionReason(reason.New(reason.RanAllAlong, w.NameOf(other.Owner())))
 		a.SetReason(nil)
 		a.WinReason = ""
-		c.put(a.Record, l.Now)
-		l.Slots[k], w.Surpluses = c.index.Slot(k), nil
+		t.table.put(a.Record, l.Now)
+		l.Slots[k], w.Surpluses = t.index.Slot(k), nil
 	}
 }
 
 // countReclaim reports whether this node may reclaim a slot once more from the attempt other, and counts that. Spares do not count: each
 // takes a new silence, and those are damped.
-func (c *Core) countReclaim(w *world.World, other *record.Assignment) bool {
+func (t *Tasks) countReclaim(w *world.World, other *record.Assignment) bool {
 	if other.AuctionKind == reason.KindSpare {
 		return !w.Bug.YieldsToSpares()
 	}
 
-	m := c.stateOf(other.Key)
+	m := t.stateOf(other.Key)
 	if w.Now.Sub(m.reclaims.at) >= reclaimPause || w.Node(other.Owner()).Since.After(m.reclaims.at) {
 		m.reclaims.count = 0
 	}

@@ -30,8 +30,8 @@ func newHealing(t *testing.T) *healing {
 	here, there := nodetest.ID("n1"), nodetest.ID("n2")
 	h := &healing{Node: &nodetest.Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, spec: api.NewJob(), before: func() {}}
 	var all []members.Member
-	h.Core, h.Table, _ = nodetest.NewCoreOf(t, here, h.Now, &all)
-	tags := h.Tags()
+	h.Core, h.Replica, _ = nodetest.NewCoreOf(t, here, h.Now, &all)
+	tags := h.Publisher.Tags()
 	tags["synced"] = "yes"
 	all = []members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: tags}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}}
 	h.spec.Name, h.spec.Driver = "app", "fake"
@@ -44,8 +44,8 @@ func newHealing(t *testing.T) *healing {
 // heal lets the node hear of the replacement, and reports whether it takes the slot again.
 func (h *healing) heal() bool {
 	h.T.Helper()
-	nodetest.Put(h.T, h.Core, h.Table, change.Replace(h.spec, api.WriteOptions{}), h.Now)
-	j := h.Job("app")
+	nodetest.Put(h.T, h.Core, h.Replica, change.Replace(h.spec, api.WriteOptions{}), h.Now)
+	j := h.Table.Job("app")
 	for _, a := range []*record.Assignment{&h.mine, &h.other} {
 		a.Key = j.Slot(0)
 		if a.Hash == "" {
@@ -53,8 +53,8 @@ func (h *healing) heal() bool {
 		}
 	}
 	h.held.Labels = runtime.Labels{Job: "app", Incarnation: j.Incarnation(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
-	h.SetContainers([]action.Container{h.held}, nil, h.Now)
-	nodetest.Learn(h.T, h.Core, h.Table, &h.mine, h.Now)
+	h.Machine.SetContainers([]action.Container{h.held}, nil, h.Now)
+	nodetest.Learn(h.T, h.Core, h.Replica, &h.mine, h.Now)
 	h.before()
 	return h.displace()
 }
@@ -62,14 +62,14 @@ func (h *healing) heal() bool {
 // displace tells the node of h.other, and reports whether it takes the slot again. Then it must leave its task alone.
 func (h *healing) displace() bool {
 	h.T.Helper()
-	nodetest.Learn(h.T, h.Core, h.Table, &h.other, h.Now)
+	nodetest.Learn(h.T, h.Core, h.Replica, &h.other, h.Now)
 	var actions []action.Action
 	for range 2 {
 		h.Now = h.Now.Add(2 * time.Second)
 		actions = append(actions, nodetest.Tick(h.Core, h.Now)...)
-		h.Apply(h.Now, h.Table.Load(h.Now, h.Outbox()...).Changed, nil)
+		h.Table.Apply(h.Now, h.Replica.Load(h.Now, h.Table.Outbox()...).Changed, nil)
 	}
-	a := h.Slot(h.mine.Key)
+	a := h.Table.Slot(h.mine.Key)
 	if a.Owner() != h.mine.Owner() {
 		return false
 	}
@@ -88,11 +88,11 @@ func (h *healing) displace() bool {
 func TestOlderAttemptStays(t *testing.T) {
 	amend := func(h *healing, change core.Amendment) {
 		h.before = func() {
-			m, _, err := h.Amend(change, h.Now)
+			m, _, err := h.Membership.Amend(change, h.Now)
 			if err != nil {
 				h.T.Fatal(err)
 			}
-			nodetest.Learn(h.T, h.Core, h.Table, m, h.Now)
+			nodetest.Learn(h.T, h.Core, h.Replica, m, h.Now)
 		}
 	}
 	for _, tt := range []struct {
@@ -107,8 +107,8 @@ func TestOlderAttemptStays(t *testing.T) {
 		{"a batch task", func(h *healing) { h.spec.Type, h.spec.Restart.Policy = api.BatchJob, "on-failure" }, true},
 		{"a job that stops first", func(h *healing) { h.spec.Update.Order = api.StopFirst }, true},
 		{"the replacement is in the form before", func(h *healing) {
-			nodetest.Create(h.T, h.Core, h.Table, h.spec, h.Now)
-			h.other.Hash, h.spec.Command = h.Job("app").Hash, []string{"new"}
+			nodetest.Create(h.T, h.Core, h.Replica, h.spec, h.Now)
+			h.other.Hash, h.spec.Command = h.Table.Job("app").Hash, []string{"new"}
 		}, true},
 		{"a cordoned node", func(h *healing) { amend(h, core.Cordon()) }, true},
 		{"a directory on the network", func(h *healing) {
@@ -127,7 +127,7 @@ func TestOlderAttemptStays(t *testing.T) {
 		{"an earlier form", func(h *healing) { h.mine.Hash = "earlier" }, false},
 		{"an update that the node has yet to hear of", func(h *healing) { h.other.Hash = "later" }, false},
 		{"a stopped job", func(h *healing) {
-			h.before = func() { nodetest.Put(h.T, h.Core, h.Table, change.Stop("app", api.WriteOptions{}), h.Now) }
+			h.before = func() { nodetest.Put(h.T, h.Core, h.Replica, change.Stop("app", api.WriteOptions{}), h.Now) }
 		}, false},
 		{"not healthy yet", func(h *healing) { h.mine.Health = runtime.HealthStarting }, false},
 		{"not healthy any more", func(h *healing) { h.mine.Health, h.held.Health = runtime.Healthy, runtime.Unhealthy }, false},

@@ -19,8 +19,8 @@ import (
 const relayGrace = bootGrace
 
 // awaitRelays keeps absent members from counting as dead while their relays restart. The views are otherwise complete.
-func (c *Core) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
-	if c.faults.Bug.IgnoresRelayRestart() {
+func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
+	if p.faults.Bug.IgnoresRelayRestart() {
 		return
 	}
 	for _, n := range nodes {

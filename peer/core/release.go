@@ -1,13 +1,11 @@
 package core
 
 import (
-	"time"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -22,12 +20,12 @@ import (
 const maxRelays = 3
 
 // releases returns a release request for each slot of an auction that some node would take once its present task has stopped.
-func (c *Core) releases(a action.Auction, result bidding.Result) (out []action.Release) {
+func (au *Auctioneer) releases(a action.Auction, result bidding.Result) (out []action.Release) {
 	for _, left := range result.Unplaced {
 		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: left.Slot}
-		old, j := c.index.Slot(k), c.index.Jobs[a.Job]
+		old, j := au.index.Slot(k), au.index.Jobs[a.Job]
 		if left.Refused(bidding.CodeAfterStop) && old != nil && j != nil && old.State.Live() {
-			out = append(out, action.Release{Key: k, Epoch: old.Epoch(), Owner: old.Owner(), Job: j.Stamp, Via: c.relays(old.Owner())})
+			out = append(out, action.Release{Key: k, Epoch: old.Epoch(), Owner: old.Owner(), Job: j.Stamp, Via: au.relays(old.Owner())})
 		}
 	}
 	return out
@@ -35,42 +33,26 @@ func (c *Core) releases(a action.Auction, result bidding.Result) (out []action.R
 
 // askRelease asks the owner of a slot to stop its task and release the slot. If the owner does not respond, other nodes relay the
 // request.
-func (f *nodeFlow) askRelease(r action.Release) {
+func (au *Auctioneer) askRelease(f *flow.Flow, r action.Release) {
 	err := f.Do(effect.AskRelease{Node: r.Owner, Release: r})
 	for i := 0; err != nil && i < len(r.Via); i++ {
 		err = f.Do(effect.AskRelease{Node: r.Via[i], Release: r})
 	}
 	if err != nil {
-		f.core.log.WithError(err).WithField("task", r.Key.String()).Debug("the owner of a slot could not be asked to release it")
+		au.log.WithError(err).WithField("task", r.Key.String()).Debug("the owner of a slot could not be asked to release it")
 	}
 }
 
 // relays picks at random up to maxRelays live nodes that could relay a request to the node to.
-func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
-	for _, m := range c.Alive() {
-		if id := api.NodeID(m); id != to && id != c.cfg.ID && c.cfg.Cluster.Synced(id) {
+func (au *Auctioneer) relays(to api.NodeID) (out []api.NodeID) {
+	for _, m := range au.peers.Alive() {
+		if id := api.NodeID(m); id != to && id != au.cfg.ID && au.cfg.Cluster.Synced(id) {
 			out = append(out, id)
 		}
 	}
 	for i := range out {
-		j := i + int(c.cfg.Random()*float64(len(out)-i))
+		j := i + int(au.cfg.Random()*float64(len(out)-i))
 		out[i], out[j] = out[j], out[i]
 	}
 	return out[:min(maxRelays, len(out))]
-}
-
-// Release handles a coordinator's request to release a slot: it marks this node's attempt as stopping, and the next tick stops the task.
-// It ignores the request unless that names the present live attempt, and the coordinator's record of the job is at least as new as this
-// node's.
-func (c *Core) Release(r action.Release, now time.Time) {
-	a, j := c.index.Slot(r.Key), c.index.Jobs[r.Key.Job]
-	if c.ownsAttempt(a, r.Epoch) && a.State.Live() && j != nil && j.Stamp.Compare(r.Job) <= 0 {
-		c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
-			if !j.Lifecycle().Batch {
-				a.Replaces = a.LastGood()
-			}
-			a.State = api.Stopping
-			a.SetReason(reason.FromText("let go, to be placed anew"))
-		})
-	}
 }

@@ -13,14 +13,14 @@ import (
 
 // noteStarting records that an attempt is being started, unless the record is further by now. It also forgets an earlier request to stop
 // the attempt's container, which is about to run again.
-func (c *Core) noteStarting(s action.Start, now time.Time) {
-	delete(c.stopAsked, c.containerIn(s.Key, s.Epoch))
-	c.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
+func (t *Tasks) noteStarting(s action.Start, now time.Time) {
+	delete(t.stopAsked, t.machine.containerIn(s.Key, s.Epoch))
+	t.table.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		if s.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != s.Restarts) { // else it was counted before
-			a.NoteCrash(now, c.listedContainer(a.ContainerID))
+			a.NoteCrash(now, t.machine.listedContainer(a.ContainerID))
 		}
-		if s.Restarts > a.Restarts && c.cfg.Restarted != nil {
-			c.cfg.Restarted(s.Key.Job)
+		if s.Restarts > a.Restarts && t.cfg.Restarted != nil {
+			t.cfg.Restarted(s.Key.Job)
 		}
 		if s.Restarts > 0 || a.State == api.Accepted {
 			markStarting(a, s)
@@ -44,22 +44,22 @@ func markStarting(a *record.Assignment, s action.Start) {
 }
 
 // report writes what this node has observed of one of its attempts to the slot's record, and counts a failure against the job.
-func (c *Core) report(r action.Report, now time.Time) {
-	c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
+func (t *Tasks) report(r action.Report, now time.Time) {
+	t.table.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
 		// These depend on the record as it was before the report.
 		steady := a.SteadyAt(now)
 		crashed := r.Failed || !r.Ended.IsZero() && !a.RestartPending()
 		if replacesReason(r, a) {
 			a.SetReason(reason.Stored(r.Reason, r.Kind))
 		}
-		if r.State == api.Stopping && c.index.AwaitsPreStart(r.Key.Job) {
+		if r.State == api.Stopping && t.index.AwaitsPreStart(r.Key.Job) {
 			a.Replaces = a.LastGood() // the next version is an update, which can be rolled back
 		}
 
 		a.State = r.State
 		if r.Container != nil {
-			c.noteContainer(a, r.Container, now)
-			c.volumes.RecordAnonymous(a, r.Container, now)
+			t.noteContainer(a, r.Container, now)
+			t.volumes.RecordAnonymous(a, r.Container, now)
 		}
 		noteEnd(a, r, crashed, now)
 		a.Declined = a.Declined || r.Declined
@@ -70,11 +70,11 @@ func (c *Core) report(r action.Report, now time.Time) {
 		}
 		switch {
 		case r.NoPlatform:
-			c.noteNoPlatform(a, now)
+			t.noteNoPlatform(a, now)
 		case r.Failed:
-			c.countFailure(a, steady, now)
+			t.countFailure(a, steady, now)
 		}
-		c.volumes.SettleData(a, now)
+		t.volumes.SettleData(a, now)
 		if r.State == api.Complete {
 			a.RanEpoch = a.Epoch()
 			a.Stamp.Major = bidding.MaxEpoch // so that it wins over every attempt that still runs
@@ -93,25 +93,25 @@ func replacesReason(r action.Report, a *record.Assignment) bool {
 }
 
 // noteContainer copies into a what the driver says of the attempt's container h.
-func (c *Core) noteContainer(a *record.Assignment, h *runtime.Container, now time.Time) {
+func (t *Tasks) noteContainer(a *record.Assignment, h *runtime.Container, now time.Time) {
 	if h.State == runtime.Running {
 		a.NoteHealth(h, now)
 		a.AdoptEarlier(h)
 		if !h.StartedAt.Equal(a.StartedAt) {
-			delete(c.stopAsked, h.ID) // that was about an earlier run
+			delete(t.stopAsked, h.ID) // that was about an earlier run
 		}
 	}
 	a.ReusedContainer = ""
 	if h.Labels.Epoch != a.Ran() {
 		a.ReusedContainer = h.ID
 	}
-	a.Listens = a.ListensOn(c.index.Jobs[a.Key.Job], h)
+	a.Listens = a.ListensOn(t.index.Jobs[a.Key.Job], h)
 	a.AnonymousVolumes = a.AnonymousVolumesOf(h)
 	a.ContainerID = h.ID
 	a.PID = h.PID
 	a.StartedAt = h.StartedAt
 	a.FinishedAt = h.FinishedAt
-	a.PublishedOn = c.publishedOn(a, h.Labels.Ports)
+	a.PublishedOn = t.publishedOn(a, h.Labels.Ports)
 	if h.State == runtime.Exited {
 		code := h.ExitCode
 		a.ExitCode = &code
@@ -136,12 +136,12 @@ func noteEnd(a *record.Assignment, r action.Report, crashed bool, now time.Time)
 
 // noteNoPlatform remembers that the image of attempt a does not exist for this node's platform. A global job then wants
 // no task here, so the attempt counts as declined, unless it replaces a task of an earlier version.
-func (c *Core) noteNoPlatform(a *record.Assignment, now time.Time) {
-	j := c.index.Jobs[a.Key.Job]
+func (t *Tasks) noteNoPlatform(a *record.Assignment, now time.Time) {
+	j := t.index.Jobs[a.Key.Job]
 	if j == nil {
 		return
 	}
-	c.noteAbsent(j.SpecFor(a).PinnedImage(), now)
+	t.failures.noteAbsent(j.SpecFor(a).PinnedImage(), now)
 	if j.Lifecycle().Global && a.Replaces == "" {
 		a.State = api.Stopped
 		a.Declined = true
@@ -150,66 +150,43 @@ func (c *Core) noteNoPlatform(a *record.Assignment, now time.Time) {
 
 // countFailure counts the failed attempt a in its record and against this node. Steady says that the task had run for long, so that
 // earlier failures no longer count.
-func (c *Core) countFailure(a *record.Assignment, steady bool, now time.Time) {
-	if j := c.index.Jobs[a.Key.Job]; c.cfg.Failed != nil && j != nil && c.hasDriver(j.Spec.Driver) {
-		c.cfg.Failed(j.Spec.Name, j.Spec.Driver)
+func (t *Tasks) countFailure(a *record.Assignment, steady bool, now time.Time) {
+	if j := t.index.Jobs[a.Key.Job]; t.cfg.Failed != nil && j != nil && t.machine.hasDriver(j.Spec.Driver) {
+		t.cfg.Failed(j.Spec.Name, j.Spec.Driver)
 	}
 	if steady {
 		a.Failures = 0
 	}
 	a.Failures++
-	c.blame(a, now)
+	t.failures.blame(a, now)
 }
 
 // adopt writes the record of a slot anew from the labels of its running container, after the table has lost it.
-func (c *Core) adopt(ad action.Adopt, now time.Time) {
-	a := c.attemptOf(&ad.Container)
+func (t *Tasks) adopt(ad action.Adopt, now time.Time) {
+	a := t.attemptOf(&ad.Container)
 	a.SetReason(reason.FromText("found running"))
-	c.log.WithField("task", ad.Container.Labels.Task()).Info("wrote the record of a task from the labels of its container")
-	c.volumes.SettleData(a, now)
-	c.put(a.Record, now)
+	t.log.WithField("task", ad.Container.Labels.Task()).Info("wrote the record of a task from the labels of its container")
+	t.volumes.SettleData(a, now)
+	t.table.put(a.Record, now)
 }
 
 // attemptOf returns the record that the labels of a running container stand for.
-func (c *Core) attemptOf(container *action.Container) *record.Assignment {
+func (t *Tasks) attemptOf(container *action.Container) *record.Assignment {
 	l := container.Labels
 	a := &record.Assignment{
 		State: api.Running, Hash: l.TemplateHash, ContainerID: container.ID, PID: container.PID,
 		AcceptedAt: container.StartedAt, StartedAt: container.StartedAt, Key: container.Key(),
 	}
 	a.Stamp.Major = l.Epoch
-	a.Stamp.Mid = string(c.cfg.ID)
-	a.Stamp.Writer = string(c.cfg.ID) + "." + l.Boot
+	a.Stamp.Mid = string(t.cfg.ID)
+	a.Stamp.Writer = string(t.cfg.ID) + "." + l.Boot
 	return a
-}
-
-// updateSlot applies change to a copy of this node's record of the attempt with that epoch at slot k, and writes the result if it
-// differs. It does nothing if the slot has had another attempt since, or if this one has ended.
-func (c *Core) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
-	old := c.index.Slot(k)
-	if !c.ownsAttempt(old, epoch) || old.State.Final() {
-		return
-	}
-	a := *old
-	change(&a)
-	if old.Preempted() && a.State.Live() {
-		return // a start that was under way does not get the room back
-	}
-	c.settlePorts(old, &a)
-	if a.Good() || a.State == api.Complete {
-		a.Earlier = nil // the old instance is not needed any more, and is stopped
-	}
-	if a == *old {
-		return
-	}
-	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, string(c.writer) // change may have raised the epoch
-	c.put(a.Record, now)
 }
 
 // publishedOn returns the address to which a container has bound those ports that have none in the job; "" is all addresses. It goes by
 // the ports listed in the container's labels, since the agent may have been restarted with another address.
-func (c *Core) publishedOn(a *record.Assignment, listed []api.Port) string {
-	j := c.index.Jobs[a.Key.Job]
+func (t *Tasks) publishedOn(a *record.Assignment, listed []api.Port) string {
+	j := t.index.Jobs[a.Key.Job]
 	if j == nil {
 		return ""
 	}
@@ -222,8 +199,8 @@ func (c *Core) publishedOn(a *record.Assignment, listed []api.Port) string {
 }
 
 // serve records in a slot whose last attempt has ended which old instance on this node still serves it, or that none does.
-func (c *Core) serve(s action.Serve, now time.Time) {
-	old := c.index.Slot(s.Key)
+func (t *Tasks) serve(s action.Serve, now time.Time) {
+	old := t.index.Slot(s.Key)
 	if old == nil || old.Epoch() != s.Epoch || !old.State.Final() {
 		return
 	}
@@ -231,8 +208,8 @@ func (c *Core) serve(s action.Serve, now time.Time) {
 	a.Earlier = nil
 	if h := s.Container; h != nil {
 		a.Earlier = &record.Earlier{
-			Epoch: h.Labels.Epoch, Node: c.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt,
-			Listens: a.ListensOn(c.index.Jobs[a.Key.Job], &h.Container),
+			Epoch: h.Labels.Epoch, Node: t.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt,
+			Listens: a.ListensOn(t.index.Jobs[a.Key.Job], &h.Container),
 		}
 		if h.Health == runtime.Healthy {
 			a.Earlier.HealthyAt = now
@@ -241,15 +218,6 @@ func (c *Core) serve(s action.Serve, now time.Time) {
 		e := *old.Earlier
 		e.StartedAt, a.Earlier = time.Time{}, &e
 	}
-	a.Stamp = c.writer.Next(old.Stamp)
-	c.put(a.Record, now)
-}
-
-// isEarlier reports whether epoch is that of an old instance on this node which, by the record a, serves the slot until the new attempt
-// has proved itself. A may be nil.
-func (c *Core) isEarlier(a *record.Assignment, epoch uint64) bool {
-	if a == nil || a.Earlier == nil {
-		return false
-	}
-	return a.Earlier.Node == c.cfg.ID && a.Earlier.Epoch == epoch && a.Epoch() != epoch
+	a.Stamp = t.writer.Next(old.Stamp)
+	t.table.put(a.Record, now)
 }

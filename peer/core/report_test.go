@@ -19,10 +19,10 @@ import (
 
 // reportApp reports r of the current attempt at app.0. Unlike [nodetest.Watched.Tell], it passes on all of r.
 func reportApp(c *nodetest.Watched, r action.Report) {
-	r.Key = c.Job("app").Slot(0)
-	r.Epoch = c.Slot(r.Key).Epoch()
+	r.Key = c.Table.Job("app").Slot(0)
+	r.Epoch = c.Table.Slot(r.Key).Epoch()
 	c.Report(r, c.Now)
-	c.Take(c.Outbox()...)
+	c.Take(c.Table.Outbox()...)
 }
 
 // restartApp starts app.0 again in place, after a crash with its pause or for another cause.
@@ -30,7 +30,7 @@ func restartApp(c *nodetest.Watched, crashed bool) {
 	if crashed {
 		reportApp(c, action.Report{State: api.Starting, Ended: c.Now, Reason: nodetest.SecretOutput})
 	}
-	a := c.Slot(c.Job("app").Slot(0))
+	a := c.Table.Slot(c.Table.Job("app").Slot(0))
 	c.Starting(action.Start{Key: a.Key, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: nodetest.SecretOutput, Crashed: crashed}, c.Now)
 	c.Runs("")
 }
@@ -108,7 +108,7 @@ func TestAlertOfCrashes(t *testing.T) {
 func TestReportsLeaveCopiesAlone(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "3", nil)
 	key := "v/data/engineofn1"
-	r, ok := c.Table.Get(key)
+	r, ok := c.Replica.Get(key)
 	if !ok {
 		t.Fatal("the node has no record of its volume")
 	}
@@ -116,9 +116,9 @@ func TestReportsLeaveCopiesAlone(t *testing.T) {
 		`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
 	c.Take(r)
 	for _, state := range []api.TaskState{api.Running, api.Stopped} {
-		c.Report(action.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: state, Reason: "late"}, c.Now)
-		c.Take(c.Outbox()...)
-		if now, _ := c.Table.Get(key); now.Stamp != r.Stamp {
+		c.Report(action.Report{Key: c.Table.Job("db").Slot(0), Epoch: 1, State: state, Reason: "late"}, c.Now)
+		c.Take(c.Table.Outbox()...)
+		if now, _ := c.Replica.Get(key); now.Stamp != r.Stamp {
 			t.Errorf("after a report that the task is %s, the copy is %s", state, now.Value)
 		}
 	}
@@ -129,7 +129,7 @@ func TestHealthIsRecorded(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, _, job := nodetest.NewCore(t, now, new([]members.Member))
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}
-	if accepted, refusals := c.Accept("b", award, job, nil, now); len(accepted) != 1 {
+	if accepted, refusals := c.Bidder.Accept("b", award, job, nil, now); len(accepted) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals)
 	}
 	k := record.SlotKey{Job: "web", Incarnation: int64(job.Stamp.Major)}
@@ -156,14 +156,14 @@ func TestHealthIsRecorded(t *testing.T) {
 		{"c3", "", "out of reach", "", "out of reach", -1, 1}, // the node cannot check it
 		{"c3", "", "out of reach", "", "out of reach", -1, 0},
 	} {
-		before := c.Slot(k).Stamp.Minor
+		before := c.Table.Slot(k).Stamp.Minor
 		container.ID, container.Health, container.HealthReport = step.id, step.health, step.report
 		c.Report(action.Report{Key: k, Epoch: 1, State: api.Running, Container: &container}, now.Add(time.Duration(i)*time.Second))
 		var healthy time.Time
 		if step.healthyAt >= 0 {
 			healthy = now.Add(time.Duration(step.healthyAt) * time.Second)
 		}
-		a := c.Slot(k)
+		a := c.Table.Slot(k)
 		if a.Health != step.want || a.HealthReport != step.wantSays ||
 			!a.HealthyAt.Equal(healthy) || int(a.Stamp.Minor-before) != step.writes {
 			t.Errorf("step %d: got %s (%s) since %s after %d writes, want %+v",
@@ -171,7 +171,7 @@ func TestHealthIsRecorded(t *testing.T) {
 		}
 	}
 	c.Starting(action.Start{Key: k, Epoch: 1, Restarts: 1}, now)
-	if a := c.Slot(k); a.Health != "" || !a.HealthyAt.IsZero() {
+	if a := c.Table.Slot(k); a.Health != "" || !a.HealthyAt.IsZero() {
 		t.Errorf("while it starts again, it is %s since %s, want no health", a.Health, a.HealthyAt)
 	}
 }
@@ -197,16 +197,16 @@ func TestRecordSaysWhereATaskListens(t *testing.T) {
 	} {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		s := nodetest.NewServiceNode(t, time.Now())
-		j := s.Job("web")
+		j := s.Table.Job("web")
 		s.Runs(j, "a", func(a *record.Assignment) { a.ContainerID, a.PID, a.Listens, a.StartedAt = "c2", 5, "7", now })
 		h := action.Container{Driver: "fake", Container: runtime.Container{
 			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
 		}}
 		tt.change(&h.Container)
-		s.SetContainers([]action.Container{h}, nil, now)
-		before := s.Slot(j.Slot(0)).Stamp
+		s.Machine.SetContainers([]action.Container{h}, nil, now)
+		before := s.Table.Slot(j.Slot(0)).Stamp
 		nodetest.Tick(s.Core, s.Now)
-		a := s.Slot(j.Slot(0))
+		a := s.Table.Slot(j.Slot(0))
 		got := len(s.Service("web").Ports)
 		if a.Stamp == before {
 			got = -1

@@ -20,57 +20,57 @@ const roomPause = 5 * time.Second
 // spreadTime is how long a record may take to reach all nodes, with a comparison of tables or two.
 const spreadTime = 5 * time.Second
 
-// EndAuction notes the result of an auction that [Core.BeginAuction] began, and sets when to try again for slots that it did not place.
+// EndAuction notes the result of an auction that [Auctioneer.BeginAuction] began, and sets when to try again for slots that it did not place.
 // ID is that of the lot. It returns a flow that asks owners to release slots whose tasks have to stop before they move, or nil if there
 // are none.
-func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *flow.Flow {
-	releases := c.releases(a, result)
-	delete(index.Own(c.index.Owned, &c.auctions), a.Job)
-	j := c.index.Jobs[a.Job]
+func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *flow.Flow {
+	releases := au.releases(a, result)
+	delete(index.Own(au.index.Owned, &au.auctions), a.Job)
+	j := au.index.Jobs[a.Job]
 	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
 	silent := map[int]bool{}
 	for _, u := range result.Unanswered {
-		m := c.memoryOf(slot(u.Slot))
+		m := au.memoryOf(slot(u.Slot))
 		m.Unanswered, silent[u.Slot] = max(m.Unanswered, u.Epoch), true
 	}
 	for _, placed := range result.Placed { // the node that accepted may have failed since, and its record with it
-		if a := c.index.Slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
-			m := c.memoryOf(slot(placed.Slot))
+		if a := au.index.Slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
+			m := au.memoryOf(slot(placed.Slot))
 			m.Unanswered = max(m.Unanswered, placed.Epoch)
 		}
 	}
 	switch {
 	case a.To != "":
-		c.endRebalancing(a, result, now)
+		au.endRebalancing(a, result, now)
 		return nil
 	case a.Spare:
-		c.pauseSpares(a, now)
+		au.pauseSpares(a, now)
 		return nil
 	}
 	for _, left := range result.Unplaced {
 		if j.Lifecycle().Global {
 			left = ofOwnNode(left)
 		}
-		m := c.memoryOf(slot(left.Slot))
+		m := au.memoryOf(slot(left.Slot))
 		if a.Move {
-			c.noteStay(slot(left.Slot), m, left, now)
+			au.noteStay(slot(left.Slot), m, left, now)
 		} else if m.Vacancy != nil { // nil if the slot is served by now
 			mayHave := silent[left.Slot] && j != nil && j.Spec.Frozen() || left.Refused(bidding.CodeRival)
-			scheduleRetry(m.Vacancy, left, id, mayHave, c.cfg.Random(), now)
-			if c.cfg.Retried != nil {
-				c.cfg.Retried(a.Job)
+			scheduleRetry(m.Vacancy, left, id, mayHave, au.cfg.Random(), now)
+			if au.cfg.Retried != nil {
+				au.cfg.Retried(a.Job)
 			}
 		}
 	}
-	c.noteComingRoom(j, result.Unplaced, now)
+	au.noteComingRoom(j, result.Unplaced, now)
 	if len(releases) == 0 {
 		return nil
 	}
-	return c.flow(func(f *nodeFlow) {
+	return au.flows.add(func(f *flow.Flow) {
 		for _, r := range releases {
-			f.askRelease(r)
+			au.askRelease(f, r)
 		}
-	}).Flow
+	})
 }
 
 // sparePause is the least time between two auctions of a spare for one slot.
@@ -78,9 +78,9 @@ const sparePause = 2 * time.Second
 
 // pauseSpares puts off the next spares for the slots of an auction. One that found no node is no failed move, and waits in no queue: Serf's
 // verdict is only seconds away.
-func (c *Core) pauseSpares(a action.Auction, now time.Time) {
+func (au *Auctioneer) pauseSpares(a action.Auction, now time.Time) {
 	for _, i := range a.Slots {
-		c.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}).SpareAt = now.Add(sparePause)
+		au.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}).SpareAt = now.Add(sparePause)
 	}
 }
 
@@ -160,9 +160,9 @@ const stayPause = time.Minute
 
 // noteStay notes in m that an auction could not move slot k from its node, and puts off the next try. If a node will take the slot once
 // it has fetched the image, or once the old instance has stopped, that does not count as a failed move.
-func (c *Core) noteStay(k record.SlotKey, m *world.Memory, left bidding.UnplacedSlot, now time.Time) {
-	m.MoveAt = now.Add(bidding.Backoff(3, c.cfg.Random()))
-	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
+func (au *Auctioneer) noteStay(k record.SlotKey, m *world.Memory, left bidding.UnplacedSlot, now time.Time) {
+	m.MoveAt = now.Add(bidding.Backoff(3, au.cfg.Random()))
+	a, j := au.index.Slot(k), au.index.Jobs[k.Job]
 	if a == nil || j == nil {
 		return
 	}
@@ -173,30 +173,30 @@ func (c *Core) noteStay(k record.SlotKey, m *world.Memory, left bidding.Unplaced
 	if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }); i >= 0 {
 		r := left.Refusals[i]
 		m.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
-		s.Soon = c.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
+		s.Soon = au.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
 		m.Stay = s
 	} else if a.State.Live() && !left.Refused(bidding.CodeAfterStop) {
-		s.Why = reason.Join(left.Why, whyNotPreempting(c.view(now), j, a).String())
+		s.Why = reason.Join(left.Why, whyNotPreempting(au.view(now), j, a).String())
 		s.Tries = 1
 		if m.Stay.Epoch == s.Epoch && m.Stay.Hash == s.Hash {
 			s.Tries += m.Stay.Tries
 		}
-		m.Stay, m.MoveAt = s, now.Add(min(stayPause, bidding.Backoff(2+s.Tries, c.cfg.Random())))
+		m.Stay, m.MoveAt = s, now.Add(min(stayPause, bidding.Backoff(2+s.Tries, au.cfg.Random())))
 	}
 }
 
 // noteRoom ends the backoff of unplaced or unmoved slots that a node may take now, since it has more room or has changed otherwise. It
 // also has unserved slots tried again soon if some node still has room, since the last auction may have come too early. A job that the
 // queue blocks is not woken: [noteSeat] does that when its turn comes.
-func (c *Core) noteRoom(w *world.World, q *world.Queue) {
+func (au *Auctioneer) noteRoom(w *world.World, q *world.Queue) {
 	if w.Bug.IgnoresFreedRoom() {
 		return
 	}
 
-	better := c.noteOffers(w)
+	better := au.noteOffers(w)
 	fits := map[string]bool{} // by job, or by slot
-	for k, m := range c.memory {
-		v, j := m.Vacancy, c.index.Jobs[k.Job]
+	for k, m := range au.memory {
+		v, j := m.Vacancy, au.index.Jobs[k.Job]
 		waits := v != nil && w.Now.Before(v.RetryAt)
 		if j == nil || !waits && !w.Now.Before(m.MoveAt) {
 			continue
@@ -207,7 +207,7 @@ func (c *Core) noteRoom(w *world.World, q *world.Queue) {
 			continue
 		}
 		if mayTakeNow(w, better, j, k) {
-			c.wake(k, isBlocked, w.Now)
+			au.wake(k, isBlocked, w.Now)
 			continue
 		}
 		if !waits || isBlocked || v.RoomAt.IsZero() || w.Now.Before(v.RoomAt) {
@@ -222,7 +222,7 @@ func (c *Core) noteRoom(w *world.World, q *world.Queue) {
 			fits[of] = w.AnyHasRoom(j, k)
 		}
 		if fits[of] {
-			c.memoryOf(k).Vacancy.RetryAt = w.Now
+			au.memoryOf(k).Vacancy.RetryAt = w.Now
 		}
 	}
 }
@@ -239,8 +239,8 @@ func mayTakeNow(w *world.World, better map[*world.Node]world.OfferChange, j *rec
 }
 
 // wake ends the pauses of slot k. If the queue blocks it, it goes on waiting, but now only for its turn.
-func (c *Core) wake(k record.SlotKey, isBlocked bool, now time.Time) {
-	m := c.memoryOf(k)
+func (au *Auctioneer) wake(k record.SlotKey, isBlocked bool, now time.Time) {
+	m := au.memoryOf(k)
 	m.MoveAt = now
 	switch {
 	case isBlocked:
@@ -251,10 +251,10 @@ func (c *Core) wake(k record.SlotKey, isBlocked bool, now time.Time) {
 }
 
 // noteOffers remembers what each node offers, and returns the nodes that may take more than at the last tick.
-func (c *Core) noteOffers(w *world.World) map[*world.Node]world.OfferChange {
+func (au *Auctioneer) noteOffers(w *world.World) map[*world.Node]world.OfferChange {
 	better := map[*world.Node]world.OfferChange{}
 	for id, n := range w.Nodes {
-		known := c.contact(id)
+		known := au.peers.contact(id)
 		if !n.Alive {
 			known.Offer = nil
 			continue

@@ -1,12 +1,10 @@
 package core
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
@@ -30,6 +28,16 @@ const (
 	stepInRanks = 4
 )
 
+// A runTimer begins the runs of scheduled jobs. It owns the wait after which this node steps in for a higher rank.
+type runTimer struct {
+	*basis
+	table *Table
+	phase *Phase
+	clock *Clock
+
+	due map[record.SlotKey]dueFor // by the first slot of a job
+}
+
 // dueFor says since when this node has seen that a scheduled run is due, and for which version of the job.
 type dueFor struct {
 	etag  string
@@ -38,13 +46,13 @@ type dueFor struct {
 
 // dueRuns returns the actions that begin or skip the scheduled runs which are due and up to this node, or that reset their timers. Of
 // several missed runs, only the last is made.
-func (c *Core) dueRuns(w *world.World) (out []action.Action) {
+func (r *runTimer) dueRuns(w *world.World) (out []action.Action) {
 	for _, j := range w.Jobs {
 		if !w.IsDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.Usable() {
 			continue
 		}
 		goes, known := w.StillRuns(j)
-		if !known || !c.beginsRuns(w, j) {
+		if !known || !r.beginsRuns(w, j) {
 			continue
 		}
 		if record.InFuture(j.LastRun(), w.Now) {
@@ -61,30 +69,31 @@ func (c *Core) dueRuns(w *world.World) (out []action.Action) {
 // beginsRuns reports whether it is up to this node to begin the due run of the scheduled job j. The coordinator does so at once. It may
 // have a wrong clock, so the next ranks step in after a while. They need a majority for their own clocks, or two nodes would undo each
 // other's timers.
-func (c *Core) beginsRuns(w *world.World, j *record.Job) bool {
+func (r *runTimer) beginsRuns(w *world.World, j *record.Job) bool {
 	rank := w.JobDuty(j).Turn()
 	if rank <= 0 || w.Clock != world.ClockRight {
 		return rank == 0
 	}
-	m := c.stateOf(j.Slot(0))
-	if m.due.etag != j.ETag || m.due.since.Before(c.actsSince) {
-		m.due = dueFor{j.ETag, w.Now}
+
+	first := j.Slot(0)
+	if r.due[first].etag != j.ETag || r.due[first].since.Before(r.phase.actsSince) {
+		r.due[first] = dueFor{j.ETag, w.Now}
 	}
-	return w.Now.Sub(m.due.since) >= time.Duration(min(rank, stepInRanks))*stepInAfter+c.ClockOff()
+	return w.Now.Sub(r.due[first].since) >= time.Duration(min(rank, stepInRanks))*stepInAfter+r.clock.Offset()
 }
 
 // repeatWrites writes again each change of a user to a scheduled job that has lost against a run which began without knowing of it.
-func (c *Core) repeatWrites(now time.Time) {
-	for _, name := range slices.Sorted(maps.Keys(c.index.Overruled)) {
-		lost, run := c.index.Overruled[name], c.index.Jobs[name]
-		delete(index.Own(c.index.Owned, &c.index.Overruled), name)
+func (r *runTimer) repeatWrites(now time.Time) {
+	for _, name := range slices.Sorted(maps.Keys(r.index.Overruled)) {
+		lost, run := r.index.Overruled[name], r.index.Jobs[name]
+		delete(index.Own(r.index.Owned, &r.index.Overruled), name)
 		if run == nil || !run.Overrules(lost) {
 			continue // another node was faster, or the user has written again
 		}
 		next := *lost
 		next.Stamp = gossip.Stamp{
 			Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1,
-			Writer: record.AutoWriter + string(c.writer),
+			Writer: record.AutoWriter + string(r.writer),
 		}
 		next.Timer.Follows = lost.UserStamp()
 		next.Timer.Last = run.Timer.Last
@@ -100,30 +109,6 @@ func (c *Core) repeatWrites(now time.Time) {
 			}
 		}
 		next.Rehash(run)
-		c.put(next.Record, now)
-	}
-}
-
-// forgetRuns removes the history of earlier runs of each job that was removed or created anew since, if this node ranks first for that
-// job.
-func (c *Core) forgetRuns(w *world.World) {
-	var gone []*record.Runs
-	for name, r := range c.index.Runs {
-		if r.Removed || !c.index.CanRead(name) {
-			continue
-		}
-		j := c.index.Jobs[name]
-		jobMayArrive := j == nil && !c.incarnationsKnown(w)
-		jobRemains := j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major)
-		if jobMayArrive || jobRemains || c.index.AwaitsRuns(name, w.Now) {
-			continue
-		}
-		if w.Duty(name, api.FormatThree).IsFirst() {
-			gone = append(gone, r)
-		}
-	}
-	slices.SortFunc(gone, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
-	for _, r := range gone {
-		c.put((&record.Runs{Job: r.Job, Stamp: c.writer.Next(r.Stamp), Removed: true}).Record, w.Now)
+		r.table.put(next.Record, now)
 	}
 }

@@ -18,7 +18,7 @@ func dueRuns(s *nodetest.Node, pass time.Duration) (runs []string) {
 	s.Now = s.Now.Add(pass)
 	for _, a := range nodetest.Tick(s.Core, s.Now) {
 		if run, ok := a.(action.BeginRun); ok {
-			nodetest.Put(s.T, s.Core, s.Table, change.Of(run), s.Now)
+			nodetest.Put(s.T, s.Core, s.Replica, change.Of(run), s.Now)
 			runs = append(runs, run.Due.Format("15:04"))
 		}
 	}
@@ -29,7 +29,7 @@ func TestRunsAreDue(t *testing.T) {
 	s := nodetest.New(t)
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type, spec.Schedule = "report", "fake", api.BatchJob, "*/10 * * * *"
-	nodetest.Create(t, s.Core, s.Table, spec, s.Now)
+	nodetest.Create(t, s.Core, s.Replica, spec, s.Now)
 	check := func(what string, pass time.Duration, want ...string) {
 		t.Helper()
 		if got := dueRuns(s, pass); !slices.Equal(got, want) {
@@ -38,11 +38,11 @@ func TestRunsAreDue(t *testing.T) {
 	}
 	ch := func(ch change.Change) {
 		t.Helper()
-		nodetest.Put(t, s.Core, s.Table, ch, s.Now)
+		nodetest.Put(t, s.Core, s.Replica, ch, s.Now)
 	}
 	check("before the first run", 9*time.Minute)
 	check("when it is due", time.Minute+time.Second, "00:10")
-	if life := s.Job("report").Incarnation(); life != time.Date(2026, 1, 1, 0, 10, 0, 0, time.UTC).UnixMilli() {
+	if life := s.Table.Job("report").Incarnation(); life != time.Date(2026, 1, 1, 0, 10, 0, 0, time.UTC).UnixMilli() {
 		t.Errorf("the run of 00:10 has the number %d", life)
 	}
 	check("when it was made", time.Second)
@@ -55,14 +55,14 @@ func TestRunsAreDue(t *testing.T) {
 	ch(change.Stop("report", api.WriteOptions{}))
 	check("while it is stopped", 3*time.Hour)
 	ch(change.Restart("report", api.WriteOptions{}))
-	if j := s.Job("report"); j.Incarnation() != s.Now.UnixMilli() || j.Stopped || !j.Wants(0) {
+	if j := s.Table.Job("report"); j.Incarnation() != s.Now.UnixMilli() || j.Stopped || !j.Wants(0) {
 		t.Errorf("a restart does not run the job now: it has the life %d", j.Incarnation())
 	}
 	check("after a restart", 50*time.Minute, "09:00")
 
 	spec.Schedule = ""
 	ch(change.Replace(spec, api.WriteOptions{}))
-	if j := s.Job("report"); j.Timer != (record.Timer{}) {
+	if j := s.Table.Job("report"); j.Timer != (record.Timer{}) {
 		t.Errorf("a job without a schedule has the timer %+v", j.Timer)
 	}
 	check("without a schedule", 24*time.Hour)

@@ -13,7 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -24,24 +26,24 @@ const (
 )
 
 // startFlow returns a flow for the start s that runs body with the specification for the driver. The slot is busy until the flow ends.
-func (c *Core) startFlow(s action.Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
-	spec, limit := c.specToRun(s)
-	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
+func (t *Tasks) startFlow(s action.Start, body func(*taskFlow, *runtime.Spec)) *taskFlow {
+	spec, limit := t.specToRun(s)
+	f := t.flowOn(s.Key, func(f *taskFlow) { body(f, &spec) })
 	f.start = s
-	f.job = c.jobFor(s.Key)
-	f.secrets = c.secretFiles(s.Key)
+	f.job = t.table.jobFor(s.Key)
+	f.secrets = t.secretFiles(s.Key)
 	f.Timeout = limit
-	c.noteStart(f)
+	t.ledger.noteStart(s)
 	return f
 }
 
 // launch starts the task of f with spec, and writes the outcome to the slot's record. It waits until fewer than Config.MaxStarts other
 // tasks are starting.
-func (f *nodeFlow) launch(spec *runtime.Spec) {
-	c := f.core
+func (f *taskFlow) launch(spec *runtime.Spec) {
+	t := f.tasks
 	s := f.start
 	job := f.job
-	if !c.hasDriver(job.Spec.Driver) {
+	if !t.machine.hasDriver(job.Spec.Driver) {
 		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
 		return
 	}
@@ -51,12 +53,12 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 	f.Deadline = f.Now.Add(f.Timeout)
 	f.slowAt = f.Now.Add(startQuick)
 	f.OnProgress = func(state api.TaskState, detail string) {
-		c.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.Now)
+		t.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.Now)
 	}
-	hooks, _ := c.hooksOf(spec.Labels)
+	hooks, _ := t.hooksOf(spec.Labels)
 	if s.Restarts > 0 || job.Lifecycle().AtMostOnce || len(hooks) > 0 {
 		f.slowAt = time.Time{}
-		c.noteStarting(s, f.Now) // how often it was started must not be forgotten
+		t.noteStarting(s, f.Now) // how often it was started must not be forgotten
 	}
 	mustRemember := job.Lifecycle().AtMostOnce || len(hooks) > 0 // the next agent has to know that the start had begun
 	if mustRemember && f.Do(effect.Sync{Key: s.Key.Record()}) != nil {
@@ -79,17 +81,17 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 
 // provision provides what a task needs before its container can run: it records where the data are, makes the volumes, joins the network,
 // and puts the opened secrets into spec.
-func (f *nodeFlow) provision(job *api.Job, spec *runtime.Spec) error {
-	if err := mayJoin(f.core.index, f.job); err != nil {
+func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
+	if err := mayJoin(f.tasks.index, f.job); err != nil {
 		return err
 	}
-	if err := f.core.gateStart(f.start, f.Now); err != nil {
+	if err := f.tasks.gateStart(f.start, f.Now); err != nil {
 		return err
 	}
 	if err := f.secureData(job, spec); err != nil {
 		return err
 	}
-	f.core.mountAnonymous(f.start, spec, f.Now)
+	f.tasks.mountAnonymous(f.start, spec, f.Now)
 	f.noteMounts(job.Driver, f.start.Key)
 	err := f.Do(effect.Join{Job: *job, Spec: spec})
 	if err == nil {
@@ -100,7 +102,7 @@ func (f *nodeFlow) provision(job *api.Job, spec *runtime.Spec) error {
 
 // report writes the outcome of a start to the slot's record: the container c runs, or the start has failed with err. It writes nothing if
 // the start only has to wait, or is no longer wanted.
-func (f *nodeFlow) report(c *runtime.Container, err error) {
+func (f *taskFlow) report(c *runtime.Container, err error) {
 	r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
 	switch {
 	case err == nil:
@@ -119,47 +121,36 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 		r.Reason = err.Error()
 		r.NoPlatform = errors.Is(err, runtime.ErrNoPlatform)
 	}
-	f.core.report(r, f.Now)
+	f.tasks.report(r, f.Now)
 }
 
 // restart stops the container old and starts its task again. It fetches the image first: if that fails, the old container goes on.
-func (f *nodeFlow) restart(old action.Container, grace time.Duration, spec *runtime.Spec) {
-	c := f.core
-	if err := f.fetch(effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
-		c.notRestarted(f.start, err, f.Now)
+func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runtime.Spec) {
+	t := f.tasks
+	if err := fetch(f.Flow, effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
+		t.notRestarted(f.start, err, f.Now)
 		return
 	}
 	spec.Pull = PullAfterFetch(spec.Pull)
-	c.noteStopAsked(old.ID, f.Now)
-	err := c.endContainer(f.Flow, old, grace)
+	t.noteStopAsked(old.ID, f.Now)
+	err := t.endContainer(f.Flow, old, grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
-		c.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
+		t.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
 		return
 	}
 	f.launch(spec)
 }
 
-// fetch executes the fetch of an image, and gives up after f.Timeout without progress.
-func (f *nodeFlow) fetch(e effect.Fetch) error {
-	f.Deadline = f.Now.Add(f.Timeout)
-	err := f.Do(e)
-	f.Deadline = time.Time{}
-	if err != nil && f.TimedOut {
-		return fmt.Errorf("image %s was not fetched within its start timeout", e.Spec.Image)
-	}
-	return err
-}
-
 // openSecrets returns the decrypted secret files of the task that f starts. It waits up to secretWait for records of secrets that have
 // not arrived.
-func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
+func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
 	files := f.secrets
 	if len(files) == 0 {
 		return nil, nil
 	}
-	sealed, all := f.core.SecretsOf(f.job, files)
-	for until := f.Now.Add(secretWait); !all && f.Now.Before(until); sealed, all = f.core.SecretsOf(f.job, files) {
+	sealed, all := f.tasks.table.SecretsOf(f.job, files)
+	for until := f.Now.Add(secretWait); !all && f.Now.Before(until); sealed, all = f.tasks.table.SecretsOf(f.job, files) {
 		if err := f.Do(effect.Pause{For: secretPause}); err != nil {
 			return nil, err
 		}
@@ -194,69 +185,91 @@ func mayJoin(x *index.Index, j *record.Job) (err error) {
 }
 
 // secretFiles returns the secret files of the present attempt at slot k.
-func (c *Core) secretFiles(k record.SlotKey) []api.SecretFile {
-	return c.index.Jobs[k.Job].SpecFor(c.index.Slot(k)).Secrets
-}
-
-// SecretsOf returns the encrypted value for each of a task's secret files, in the same order. If the version that a file names is not
-// known here, its item is the secret's present value, and all is false: a record may be on its way. The item of an unknown secret is
-// empty, as is that of an unknown value that was deployed for the task's job j, and all is false too.
-func (c *Core) SecretsOf(j *record.Job, files []api.SecretFile) (values []record.SealedValue, all bool) {
-	all = true
-	for _, f := range files {
-		s := c.index.Secret(f.Secret)
-		v := c.index.SealedValue(record.DeployedKeyOf(&j.Spec, f))
-		if v == nil {
-			all = all && f.Version == "" && s != nil
-			if _, deployed := j.Deployed[f.Secret]; s == nil || deployed {
-				values = append(values, record.SealedValue{})
-				continue
-			}
-			v = &s.Values[0]
-		}
-		values = append(values, *v)
-	}
-	return values, all
+func (t *Tasks) secretFiles(k record.SlotKey) []api.SecretFile {
+	return t.index.Jobs[k.Job].SpecFor(t.index.Slot(k)).Secrets
 }
 
 // RestartTask records that a running task of this node restarts in place, and returns the flow that restarts it. It fails if the task
 // does not run here, or is being replaced, started or stopped. StopTimeout replaces that of the job, unless it is nil.
-func (c *Core) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time) (*flow.Flow, error) {
+func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time) (*flow.Flow, error) {
 	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
-	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
+	a, j := t.index.Slot(k), t.index.Jobs[k.Job]
 	refuse := func(format string, args ...any) (*flow.Flow, error) {
 		return nil, api.Errorf(api.NotRunning, format, args...)
 	}
 	switch {
-	case !c.acts():
-		return nil, c.Ready()
-	case !c.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
-		return refuse("node %s does not run %s any more", c.cfg.Name, id)
+	case !t.phase.acts():
+		return nil, t.phase.Ready()
+	case !t.table.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
+		return refuse("node %s does not run %s any more", t.cfg.Name, id)
 	case a.State != api.Running && j.Lifecycle().AtMostOnce:
 		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
 	case a.State != api.Running:
 		return refuse("task %s is %s", id, a.State)
 	case !a.IsCurrent(j):
 		return refuse("task %s is about to be replaced, since its job has changed", id)
-	case c.worksOn(k):
+	case t.ledger.worksOn(k):
 		return refuse("task %s is being started or stopped already", id)
 	}
-	i := slices.IndexFunc(c.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.ID == a.ContainerID })
-	if i < 0 || !c.hasDriver(j.Spec.Driver) {
+	i := slices.IndexFunc(t.machine.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.ID == a.ContainerID })
+	if i < 0 || !t.machine.hasDriver(j.Spec.Driver) {
 		return refuse("task %s has just started, or just ended", id)
 	}
 	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
-	old := c.listing.Containers[i]
+	old := t.machine.listing.Containers[i]
 	grace := time.Duration(*cmp.Or(stopTimeout, &old.Labels.StopTimeout))
-	c.updateSlot(k, epoch, now, func(a *record.Assignment) { markStarting(a, s) })
-	return c.startFlow(s, func(f *nodeFlow, spec *runtime.Spec) { f.restart(old, grace, spec) }).Flow, nil
+	t.table.updateSlot(k, epoch, now, func(a *record.Assignment) { markStarting(a, s) })
+	return t.startFlow(s, func(f *taskFlow, spec *runtime.Spec) { f.restart(old, grace, spec) }).Flow, nil
 }
 
-// notRestarted undoes the record of [Core.RestartTask]: the old container goes on, since the new one could not be started for the reason
+// notRestarted undoes the record of [Tasks.RestartTask]: the old container goes on, since the new one could not be started for the reason
 // why.
-func (c *Core) notRestarted(s action.Start, why error, now time.Time) {
-	c.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
+func (t *Tasks) notRestarted(s action.Start, why error, now time.Time) {
+	t.table.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		a.State, a.Restarts = api.Running, a.Restarts-1
 		a.SetReason(reason.New(reason.NotRestarted, why))
 	})
+}
+
+// gateStart returns an [action.ElsewhereError] if s must not start on the data that this node has. Much may have happened since
+// the award, above all before a restart in place.
+func (t *Tasks) gateStart(s action.Start, now time.Time) error {
+	j := t.versionToStart(s)
+	if j == nil || len(j.Spec.Volumes) == 0 && !t.mayHaveAnonymous(j, s.Key) {
+		return nil
+	}
+	if held := t.view(now).Gate(j, s.Key, t.cfg.ID, world.Seen{}).Held(); held != nil {
+		return action.ElsewhereError{Why: held.Why}
+	}
+	return nil
+}
+
+// versionToStart returns the job of the start s with the specification that s runs, or nil if the job is gone.
+func (t *Tasks) versionToStart(s action.Start) *record.Job {
+	j, a := t.index.Jobs[s.Key.Job], t.index.Slot(s.Key)
+	if j == nil || a == nil || j.Incarnation() != s.Key.Incarnation {
+		return nil
+	}
+
+	version := *j
+	version.Spec = *j.SpecFor(a)
+	if t.table.isEarlier(a, s.Epoch) {
+		version.Spec = *cmp.Or(j.SpecOf(a.Earlier.Hash), &j.Spec)
+	}
+	return &version
+}
+
+// watchStart cancels the start f if its attempt is no longer wanted, and records the attempt as starting once it has taken long.
+func (t *Tasks) watchStart(f *taskFlow, l *reconcile.State) {
+	k := f.start.Key
+	a := t.index.Slot(k)
+	own := a != nil && a.Owner() == t.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
+	if t.index.CanRead(k.Job) && (!l.Wanted(k) || !own && !t.table.isEarlier(a, f.start.Epoch)) {
+		f.unwanted = true
+		f.Cancel()
+	}
+	if !f.slowAt.IsZero() && !l.Now.Before(f.slowAt) {
+		f.slowAt = time.Time{}
+		t.noteStarting(f.start, l.Now)
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -23,18 +24,18 @@ const askMax = 5 * time.Minute
 // Coordinates answers a lower-ranked node that asks whether this one takes care of a job. It does if it is the coordinator, is auctioning
 // slots of the job, or is stepping in for a silent coordinator. Without the last rule, two nodes could step in at once and both place the
 // same slots. Only lower ranks ask, so nodes never wait for each other in a circle.
-func (c *Core) Coordinates(job string, incarnation int64, now time.Time) bool {
-	j := c.index.Jobs[job]
-	if !c.acts() || j == nil || j.Incarnation() != incarnation || !c.index.CanRead(job) {
+func (au *Auctioneer) Coordinates(job string, incarnation int64, now time.Time) bool {
+	j := au.index.Jobs[job]
+	if !au.phase.acts() || j == nil || j.Incarnation() != incarnation || !au.index.CanRead(job) {
 		return false
 	}
-	return c.auctions[job] || c.view(now).Coordinator(j) == c.cfg.ID || c.steppingIn(j)
+	return au.auctions[job] || au.view(now).Coordinator(j) == au.cfg.ID || au.steppingIn(j)
 }
 
 // steppingIn reports whether this node acts for the silent coordinator of j, or is asking the higher ranks whether it should.
-func (c *Core) steppingIn(j *record.Job) bool {
-	for i := range c.index.PossibleSlots(j) {
-		if m := c.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.StepIn) {
+func (au *Auctioneer) steppingIn(j *record.Job) bool {
+	for i := range au.index.PossibleSlots(j) {
+		if m := au.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.StepIn) {
 			return true
 		}
 	}
@@ -43,13 +44,12 @@ func (c *Core) steppingIn(j *record.Job) bool {
 
 // askHigher asks the nodes that rank above this one for a job, the highest first, whether they take care of its unserved slots. If none
 // does, this node steps in, and auctions them.
-func (f *nodeFlow) askHigher(a action.AskHigher) {
-	c := f.core
+func (au *Auctioneer) askHigher(f *flow.Flow, a action.AskHigher) {
 	until := f.Now.Add(askTime)
 	cared := false
-	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
+	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return au.vacancyOf(a, i) == nil })
 	for _, i := range slots {
-		v := c.vacancyOf(a, i)
+		v := au.vacancyOf(a, i)
 		v.AskAt = f.Now.Add(timing.Backoff{Min: plan.PatienceMin, Max: askMax}.At(v.Asked))
 		v.Asking = true
 	}
@@ -60,28 +60,28 @@ func (f *nodeFlow) askHigher(a action.AskHigher) {
 		}
 	}
 	for _, i := range slots {
-		if v := c.vacancyOf(a, i); v != nil {
+		if v := au.vacancyOf(a, i); v != nil {
 			v.Asked++
 			v.Asking, v.StepIn = false, !cared
 		}
 	}
 	if !cared {
-		c.log.WithField("job", a.Job).Info("its coordinator is silent, taking over")
+		au.log.WithField("job", a.Job).Info("its coordinator is silent, taking over")
 	}
 }
 
 // vacancyOf returns what this node remembers of one of the unserved slots that a asks about, to be changed, or nil if it is served by
 // now.
-func (c *Core) vacancyOf(a action.AskHigher, slot int) *world.Vacancy {
+func (au *Auctioneer) vacancyOf(a action.AskHigher, slot int) *world.Vacancy {
 	k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: slot}
-	if m := c.memory[k]; m == nil || m.Vacancy == nil {
+	if m := au.memory[k]; m == nil || m.Vacancy == nil {
 		return nil
 	}
-	return c.memoryOf(k).Vacancy
+	return au.memoryOf(k).Vacancy
 }
 
 // HoldJob keeps the scheduler from planning for a job, as a running auction does, until the returned function is called.
-func (c *Core) HoldJob(job string) (done func()) {
-	index.Own(c.index.Owned, &c.auctions)[job] = true
-	return func() { delete(index.Own(c.index.Owned, &c.auctions), job) }
+func (au *Auctioneer) HoldJob(job string) (done func()) {
+	index.Own(au.index.Owned, &au.auctions)[job] = true
+	return func() { delete(index.Own(au.index.Owned, &au.auctions), job) }
 }

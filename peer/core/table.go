@@ -1,21 +1,31 @@
 package core
 
 import (
-	"encoding/hex"
-	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
+
+// Table is the core's side of the replicated table. It keeps the index up to date, and owns the records that the node has written and
+// not yet stored. Other parts write records through it.
+type Table struct {
+	*basis
+	listener tableListener
+
+	outbox     []gossip.Record  // records that are in the index, but not yet in the table
+	slotsStale bool             // slots may have left the table since the last tick, see [Core.forgetSlots]
+	loss       *world.TableLoss // nil unless the table was damaged or lost
+}
+
+// A tableListener is told of changes to the index, so that state which depends on a record does not outlive it.
+type tableListener interface {
+	recordApplied(key string, before, after Entry)
+	recordDropped(before Entry)
+}
 
 // Changed describes a change of one key of the table. Before or After is empty if the key had or has no record, or one of a kind for
 // which Entry has no field.
@@ -40,89 +50,53 @@ type Entry struct {
 }
 
 // Load puts a record from this node's disk into the index, before anything else happens.
-func (c *Core) Load(r gossip.Record) { c.index.Apply(r, time.Time{}) }
+func (t *Table) Load(r gossip.Record) { t.index.Apply(r, time.Time{}) }
 
 // Apply updates the index after the table has changed: changed has the new records, and dropped the keys that have left the table.
-func (c *Core) Apply(now time.Time, changed []gossip.Record, dropped []string) {
+func (t *Table) Apply(now time.Time, changed []gossip.Record, dropped []string) {
 	for _, r := range changed {
-		c.applyRecord(r, now)
+		t.applyRecord(r, now)
 	}
 	for _, key := range dropped {
-		c.drop(key, now)
+		t.drop(key, now)
 	}
 }
 
-// applyRecord puts one record into the index. If it changes a job, the pauses of that job's slots end.
-func (c *Core) applyRecord(r gossip.Record, now time.Time) {
-	before := c.entry(r.Key)
-	if !c.index.Apply(r, now) {
+// applyRecord puts one record into the index, and announces it if it is news.
+func (t *Table) applyRecord(r gossip.Record, now time.Time) {
+	before := t.entry(r.Key)
+	if !t.index.Apply(r, now) {
 		return
 	}
-	after := c.entry(r.Key)
-	c.examineAgain(after)
-	if was, is := before.Job, after.Job; was != nil && is != nil {
-		c.slotsStale = c.slotsStale || is.Removed || is.Incarnation() != was.Incarnation()
-		if is.Removed {
-			delete(c.preparing, preparationKey{job: is.Spec.Name})
-			delete(c.preparing, preparationKey{job: is.Spec.Name, canary: true})
-		}
-		written := is.Version() != was.Version()
-		if written { // whoever changed the job may have removed the cause of its failures
-			delete(c.failures, is.Spec.Name)
-		}
-		// A node may take the slots now, although none took them before.
-		if written || is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) {
-			for i := range c.index.PossibleSlots(was) {
-				c.endPauses(is.Slot(i))
-			}
-		}
+	after := t.entry(r.Key)
+
+	if old, next := before.Job, after.Job; old != nil && next != nil {
+		t.slotsStale = t.slotsStale || next.Removed || next.Incarnation() != old.Incarnation()
 	}
 
-	if set, ok := c.index.Get(r.Key).(*record.AnonymousSet); ok && c.index.Jobs[set.Key.Job] != nil { // other nodes may take the slot now
-		c.endPauses(c.index.Jobs[set.Key.Job].Slot(set.Key.Slot))
-	}
-	if c.cfg.Changed != nil {
-		c.cfg.Changed(Changed{r.Key, before, after, time.UnixMilli(r.Time), now})
-	}
-}
-
-// endPauses lets slot k be auctioned again at once.
-func (c *Core) endPauses(k record.SlotKey) {
-	if c.memory[k] == nil {
-		return
-	}
-
-	m := c.memoryOf(k)
-	m.MoveAt, m.Stay = time.Time{}, world.Stay{}
-	if m.Vacancy != nil {
-		m.Vacancy.RetryAt = time.Time{}
+	t.listener.recordApplied(r.Key, before, after)
+	if t.cfg.Changed != nil {
+		t.cfg.Changed(Changed{r.Key, before, after, time.UnixMilli(r.Time), now})
 	}
 }
 
 // drop removes a key that has left the table from the index, unless it has come back meanwhile.
-func (c *Core) drop(key string, now time.Time) {
-	if _, still := c.cfg.Cluster.Get(key); still {
+func (t *Table) drop(key string, now time.Time) {
+	if _, still := t.cfg.Cluster.Get(key); still {
 		return
 	}
-	before := c.entry(key)
-	c.examineAgain(before)
-	c.index.Drop(key)
-	c.slotsStale = true
-	if c.cfg.Changed != nil {
-		c.cfg.Changed(Changed{Key: key, Before: before, Written: now, Now: now})
-	}
-}
-
-// examineAgain has the next tick examine the job of e, if e is the record of a slot.
-func (c *Core) examineAgain(e Entry) {
-	if e.Slot != nil {
-		c.steady.Forget(e.Slot.Key.Job)
+	before := t.entry(key)
+	t.listener.recordDropped(before)
+	t.index.Drop(key)
+	t.slotsStale = true
+	if t.cfg.Changed != nil {
+		t.cfg.Changed(Changed{Key: key, Before: before, Written: now, Now: now})
 	}
 }
 
 // entry returns what the index has under one key of the table.
-func (c *Core) entry(key string) Entry {
-	switch v := c.index.Get(key).(type) {
+func (t *Table) entry(key string) Entry {
+	switch v := t.index.Get(key).(type) {
 	case *record.Job:
 		return Entry{Job: v}
 	case *record.Assignment:
@@ -143,118 +117,93 @@ func (c *Core) entry(key string) Entry {
 	return Entry{}
 }
 
-// Correct resets what the index has under a key to what the table has. The caller uses it for records from [Core.Outbox] that the table
+// Correct resets what the index has under a key to what the table has. The caller uses it for records from [Table.Outbox] that the table
 // did not take.
-func (c *Core) Correct(key string) {
+func (t *Table) Correct(key string) {
 	var changed time.Time
-	if a := c.entry(key).Slot; a != nil {
+	if a := t.entry(key).Slot; a != nil {
 		changed = a.SeenAt
-		c.steady.Forget(a.Key.Job)
+		t.listener.recordDropped(Entry{Slot: a})
 	}
-	c.index.Drop(key)
-	if r, ok := c.cfg.Cluster.Get(key); ok {
-		c.index.Apply(r, changed)
+	t.index.Drop(key)
+	if r, ok := t.cfg.Cluster.Get(key); ok {
+		t.index.Apply(r, changed)
 	}
 }
 
 // put encodes a record, applies it to the index, and queues it in the outbox. A failure to encode is only logged.
-func (c *Core) put(encode func(time.Time) (gossip.Record, error), now time.Time) {
+func (t *Table) put(encode func(time.Time) (gossip.Record, error), now time.Time) {
 	r, err := encode(now)
 	if err != nil {
-		c.log.WithError(err).Error("a record cannot be written")
+		t.log.WithError(err).Error("a record cannot be written")
 		return
 	}
-	c.applyRecord(r, now)
-	c.outbox = append(c.outbox, r)
+	t.applyRecord(r, now)
+	t.outbox = append(t.outbox, r)
 }
 
 // Outbox returns the records that were written since the last call. The caller has to put them into the table.
-func (c *Core) Outbox() []gossip.Record {
-	out := c.outbox
-	c.outbox = nil
+func (t *Table) Outbox() []gossip.Record {
+	out := t.outbox
+	t.outbox = nil
 	return out
 }
 
-// Job returns the record of a job, or nil. It must not be changed.
-func (c *Core) Job(name string) *record.Job { return c.index.Jobs[name] }
-
-// Slot returns the record of a slot, or nil. It must not be changed.
-func (c *Core) Slot(k record.SlotKey) *record.Assignment { return c.index.Slot(k) }
-
-// Member returns the record of a member, or nil. It must not be changed.
-func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id] }
-
-// SealedValues returns the encrypted values of a secret, the present one first and the deployed ones last, or nil if it is unknown.
-func (c *Core) SealedValues(name string) (values []record.SealedValue) {
-	if s := c.index.Secret(name); s != nil {
-		values = slices.Clone(s.Values)
+// updateSlot applies change to a copy of this node's record of the attempt with that epoch at slot k, and writes the result if it
+// differs. It does nothing if the slot has had another attempt since, or if this one has ended.
+func (t *Table) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
+	old := t.index.Slot(k)
+	if !t.ownsAttempt(old, epoch) || old.State.Final() {
+		return
 	}
-	for _, d := range c.index.DeployedValues(name) {
-		values = append(values, d.Value)
+	a := *old
+	change(&a)
+	if old.Preempted() && a.State.Live() {
+		return // a start that was under way does not get the room back
 	}
-	return values
+	t.settlePorts(old, &a)
+	if a.Good() || a.State == api.Complete {
+		a.Earlier = nil // the old instance is not needed any more, and is stopped
+	}
+	if a == *old {
+		return
+	}
+	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, string(t.writer) // change may have raised the epoch
+	t.put(a.Record, now)
 }
 
-// TokenOf returns the API token with that hash. It returns false if there is none, or if it was removed or has expired.
-func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
-	text := hex.EncodeToString(hash[:])
-	for _, t := range c.index.Tokens {
-		if t.Hash == text && !t.Removed && !t.Expired(now) {
-			return status.Token(t, now), true
-		}
-	}
-	return api.Token{}, false
-}
+// SetLoss records that this node's table was damaged or lost, or with nil that it has been restored.
+func (t *Table) SetLoss(l *world.TableLoss) { t.loss = l }
 
-// ChangedHistories returns the names of the jobs whose earlier versions have changed since the last call, sorted. The caller has
-// to write them to disk, or to delete them if there are none.
-func (c *Core) ChangedHistories() []string {
-	changed := c.index.Versions.Changed
-	c.index.Versions.Changed = map[string]bool{}
-	return slices.Sorted(maps.Keys(changed))
-}
+// Loss returns how this node's table was damaged or lost, or nil if it is intact.
+func (t *Table) Loss() *world.TableLoss { return t.loss }
 
-// History returns the earlier versions of a job that are to be kept on disk. Those of removed jobs are left out, since their variables
-// may be secret.
-func (c *Core) History(job string) index.Replaced {
-	return slices.DeleteFunc(slices.Clone(c.index.Versions.Of[job]), func(v index.Version) bool { return v.Gone })
-}
-
-// LoadHistory reads b, the file with the earlier versions of a job. It is called at start, after [Core.Load] has loaded the job. It
-// reports whether the file is still needed: not if the job is gone, or if the file is of another cluster. It skips versions that it
-// cannot read, and says so in the error.
-func (c *Core) LoadHistory(job string, b []byte) (needed bool, err error) {
-	if !c.index.CanRead(job) {
-		return true, nil // a later release wrote the job, and can read the file too
+// incarnationsKnown reports whether this node's table is complete enough to conclude that a job incarnation which it lacks was removed.
+// That is so once the node has been up for bootGrace and has compared tables with every live node and, if it knows any others, with at
+// least one. Nodes that only gossip has reached for long do not count: what they know has come from other nodes. It is never so while the
+// table is lost.
+func (t *Table) incarnationsKnown(w *world.World) bool {
+	if w.Now.Sub(t.cfg.Started) < bootGrace || t.loss != nil && !t.faults.Bug.TrustsLostTable() {
+		return false
 	}
-	cur := c.index.Jobs[job]
-	if cur == nil || cur.Removed {
-		return cur == nil && c.loss != nil, nil // the file may be all that is left of the job
-	}
-	var f index.ReplacedFile
-	if err := wire.Unmarshal(b, &f); err != nil {
-		return false, err
-	}
-	if f.Cluster != c.cfg.ClusterID {
-		return false, nil
-	}
-	for _, line := range f.Versions {
-		j, bad := record.ReadJob(line.Record)
-		if bad == nil && j.Spec.Name != job {
-			bad = fmt.Errorf("it names job %.80q", j.Spec.Name)
-		}
-		if bad != nil {
-			err = errors.Join(err, fmt.Errorf("version %d: %w", line.Stamp.Minor, bad))
+	others, synced := 0, 0
+	for id, n := range w.Nodes {
+		if id == t.cfg.ID || n.Left {
 			continue
 		}
-		if line.ETag == cur.ETag { // the table lost the write that followed
-			continue
+		others++
+		switch {
+		case t.cfg.Cluster.Synced(id):
+			synced++
+		case n.Alive && !n.GossipOnly:
+			return false
 		}
-		j.Spec = j.Spec.Spec()
-		j.Stamp = line.Stamp
-		j.ETag = line.ETag
-		c.index.Versions.Append(index.Version{Job: j, Void: line.Void})
 	}
-	delete(c.index.Versions.Changed, job)
-	return true, err
+	return others == 0 || synced > 0
+}
+
+func (t *Table) putEdit(e *deploys.Edit, now time.Time) {
+	for _, v := range e.Values() {
+		t.put(v.Record, now)
+	}
 }

@@ -23,17 +23,17 @@ func TestTagsHaveTheCommit(t *testing.T) {
 			ID: nodetest.ID("n1"), Boot: "b1", Name: strings.Repeat("n", 63), Version: "10.10.10-rc.1", Commit: commit,
 			Labels: map[string]string{"zone": strings.Repeat("z", 128)}, Allow: append(api.Allowances(), api.NoNetworkVolumes),
 			Capacity: api.Resources{CPUs: 512 * api.Core, Memory: 8 << 40}, Drivers: []string{"docker", "process"}, Snap: true,
-			Zones: time.LoadLocation, Cluster: nodetest.Cluster{Table: gossip.NewTable(record.Rules()),
+			Zones: time.LoadLocation, Cluster: nodetest.Cluster{Replica: gossip.NewTable(record.Rules()),
 				Others: new([]members.Member)}, Log: testkit.Quiet(),
 		})
-		c.SetDisk(world.Disk{Size: 90 << 40, Free: 80 << 40})
-		c.SetDriverFault("process", strings.Repeat("why ", 100))
+		c.Machine.SetDisk(world.Disk{Size: 90 << 40, Free: 80 << 40})
+		c.Machine.SetDriverFault("process", strings.Repeat("why ", 100))
 		size := 0
-		for _, value := range c.Tags() {
+		for _, value := range c.Publisher.Tags() {
 			size += len(value)
 		}
 		var n world.Node
-		n.ReadTags(c.Tags())
+		n.ReadTags(c.Publisher.Tags())
 		if n.Version != "10.10.10-rc.1" || n.Commit != want || size > room {
 			t.Errorf("got version %q and commit %q in %d bytes, want 10.10.10-rc.1 and %q in at most %d", n.Version, n.Commit, size, want, room)
 		}

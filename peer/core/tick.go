@@ -1,13 +1,15 @@
 package core
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/plan"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -16,176 +18,164 @@ import (
 // Tick is one pass of the node's loop. It returns a snapshot of what the node knows, and the actions that the caller has to execute. The
 // records that it writes are in the outbox. Both results are nil while the node is not ready.
 func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
-	if !c.acts() {
+	if !c.Phase.acts() {
 		return nil, nil
 	}
-	member, enroll := c.enroll(now)
-	if c.slotsStale {
-		c.slotsStale = false
+
+	member, enroll := c.Membership.enroll(now)
+	if c.Table.slotsStale {
+		c.Table.slotsStale = false
 		c.forgetSlots()
 	}
-	c.repeatWrites(now)
+	c.runTimer.repeatWrites(now)
+
 	w := c.view(now)
-	c.rememberContacts(w.Nodes)
-	c.noteClock(w)
-	c.noteOff(w)
-	c.lastNodes = w.Nodes
-	c.volumes.RestoreRemoved(w)
-	c.expirePins(w)
-	c.tendProjects(w)
-	c.forgetRuns(w)
-	c.forgetDismissals(w)
+	c.Peers.rememberContacts(w.Nodes)
+	c.Clock.noteClock(w)
+	c.Freshness.noteOff(w)
+	c.Peers.lastNodes = w.Nodes
+
+	c.Volumes.RestoreRemoved(w)
+	c.housekeeper.expirePins(w)
+	c.housekeeper.tendProjects(w)
+	c.housekeeper.forgetRuns(w)
+	c.housekeeper.forgetDismissals(w)
+
 	// Jobs that this release cannot read are left to nodes that can.
 	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) })
-	c.publishValues(w)
-	c.collectValues(w)
-	c.noteEmpty(w)
-	c.volumes.UpdateQuorums(w)
-	c.noteLeaving(w)
+	c.housekeeper.publishValues(w)
+	c.housekeeper.collectValues(w)
+	c.Auctioneer.noteEmpty(w)
+	c.Volumes.UpdateQuorums(w)
+	c.Departure.noteLeaving(w)
+
 	actions := c.decide(w, now)
 	if enroll {
-		c.outbox = append(c.outbox, member)
+		c.Table.outbox = append(c.Table.outbox, member)
 	}
 	return c.snapshot(w), actions
 }
 
 // decide runs the scheduler, the reconciler and the volume manager. It executes the reports about this node's own slots, which only write
 // records, and returns the other actions.
-func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
-	l := c.localState(w)
-	w.Memory = c.memory // the map may have been copied on write since w was made
+func (c *Core) decide(w *world.World, now time.Time) []action.Action {
+	local := c.Tasks.localState(w)
+	w.Memory = c.Auctioneer.memory // the map may have been copied on write since w was made
 	if c.faults.World != nil {
 		c.faults.World(w)
 	}
 	if c.faults.Local != nil {
-		c.faults.Local(l)
+		c.faults.Local(local)
 	}
-	c.reclaim(w, l)
-	c.rankCache.Begin(w.Nodes)
-	w.RankCache = &c.rankCache
-	planned := c.plan(w)
-	actions := slices.Concat(plan.FollowSecrets(w), c.dueRuns(w), planned, reconcile.Reconcile(l), c.volumes.Reconcile(w))
+
+	c.Tasks.reclaim(w, local)
+	planned := c.Auctioneer.plan(w)
+	actions := slices.Concat(plan.FollowSecrets(w), c.runTimer.dueRuns(w), planned, reconcile.Reconcile(local), c.Volumes.Reconcile(w))
 	if c.faults.Actions != nil {
-		actions = c.faults.Actions(actions, l)
+		actions = c.faults.Actions(actions, local)
 	}
-	for _, a := range actions {
-		switch a := a.(type) {
-		case action.Report:
-			c.report(a, now)
-		case action.Adopt:
-			c.adopt(a, now)
-		case action.Serve:
-			c.serve(a, now)
-		case action.Stop:
-			c.noteStopAsked(a.Container.ID, now)
-			do = append(do, a)
-		case action.Start:
-			if a.Earlier {
-				c.stateOf(a.Key).restarts = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: now}
-			}
-			do = append(do, a)
-		case action.RecordPin:
-			if m := c.stateOf(a.Key); !now.Before(m.recordDataAt) {
-				m.recordDataAt = now.Add(recordDataPause)
-				do = append(do, a)
-			}
-		default:
-			do = append(do, a)
-		}
-	}
-	c.watchFlows(l)
-	c.liftFences(l, now)
-	return do
-}
 
-// plan notes which slots are vacant, and returns the actions of the scheduler. It examines only the jobs that are not steady.
-func (c *Core) plan(w *world.World) []action.Action {
-	all := w.Jobs
-	defer func() { w.Jobs = all }()
-	w.Jobs = c.steady.Unsteady(w)
-	for k, v := range plan.Observe(w, c.cfg.Random) {
-		c.memoryOf(k).Vacancy = v
-	}
-	w.Memory = c.memory
-
-	queue := c.noteQueue(w)
-	c.noteRoom(w, queue)
-	w.Memory = c.memory
-	actions := c.inQueueOrder(w, queue, plan.Plan(w))
-	w.Memory = c.memory
+	actions = c.Tasks.recordActions(actions, now)
+	c.Tasks.watchHooks(local.Now)
+	c.flows.watchAll(local)
+	c.Tasks.liftFences(local, now)
 	return actions
 }
 
-// localState returns the input of the reconciler: this node's slots and containers. It also forgets stop requests for containers that are
-// gone.
-func (c *Core) localState(w *world.World) *reconcile.State {
-	nodes := w.Nodes
-	ledger, _ := c.Ledger()
-	l := &reconcile.State{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk,
-		MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.MayWrite(w, k, runs) }, DisksUnrecorded: c.newDisks,
-		DoubtsReplacement: func(a *record.Assignment) bool { return c.doubtsReplacement(w, a) },
+// Wake is called before every [Core.Tick]. It reports whether a node that is not ready yet may begin to act now: the caller then stores
+// what has to be on disk first, and calls [Core.Begin].
+//
+// A node may act when it has compared its table with that of another node, when it has waited for other nodes in vain, or when it is the
+// first of a new cluster.
+func (c *Core) Wake(now time.Time) (begin bool) {
+	if c.Freshness.noteStall(now) {
+		c.Volumes.NoteStall(now) // the grants of volume leases may have expired
+	}
+	c.Freshness.noteSyncs(now)
 
-		Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine),
-		Displaced: c.index.Displaced, Pins: c.index.Pin, Volumes: c.index.VolumesNamed,
-		Containers: c.listing.Containers, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{},
-		EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, StopRequested: map[string]time.Time{}, Changed: c.index.ChangedAt,
-		Trusted:           func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.Trusted(w.Now) },
-		IncarnationsKnown: c.incarnationsKnown(w),
-		EarlierRun:        func(job string, incarnation int64) bool { return c.index.IsRun(job, incarnation, w.Now) },
-		Unwanted:          c.unwantedHere(w),
-		DrainExpired:      c.drainExpired(w.Now),
-		ClockInDoubt:      !c.trustsDates(w),
-		Bug:               w.Bug,
-		HeadStart:         headStart,
-		ListAge:           w.Now.Sub(c.listing.At),
-		Overcommitted:     !ledger.Used().Fits(ledger.Capacity()),
-		Unreadable: func(job string) (int64, bool) {
-			u, ok := c.index.Unreadable[job]
-			return int64(u.Stamp.Major), ok
-		},
+	if !c.Phase.acts() {
+		c.Peers.rememberContacts(c.Peers.nodes(now))
 	}
-	for k, m := range c.slots {
-		if m.work != nil {
-			l.Busy[k] = true
-		}
-		if m.restarts.Count > 0 {
-			l.EarlierRestarts[k] = m.restarts
-		}
+	if !c.Phase.acts() && !c.Machine.listing.At.IsZero() {
+		why := c.Membership.whyNotReady(now)
+		c.Phase.notReady = cmp.Or(why, reason.New(reason.Starting))
+		return why == nil
 	}
-	for i := range c.listing.Containers {
-		h := &c.listing.Containers[i]
-		if a := c.index.Slots[h.Labels.Job][h.Key()]; a != nil {
-			l.Slots[a.Key] = a
-		}
-		if at, ok := c.stopAsked[h.ID]; ok {
-			l.StopRequested[h.ID] = at
-		}
-	}
-	c.stopAsked = l.StopRequested // containers that are gone are forgotten
-	return l
+	return false
 }
 
-// incarnationsKnown reports whether this node's table is complete enough to conclude that a job incarnation which it lacks was removed.
-// That is so once the node has been up for bootGrace and has compared tables with every live node and, if it knows any others, with at
-// least one. Nodes that only gossip has reached for long do not count: what they know has come from other nodes. It is never so while the
-// table is lost.
-func (c *Core) incarnationsKnown(w *world.World) bool {
-	if w.Now.Sub(c.cfg.Started) < bootGrace || c.loss != nil && !c.faults.Bug.TrustsLostTable() {
-		return false
+// Begin makes the node ready, after [Core.Wake] has returned true. Stored is the error of storing what has to be on disk first: unless it
+// is nil, the node stays unready, and gives that as the reason.
+func (c *Core) Begin(now time.Time, stored error) {
+	if stored != nil {
+		c.Phase.notReady = reason.FromText(stored.Error())
+		return
 	}
-	others, synced := 0, 0
-	for id, n := range w.Nodes {
-		if id == c.cfg.ID || n.Left {
-			continue
-		}
-		others++
-		switch {
-		case c.cfg.Cluster.Synced(id):
-			synced++
-		case n.Alive && !n.GossipOnly:
-			return false
-		}
+	if c.CloneCheck.isExcluded() { // since Wake
+		return
 	}
-	return others == 0 || synced > 0
+
+	c.Phase.actsSince, c.Phase.notReady = now, nil
+	c.Freshness.noteSyncs(now)
+	c.Tasks.yieldToStarted(now)
+	c.Tasks.recallDisplaced(now)
+	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
+
+// Flow returns the flow that executes an action, or nil if the action needs none.
+func (c *Core) Flow(a action.Action) *flow.Flow {
+	if ask, ok := a.(action.AskHigher); ok {
+		return c.flows.add(func(f *flow.Flow) { c.Auctioneer.askHigher(f, ask) })
+	}
+	if f := c.Tasks.flowFor(a); f != nil {
+		return f
+	}
+	return c.Volumes.Flow(a)
+}
+
+// StopFlows ends all flows where they are. The caller does so when the agent stops.
+func (c *Core) StopFlows() {
+	c.flows.stopAll()
+	c.Tasks.hookRuns = nil
+}
+
+// forgetSlots drops this node's state of slots that have left the table, unless their job still has that incarnation or a flow works on
+// them.
+func (c *Core) forgetSlots() {
+	gone := func(k record.SlotKey) bool {
+		j := c.index.Jobs[k.Job]
+		jobGone := j == nil || j.Incarnation() != k.Incarnation || j.Removed
+		return jobGone && !c.Ledger.worksOn(k) && c.index.Slot(k) == nil
+	}
+
+	c.Auctioneer.forgetMemory(gone)
+	deleteSlots(c.Tasks.slots, gone)
+	deleteSlots(c.Mounts.recorded, gone)
+	deleteSlots(c.runTimer.due, gone)
+}
+
+func deleteSlots[V any](bySlot map[record.SlotKey]V, gone func(record.SlotKey) bool) {
+	maps.DeleteFunc(bySlot, func(k record.SlotKey, _ V) bool { return gone(k) })
+}
+
+// recordApplied implements [tableListener].
+func (c *Core) recordApplied(key string, before, after Entry) {
+	c.Auctioneer.examineAgain(after)
+
+	if old, next := before.Job, after.Job; old != nil && next != nil {
+		if next.Removed {
+			c.Prefetcher.forgetFetches(next.Spec.Name)
+		}
+		if next.Version() != old.Version() { // whoever changed the job may have removed the cause of its failures
+			c.failures.forgive(next.Spec.Name)
+		}
+		c.Auctioneer.noteJobChange(old, next)
+	}
+
+	if set, ok := c.index.Get(key).(*record.AnonymousSet); ok && c.index.Jobs[set.Key.Job] != nil { // other nodes may take the slot now
+		c.Auctioneer.endPauses(c.index.Jobs[set.Key.Job].Slot(set.Key.Slot))
+	}
+}
+
+// recordDropped implements [tableListener].
+func (c *Core) recordDropped(before Entry) { c.Auctioneer.examineAgain(before) }

@@ -24,19 +24,19 @@ func TestEarlierRunsComeLate(t *testing.T) {
 	s.Now = s.Now.Add(time.Hour)
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type, spec.Restart.Policy = "import", "fake", api.BatchJob, "no"
-	nodetest.Create(t, s.Core, s.Table, spec, s.Now)
+	nodetest.Create(t, s.Core, s.Replica, spec, s.Now)
 	var held []action.Container
 	check := func(when string, pass time.Duration, want int) {
 		t.Helper()
 		s.Now = s.Now.Add(pass)
-		s.SetContainers(held, nil, s.Now)
+		s.Machine.SetContainers(held, nil, s.Now)
 		got := 0
 		for _, a := range nodetest.Tick(s.Core, s.Now) {
 			if _, ok := a.(action.Remove); ok {
 				got++
 			}
 		}
-		for _, r := range s.Outbox() {
+		for _, r := range s.Table.Outbox() {
 			if strings.HasPrefix(r.Key, record.RunsPrefix) {
 				got++
 			}
@@ -48,7 +48,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 	for run := range 3 {
 		held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
 			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.Now,
-			Labels: runtime.Labels{Job: "import", Incarnation: s.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
+			Labels: runtime.Labels{Job: "import", Incarnation: s.Table.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
 		}})
 		next, err := s.Editor().Next(change.Restart("import", api.WriteOptions{}), s.Now)
 		testkit.Must(t, err)
@@ -72,7 +72,7 @@ func look(f *nodetest.Fleet) (auctions int) {
 		if !ok {
 			continue
 		}
-		lot, ok := f.BeginAuction(auction, f.Now)
+		lot, ok := f.Auctioneer.BeginAuction(auction, f.Now)
 		if !ok {
 			continue
 		}
@@ -82,9 +82,9 @@ func look(f *nodetest.Fleet) (auctions int) {
 			left.Refusals = append(left.Refusals,
 				bidding.NodeRefusal{Node: api.NodeID(n.ID), Refusal: api.Refusal{Code: bidding.CodeNoRoom, Retry: bidding.RetryCapacity}})
 		}
-		f.EndAuction(auction, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{left}}, f.Now)
+		f.Auctioneer.EndAuction(auction, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{left}}, f.Now)
 	}
-	f.Outbox()
+	f.Table.Outbox()
 	return auctions
 }
 

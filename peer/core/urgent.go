@@ -23,13 +23,13 @@ const (
 // IsUrgent reports whether this node should tick at once after it has applied the record r. It need not if r is about a job in which it has
 // no part, as most records of a large cluster are.
 func (c *Core) IsUrgent(r gossip.Record) bool {
-	e := c.entry(r.Key)
+	e := c.Table.entry(r.Key)
 	switch {
 	case e.Job != nil:
 		return c.hasPartIn(e.Job)
 	case e.Slot != nil:
 		j, followed := c.index.Jobs[e.Slot.Key.Job], len(c.index.Sidecars[e.Slot.Key.Job]) > 0
-		freesCapacity := e.Slot.State.Final() && len(c.waiting.jobs) > 0
+		freesCapacity := e.Slot.State.Final() && len(c.Auctioneer.waitingJobs()) > 0
 		if followed || freesCapacity || e.Slot.Involves(c.cfg.ID) {
 			return true
 		}
@@ -50,13 +50,13 @@ func (c *Core) hasPartIn(j *record.Job) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool { return h.Labels.Job == name }) ||
+	return slices.ContainsFunc(c.Machine.listing.Containers, func(h action.Container) bool { return h.Labels.Job == name }) ||
 		c.lastCoordinator(j) == c.cfg.ID
 }
 
 // lastCoordinator returns the coordinator of j by the nodes of the last tick, or "".
 func (c *Core) lastCoordinator(j *record.Job) api.NodeID {
-	last := world.World{Nodes: c.lastNodes}
+	last := world.World{Nodes: c.Peers.lastNodes}
 	return last.Coordinator(j)
 }
 
@@ -66,7 +66,7 @@ func (c *Core) lastCoordinator(j *record.Job) api.NodeID {
 func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 	var ids []api.NodeID
 	for _, r := range recs {
-		e := c.entry(r.Key)
+		e := c.Table.entry(r.Key)
 		switch {
 		case e.Job != nil:
 			ids = append(ids, c.lastCoordinator(e.Job))
@@ -91,11 +91,11 @@ func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 func (c *Core) SendDelay(recs ...gossip.Record) time.Duration {
 	delay := crowdDelay
 	for _, r := range recs {
-		a := c.entry(r.Key).Slot
+		a := c.Table.entry(r.Key).Slot
 		switch {
 		case a == nil || !a.IsFirst():
 			return 0
-		case len(c.flows) > c.cfg.MaxStarts:
+		case len(c.flows.running) > c.cfg.MaxStarts:
 		case a.State == api.Accepted:
 			delay = acceptedDelay
 		default:

@@ -24,7 +24,7 @@ func TestPressesForNewJobs(t *testing.T) {
 	for i := range 30 {
 		spec := api.NewJob()
 		spec.Name, spec.Driver = fmt.Sprint("new-", i), "fake"
-		got := f.IsUrgent(nodetest.Create(t, f.Core, f.Table, spec, f.Now))
+		got := f.IsUrgent(nodetest.Create(t, f.Core, f.Replica, spec, f.Now))
 		want := slices.ContainsFunc(nodetest.Tick(f.Core, f.Now), func(a action.Action) bool {
 			auction, ok := a.(action.Auction)
 			return ok && auction.Job == spec.Name
@@ -58,12 +58,12 @@ func TestPressesForTasks(t *testing.T) {
 	} {
 		f := nodetest.NewFleet(t, 2, 1, 1)
 		if tt.had {
-			f.SetContainers([]action.Container{{Container: runtime.Container{Labels: runtime.Labels{Job: "job-0"}}}}, nil, f.Now)
+			f.Machine.SetContainers([]action.Container{{Container: runtime.Container{Labels: runtime.Labels{Job: "job-0"}}}}, nil, f.Now)
 		}
-		j, owner := f.Job("job-0"), f.Nodes[tt.owner].ID
+		j, owner := f.Table.Job("job-0"), f.Nodes[tt.owner].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
 			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
-		nodetest.Learn(t, f.Core, f.Table, &a, f.Now)
+		nodetest.Learn(t, f.Core, f.Replica, &a, f.Now)
 		if got := f.IsUrgent(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
 		}
@@ -78,10 +78,10 @@ func TestDelay(t *testing.T) {
 		want  time.Duration
 	}{{1, api.Accepted, 20 * time.Millisecond}, {2, api.Accepted, 0}, {1, api.Running, 0}, {1, api.Failed, 0}} {
 		f := nodetest.NewFleet(t, 2, 1, 1)
-		j, owner := f.Job("job-0"), f.Nodes[0].ID
+		j, owner := f.Table.Job("job-0"), f.Nodes[0].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
 			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
-		nodetest.Learn(t, f.Core, f.Table, &a, f.Now)
+		nodetest.Learn(t, f.Core, f.Replica, &a, f.Now)
 		if got := f.SendDelay(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("attempt %d is %s: got %s, want %s", tt.epoch, tt.state, got, tt.want)
 		}

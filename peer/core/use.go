@@ -32,8 +32,14 @@ const (
 	otherShare    = 32
 )
 
-// useState is what a node remembers of the use of its memory.
-type useState struct {
+// Usage owns the measurements of this node's memory and CPUs, and turns them into figures for bids and records.
+type Usage struct {
+	*basis
+	table   *Table
+	machine *Machine
+	phase   *Phase
+	view    viewFunc
+
 	sample    world.MemorySample
 	sampledAt time.Time
 	tasks     map[string]peakHold // by container
@@ -67,57 +73,57 @@ func (h *peakHold) follow(figure, measured, tolerance api.Bytes, now time.Time) 
 }
 
 // NoteMemory takes in a sample of this node's memory, and corrects those figures of its tasks that are far off.
-func (c *Core) NoteMemory(s world.MemorySample, now time.Time) {
-	c.use.sample, c.use.sampledAt = s, now
-	if !c.acts() {
+func (u *Usage) NoteMemory(s world.MemorySample, now time.Time) {
+	u.sample, u.sampledAt = s, now
+	if !u.phase.acts() {
 		return
 	}
 	holds := make(map[string]peakHold, len(s.Tasks))
-	for _, k := range slices.SortedFunc(maps.Keys(c.index.Mine), record.SlotKey.Compare) {
-		a := c.index.Mine[k]
+	for _, k := range slices.SortedFunc(maps.Keys(u.index.Mine), record.SlotKey.Compare) {
+		a := u.index.Mine[k]
 		measured, ok := s.Tasks[a.ContainerID]
 		if !ok || !a.Good() { // until then, deadlines count from the last change of the record
 			continue
 		}
-		hold := c.use.tasks[a.ContainerID]
+		hold := u.tasks[a.ContainerID]
 		figure := hold.follow(a.WorkingSet, measured, max(taskTolerance, a.WorkingSet/taskShare), now)
 		holds[a.ContainerID] = hold
 		if figure != a.WorkingSet {
-			c.updateSlot(k, a.Epoch(), now, func(a *record.Assignment) { a.WorkingSet = figure })
+			u.table.updateSlot(k, a.Epoch(), now, func(a *record.Assignment) { a.WorkingSet = figure })
 		}
 	}
-	c.use.tasks = holds
+	u.tasks = holds
 }
 
 // MemorySample returns the last sample, which must not be changed, or an empty one if that is too old.
-func (c *Core) MemorySample(now time.Time) world.MemorySample {
-	if now.Sub(c.use.sampledAt) > sampleLife {
+func (u *Usage) MemorySample(now time.Time) world.MemorySample {
+	if now.Sub(u.sampledAt) > sampleLife {
 		return world.MemorySample{}
 	}
-	return c.use.sample
+	return u.sample
 }
 
 // otherMemoryToRecord returns Member.OtherMemory for this node, whose record has the figure old.
-func (c *Core) otherMemoryToRecord(old api.Bytes) api.Bytes {
-	if c.use.sampledAt.IsZero() {
+func (u *Usage) otherMemoryToRecord(old api.Bytes) api.Bytes {
+	if u.sampledAt.IsZero() {
 		return old
 	}
-	capacity := c.cfg.Capacity.Memory
-	return c.use.other.follow(old, c.use.sample.Other(capacity), capacity/otherShare, c.use.sampledAt)
+	capacity := u.cfg.Capacity.Memory
+	return u.other.follow(old, u.sample.Other(capacity), capacity/otherShare, u.sampledAt)
 }
 
 // memoryUse returns what is in use on this node beyond reservations. A task counts with the greater of its figure in the table and its
 // working set in the last sample.
-func (c *Core) memoryUse(now time.Time) bidding.Use {
-	sample := c.MemorySample(now)
-	use := bidding.Use{Excess: c.index.Reserved[c.cfg.ID].Excess, Other: sample.Other(c.cfg.Capacity.Memory)}
-	for i := range c.listing.Containers {
-		h := &c.listing.Containers[i]
+func (u *Usage) memoryUse(now time.Time) bidding.Use {
+	sample := u.MemorySample(now)
+	use := bidding.Use{Excess: u.index.Reserved[u.cfg.ID].Excess, Other: sample.Other(u.cfg.Capacity.Memory)}
+	for i := range u.machine.listing.Containers {
+		h := &u.machine.listing.Containers[i]
 		if h.State == runtime.Exited {
 			continue
 		}
 		counted := h.Labels.Resources.Memory
-		if a := c.index.Mine[h.Key()]; a != nil && a.ContainerID == h.ID {
+		if a := u.index.Mine[h.Key()]; a != nil && a.ContainerID == h.ID {
 			counted = max(counted, a.WorkingSet)
 		}
 		use.Excess += max(0, sample.Tasks[h.ID]-counted)
@@ -125,33 +131,21 @@ func (c *Core) memoryUse(now time.Time) bidding.Use {
 	return use
 }
 
-// useInScores is [Core.memoryUse] with the tasks whose size is presumed.
-func (c *Core) useInScores(now time.Time) bidding.Use {
-	if c.faults.Bug.IgnoresUse() {
+// useInScores is [Usage.memoryUse] with the tasks whose size is presumed.
+func (u *Usage) useInScores(now time.Time) bidding.Use {
+	if u.faults.Bug.IgnoresUse() {
 		return bidding.Use{}
 	}
-	use := c.memoryUse(now)
-	use.Unsized = c.unsizedTasks(now)
-	use.CPUs = c.busyCPUs(now)
+	use := u.memoryUse(now)
+	use.Unsized = u.unsizedTasks(now)
+	use.CPUs = u.busyCPUs(now)
 	return use
 }
 
-// correctBid adds to the answer for a refused slot the figure of this node's bid that no longer holds, if that is the reason.
-func (c *Core) correctBid(as *bidding.AnswerSlot, now time.Time) {
-	ledger, _ := c.Ledger()
-	switch as.Refusal.Code {
-	case bidding.CodeOverfills:
-		as.Spare = c.memoryUse(now).Spare(ledger.Free())
-	case bidding.CodeOutbid:
-		b := bidding.Bidder{Ledger: ledger, Use: c.useInScores(now)}
-		as.Headroom = b.Headroom()
-	}
-}
-
 // unsizedTasks returns [bidding.Use.Unsized] for this node.
-func (c *Core) unsizedTasks(now time.Time) (count int) {
-	for k, a := range c.index.Mine {
-		j := c.index.Jobs[k.Job]
+func (u *Usage) unsizedTasks(now time.Time) (count int) {
+	for k, a := range u.index.Mine {
+		j := u.index.Jobs[k.Job]
 		if j == nil || !a.State.Live() || a.WorkingSet > 0 {
 			continue
 		}

@@ -29,8 +29,8 @@ type cpuSpan struct {
 }
 
 // NoteCPU takes in a sample of this node's CPU counters.
-func (c *Core) NoteCPU(s world.CPUSample) {
-	h := &c.use.cpu
+func (u *Usage) NoteCPU(s world.CPUSample) {
+	h := &u.cpu
 	before := h.last
 	h.last = s
 	if gap := s.At.Sub(before.At); gap <= 0 || gap > sampleLife {
@@ -38,32 +38,32 @@ func (c *Core) NoteCPU(s world.CPUSample) {
 		return
 	}
 
-	h.spans = append(h.spans, cpuSpan{from: before.At, busy: s.BusySince(before, c.cfg.Capacity.CPUs)})
+	h.spans = append(h.spans, cpuSpan{from: before.At, busy: s.BusySince(before, u.cfg.Capacity.CPUs)})
 	for len(h.spans) > 1 && s.At.Sub(h.spans[1].from) >= busyAfter {
 		h.spans = h.spans[1:]
 	}
 }
 
 // busyCPUs returns [bidding.Use.CPUs] for this node: the least that was busy during the last busyAfter, in whole steps.
-func (c *Core) busyCPUs(now time.Time) api.CPUs {
-	h := &c.use.cpu
+func (u *Usage) busyCPUs(now time.Time) api.CPUs {
+	h := &u.cpu
 	if len(h.spans) == 0 || h.last.At.Sub(h.spans[0].from) < busyAfter || now.Sub(h.last.At) > sampleLife {
 		return 0
 	}
 
 	least := slices.MinFunc(h.spans, func(a, b cpuSpan) int { return cmp.Compare(a.busy, b.busy) }).busy
-	step := max(1, c.cfg.Capacity.CPUs/busySteps)
-	busy := min(least, c.cfg.Capacity.CPUs) / step * step
-	if busy == 0 || !c.view(now).CountsCPU() {
+	step := max(1, u.cfg.Capacity.CPUs/busySteps)
+	busy := min(least, u.cfg.Capacity.CPUs) / step * step
+	if busy == 0 || !u.view(now).CountsCPU() {
 		return 0
 	}
 	return busy
 }
 
 // busyCPUsToRecord returns Member.BusyCPUs for this node, whose record has the figure old. A change by one step is not worth a write.
-func (c *Core) busyCPUsToRecord(old api.CPUs, now time.Time) api.CPUs {
-	busy := c.busyCPUs(now)
-	step := c.cfg.Capacity.CPUs / busySteps
+func (u *Usage) busyCPUsToRecord(old api.CPUs, now time.Time) api.CPUs {
+	busy := u.busyCPUs(now)
+	step := u.cfg.Capacity.CPUs / busySteps
 	if busy > 0 && max(busy-old, old-busy) <= step {
 		return old
 	}

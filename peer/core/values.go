@@ -40,34 +40,34 @@ func (u valueUse) leads(other valueUse) bool {
 
 // publishValues makes the deployed value with which a project runs the current value of its secret, which jobs outside the project
 // follow. If jobs keep several, the one that was sent last counts.
-func (c *Core) publishValues(w *world.World) {
-	if len(c.index.Deployed) == 0 || len(c.index.Unreadable) > 0 {
+func (h *housekeeper) publishValues(w *world.World) {
+	if len(h.index.Deployed) == 0 || len(h.index.Unreadable) > 0 {
 		return
 	}
 	leading := map[string]valueUse{}
 	for _, j := range w.Jobs {
 		for _, f := range j.Spec.Secrets {
-			d := c.index.ValueInForce(record.DeployedKeyOf(&j.Spec, f))
+			d := h.index.ValueInForce(record.DeployedKeyOf(&j.Spec, f))
 			if d == nil || j.Spec.Attended {
 				continue
 			}
-			use := c.useOf(j, d)
+			use := h.useOf(j, d)
 			if other, ok := leading[f.Secret]; !ok || use.leads(other) {
 				leading[f.Secret] = use
 			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(leading)) {
-		use, s := leading[name], c.index.Secret(name)
+		use, s := leading[name], h.index.Secret(name)
 		if s != nil && s.Version() != use.value.Key.Version && use.good && w.JobDuty(use.job).IsFirst() {
-			c.publishValue(s, use.value, w.Now)
+			h.publishValue(s, use.value, w.Now)
 		}
 	}
 }
 
-func (c *Core) useOf(j *record.Job, d *record.Deployed) valueUse {
+func (h *housekeeper) useOf(j *record.Job, d *record.Deployed) valueUse {
 	use := valueUse{job: j, value: d, ended: j.Lifecycle().Batch, good: j.Lifecycle().Scheduled || !j.ShouldRun()}
-	for k, a := range c.index.Slots[j.Spec.Name] {
+	for k, a := range h.index.Slots[j.Spec.Name] {
 		switch {
 		case k.Incarnation != j.Incarnation() || a.Hash != j.Hash:
 		case a.State == api.Complete:
@@ -80,14 +80,14 @@ func (c *Core) useOf(j *record.Job, d *record.Deployed) valueUse {
 }
 
 // publishValue writes the next version of the secret old, with d as its current value. A user's concurrent write wins over it.
-func (c *Core) publishValue(old *record.Secret, d *record.Deployed, now time.Time) {
+func (h *housekeeper) publishValue(old *record.Secret, d *record.Deployed, now time.Time) {
 	next := &record.Secret{
 		Name: old.Name, Project: old.Project, UpdatedAt: now.UTC(), Values: []record.SealedValue{d.Value},
-		Deployed: true, SetAt: old.LastSet(), Stamp: c.writer.Next(old.Stamp),
+		Deployed: true, SetAt: old.LastSet(), Stamp: h.writer.Next(old.Stamp),
 	}
 	next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
-	c.put(func(now time.Time) (gossip.Record, error) {
-		r, err := next.RecordWith(c.index.ValuesInUse(old), now)
+	h.table.put(func(now time.Time) (gossip.Record, error) {
+		r, err := next.RecordWith(h.index.ValuesInUse(old), now)
 		return *r, err
 	}, now)
 }
@@ -100,37 +100,37 @@ type unnamedValues struct {
 
 // collectValues removes the deployed values that nothing has named for valueGrace, during which this node has seen all members. One that
 // is away may have a job that names them, and a deploy that is under way may be about to write one.
-func (c *Core) collectValues(w *world.World) {
-	last := c.unnamed
+func (h *housekeeper) collectValues(w *world.World) {
+	last := h.unnamed
 	pause := w.Now.Sub(last.searched).Abs()
-	if len(c.index.Deployed) == 0 || pause < collectEvery {
+	if len(h.index.Deployed) == 0 || pause < collectEvery {
 		return
 	}
-	c.unnamed = unnamedValues{searched: w.Now, since: map[*record.Deployed]time.Time{}}
+	h.unnamed = unnamedValues{searched: w.Now, since: map[*record.Deployed]time.Time{}}
 	stalled := pause > valueGrace/2
-	if stalled || !c.seesAllNames(w) || !w.Duty("deployed values", api.FormatFive).IsFirst() {
+	if stalled || !h.seesAllNames(w) || !w.Duty("deployed values", api.FormatFive).IsFirst() {
 		return
 	}
-	named := c.namedValues()
+	named := h.namedValues()
 	var gone []*record.Deployed
-	for k, d := range c.index.Deployed {
-		deploying := c.index.ProjectLocks[k.Project].Held(w.Now) && !w.Bug.CollectsDuringDeploy()
+	for k, d := range h.index.Deployed {
+		deploying := h.index.ProjectLocks[k.Project].Held(w.Now) && !w.Bug.CollectsDuringDeploy()
 		if d.Removed || named[k] || deploying {
 			continue
 		}
-		c.unnamed.since[d] = cmp.Or(last.since[d], w.Now)
-		if w.Now.Sub(c.unnamed.since[d]) >= valueGrace {
+		h.unnamed.since[d] = cmp.Or(last.since[d], w.Now)
+		if w.Now.Sub(h.unnamed.since[d]) >= valueGrace {
 			gone = append(gone, d)
 		}
 	}
 	slices.SortFunc(gone, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
 	for _, d := range gone {
-		c.put(d.Tombstone(c.writer).Record, w.Now)
+		h.table.put(d.Tombstone(h.writer).Record, w.Now)
 	}
 }
 
 // seesAllNames reports whether this node has, and can read, all records that may name a deployed value.
-func (c *Core) seesAllNames(w *world.World) bool {
+func (h *housekeeper) seesAllNames(w *world.World) bool {
 	if w.Bug.CollectsInPartition() {
 		return true
 	}
@@ -139,24 +139,24 @@ func (c *Core) seesAllNames(w *world.World) bool {
 			return false
 		}
 	}
-	return len(c.index.Unreadable) == 0 && c.incarnationsKnown(w)
+	return len(h.index.Unreadable) == 0 && h.table.incarnationsKnown(w)
 }
 
 // namedValues returns the keys of the values that a job or a release names.
-func (c *Core) namedValues() map[record.DeployedKey]bool {
+func (h *housekeeper) namedValues() map[record.DeployedKey]bool {
 	named := map[record.DeployedKey]bool{}
 	add := func(spec *api.Job) {
 		for _, f := range spec.Secrets {
 			named[record.DeployedKeyOf(spec, f)] = true
 		}
 	}
-	for _, j := range c.index.SortedJobs() {
+	for _, j := range h.index.SortedJobs() {
 		add(&j.Spec)
 		if j.Previous != nil {
 			add(j.Previous)
 		}
 	}
-	for _, j := range c.index.ReleasedJobs {
+	for _, j := range h.index.ReleasedJobs {
 		if !j.Removed {
 			add(&j.Spec)
 		}

@@ -35,14 +35,14 @@ func proxyWith(version string) api.Job {
 
 func deployConf(n *nodetest.Node, version string) gossip.Record {
 	n.Take(sendConf(n, version)...)
-	return nodetest.Put(n.T, n.Core, n.Table, change.Replace(proxyWith(version), api.WriteOptions{}), n.Now)
+	return nodetest.Put(n.T, n.Core, n.Replica, change.Replace(proxyWith(version), api.WriteOptions{}), n.Now)
 }
 
 // confsAfter lets time pass, and returns the versions of the values that are left.
 func confsAfter(n *nodetest.Node, d time.Duration) (left string) {
 	for end := n.Now.Add(d); n.Now.Before(end); n.Now = n.Now.Add(5 * time.Second) {
 		nodetest.Tick(n.Core, n.Now)
-		n.Take(n.Outbox()...)
+		n.Take(n.Table.Outbox()...)
 	}
 	for _, v := range n.Editor().Index.DeployedValues("shop_conf") {
 		left += v.Key.Version
@@ -118,11 +118,11 @@ func TestJobWaitsForItsValue(t *testing.T) {
 	writer, n := nodetest.New(t), nodetest.New(t)
 	n.Take(sendConf(n, "a")...)
 	n.Take(deployConf(writer, "b"))
-	j := n.Job("shop-proxy")
+	j := n.Table.Job("shop-proxy")
 	if got := n.Editor().Index.CurrentSecrets(&j.Spec); !slices.Equal(got, j.Spec.Secrets) || j.Format != api.FormatFive {
 		t.Errorf("got the files %v and format %d, want %v and 5", got, j.Format, j.Spec.Secrets)
 	}
-	if got, _ := n.SecretsOf(j, j.Spec.Secrets); got[0].Sealed != nil || n.World(n.Now).WhyNoSecret(j) == nil {
+	if got, _ := n.Table.SecretsOf(j, j.Spec.Secrets); got[0].Sealed != nil || n.World(n.Now).WhyNoSecret(j) == nil {
 		t.Errorf("a task would start with the value %q, want it to wait", got[0].Version)
 	}
 }
@@ -134,7 +134,7 @@ func TestUserOverridesValuesDespiteClock(t *testing.T) {
 		r, err := n.Editor().SetSecret("shop_conf", record.SealedValue{Version: version}, n.Now.Add(-time.Duration(i)*time.Hour))
 		testkit.Must(t, err)
 		n.MustTake(r)
-		if got := n.Editor().Index.CurrentSecrets(&n.Job("shop-proxy").Spec)[0].Version; got != version {
+		if got := n.Editor().Index.CurrentSecrets(&n.Table.Job("shop-proxy").Spec)[0].Version; got != version {
 			t.Errorf("got the value %s, want %s", got, version)
 		}
 	}

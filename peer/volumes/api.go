@@ -125,12 +125,12 @@ func (m *Manager) removalOf(name string, from api.NodeID, all []api.VolumeCopy) 
 		v := w.Index.Volume(record.VolumeKey{Name: name, Engine: shown.Engine})
 		if v.IsReplica() && shown.LateWrites && slices.Contains(w.NodesWith(v), from) {
 			return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-				return c.Volumes().WithdrawReplica(v.Key, now)
+				return c.Volumes.WithdrawReplica(v.Key, now)
 			}
 		}
 	}
 	return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes().RemoveVolume(name, from, now)
+		return c.Volumes.RemoveVolume(name, from, now)
 	}
 }
 

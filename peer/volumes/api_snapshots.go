@@ -61,7 +61,7 @@ func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
 		defer cancel()
 		_, undo := m.state.WriteRecords(ctx, "volume "+v.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes().WithdrawVolume(v.Name, now)
+			return c.Volumes.WithdrawVolume(v.Name, now)
 		})
 		if undo != nil {
 			m.log.WithError(undo).WithField("volume", v.Name).Warn("a volume that has not got its data stays: orch volume rm removes it")

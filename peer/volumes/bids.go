@@ -33,7 +33,7 @@ func (m *Manager) hasVolumes(ctx context.Context, driver runtime.Driver, call bi
 	}
 	var names []string
 	var tableLost bool
-	m.state.Read(func(c *core.Core) { names, tableLost = c.NewVolumes(call), c.TableLoss() != nil })
+	m.state.Read(func(c *core.Core) { names, tableLost = c.Volumes.NewVolumes(call), c.Table.Loss() != nil })
 	if len(names) == 0 {
 		return 0
 	}
@@ -81,7 +81,7 @@ func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) (names
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
-	for _, name := range state.Get(m.state, func(c *core.Core) []string { return c.Volumes().ToBeFilled(call) }) {
+	for _, name := range state.Get(m.state, func(c *core.Core) []string { return c.Volumes.ToBeFilled(call) }) {
 		d := state.DriverWith[runtime.VolumeDriver](m.state)
 		has, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
 		if err != nil || has == volumes.NoData || has == volumes.SomeData && m.hasNoFile(ctx, name) {
@@ -100,8 +100,8 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 	var names []string
 	var tableLost bool
 	m.state.Read(func(c *core.Core) {
-		names = c.Volumes().Unrecorded(call)
-		tableLost = c.TableLoss() != nil
+		names = c.Volumes.Unrecorded(call)
+		tableLost = c.Table.Loss() != nil
 	})
 	writers = map[string]string{}
 	for _, name := range names {
@@ -119,7 +119,7 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 // RefuseAward returns the refusal of an award whose tasks would mount data of another cluster, or nil. So they wait, and do not fail
 // again and again. A bid has no time to ask the engine.
 func (m *Manager) RefuseAward(ctx context.Context, job string, aw bidding.Award) *api.Refusal {
-	j := state.Get(m.state, func(c *core.Core) *record.Job { return c.Job(job) })
+	j := state.Get(m.state, func(c *core.Core) *record.Job { return c.Table.Job(job) })
 	if j == nil || len(j.Spec.Volumes) == 0 {
 		return nil
 	}
@@ -139,8 +139,8 @@ func (m *Manager) LostVolumes(ctx context.Context, job string, slots []int) []st
 	var names []string
 	var j *record.Job
 	m.state.Read(func(c *core.Core) {
-		names = append(c.VolumesHere(job, slots), c.MayBeElsewhere(job, slots)...)
-		j = c.Job(job)
+		names = append(c.Volumes.VolumesHere(job, slots), c.Bidder.MayBeElsewhere(job, slots)...)
+		j = c.Table.Job(job)
 	})
 	if len(names) == 0 {
 		return nil

@@ -24,13 +24,13 @@ import (
 
 // divergedName returns the name for a new volume that takes the diverged data of a volume.
 func (m *Manager) divergedName(volume string) string {
-	return state.Get(m.state, func(c *core.Core) string { return c.Volumes().AsideName(volume, time.Now()) })
+	return state.Get(m.state, func(c *core.Core) string { return c.Volumes.AsideName(volume, time.Now()) })
 }
 
 // recordDiverged writes the record of a volume that has taken diverged data.
 func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	_, err := m.state.WriteRecords(ctx, "volume "+r.Volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes().NoteAside(r.Volume, r.Made, record.Aside{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
+		return c.Volumes.NoteAside(r.Volume, r.Made, record.Aside{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
 	})
 	return err
 }
@@ -59,7 +59,7 @@ func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc
 
 // noteFault writes into the record of a volume on this node what is wrong with it. It does not wait for the disk, which may be full.
 func (m *Manager) noteFault(volume, text string) {
-	m.state.Update(func(c *core.Core) { c.Volumes().NoteFault(volume, text, time.Now()) })
+	m.state.Update(func(c *core.Core) { c.Volumes.NoteFault(volume, text, time.Now()) })
 }
 
 // announce makes an event about a volume of this node on all nodes that answer. It writes no record, since the disk may be full.

@@ -38,8 +38,8 @@ func (m *Manager) watchEngine(ctx context.Context) {
 		var due *core.Comparison
 		wait := compareEvery
 		m.state.Update(func(c *core.Core) {
-			due = c.ToCompare(time.Now())
-			if c.Ready() != nil && time.Since(c.Started()) < time.Minute {
+			due = c.EngineCheck.ToCompare(time.Now())
+			if c.Phase.Ready() != nil && time.Since(c.Phase.Started()) < time.Minute {
 				wait = compareSoon
 			}
 		})
@@ -65,7 +65,7 @@ func (m *Manager) compareEngines(ctx context.Context, d runtime.EngineRenamer, c
 	}
 	var id string
 	var keeper api.NodeID
-	m.state.Update(func(node *core.Core) { id, keeper = node.EvaluateComparison(c) })
+	m.state.Update(func(node *core.Core) { id, keeper = node.EngineCheck.EvaluateComparison(c) })
 	if id == "" {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (m *Manager) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *c
 	defer m.engineMu.Unlock()
 	var split core.Split
 	var err error
-	m.state.Update(func(node *core.Core) { split, err = node.SplitEngine(c, id, time.Now()) })
+	m.state.Update(func(node *core.Core) { split, err = node.EngineCheck.SplitEngine(c, id, time.Now()) })
 	if err != nil {
 		return err
 	}

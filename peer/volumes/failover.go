@@ -55,7 +55,7 @@ func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest)
 	found := effect.ReplicaState{SnapshotTime: e.SnapshotTime, Damaged: e.Damaged}
 	m.state.Read(func(c *core.Core) {
 		now := time.Now()
-		found.Room, found.Promoting = c.Volumes().HasRoom(req.Volumes, now), c.Volumes().Promoting(req.Volumes, now)
+		found.Room, found.Promoting = c.Volumes.HasRoom(req.Volumes, now), c.Volumes.Promoting(req.Volumes, now)
 	})
 	return rpc.EncodeReplicaState(found), nil
 }

@@ -17,8 +17,8 @@ import (
 func (m *Manager) local(name string) volumes.Local {
 	l := volumes.Local{Name: name, Node: m.cfg.Name, Restored: m.isRestored()}
 	m.state.Read(func(c *core.Core) {
-		l.Record = c.Volumes().OwnRecord(name)
-		l.TableLost = c.TableLoss() != nil
+		l.Record = c.Volumes.OwnRecord(name)
+		l.TableLost = c.Table.Loss() != nil
 	})
 	return l
 }

@@ -85,7 +85,7 @@ func (m *Manager) newInspector() *inspector {
 			files, err := state.DriverWith[runtime.FilesDriver](m.state).VolumeFiles(ctx, volume)
 			return files.Writers, err
 		}
-		in.blocked = func(by map[string]string) { m.state.Update(func(c *core.Core) { c.Volumes().SetBlocked(by) }) }
+		in.blocked = func(by map[string]string) { m.state.Update(func(c *core.Core) { c.Volumes.SetBlocked(by) }) }
 		in.damaged = func(ctx context.Context, volume string) (bool, error) {
 			bad, err := m.replicator.Damaged(ctx, []string{volume})
 			if errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read

@@ -58,7 +58,7 @@ func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Res
 // records are on it.
 func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest) (rpc.LeasesResponse, error) {
 	var granted []string
-	m.state.Update(func(c *core.Core) { granted = c.Volumes().Grant(rpc.From(ctx), req.Requests, time.Now()) })
+	m.state.Update(func(c *core.Core) { granted = c.Volumes.Grant(rpc.From(ctx), req.Requests, time.Now()) })
 	err := m.state.Table.Flush(ctx)
 	if err != nil && m.state.Table.DiskFull() != nil {
 		unwritten := func(name string) bool { return m.state.Table.Unwritten(record.VolumePrefix + name + "/") }
@@ -78,7 +78,7 @@ func (m *Manager) lease(ctx context.Context, e action.Lease) error {
 // firstLease returns the function for runtime.Spec.Lease, by which a driver learns until when a task that it starts may run.
 func (m *Manager) firstLease(labels runtime.Labels) func() (time.Time, error) {
 	return func() (until time.Time, err error) {
-		m.state.Update(func(c *core.Core) { until, err = c.Volumes().FirstLease(labels, time.Now()) })
+		m.state.Update(func(c *core.Core) { until, err = c.Volumes.FirstLease(labels, time.Now()) })
 		return until, err
 	}
 }

@@ -66,7 +66,7 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	files := state.DriverWith[runtime.FilesDriver](s)
 	m := &Manager{state: s, cfg: &s.Config, log: s.Log, alerter: alerter, canCopy: files != nil && tunnels != nil}
 	if state.DriverWith[runtime.EngineRenamer](s) != nil {
-		s.Update((*core.Core).EnableComparisons)
+		s.Update(func(c *core.Core) { c.EngineCheck.EnableComparisons() })
 	}
 	m.inspector = m.newInspector()
 	m.loadMounts()

@@ -18,7 +18,7 @@ import (
 // isRemoved reports whether this node is about to delete a volume.
 func (m *Manager) isRemoved(name string) bool {
 	return state.Get(m.state, func(c *core.Core) bool {
-		return slices.ContainsFunc(c.Volumes().Undeleted(), func(d action.Discard) bool { return d.Volume.Name == name })
+		return slices.ContainsFunc(c.Volumes.Undeleted(), func(d action.Discard) bool { return d.Volume.Name == name })
 	})
 }
 

@@ -29,7 +29,7 @@ func (m *Manager) loadMounts() {
 	if err != nil {
 		m.log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
 	}
-	m.state.Update(func(c *core.Core) { c.SetMounted(all) })
+	m.state.Update(func(c *core.Core) { c.Mounts.SetMounted(all) })
 	m.mounted.Store(&all)
 }
 
@@ -50,7 +50,7 @@ func (m *Manager) saveMounts() error {
 	defer m.mountsMu.Unlock()
 	var all map[string]core.Mounted
 	m.state.Read(func(c *core.Core) {
-		all = c.Mounted()
+		all = c.Mounts.Mounted()
 		m.mounted.Store(&all)
 	})
 	b, err := json.Marshal(all)
@@ -63,7 +63,7 @@ func (m *Manager) saveMounts() error {
 	return err
 }
 
-// Unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It is called outside
+// Unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Mounts.SetUnmounted]. It is called outside
 // the core's lock, and reads nothing while all data are on the root file system.
 func (m *Manager) Unmounted() []string {
 	noted := m.mounted.Load()

@@ -168,7 +168,7 @@ func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted)
 		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, on.ID, mv.keep)
 	}
 	return mv.write(ctx, "the home of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes().MoveToReplica(mv.slot, on, taken, now)
+		return c.Volumes.MoveToReplica(mv.slot, on, taken, now)
 	})
 }
 
@@ -193,7 +193,7 @@ func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
 	}
 	mv.note = "stays on " + mv.to.Name + " with the data that are there; a copy with other data sets these aside"
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes().KeepPrimary(replicas.Volumes, now)
+		return c.Volumes.KeepPrimary(replicas.Volumes, now)
 	})
 }
 

@@ -31,7 +31,7 @@ func (mv *move) withAnonymous(ctx context.Context, w *world.World, set *record.A
 
 	mv.follows = true
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes().MoveAnonymous(mv.slot, mv.to.ID, mv.withoutData, now)
+		return c.Volumes.MoveAnonymous(mv.slot, mv.to.ID, mv.withoutData, now)
 	})
 }
 

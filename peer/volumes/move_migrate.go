@@ -111,7 +111,7 @@ func (mv *move) migrate(ctx context.Context, w *world.World, s *volumes.Migratio
 	}
 	mv.follows = true
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes().Migrate(s, now)
+		return c.Volumes.Migrate(s, now)
 	})
 }
 

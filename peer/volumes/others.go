@@ -32,7 +32,7 @@ func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reas
 		if err != nil {
 			return nil, err
 		}
-		why = state.Get(m.state, func(c *core.Core) *reason.Reason { return c.Volumes().WhyTheirs(mount, others) })
+		why = state.Get(m.state, func(c *core.Core) *reason.Reason { return c.Volumes.WhyTheirs(mount, others) })
 		if why != nil {
 			break
 		}

@@ -31,7 +31,7 @@ const movePause = 10 * time.Second
 // acceptsReplica reports whether this node takes a replica of a volume from that primary, and returns the incarnation to give it.
 func (m *Manager) acceptsReplica(volume string, primary peer.ID) (incarnation int64, ok bool) {
 	m.state.Update(func(c *core.Core) {
-		incarnation, ok = c.Volumes().AcceptsReplica(volume, rpc.NodeID(primary), time.Now())
+		incarnation, ok = c.Volumes.AcceptsReplica(volume, rpc.NodeID(primary), time.Now())
 	})
 	return incarnation, ok
 }
@@ -43,8 +43,8 @@ func (m *Manager) volumeFacts(volume string) replicate.Known {
 		restored = m.cfg.Secret.ClusterID() + " "
 	}
 	return state.Get(m.state, func(c *core.Core) replicate.Known {
-		known := replicate.Known{Node: m.cfg.Name, Tenure: restored + c.Volumes().Term(volume), Restored: restored}
-		if own := c.Volumes().OwnRecord(volume); own != nil {
+		known := replicate.Known{Node: m.cfg.Name, Tenure: restored + c.Volumes.Term(volume), Restored: restored}
+		if own := c.Volumes.OwnRecord(volume); own != nil {
 			known.Incarnation, known.Left = int64(own.Stamp.Major), own.LeftAt
 		}
 		return known

@@ -101,7 +101,7 @@ func (m *Manager) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.
 	}
 	has, err := m.contentsOf(ctx, d, v)
 	if err == nil && v.Directory() == "" { // else the directory may have data, which show once the engine has the volume
-		err = state.Get(m.state, func(c *core.Core) error { return c.Volumes().MayTake(v.Source, has) })
+		err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayTake(v.Source, has) })
 	}
 	if err != nil {
 		return err
@@ -112,13 +112,13 @@ func (m *Manager) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.
 	}
 	if err == nil && lost {
 		_, err = m.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes().Replace(v.Source, got, has, now)
+			return c.Volumes.Replace(v.Source, got, has, now)
 		})
 		return err
 	}
 	for more := true; more && err == nil; {
 		_, err = m.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			next, err := c.Volumes().Take(v.Source, got, has, now)
+			next, err := c.Volumes.Take(v.Source, got, has, now)
 			more = next != nil
 			if !more {
 				return nil, err

@@ -60,7 +60,7 @@ func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest)
 	}
 	var kept bool
 	m.state.Update(func(c *core.Core) {
-		kept, resp.Busy, resp.Fault = c.Volumes().ReplicateNow(req.Volumes[0], rpc.From(ctx), time.Now())
+		kept, resp.Busy, resp.Fault = c.Volumes.ReplicateNow(req.Volumes[0], rpc.From(ctx), time.Now())
 	})
 	if !kept {
 		return rpc.ReplicateNowResponse{}, api.Errorf(api.NotReady,

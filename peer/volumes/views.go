@@ -107,7 +107,7 @@ func (m *Manager) watchViews(ctx context.Context) {
 
 // DropViews removes the snapshots of replicas that were made for tasks which have ended, also for those of an earlier agent.
 func (m *Manager) DropViews(ctx context.Context) {
-	list := state.Get(m.state, (*core.Core).Listing)
+	list := m.state.Listing()
 	read := map[string]bool{}
 	for _, h := range list.Containers {
 		read[viewOf(h.Labels)] = h.State != runtime.Exited
@@ -140,7 +140,7 @@ func (m *Manager) DropViews(ctx context.Context) {
 // one, the volumes get files of their own, apart from that task's view.
 func (m *Manager) endReaders(ctx context.Context, volumes []string) {
 	var ends []action.Container
-	m.state.Update(func(c *core.Core) { ends = c.EndReaders(volumes, time.Now()) })
+	m.state.Update(func(c *core.Core) { ends = c.Tasks.EndReaders(volumes, time.Now()) })
 	if len(ends) == 0 {
 		return
 	}

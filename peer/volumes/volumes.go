@@ -85,7 +85,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	}
 	missing, _ := d.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
 	if len(missing) > 0 {
-		if err := state.Get(m.state, func(c *core.Core) error { return c.Volumes().RefuseBesideReplicas(name, time.Now()) }); err != nil {
+		if err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.RefuseBesideReplicas(name, time.Now()) }); err != nil {
 			return none, err
 		}
 	}
@@ -109,13 +109,13 @@ func (m *Manager) makeOrTake(
 	v := *req.Volume
 	var lost, take bool
 	loop.RunFlow(ctx, func(c *core.Core) *flow.Flow {
-		lost = c.Volumes().Replaces(v.Source, missing, time.Now())
-		take = lost || c.Volumes().Awaits(v.Source)
+		lost = c.Volumes.Replaces(v.Source, missing, time.Now())
+		take = lost || c.Volumes.Awaits(v.Source)
 		if take {
-			v = c.Volumes().AsBefore(v)
+			v = c.Volumes.AsBefore(v)
 			return nil
 		}
-		return c.CreateVolume("docker", v, req.Project, func(fault error) { err = fault })
+		return c.Volumes.CreateVolume("docker", v, req.Project, func(fault error) { err = fault })
 	})
 	if take {
 		return m.takeVolume(ctx, d, v, lost)

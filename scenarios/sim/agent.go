@@ -87,10 +87,10 @@ func newAgent(h *host, boot string) *agent {
 		a.core.Plant(h.sim.bug.Plant(a.core))
 	}
 	a.core.SetEngine(h.engine.id())
-	a.core.SetMounted(h.mounts)
+	a.core.Mounts.SetMounted(h.mounts)
 	h.tellMounts(a)
-	a.core.SetTableLoss(h.loss)
-	a.core.LoadOffMembers(h.disk.off)
+	a.core.Table.SetLoss(h.loss)
+	a.core.Freshness.LoadOffMembers(h.disk.off)
 	a.table.Retention = h.sim.retention
 	a.table.SetMeta(h.disk.copy().meta)
 	recs := make([]gossip.Record, 0, len(h.disk.records))
@@ -101,7 +101,7 @@ func newAgent(h *host, boot string) *agent {
 		}
 		recs = append(recs, h.disk.records[key])
 	}
-	a.core.Apply(a.now(), a.table.Load(a.now(), recs...).Changed, nil)
+	a.core.Table.Apply(a.now(), a.table.Load(a.now(), recs...).Changed, nil)
 	a.members[a.id] = a.member(members.Alive, a)
 	a.relist()
 	a.every(time.Second, a.tick)
@@ -255,28 +255,28 @@ func (a *agent) tick() {
 			a.execute(a.core.Flow(action))
 		}
 	}
-	if tags := a.core.TagsToGossip(a.now()); tags != nil {
+	if tags := a.core.Publisher.TagsToGossip(a.now()); tags != nil {
 		a.tags, a.tagsVersion = tags, a.tagsVersion+1
 	}
-	a.departs = a.core.HasLeft()
+	a.departs = a.core.Departure.HasLeft()
 	if a.departs {
-		a.execute(a.core.Depart())
+		a.execute(a.core.Departure.Depart())
 	}
 }
 
 // keepViewCurrent begins the syncs with which the core catches up, and stores which members are off.
 func (a *agent) keepViewCurrent() {
-	for _, id := range a.core.DueSyncs(a.now()) {
+	for _, id := range a.core.Freshness.DueSyncs(a.now()) {
 		a.sync(id)
 	}
-	if ids, changed := a.core.OffMembersToStore(); changed {
+	if ids, changed := a.core.Freshness.OffMembersToStore(); changed {
 		a.host.disk.off = ids
 	}
 }
 
 // flush puts the records that the core has written into the table.
 func (a *agent) flush() {
-	for _, r := range a.core.Outbox() {
+	for _, r := range a.core.Table.Outbox() {
 		a.put(nil, r)
 		if r.Removed && isJob(r) { // a node has written a user's removal again
 			a.sim.removals = append(a.sim.removals, r)
@@ -295,9 +295,9 @@ func (a *agent) put(done func(), recs ...gossip.Record) bool {
 	if len(m.Changed) < len(recs) {
 		for _, r := range recs { // tell the core what the table has
 			if cur, ok := a.table.Get(r.Key); ok {
-				a.core.Apply(a.now(), []gossip.Record{cur}, nil)
+				a.core.Table.Apply(a.now(), []gossip.Record{cur}, nil)
 			} else {
-				a.core.Apply(a.now(), nil, []string{r.Key})
+				a.core.Table.Apply(a.now(), nil, []string{r.Key})
 			}
 		}
 	}
@@ -322,7 +322,7 @@ func (a *agent) absorb(m gossip.Merged) {
 	if len(m.Changed) == 0 && len(m.Dropped) == 0 {
 		return
 	}
-	a.core.Apply(a.now(), m.Changed, m.Dropped)
+	a.core.Table.Apply(a.now(), m.Changed, m.Dropped)
 	a.sim.heard(a, m.Changed)
 	a.commit(m.Changed, m.Dropped)
 	a.tickSoon()
@@ -356,7 +356,7 @@ func (a *agent) others() []gossip.Member {
 			heard[id] = max(heard[id], a.started.UnixMilli())
 		}
 	}
-	return slices.DeleteFunc(a.core.TombstoneWitnesses(heard, a.now()), func(p gossip.Member) bool { return p.ID == string(a.id) })
+	return slices.DeleteFunc(a.core.Peers.TombstoneWitnesses(heard, a.now()), func(p gossip.Member) bool { return p.ID == string(a.id) })
 }
 
 // expire drops old tombstones from the table and the disk.
@@ -368,7 +368,7 @@ func (a *agent) expire() {
 	}
 	if gone := a.table.Expire(a.now(), counted); len(gone) > 0 {
 		a.sim.dropped(gone, members)
-		a.core.Apply(a.now(), nil, gone)
+		a.core.Table.Apply(a.now(), nil, gone)
 		a.commit(nil, gone)
 	}
 }

@@ -26,7 +26,7 @@ type auction struct {
 
 // beginAuction begins the auction that the core has asked for, unless the core no longer wants it.
 func (a *agent) beginAuction(of action.Auction) {
-	lot, ok := a.core.BeginAuction(of, a.now())
+	lot, ok := a.core.Auctioneer.BeginAuction(of, a.now())
 	if !ok {
 		return
 	}
@@ -49,7 +49,7 @@ func (a *agent) tickAuction(au *auction) {
 	}
 	a.after(max(time.Millisecond, min(200*time.Millisecond, au.Next().Sub(a.now()))), func() {
 		for _, node := range au.Waiting() {
-			if node != a.id && !a.core.IsResponsive(node, a.now()) {
+			if node != a.id && !a.core.Peers.IsResponsive(node, a.now()) {
 				a.apply(au, au.NotAlive(node, a.now()))
 			}
 		}
@@ -79,7 +79,7 @@ func (a *agent) apply(au *auction, effects []bidding.Effect) {
 	if a.sim.bug.ForgetUnanswered {
 		result.Unanswered = nil
 	}
-	if f := a.core.EndAuction(au.of, au.id, result, a.now()); f != nil && !a.sim.bug.NoRelease {
+	if f := a.core.Auctioneer.EndAuction(au.of, au.id, result, a.now()); f != nil && !a.sim.bug.NoRelease {
 		a.execute(f)
 	}
 	a.tickSoon()
@@ -102,7 +102,7 @@ func (a *agent) askRelease(e effect.AskRelease, done func(error)) {
 // sendRelease sends the owner of a slot the request to release it.
 func (a *agent) sendRelease(r action.Release, heard func(), fail func(error)) {
 	a.ask(r.Owner, func(dst *agent, answer func(func())) {
-		dst.core.Release(r, dst.now())
+		dst.core.Tasks.Release(r, dst.now())
 		dst.flush()
 		dst.tickSoon()
 		answer(heard)
@@ -111,25 +111,25 @@ func (a *agent) sendRelease(r action.Release, heard func(), fail func(error)) {
 
 func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 	a.ask(to, func(dst *agent, answer func(func())) {
-		bid := dst.core.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call), Found: dst.foundVolumes(call)}, dst.now())
+		bid := dst.core.Bidder.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call), Found: dst.foundVolumes(call)}, dst.now())
 		bid.Wire = wire.MaxVersion
 		answer(func() { a.apply(au, au.Bid(to, bid, nil, a.now())) })
 	}, func(err error) { a.apply(au, au.Bid(to, bidding.Bid{}, err, a.now())) })
 }
 
 func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
-	aw, refusal := a.core.AwardToSend(to, aw)
+	aw, refusal := a.core.Auctioneer.AwardToSend(to, aw)
 	if refusal != nil && !a.sim.bug.AwardGone {
 		a.apply(au, au.Settled(to, aw.Seq, aw.Refused(refusal), a.now()))
 		return
 	}
-	job, once := a.core.AwardsOnce(aw)
+	job, once := a.core.Auctioneer.AwardsOnce(aw)
 	if !once {
 		a.sendAward(au, to, aw)
 		return
 	}
 	a.confirm([]string{record.JobKey(job)}, func() {
-		aw, keys, refusal := a.core.NoteAward(to, aw, a.now())
+		aw, keys, refusal := a.core.Auctioneer.NoteAward(to, aw, a.now())
 		a.flush()
 		if refusal != nil {
 			a.apply(au, au.Settled(to, aw.Seq, aw.Refused(refusal), a.now()))
@@ -152,7 +152,7 @@ func (a *agent) sendAward(au *auction, to api.NodeID, aw bidding.Award) {
 				if recs := core.AnswerRecords(ans); to != a.id && a.trusts(dst, answered) {
 					a.propagate(a.table.Merge(a.now(), recs...), to)
 				}
-				a.apply(au, au.Settled(to, aw.Seq, a.core.Outcomes(to, aw, ans, a.now()), a.now()))
+				a.apply(au, au.Settled(to, aw.Seq, a.core.Auctioneer.Outcomes(to, aw, ans, a.now()), a.now()))
 			})
 		})
 	}, func(err error) { a.apply(au, au.Unanswered(to, aw.Seq, err, a.now())) })
@@ -168,7 +168,7 @@ func (a *agent) receiveAward(from *agent, sent bool, aw bidding.Award, answer fu
 	job := recs[0]
 	if !a.trusts(from, sent) {
 		a.sync(from.id)
-		answer(a.core.Answer(aw, job, core.RefuseAll(aw, core.NotSynced()), a.now()))
+		answer(a.core.Bidder.Answer(aw, job, core.RefuseAll(aw, core.NotSynced()), a.now()))
 		return
 	}
 	if from != a && !a.sim.bug.AwardWithoutRecords {
@@ -187,7 +187,7 @@ func (a *agent) receiveAward(from *agent, sent bool, aw bidding.Award, answer fu
 func (a *agent) decide(from *agent, aw bidding.Award, job gossip.Record, refusal *api.Refusal, answer func(bidding.Answer)) {
 	accepted, refusals := []gossip.Record(nil), make([]*api.Refusal, len(aw.Slots))
 	if refusal == nil {
-		accepted, refusals = a.core.Accept(from.id, aw, job, a.lostVolumes(aw, job), a.now())
+		accepted, refusals = a.core.Bidder.Accept(from.id, aw, job, a.lostVolumes(aw, job), a.now())
 	}
 	for i := range refusals {
 		if refusal != nil {
@@ -195,7 +195,7 @@ func (a *agent) decide(from *agent, aw bidding.Award, job gossip.Record, refusal
 		}
 	}
 	a.sim.accepted(a, from, a.acceptances(accepted))
-	reply := func() { answer(a.core.Answer(aw, job, refusals, a.now())) }
+	reply := func() { answer(a.core.Bidder.Answer(aw, job, refusals, a.now())) }
 	if len(accepted) == 0 {
 		reply()
 		return
@@ -217,7 +217,7 @@ func (a *agent) decide(from *agent, aw bidding.Award, job gossip.Record, refusal
 // acceptances returns those of the slot records that accept an award and do not decline it.
 func (a *agent) acceptances(recs []gossip.Record) []gossip.Record {
 	return slices.DeleteFunc(slices.Clone(recs), func(r gossip.Record) bool {
-		slot := a.core.Slot(keyOf(r)) // nil if the job has gone since
+		slot := a.core.Table.Slot(keyOf(r)) // nil if the job has gone since
 		return slot != nil && slot.Declined
 	})
 }
@@ -225,7 +225,7 @@ func (a *agent) acceptances(recs []gossip.Record) []gossip.Record {
 // askCoordinates asks a node that ranks higher for a job whether it coordinates the job.
 func (a *agent) askCoordinates(e *effect.AskCoordinates, done func(error)) {
 	a.askFor(coordinatesWait, e.Node, func(dst *agent, answer func(func())) {
-		on := dst.core.Coordinates(e.Job, e.Incarnation, dst.now())
+		on := dst.core.Auctioneer.Coordinates(e.Job, e.Incarnation, dst.now())
 		answer(func() {
 			e.Coordinates = on && !a.sim.bug.StepInAnyway
 			done(nil)

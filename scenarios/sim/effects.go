@@ -40,7 +40,7 @@ func (w *worker) resume(err error) {
 	e := w.flow.Resume(err, w.now())
 	w.early = nil
 	if _, ok := e.(effect.Sync); ok && w.sim.bug.StartUnmarked {
-		w.core.Outbox() // the record that is to be on disk is never written
+		w.core.Table.Outbox() // the record that is to be on disk is never written
 	}
 	w.flush()
 	if e == nil {
@@ -114,7 +114,7 @@ func (w *worker) doStorage(e effect.Effect, done func(error)) {
 		done(nil)
 	case effect.SaveMounts:
 		if w.sim.plan.checksMounts {
-			w.host.mounts = w.core.Mounted()
+			w.host.mounts = w.core.Mounts.Mounted()
 		}
 		done(nil)
 	case *effect.FindVolumes:
@@ -167,7 +167,7 @@ func (w *worker) fetch(e effect.Fetch, done func(error)) {
 // run starts a container. The engine finishes that even if the agent has ended.
 func (w *worker) run(e *effect.Run, done func(error)) {
 	engine := &w.host.engine
-	lease, err := w.core.Volumes().FirstLease(e.Spec.Labels, w.now())
+	lease, err := w.core.Volumes.FirstLease(e.Spec.Labels, w.now())
 	if err != nil {
 		done(err)
 		return

@@ -39,14 +39,14 @@ func (s *Sim) checkNoRerun(h *host, c *runtime.Container) {
 
 // undone names a task of jobFinishing that has not done its work.
 func (s *Sim) undone(view *core.Core) string {
-	j := view.Job(jobFinishing)
+	j := view.Table.Job(jobFinishing)
 	if j == nil || j.Removed {
 		return ""
 	}
 	for i := range j.Spec.Replicas {
 		k := j.Slot(i)
 		if !s.worked[slotOf(runtime.Labels{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot})] {
-			return "undone: " + k.String() + " has not done its work: " + stateOf(view.Slot(k))
+			return "undone: " + k.String() + " has not done its work: " + stateOf(view.Table.Slot(k))
 		}
 	}
 	return ""

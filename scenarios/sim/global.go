@@ -36,7 +36,7 @@ func (s *Sim) misplacedGlobal(agents []*agent, j *record.Job, running map[string
 	for _, a := range agents {
 		slot := fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), api.NodeIndex(a.id))
 		have := running[slot]
-		rec := agents[0].core.Slot(j.Slot(api.NodeIndex(a.id)))
+		rec := agents[0].core.Table.Slot(j.Slot(api.NodeIndex(a.id)))
 		delete(running, slot)
 		wanted := !j.Stopped && !a.host.leaving && !a.host.draining && a.host.zone != "us"
 		switch {

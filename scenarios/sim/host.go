@@ -110,8 +110,8 @@ func (h *host) upgrade(takes time.Duration) {
 // sayGoodbye has the agent tell the others that it stops, and will be back.
 func (h *host) sayGoodbye() {
 	self, boot := h.agent.id, h.agent.boot
-	for _, id := range h.agent.core.Alive() {
-		h.agent.send(api.NodeID(id), func(dst *agent) { dst.core.NoteGoodbye(self, boot, time.Minute, dst.now()) })
+	for _, id := range h.agent.core.Peers.Alive() {
+		h.agent.send(api.NodeID(id), func(dst *agent) { dst.core.Peers.NoteGoodbye(self, boot, time.Minute, dst.now()) })
 	}
 }
 
@@ -141,7 +141,7 @@ func (h *host) wipe() {
 }
 
 // ready reports whether an agent runs on h and is ready.
-func (h *host) ready() bool { return h.agent != nil && h.agent.core.Ready() == nil }
+func (h *host) ready() bool { return h.agent != nil && h.agent.core.Phase.Ready() == nil }
 
 // restore puts back an earlier copy of the disk.
 func (h *host) restore() {

@@ -162,7 +162,7 @@ func (a *agent) sync(id api.NodeID) {
 			return
 		}
 		dst := h.agent
-		if a.sim.bug.SyncWhenReady && dst.core.Ready() != nil {
+		if a.sim.bug.SyncWhenReady && dst.core.Phase.Ready() != nil {
 			return
 		}
 		c.sides, c.boots = [2]*agent{a, dst}, [2]string{a.boot, dst.boot}
@@ -224,7 +224,7 @@ func (c *syncExchange) step(side int, m gossip.SyncMessage) bool {
 			keys[i] = r.Key
 			a.sim.quarantine(a, r)
 		}
-		a.core.Apply(a.now(), nil, keys)
+		a.core.Table.Apply(a.now(), nil, keys)
 		a.commit(nil, keys)
 	}
 	rest := func() {
@@ -266,7 +266,7 @@ func (a *agent) syncWithSomebody() {
 		return
 	}
 	var all []api.NodeID
-	for _, id := range a.core.Alive() {
+	for _, id := range a.core.Peers.Alive() {
 		if l := a.link(api.NodeID(id)); l.connected && l.syncing == 0 {
 			all = append(all, api.NodeID(id))
 		}

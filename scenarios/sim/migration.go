@@ -44,7 +44,7 @@ func (w *worker) migrateVolumes(e *effect.MigrateVolumes, done func(error)) {
 				}
 				if !ok {
 					v = volume{incarnation: e.Volumes[name], left: true} // empty
-					if incarnation, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); takes && e.HasReplicas {
+					if incarnation, takes := dst.core.Volumes.AcceptsReplica(name, w.id, dst.now()); takes && e.HasReplicas {
 						v.incarnation = incarnation
 					}
 				}
@@ -83,11 +83,11 @@ func (e *engine) dataToSend(name string) int {
 // migrateTo has the node on at migrate the first task of st.Job with its volumes to the host with the index st.N.
 func (s *Sim) migrateTo(at *host, st Step) {
 	a := at.agent
-	if !at.awake() || a.core.Ready() != nil || a.core.Job(st.Job) == nil {
+	if !at.awake() || a.core.Phase.Ready() != nil || a.core.Table.Job(st.Job) == nil {
 		return
 	}
-	send := volumes.MigrationOf(a.core.World(a.now()), a.core.Job(st.Job).Slot(0), s.hosts[st.N].id)
-	recs, err := a.core.Volumes().Migrate(send, a.now())
+	send := volumes.MigrationOf(a.core.World(a.now()), a.core.Table.Job(st.Job).Slot(0), s.hosts[st.N].id)
+	recs, err := a.core.Volumes.Migrate(send, a.now())
 	if err != nil {
 		return
 	}

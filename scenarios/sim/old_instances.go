@@ -16,16 +16,16 @@ const reportTime = 15 * time.Second
 // checkEarlier checks that no record says for longer than reportTime that an old instance on this node still serves a slot, when its
 // container has exited. It looks at slots whose last attempt has ended.
 func (a *agent) checkEarlier() {
-	if a.core.Ready() != nil || a.host.engine.down {
+	if a.core.Phase.Ready() != nil || a.host.engine.down {
 		return
 	}
 	for _, name := range jobNames {
-		j := a.core.Job(name)
+		j := a.core.Table.Job(name)
 		for i := range 8 {
 			if !j.Wants(i) {
 				break
 			}
-			rec := a.core.Slot(j.Slot(i))
+			rec := a.core.Table.Slot(j.Slot(i))
 			if rec == nil || !rec.State.Final() {
 				continue
 			}
@@ -54,7 +54,7 @@ func (h *host) revives(l runtime.Labels) bool {
 
 // isEarlier reports whether, by this node's table, its instance with that epoch is the old one that still serves slot k.
 func (a *agent) isEarlier(k record.SlotKey, epoch uint64) bool {
-	rec := a.core.Slot(k)
+	rec := a.core.Table.Slot(k)
 	return rec != nil && rec.Earlier != nil && rec.Earlier.Node == a.id && rec.Earlier.Epoch == epoch
 }
 

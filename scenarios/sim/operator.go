@@ -90,7 +90,7 @@ func (s *Sim) write(at *host, what string, change change.Change) {
 		a.whenAwake(func() { s.write(at, what, change) })
 		return
 	}
-	if !at.awake() || a.core.Ready() != nil {
+	if !at.awake() || a.core.Phase.Ready() != nil {
 		return
 	}
 	next, err := s.next(a, change)
@@ -109,13 +109,13 @@ func (s *Sim) write(at *host, what string, change change.Change) {
 func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Record) {
 	a := at.agent
 	r = a.written(r)
-	wanted := a.core.DurableDisks(a.now())
+	wanted := a.core.Peers.DurableDisks(a.now())
 	enough := wanted
 	switch {
 	case s.bug.AckEarly:
 		enough = 1
 	case s.bug.AckLiving:
-		enough = min(wanted, 1+len(a.core.Alive()))
+		enough = min(wanted, 1+len(a.core.Peers.Alive()))
 	}
 	on := map[*host]bool{}
 	over := false
@@ -155,7 +155,7 @@ func (a *agent) confirm(keys []string, done func()) {
 	for i, key := range keys {
 		recs[i], _ = a.table.Get(key)
 	}
-	left := a.core.AwardDisks(a.now())
+	left := a.core.Peers.AwardDisks(a.now())
 	count := func() {
 		left--
 		if left == 0 {

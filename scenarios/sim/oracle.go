@@ -335,7 +335,7 @@ func (s *Sim) checkReplaced(c *runtime.Container) {
 		if !o.ready() {
 			continue
 		}
-		j := o.agent.core.Job(c.Labels.Job)
+		j := o.agent.core.Table.Job(c.Labels.Job)
 		if j == nil {
 			continue // it may have forgotten the job
 		}
@@ -343,7 +343,7 @@ func (s *Sim) checkReplaced(c *runtime.Container) {
 			return
 		}
 		wanted = true
-		if rec := o.agent.core.Slot(j.Slot(c.Labels.Slot)); rec != nil && rec.StopFirst {
+		if rec := o.agent.core.Table.Slot(j.Slot(c.Labels.Slot)); rec != nil && rec.StopFirst {
 			return // there is no room for both
 		}
 	}
@@ -358,7 +358,7 @@ func (s *Sim) checkFetched(c *runtime.Container) {
 		if h.agent == nil {
 			continue
 		}
-		if j := h.agent.core.Job(c.Labels.Job); j == nil || h.engine.fetched[j.Hash] {
+		if j := h.agent.core.Table.Job(c.Labels.Job); j == nil || h.engine.fetched[j.Hash] {
 			return
 		}
 	}
@@ -374,7 +374,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 			s.violate("restless", "%s accepts %s, which %s has accepted before", a.host.name, r, had)
 		}
 		s.takes[r.Key] = a.host.name
-		if j := a.core.Job(k.Job); j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot) {
+		if j := a.core.Table.Job(k.Job); j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot) {
 			s.violate("unwanted", "%s accepts %s, although its own table does not want the slot", a.host.name, r)
 		}
 		s.checkPlace(a.host, k.Job)
@@ -388,10 +388,10 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	if len(recs) == 0 {
 		return
 	}
-	if j := a.core.Job(keyOf(recs[0]).Job); s.plan.serialized && len(s.spared) == 0 && s.inMotion(j) > j.Spec.MaxParallel {
+	if j := a.core.Table.Job(keyOf(recs[0]).Job); s.plan.serialized && len(s.spared) == 0 && s.inMotion(j) > j.Spec.MaxParallel {
 		s.violate("pace", "%d slots of %s move at once", s.inMotion(j), j.Spec.Name)
 	}
-	if ledger, _ := a.core.Ledger(); ledger.Free().CPUs < 0 || ledger.Free().Memory < 0 {
+	if ledger, _ := a.core.Ledger.Committed(); ledger.Free().CPUs < 0 || ledger.Free().Memory < 0 {
 		s.violate("overcommit", "%s has accepted more tasks than it has room for", a.host.name)
 	}
 }
@@ -403,7 +403,7 @@ func (s *Sim) inMotion(j *record.Job) (n int) {
 			if h.agent == nil {
 				continue
 			}
-			a := h.agent.core.Slot(j.Slot(i))
+			a := h.agent.core.Table.Slot(j.Slot(i))
 			starting := a != nil && a.Owner() == h.id && a.State.Live() && a.State != api.Running
 			if starting && len(s.instances(fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), i))) > 0 {
 				n++
@@ -422,7 +422,7 @@ func (s *Sim) promised(a *agent, recs []gossip.Record) {
 func (s *Sim) checkAccepted(a *agent) {
 	for _, r := range s.accepts[a.host] {
 		k := keyOf(r)
-		if j, rec := a.core.Job(k.Job), a.core.Slot(k); j != nil &&
+		if j, rec := a.core.Table.Job(k.Job), a.core.Table.Slot(k); j != nil &&
 			j.Incarnation() == k.Incarnation && (rec == nil || rec.Epoch() < r.Stamp.Major) {
 			s.violate("forgotten", "%s starts again, and has lost %s, which it had accepted", a.host.name, r)
 		}

@@ -41,7 +41,7 @@ func (s *Sim) label(h *host, zone string) {
 		return
 	}
 	now := h.agent.now()
-	m, changed, err := h.agent.core.Amend(core.Label(api.LabelChange{"zone": &zone}), now)
+	m, changed, err := h.agent.core.Membership.Amend(core.Label(api.LabelChange{"zone": &zone}), now)
 	if err != nil {
 		return
 	}

@@ -78,7 +78,7 @@ func neverStopSuperseded(actions []action.Action, _ *reconcile.State) []action.A
 // trustNewcomers is a planted bug: a node trusts the records of any live node, even of one that has just come back.
 func trustNewcomers(c *core.Core) core.Faults {
 	return core.Faults{Local: func(l *reconcile.State) {
-		l.Trusted = func(id api.NodeID) bool { return id == l.Self || slices.Contains(c.Alive(), string(id)) }
+		l.Trusted = func(id api.NodeID) bool { return id == l.Self || slices.Contains(c.Peers.Alive(), string(id)) }
 	}}
 }
 

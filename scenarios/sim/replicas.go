@@ -52,7 +52,7 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 				for _, name := range e.Volumes {
 					v, ok := to.volumes[name]
 					foreign := ok && !v.left && !v.replica
-					if incarnation, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); !foreign && takes {
+					if incarnation, takes := dst.core.Volumes.AcceptsReplica(name, w.id, dst.now()); !foreign && takes {
 						incarnations = append(incarnations, incarnation)
 						continue
 					}
@@ -90,7 +90,7 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 
 // unreplicated says what is wrong with the replicas of jobReplicated's volume once the cluster has settled, or returns "".
 func (s *Sim) unreplicated(agents []*agent) string {
-	j := agents[0].core.Job(jobReplicated)
+	j := agents[0].core.Table.Job(jobReplicated)
 	replicas := 0
 	used := false
 	for _, a := range agents {
@@ -132,7 +132,7 @@ func (s *Sim) unreplicated(agents []*agent) string {
 // unexplained names a task that has fewer current replicas than its job wants and whose record gives no reason, or returns "".
 func (s *Sim) unexplained(agents []*agent) string {
 	for _, name := range []string{jobReplicated, jobFailover} {
-		j, fresh := agents[0].core.Job(name), 0
+		j, fresh := agents[0].core.Table.Job(name), 0
 		if j == nil || j.Removed {
 			continue
 		}
@@ -141,7 +141,7 @@ func (s *Sim) unexplained(agents []*agent) string {
 				fresh++
 			}
 		}
-		if rec := agents[0].core.Slot(j.Slot(0)); fresh < j.Spec.Copies &&
+		if rec := agents[0].core.Table.Slot(j.Slot(0)); fresh < j.Spec.Copies &&
 			rec != nil && rec.State == api.Running && rec.ReplicationError == "" {
 			return fmt.Sprintf("unexplained: %s has %d of %d copies", name, fresh, j.Spec.Copies)
 		}

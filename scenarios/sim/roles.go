@@ -42,7 +42,7 @@ func (s *Sim) subjects(st Step) (out []*host) {
 func (s *Sim) coordinator(job string) *host {
 	nodes := map[api.NodeID]*world.Node{}
 	for _, h := range s.hosts {
-		if h.agent != nil && h.agent.core.Ready() == nil {
+		if h.agent != nil && h.agent.core.Phase.Ready() == nil {
 			nodes[h.id] = &world.Node{ID: h.id, Alive: true, State: world.StateReady}
 		}
 	}
@@ -160,7 +160,7 @@ func (s *Sim) latest(name string) (last *record.Job) {
 		if h.agent == nil {
 			continue
 		}
-		if j := h.agent.core.Job(name); j != nil && (last == nil || j.Stamp.Compare(last.Stamp) > 0) {
+		if j := h.agent.core.Table.Job(name); j != nil && (last == nil || j.Stamp.Compare(last.Stamp) > 0) {
 			last = j
 		}
 	}

@@ -125,7 +125,7 @@ func (s *Sim) forget() {
 			if m := h.agent.members[id]; m != nil && m.Status == members.Alive {
 				continue
 			}
-			if r, err := h.agent.core.Removal(id, h.agent.now()); err == nil && r != nil {
+			if r, err := h.agent.core.Membership.Removal(id, h.agent.now()); err == nil && r != nil {
 				h.agent.put(nil, *r)
 				s.removed[id] = true
 				break
@@ -195,7 +195,7 @@ func (s *Sim) healed() (out []*agent) {
 func (s *Sim) unsettled() string {
 	agents := s.healed()
 	for _, a := range agents {
-		if a.core.Ready() != nil {
+		if a.core.Phase.Ready() != nil {
 			return "unready: " + a.host.name
 		}
 		if a.table.Digest() != agents[0].table.Digest() {
@@ -264,7 +264,7 @@ func (s *Sim) misplaced(agents []*agent) string {
 	running := runningBySlot(slices.Concat(agents, s.halfBrokenInReach(agents)))
 	view := agents[0].core
 	for _, name := range jobNames {
-		j := view.Job(name)
+		j := view.Table.Job(name)
 		if j == nil || j.Removed {
 			continue
 		}
@@ -308,7 +308,7 @@ func slotName(k record.SlotKey) string { return fmt.Sprintf("%s/%d/%d", k.Job, k
 // misplacedSlot is misplaced for slot i of j, whose running instances are have.
 func (s *Sim) misplacedSlot(agents []*agent, j *record.Job, i int, have []*runtime.Container) string {
 	k := j.Slot(i)
-	rec := agents[0].core.Slot(k)
+	rec := agents[0].core.Table.Slot(k)
 	switch {
 	case !j.Wants(i):
 		if len(have) > 0 {
@@ -341,7 +341,7 @@ func mayStillRun(j *record.Job, rec *record.Assignment) bool {
 // misplacedService is misplacedSlot for a wanted slot of a service, which needs exactly one instance.
 func (s *Sim) misplacedService(agents []*agent, j *record.Job, i int, have []*runtime.Container) string {
 	k := j.Slot(i)
-	rec := agents[0].core.Slot(k)
+	rec := agents[0].core.Table.Slot(k)
 	switch {
 	case len(have) > 1:
 		return "doubled:" + places(have)

@@ -50,7 +50,7 @@ func (h *host) loseTable() {
 func (h *host) endLoss() {
 	h.loss = nil
 	if h.agent != nil {
-		h.agent.core.SetTableLoss(nil)
+		h.agent.core.Table.SetLoss(nil)
 	}
 }
 

@@ -44,7 +44,7 @@ func (s *Sim) checkCanaries(at *host, st Step) {
 	if !at.awake() {
 		return
 	}
-	j := at.agent.core.Job(st.Job)
+	j := at.agent.core.Table.Job(st.Job)
 	for _, h := range s.hosts {
 		for _, c := range h.engine.containers {
 			if j.HasCanaries() && c.Labels.TemplateHash == j.Hash && c.Labels.Slot >= st.N {

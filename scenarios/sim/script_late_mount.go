@@ -46,9 +46,9 @@ func (h *host) tellMounts(a *agent) {
 	switch {
 	case a == nil:
 	case h.unmounted:
-		a.core.SetUnmounted([]string{mountPoint})
+		a.core.Mounts.SetUnmounted([]string{mountPoint})
 	default:
-		a.core.SetUnmounted(nil)
+		a.core.Mounts.SetUnmounted(nil)
 	}
 }
 

@@ -59,6 +59,6 @@ func (s *Sim) measure(h *host) {
 	if sample.Available < 0 {
 		s.violate("overfilled", "%s lacks %s, although another node has the memory", h.name, -sample.Available)
 	}
-	h.agent.core.NoteMemory(sample, h.agent.now())
+	h.agent.core.Usage.NoteMemory(sample, h.agent.now())
 	h.agent.tickSoon()
 }

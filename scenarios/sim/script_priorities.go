@@ -59,7 +59,7 @@ var preemptor = regexp.MustCompile(` for (\w+)\.\d+`)
 // checkPreempted checks the record of a slot that its owner writes, if that says that the task is preempted.
 func (s *Sim) checkPreempted(a *agent, r gossip.Record) {
 	k, err := record.ParseSlotKey(r.Key)
-	victim := a.core.Slot(k)
+	victim := a.core.Table.Slot(k)
 	if err != nil || victim == nil || !victim.Preempted() {
 		return
 	}

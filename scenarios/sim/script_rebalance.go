@@ -55,7 +55,7 @@ var _ = register(Script{
 
 // rebalance has the node on a host ask for all moves of its plan at once, as several users could. The coordinator has to keep the pace.
 func (s *Sim) rebalance(h *host) {
-	if !h.awake() || h.agent.core.Ready() != nil {
+	if !h.awake() || h.agent.core.Phase.Ready() != nil {
 		return
 	}
 	w := h.agent.core.World(h.agent.now())
@@ -63,7 +63,7 @@ func (s *Sim) rebalance(h *host) {
 	for _, m := range moves {
 		why := m.Why(w)
 		h.agent.ask(w.Coordinator(w.Job(m.Key.Job)), func(dst *agent, answer func(func())) {
-			dst.core.AskToMove(m.Key, m.Epoch, m.To, why, dst.now())
+			dst.core.Auctioneer.AskToMove(m.Key, m.Epoch, m.To, why, dst.now())
 			dst.tickSoon()
 			answer(func() {})
 		}, func(error) {})

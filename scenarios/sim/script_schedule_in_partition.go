@@ -56,7 +56,7 @@ func (s *Sim) checkRun(h *host, c *runtime.Container) {
 
 // missedSchedule says that jobScheduled has not run, or is not as a user has written it last, or returns "".
 func (s *Sim) missedSchedule(view *core.Core) string {
-	j := view.Job(jobScheduled)
+	j := view.Table.Job(jobScheduled)
 	last := s.wrote[record.JobKey(jobScheduled)]
 	switch {
 	case j == nil || j.Removed:

@@ -79,16 +79,16 @@ func (h *host) bootWith(skew time.Duration) {
 
 // compareClocks tells the core how far the clocks of the nodes that answer are ahead, if it wants to know.
 func (a *agent) compareClocks() {
-	if !a.core.ClocksDue(a.now()) {
+	if !a.core.Clock.ComparisonDue(a.now()) {
 		return
 	}
 	var others []time.Duration
-	for _, id := range a.core.Alive() {
+	for _, id := range a.core.Peers.Alive() {
 		if o := a.sim.byID[api.NodeID(id)]; o != nil && o.awake() && a.sim.linked(a.host, o) {
 			others = append(others, o.agent.skew-a.skew)
 		}
 	}
-	a.core.SetClocks(others, a.now())
+	a.core.Clock.SetComparison(others, a.now())
 }
 
 // overlookClock is a planted bug that makes a node overlook that its clock is in that state.

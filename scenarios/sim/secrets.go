@@ -32,7 +32,7 @@ func (s *Sim) setSecret(at *host, what, name string, n int) {
 // outdated names a job that does not use the present value of its secret, or returns "". If its tasks have
 // failed with that value, the job keeps the one before.
 func outdated(agents []*agent) string {
-	j := agents[0].core.Job("keeper")
+	j := agents[0].core.Table.Job("keeper")
 	if j == nil || j.Removed || j.Rollback != nil {
 		return ""
 	}

@@ -36,7 +36,7 @@ func (s *Sim) startClients(checked time.Duration) {
 			return
 		}
 		for _, h := range s.hosts {
-			if s.now > first && h.awake() && h.agent.core.Ready() == nil {
+			if s.now > first && h.awake() && h.agent.core.Phase.Ready() == nil {
 				s.connect(h)
 			}
 		}
@@ -103,7 +103,7 @@ func (s *Sim) answers(t api.ServiceTask) bool {
 	if err != nil || h == nil || h.agent == nil {
 		return false
 	}
-	local := h.agent.core.RunningContainer(id)
+	local := h.agent.core.Machine.RunningContainer(id)
 	if local == nil {
 		return false
 	}

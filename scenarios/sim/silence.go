@@ -54,7 +54,7 @@ func (s *Sim) noteSpare(a *agent, r gossip.Record) {
 
 	k := attempt.Key
 	s.spared[slotOf(runtime.Labels{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot})] = true
-	spec := a.core.Job(k.Job).Spec
+	spec := a.core.Table.Job(k.Job).Spec
 	hasData := len(spec.Volumes) > 0 || k.Job == jobAnonymous
 	if hasData || spec.Type != api.ServiceJob || spec.StopFirst() || spec.Frozen() || spec.FailoverAfter > 0 {
 		s.violate("spare", "%s accepts a spare for %s, which has to wait for the verdict", a.host.name, k)

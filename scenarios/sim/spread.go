@@ -27,7 +27,7 @@ type outbox struct {
 
 // inTree reports whether the agent has too many live peers to push to each.
 func (a *agent) inTree() bool {
-	return len(a.members)-1 > tree.MaxDirect && len(a.core.Alive()) > tree.MaxDirect
+	return len(a.members)-1 > tree.MaxDirect && len(a.core.Peers.Alive()) > tree.MaxDirect
 }
 
 // spread pushes records to all live nodes, or in a large cluster to the neighbors in the tree, but not back to from. If from is "", the
@@ -66,7 +66,7 @@ func (a *agent) spread(recs []gossip.Record, from api.NodeID) {
 
 // peers returns the other nodes that the agent takes for alive, sorted.
 func (a *agent) peers() (ids []api.NodeID) {
-	for _, id := range a.core.Alive() {
+	for _, id := range a.core.Peers.Alive() {
 		ids = append(ids, api.NodeID(id))
 	}
 	return ids

@@ -224,7 +224,7 @@ func (s *Sim) endFault(undo func()) {
 
 // leave has the node of h leave the cluster, if at least two others stay.
 func (s *Sim) leave(h *host) {
-	if h.awake() && s.remaining() > 2 && h.agent.core.Leave(false) == nil {
+	if h.awake() && s.remaining() > 2 && h.agent.core.Departure.Leave(false) == nil {
 		h.leaving = true
 	}
 }
@@ -242,10 +242,10 @@ func (s *Sim) remaining() (n int) {
 // forgetHost has a node remove another one from the cluster, if it takes that one for dead.
 func (s *Sim) forgetHost(at, gone *host) {
 	a := at.agent
-	if !at.awake() || a.core.Ready() != nil || a.members[gone.id] != nil && a.members[gone.id].Status == members.Alive {
+	if !at.awake() || a.core.Phase.Ready() != nil || a.members[gone.id] != nil && a.members[gone.id].Status == members.Alive {
 		return
 	}
-	if r, err := a.core.Removal(gone.id, a.now()); err == nil && r != nil {
+	if r, err := a.core.Membership.Removal(gone.id, a.now()); err == nil && r != nil {
 		a.put(nil, *r)
 		s.removed[gone.id] = true
 	}
@@ -259,7 +259,7 @@ func (s *Sim) drain(h *host, on bool) {
 	if on {
 		change = core.Drain(api.Draining{})
 	}
-	m, changed, err := h.agent.core.Amend(change, now)
+	m, changed, err := h.agent.core.Membership.Amend(change, now)
 	if err != nil {
 		return
 	}

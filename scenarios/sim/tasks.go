@@ -15,13 +15,13 @@ import (
 // relist asks the engine for the containers. If it does not answer, the old list remains.
 func (a *agent) relist() {
 	if a.host.engine.down {
-		a.core.SetContainers(a.containers, map[string]bool{driverName: true}, a.now())
-		a.core.SetDriverFault(driverName, "the engine does not answer")
+		a.core.Machine.SetContainers(a.containers, map[string]bool{driverName: true}, a.now())
+		a.core.Machine.SetDriverFault(driverName, "the engine does not answer")
 		return
 	}
 	a.containers = a.host.engine.list(a.id)
-	a.core.SetContainers(a.containers, nil, a.now())
-	a.core.SetDriverFault(driverName, "")
+	a.core.Machine.SetContainers(a.containers, nil, a.now())
+	a.core.Machine.SetDriverFault(driverName, "")
 }
 
 // whenUp calls do once the engine answers.
@@ -36,7 +36,7 @@ func (a *agent) whenUp(do func()) {
 // prepare fetches the image for an award, and calls then after a moment, whether it has the image
 // or not.
 func (a *agent) prepare(aw bidding.Award, job gossip.Record, then func()) {
-	f := a.core.Prepare(aw, job, a.now())
+	f := a.core.Prefetcher.Prepare(aw, job, a.now())
 	if f == nil {
 		then()
 		return
@@ -63,6 +63,6 @@ func (a *agent) reap() {
 
 // atLeast reports whether the epoch of a container is not below that of its slot's record.
 func (a *agent) atLeast(c *runtime.Container) bool {
-	rec := a.core.Slot(record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Incarnation, Slot: c.Labels.Slot})
+	rec := a.core.Table.Slot(record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Incarnation, Slot: c.Labels.Slot})
 	return rec != nil && c.Labels.Epoch >= rec.Epoch()
 }

@@ -27,7 +27,7 @@ func (s *Sim) breakJob(h *host, st Step, command []string) {
 	if !h.awake() {
 		return
 	}
-	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed {
+	if j := h.agent.core.Table.Job(st.Job); j != nil && !j.Removed {
 		spec := specOf(st.Job, j.Spec.Replicas, int(st.At))
 		spec.Command = command
 		s.write(h, st.String(), change.Replace(spec, api.WriteOptions{}))
@@ -39,7 +39,7 @@ func (s *Sim) repairJob(h *host, st Step) {
 	if !h.awake() {
 		return
 	}
-	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed && (slices.Equal(j.Spec.Command, crashingCommand) || j.Spec.Update.Paused) {
+	if j := h.agent.core.Table.Job(st.Job); j != nil && !j.Removed && (slices.Equal(j.Spec.Command, crashingCommand) || j.Spec.Update.Paused) {
 		s.write(h, st.String(), change.Replace(specOf(st.Job, j.Spec.Replicas, int(st.At)), api.WriteOptions{}))
 	}
 }
@@ -49,7 +49,7 @@ func (s *Sim) pauseUpdate(h *host, st Step) {
 	if !h.awake() {
 		return
 	}
-	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed && j.Spec.Type != api.BatchJob {
+	if j := h.agent.core.Table.Job(st.Job); j != nil && !j.Removed && j.Spec.Type != api.BatchJob {
 		spec := j.Spec.Spec()
 		spec.Update.Paused = st.Do == "halt"
 		s.write(h, st.String(), change.Replace(spec, api.WriteOptions{KeepDigest: true}))
@@ -159,7 +159,7 @@ func (s *Sim) checkCurrentStays(c *runtime.Container) {
 		return
 	}
 	for _, h := range s.hosts {
-		if j := h.agent.core.Job(c.Labels.Job); j == nil || j.Hash != c.Labels.TemplateHash {
+		if j := h.agent.core.Table.Job(c.Labels.Job); j == nil || j.Hash != c.Labels.TemplateHash {
 			return
 		}
 	}

@@ -57,18 +57,18 @@ func (a *agent) lostVolumes(aw bidding.Award, job gossip.Record) []string {
 	for _, s := range aw.Slots {
 		slots = append(slots, s.Slot)
 	}
-	return a.host.engine.lostVolumes(a.core.VolumesHere(strings.TrimPrefix(job.Key, record.JobPrefix), slots))
+	return a.host.engine.lostVolumes(a.core.Volumes.VolumesHere(strings.TrimPrefix(job.Key, record.JobPrefix), slots))
 }
 
 // hasVolumes counts those volumes of a call for bids that the engine has although the table has no record of them.
 func (a *agent) hasVolumes(call bidding.Call) int {
-	names := a.core.NewVolumes(call)
+	names := a.core.Volumes.NewVolumes(call)
 	return len(names) - len(a.host.engine.lostVolumes(slices.Clone(names)))
 }
 
 // foundVolumes returns those volumes of a call for bids that the engine has from an earlier cluster, or from before the table knew.
 func (a *agent) foundVolumes(call bidding.Call) (found []bidding.Found) {
-	for _, name := range a.core.Volumes().Unrecorded(call) {
+	for _, name := range a.core.Volumes.Unrecorded(call) {
 		if v, ok := a.host.engine.volumes[name]; ok {
 			found = append(found, bidding.Found{Volume: name, Replica: v.replica})
 		}
@@ -107,12 +107,12 @@ func (e *engine) inUse(volume string) bool {
 
 // removeVolumes removes the volumes of the jobs "vault" and jobReplicated, as a user does.
 func (s *Sim) removeVolumes(at *host, what string) {
-	if !at.awake() || at.agent.core.Ready() != nil {
+	if !at.awake() || at.agent.core.Phase.Ready() != nil {
 		return
 	}
 	a := at.agent
 	for _, name := range []string{"vault", "own-0", "own-1", jobReplicated} {
-		recs, err := a.core.Volumes().RemoveVolume(name, "", a.now())
+		recs, err := a.core.Volumes.RemoveVolume(name, "", a.now())
 		if err != nil {
 			continue
 		}
@@ -163,7 +163,7 @@ func (s *Sim) lostAny() bool { return slices.ContainsFunc(sortedKeys(s.contents)
 
 // hasGlobalJob reports whether there is a global job. Its tasks can wait for room on their own nodes, or fail there again and again.
 func (s *Sim) hasGlobalJob() bool {
-	return slices.ContainsFunc(s.hosts, func(h *host) bool { return h.agent != nil && h.agent.core.Job("each") != nil })
+	return slices.ContainsFunc(s.hosts, func(h *host) bool { return h.agent != nil && h.agent.core.Table.Job("each") != nil })
 }
 
 func (s *Sim) lostVolume(name string) bool {
@@ -221,7 +221,7 @@ func (a *agent) hold(r gossip.Record, done func()) {
 	}
 	count := func(h *host) {
 		on[h] = true
-		if len(on) >= a.core.DurableDisks(a.now()) {
+		if len(on) >= a.core.Peers.DurableDisks(a.now()) {
 			end()
 		}
 	}
@@ -230,7 +230,7 @@ func (a *agent) hold(r gossip.Record, done func()) {
 		end()
 		return
 	}
-	for _, id := range a.core.Alive() {
+	for _, id := range a.core.Peers.Alive() {
 		a.replicate(api.NodeID(id), r, true, count, end)
 	}
 	a.after(3*time.Second, end)

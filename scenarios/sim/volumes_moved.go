@@ -34,11 +34,11 @@ func asNeedless(r, _ gossip.Record) gossip.Record {
 // copy of the data, the operator names one that has none.
 func (s *Sim) move(at *host, st Step) {
 	a := at.agent
-	if !at.awake() || a.core.Ready() != nil || a.core.Job(st.Job) == nil {
+	if !at.awake() || a.core.Phase.Ready() != nil || a.core.Table.Job(st.Job) == nil {
 		return
 	}
-	k, to := a.core.Job(st.Job).Slot(0), api.Node{}
-	names := a.core.Job(st.Job).Spec.BindingVolumes(0)
+	k, to := a.core.Table.Job(st.Job).Slot(0), api.Node{}
+	names := a.core.Table.Job(st.Job).Spec.BindingVolumes(0)
 	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
@@ -53,7 +53,7 @@ func (s *Sim) move(at *host, st Step) {
 			s.promote(s.hosts[st.N], c.Volumes)
 		}
 	}
-	recs, err := a.core.Volumes().MoveToReplica(k, to, taken, a.now())
+	recs, err := a.core.Volumes.MoveToReplica(k, to, taken, a.now())
 	if err != nil {
 		i := slices.IndexFunc(s.hosts, func(h *host) bool {
 			return h.agent != nil && len(h.engine.lostVolumes(slices.Clone(names))) == len(names)
@@ -61,7 +61,7 @@ func (s *Sim) move(at *host, st Step) {
 		if i < 0 || st.N >= 0 {
 			return
 		}
-		recs, err = a.core.Volumes().Move(k, api.Node{ID: s.hosts[i].id, Name: s.hosts[i].name}, a.now())
+		recs, err = a.core.Volumes.Move(k, api.Node{ID: s.hosts[i].id, Name: s.hosts[i].name}, a.now())
 		if err != nil {
 			return
 		}

@@ -16,9 +16,9 @@ import (
 // BenchmarkAlertsOfJobs lists the alerts of 5,000 jobs, half of which find no room and a tenth of which have volumes with copies.
 func BenchmarkAlertsOfJobs(b *testing.B) {
 	c := nodetest.NewWatched(&testing.T{}, 0)
-	running := c.Slot(c.Job("db").Slot(0))
+	running := c.Table.Slot(c.Table.Job("db").Slot(0))
 	for i := range 5000 {
-		j := *c.Job("db")
+		j := *c.Table.Job("db")
 		j.Spec.Name, j.Spec.Volumes, j.Spec.Resources.Memory = fmt.Sprint("job", i), nil, 1<<40
 		if i%10 == 0 {
 			j.Spec.Volumes, j.Spec.Copies = []api.Volume{{Type: "volume", Source: j.Spec.Name, Target: "/data"}}, 1

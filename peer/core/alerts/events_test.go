@@ -30,11 +30,11 @@ func TestDismissalGoesWithItsJob(t *testing.T) {
 	c, other := nodetest.NewWatched(t, 0), nodetest.NewWatched(t, 0)
 	goBack := func(c *nodetest.Watched) {
 		c.Wait(time.Second)
-		spec := c.Job("db").Spec
+		spec := c.Table.Job("db").Spec
 		spec.Command = []string{"new"}
 		c.Write(change.Replace(spec.Spec(), api.WriteOptions{}))
 		c.Wants("during the update")
-		c.Write(change.Of(action.RollBack{Job: "db", ETag: c.Job("db").ETag, Why: nodetest.SecretOutput}))
+		c.Write(change.Of(action.RollBack{Job: "db", ETag: c.Table.Job("db").ETag, Why: nodetest.SecretOutput}))
 		c.Says(c.Wants("after it has failed", "rolled_back/db"), "went back", "orch history db -o wide")
 	}
 	goBack(other)
@@ -45,7 +45,7 @@ func TestDismissalGoesWithItsJob(t *testing.T) {
 	c.Wants("after the dismissal of the earlier one", "rolled_back/db")
 	later := dismiss(c)
 	other.Take(later...)
-	if r, _ := other.Table.Get(later[0].Key); r.Stamp != later[0].Stamp {
+	if r, _ := other.Replica.Get(later[0].Key); r.Stamp != later[0].Stamp {
 		t.Errorf("the dismissal %s has won, want that of the later event", r.Value)
 	}
 	c.Pass(time.Minute)
@@ -53,7 +53,7 @@ func TestDismissalGoesWithItsJob(t *testing.T) {
 
 	c.Write(change.Remove("db", api.WriteOptions{}))
 	c.Pass(time.Minute)
-	if r, _ := c.Table.Get(later[0].Key); !r.Removed {
+	if r, _ := c.Replica.Get(later[0].Key); !r.Removed {
 		t.Errorf("the job is removed, and the table has %s", r.Key)
 	}
 }

@@ -90,7 +90,7 @@ func TestShortOutagesAddUp(t *testing.T) {
 		c := watchApp(t, func(*api.Job) {})
 		for i := range 12 {
 			if cause == "updates" {
-				spec := c.Job("app").Spec
+				spec := c.Table.Job("app").Spec
 				spec.Command = []string{fmt.Sprint("v", i)}
 				c.Write(change.Replace(spec.Spec(), api.WriteOptions{}))
 			}

@@ -47,7 +47,7 @@ func TestNoAlertOfASlowStart(t *testing.T) {
 	c.Wants("before the first check has passed")
 	c.Runs(runtime.Unhealthy)
 	c.Says(c.Wants("when the checks fail", "task_unhealthy/app"), "app.0 fails its health check", "orch inspect app.0")
-	moved := *c.Slot(c.Job("app").Slot(0))
+	moved := *c.Table.Slot(c.Table.Job("app").Slot(0))
 	moved.Earlier = &record.Earlier{Epoch: 1, Node: nodetest.ID("n2"), Hash: moved.Hash, StartedAt: c.Now}
 	moved.Stamp.Major++
 	r, err := moved.Record(c.Now)
@@ -88,7 +88,7 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	primary.Pass(time.Minute)
 	node := nodetest.Node{T: t, Now: primary.Now}
 	c := &nodetest.Watched{Primary: &nodetest.Primary{Node: node, Others: slices.Clone(primary.Others)}}
-	c.Core, c.Table, _ = nodetest.NewCoreOf(t, nodetest.ID("n2"), c.Now, &c.Others)
+	c.Core, c.Replica, _ = nodetest.NewCoreOf(t, nodetest.ID("n2"), c.Now, &c.Others)
 	c.Write(change.Stop("web", api.WriteOptions{}))
 	for _, v := range primary.World(c.Now).Volumes("data") {
 		agreed := *v
@@ -98,13 +98,13 @@ func TestFailoverIsAnnounced(t *testing.T) {
 		r, _ := agreed.Record(c.Now)
 		c.Take(r)
 	}
-	k := primary.Job("db").Slot(0)
+	k := primary.Table.Job("db").Slot(0)
 	for _, key := range []string{record.JobKey("db"), k.Record()} {
-		r, _ := primary.Table.Get(key)
+		r, _ := primary.Replica.Get(key)
 		c.Take(r)
 	}
 	for id := range nodetest.Names {
-		r, _ := primary.Table.Get("m/" + string(id))
+		r, _ := primary.Replica.Get("m/" + string(id))
 		c.Take(r)
 	}
 	c.Pass(5 * time.Minute)
@@ -113,7 +113,7 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	const coming = "after 2m0s, the node with the newest copy starts it"
 	c.Says(c.Wants("while the node may come back", "task_unserved/db"), coming, "orch ps --all --no-trunc db")
 	c.Says(alerts.List(alerts.Input{World: c.World(c.Now)})[0], "has 1 task (db), which will fail over to a copy", "orch ps -f node=n1")
-	if got := status.Task(c.World(c.Now), c.Job("db"), k); !strings.Contains(got.Reason, coming) || !strings.Contains(got.Unknown, coming) {
+	if got := status.Task(c.World(c.Now), c.Table.Job("db"), k); !strings.Contains(got.Reason, coming) || !strings.Contains(got.Unknown, coming) {
 		t.Errorf("the task says %q and %q, want %q in both", got.Reason, got.Unknown, coming)
 	}
 }
@@ -159,7 +159,7 @@ func TestAlertOfRareCrashes(t *testing.T) {
 			for range 4 {
 				c.Wants("after up to three")
 				c.Wait(tt.every)
-				a := *c.Slot(c.Job("app").Slot(0))
+				a := *c.Table.Slot(c.Table.Job("app").Slot(0))
 				a.NoteCrash(c.Now, &tt.end)
 				a.Stamp.Major++
 				r, err := a.Record(c.Now)

@@ -16,7 +16,7 @@ func TestAlertOfAnUpdateWithoutRoom(t *testing.T) {
 	c.Runs("")
 	c.Wait(time.Hour)
 	c.Wants("before the update")
-	spec := c.Job("app").Spec
+	spec := c.Table.Job("app").Spec
 	spec.Resources.Memory = 1 << 40
 	c.Write(change.Replace(spec, api.WriteOptions{}))
 	c.Wait(9 * time.Minute)
@@ -38,7 +38,7 @@ func TestAlertOfForgottenCanaries(t *testing.T) {
 	c.AddApp(func(*api.Job) {})
 	c.AcceptApp()
 	c.Runs("")
-	spec := c.Job("app").Spec
+	spec := c.Table.Job("app").Spec
 	spec.Command = []string{"next"}
 	spec.Replicas = 2
 	spec.Update = api.UpdateConfig{Canary: 1, Paused: true}

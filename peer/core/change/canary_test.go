@@ -14,10 +14,10 @@ func TestNewOptionsNeedNewMembers(t *testing.T) {
 	c.AddApp(func(j *api.Job) { j.Replicas = 2 })
 	c.AcceptApp()
 	c.Runs("")
-	canary, limited := c.Job("app").Spec, c.Job("app").Spec
+	canary, limited := c.Table.Job("app").Spec, c.Table.Job("app").Spec
 	canary.Command, canary.Update.Canary = []string{"next"}, 1
 	limited.Type, limited.TimeLimit = api.BatchJob, api.Duration(time.Hour)
-	urgent := c.Job("app").Spec
+	urgent := c.Table.Job("app").Spec
 	urgent.Priority = 1
 	for what, spec := range map[string]api.Job{"canaries": canary, "a time limit": limited, "a priority": urgent} {
 		if _, err := c.Editor().Next(change.Replace(spec, api.WriteOptions{}), c.Now); api.CodeOf(err) != api.NewerRelease {

@@ -33,7 +33,7 @@ func TestRecordsSayTheFormatThatTheyNeed(t *testing.T) {
 		if err != nil || next == nil {
 			t.Fatalf("step %d: replace the job: %v, %v", i, next, err)
 		}
-		c.Apply(now, table.Load(now, *next).Changed, nil)
+		c.Table.Apply(now, table.Load(now, *next).Changed, nil)
 		if got := nodetest.FormatOf(t, *next); got != step.want {
 			t.Errorf("step %d: format %d, want %d", i, got, step.want)
 		}
@@ -50,7 +50,7 @@ func TestWhatAnOlderClientDoesNotKnowStays(t *testing.T) {
 	put := func(spec api.Job, o api.WriteOptions) (*gossip.Record, error) {
 		r, err := nodetest.NextRecord(c, change.Replace(spec.Spec(), o), now)
 		if err == nil && r != nil {
-			c.Apply(now, table.Load(now, *r).Changed, nil)
+			c.Table.Apply(now, table.Load(now, *r).Changed, nil)
 		}
 		return r, err
 	}

@@ -88,7 +88,7 @@ func TestEarlierClientRemovesNoGuard(t *testing.T) {
 		if next != nil {
 			c.Write(ch)
 		}
-		if got := fmt.Sprint(c.Job(step.job).Spec.Domains); got != "["+step.want+"]" {
+		if got := fmt.Sprint(c.Table.Job(step.job).Spec.Domains); got != "["+step.want+"]" {
 			t.Fatalf("%+v: got %s", step, got)
 		}
 	}

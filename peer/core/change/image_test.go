@@ -90,12 +90,12 @@ func TestDigestOfAWrite(t *testing.T) {
 				t.Fatal(err)
 			}
 			if next == nil {
-				next = c.Job("app")
+				next = c.Table.Job("app")
 			}
 			if got := next.Spec.Digest; got != tt.want || (len(asks) > 0) != tt.asks {
 				t.Errorf("got digest %q after asking for %q, want %q, asked: %t", got, asks, tt.want, tt.asks)
 			}
-			if got, want := next.Hash != c.Job("app").Hash, next.Spec.PinnedImage() != tt.old.PinnedImage() ||
+			if got, want := next.Hash != c.Table.Job("app").Hash, next.Spec.PinnedImage() != tt.old.PinnedImage() ||
 				next.Spec.Pull != tt.old.Pull; got != want {
 				t.Errorf("the tasks are replaced: %t, want %t", got, want)
 			}

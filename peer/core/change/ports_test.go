@@ -24,9 +24,9 @@ func TestNoWriteTakesAnIngressPort(t *testing.T) {
 	s, o := nodetest.NewServiceNode(t, time.Now()), api.WriteOptions{}
 	wiki := s.AddJob("wiki", "", nil).Spec
 	s.AddJob("stopped", "", withIngress(443))
-	nodetest.Put(t, s.Core, s.Table, change.Stop("stopped", o), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Stop("stopped", o), s.Now)
 	s.AddJob("idle", "", withIngress(443))
-	nodetest.Put(t, s.Core, s.Table, change.Scale("idle", 0, o), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Scale("idle", 0, o), s.Now)
 	proxy := s.AddJob("proxy", "", withIngress(443)).Spec // neither of the two holds the port
 	as := func(j api.Job, name string, edit func(*api.Job)) api.Job {
 		j.Name = name
@@ -63,10 +63,10 @@ func TestRollBackLeavesAPortWithItsHolder(t *testing.T) {
 	s := nodetest.NewServiceNode(t, time.Now())
 	wiki := s.AddJob("wiki", "", withIngress(80, 443)).Spec
 	wiki.Command, wiki.Ports = []string{"new"}, nil
-	nodetest.Put(t, s.Core, s.Table, change.Replace(wiki, api.WriteOptions{}), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Replace(wiki, api.WriteOptions{}), s.Now)
 	s.AddJob("proxy", "", withIngress(443))
-	nodetest.Put(t, s.Core, s.Table, change.Of(action.RollBack{Job: "wiki", ETag: s.Job("wiki").ETag, Why: "it failed"}), s.Now)
-	got := s.Job("wiki")
+	nodetest.Put(t, s.Core, s.Replica, change.Of(action.RollBack{Job: "wiki", ETag: s.Table.Job("wiki").ETag, Why: "it failed"}), s.Now)
+	got := s.Table.Job("wiki")
 	if len(got.Spec.Command) > 0 || !got.Spec.HasIngress(80) || got.Spec.HasIngress(443) ||
 		got.Rollback.Why != "it failed; port 443 stays with proxy" {
 		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80",

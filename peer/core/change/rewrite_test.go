@@ -46,32 +46,32 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 		epoch := uint64(0)
 		record := func(slot int, state api.TaskState, hash, replaces string) {
 			epoch++
-			a := record.Assignment{State: state, Hash: hash, Replaces: replaces, StartedAt: s.Now, Key: s.Job("web").Slot(slot)}
+			a := record.Assignment{State: state, Hash: hash, Replaces: replaces, StartedAt: s.Now, Key: s.Table.Job("web").Slot(slot)}
 			a.Stamp = gossip.Stamp{Major: epoch, Mid: "a", Writer: "a.b1"}
-			nodetest.Learn(t, s.Core, s.Table, &a, s.Now)
+			nodetest.Learn(t, s.Core, s.Replica, &a, s.Now)
 		}
 		do(nodetest.Replacing(func(j *api.Job) { j.Command, j.Replicas = []string{"good"}, 2 })(s.Core))
-		good := s.Job("web").Hash
+		good := s.Table.Job("web").Hash
 		record(0, api.Running, good, "")
 		record(1, api.Running, good, "")
 		do(nodetest.Replacing(command("bad"))(s.Core))
 		if last := good; tt.works {
-			good = s.Job("web").Hash
+			good = s.Table.Job("web").Hash
 			record(1, api.Running, good, "")
 			record(0, api.Running, good, last)
 		} else {
-			record(0, api.Running, s.Job("web").Hash, good)
+			record(0, api.Running, s.Table.Job("web").Hash, good)
 		}
 		if tt.then != nil {
 			do(tt.then(s.Core))
 		}
-		record(0, api.Failed, s.Job("web").Hash, good)
+		record(0, api.Failed, s.Table.Job("web").Hash, good)
 		for _, a := range nodetest.Tick(s.Core, s.Now) {
 			if back, ok := a.(action.RollBack); ok {
 				do(change.Of(back))
 			}
 		}
-		j := s.Job("web")
+		j := s.Table.Job("web")
 		if placed := len(j.Spec.Constraints) > 0; placed != strings.Contains(tt.name, "constraint") {
 			t.Errorf("%s: then it has the constraints %q", tt.name, j.Spec.Constraints)
 		}

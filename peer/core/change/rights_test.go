@@ -22,7 +22,7 @@ func TestDeployersKeepToTheirProjects(t *testing.T) {
 	shop := jobOf("shop", "shop-web")
 	shop.Volumes, shop.Secrets = []api.Volume{{Type: "volume", Source: "old", Target: "/data"}}, []api.SecretFile{{Secret: "legacy"}}
 	for _, j := range []api.Job{blog, shop, jobOf("", "lonely")} {
-		nodetest.Create(t, s.Core, s.Table, j, s.Now)
+		nodetest.Create(t, s.Core, s.Replica, j, s.Now)
 	}
 	with := func(change func(*api.Job)) api.Job {
 		j := jobOf("shop", "shop-new")

@@ -35,7 +35,7 @@ func runWithSecrets(s *nodetest.Node, job string, secrets ...string) {
 	for _, name := range secrets {
 		spec.Secrets = append(spec.Secrets, api.SecretFile{Secret: name})
 	}
-	nodetest.Create(s.T, s.Core, s.Table, spec, s.Now)
+	nodetest.Create(s.T, s.Core, s.Replica, spec, s.Now)
 }
 
 // followSecrets lets a second pass, and carries out what the node wants to do about secrets.
@@ -44,7 +44,7 @@ func followSecrets(s *nodetest.Node) (jobs []string) {
 	s.Now = s.Now.Add(time.Second)
 	for _, a := range nodetest.Tick(s.Core, s.Now) {
 		if f, ok := a.(action.FollowSecrets); ok {
-			nodetest.Put(s.T, s.Core, s.Table, change.Of(f), s.Now)
+			nodetest.Put(s.T, s.Core, s.Replica, change.Of(f), s.Now)
 			jobs = append(jobs, f.Job)
 		}
 	}
@@ -53,8 +53,8 @@ func followSecrets(s *nodetest.Node) (jobs []string) {
 
 // secretVersions returns which values the tasks of a job should have, and those that they get.
 func secretVersions(s *nodetest.Node, job string) (want, got []string) {
-	files := s.Job(job).Spec.Secrets
-	values, _ := s.SecretsOf(&record.Job{}, files)
+	files := s.Table.Job(job).Spec.Secrets
+	values, _ := s.Table.SecretsOf(&record.Job{}, files)
 	for i, f := range files {
 		want, got = append(want, f.Version), append(got, values[i].Version)
 	}
@@ -64,15 +64,17 @@ func secretVersions(s *nodetest.Node, job string) (want, got []string) {
 func TestJobsFollowTheirSecrets(t *testing.T) {
 	s := nodetest.New(t)
 	runWithSecrets(s, "db", "pin", "conf")
-	waits := func() string { return status.WhyWaits(s.World(s.Now), s.Job("db"), s.Job("db").Slot(0)).String() }
+	waits := func() string {
+		return status.WhyWaits(s.World(s.Now), s.Table.Job("db"), s.Table.Job("db").Slot(0)).String()
+	}
 	if why := waits(); !strings.Contains(why, "secrets pin, conf do not exist") {
 		t.Errorf("without its secrets, the job waits: %q", why)
 	}
 	setSecret(s, "conf", "x", 1)
 	setSecret(s, "pin", "a", 1)
-	hash := s.Job("db").Hash
-	if jobs := followSecrets(s); !slices.Equal(jobs, []string{"db"}) || s.Job("db").Hash == hash || waits() != "" {
-		t.Errorf("when they exist, %q follow, the hash was %s and is %s, and the job waits: %q", jobs, hash, s.Job("db").Hash, waits())
+	hash := s.Table.Job("db").Hash
+	if jobs := followSecrets(s); !slices.Equal(jobs, []string{"db"}) || s.Table.Job("db").Hash == hash || waits() != "" {
+		t.Errorf("when they exist, %q follow, the hash was %s and is %s, and the job waits: %q", jobs, hash, s.Table.Job("db").Hash, waits())
 	}
 	if jobs := followSecrets(s); len(jobs) > 0 {
 		t.Errorf("%q follow again although nothing has changed", jobs)
@@ -90,7 +92,7 @@ func TestJobsFollowTheirSecrets(t *testing.T) {
 	}
 
 	// A person who sends back what they have read changes nothing.
-	spec := s.Job("db").Spec
+	spec := s.Table.Job("db").Spec
 	spec.Secrets = []api.SecretFile{{Secret: "pin"}, {Secret: "conf", Version: "old"}}
 	if r, err := nodetest.NextRecord(s.Core, change.Replace(spec.Spec(), api.WriteOptions{}), s.Now); r != nil || err != nil {
 		t.Errorf("the same specification without versions is a change: %v, %v", r, err)
@@ -105,7 +107,7 @@ func TestAJobGoesBackToAnEarlierValue(t *testing.T) {
 	runWithSecrets(s, "db", "pin")
 	setSecret(s, "pin", "b", 1)
 	followSecrets(s)
-	nodetest.Put(t, s.Core, s.Table, change.Of(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Of(action.RollBack{Job: "db", ETag: s.Table.Job("db").ETag, Why: "it crashed"}), s.Now)
 	if jobs := followSecrets(s); len(jobs) > 0 {
 		t.Errorf("%q take the bad value again", jobs)
 	}
@@ -127,19 +129,19 @@ func TestAGoodValueOutlivesABadVersion(t *testing.T) {
 	s := nodetest.New(t)
 	setSecret(s, "pin", "a", 1)
 	runWithSecrets(s, "db", "pin")
-	spec := s.Job("db").Spec
+	spec := s.Table.Job("db").Spec
 	spec.Command = []string{"crash"}
-	nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)
-	j := s.Job("db")
+	nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)
+	j := s.Table.Job("db")
 	failed := record.Assignment{State: api.Failed, Hash: j.Hash, Replaces: j.Previous.Template,
 		Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
-	nodetest.Learn(t, s.Core, s.Table, &failed, s.Now)
+	nodetest.Learn(t, s.Core, s.Replica, &failed, s.Now)
 	setSecret(s, "pin", "b", 1)
 	followSecrets(s)
-	nodetest.Put(t, s.Core, s.Table, change.Of(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Of(action.RollBack{Job: "db", ETag: s.Table.Job("db").ETag, Why: "it crashed"}), s.Now)
 	followSecrets(s)
-	if want, _ := secretVersions(s, "db"); want[0] != "b" || len(s.Job("db").Spec.Command) > 0 {
-		t.Errorf("the tasks run %q with the value %q, want the first version with the new value", s.Job("db").Spec.Command, want)
+	if want, _ := secretVersions(s, "db"); want[0] != "b" || len(s.Table.Job("db").Spec.Command) > 0 {
+		t.Errorf("the tasks run %q with the value %q, want the first version with the new value", s.Table.Job("db").Spec.Command, want)
 	}
 }
 
@@ -150,7 +152,7 @@ func TestRemovedSecretsAreGone(t *testing.T) {
 	if _, err := s.Editor().RemoveSecret("pin", s.Now); api.CodeOf(err) != api.SecretInUse || !strings.Contains(err.Error(), "db") {
 		t.Errorf("removing a secret of a job: %v, want %s and the job", err, api.SecretInUse)
 	}
-	nodetest.Put(t, s.Core, s.Table, change.Remove("db", api.WriteOptions{}), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Remove("db", api.WriteOptions{}), s.Now)
 	r, err := s.Editor().RemoveSecret("pin", s.Now)
 	if err != nil || bytes.Contains(r.Value, []byte("secretvalue")) {
 		t.Fatalf("the removal is %v, %v, want one without the value", r, err)

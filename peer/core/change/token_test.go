@@ -23,10 +23,10 @@ func TestTokens(t *testing.T) {
 	if err := add("ci", time.Hour, hash); err != nil {
 		t.Fatal(err)
 	}
-	if got, ok := s.TokenOf(hash, s.Now); !ok || got.Name != "ci" || got.Role != api.ReadRole {
+	if got, ok := s.Table.TokenOf(hash, s.Now); !ok || got.Name != "ci" || got.Role != api.ReadRole {
 		t.Errorf("the new token is %+v, %v; want ci, which may read", got, ok)
 	}
-	if _, ok := s.TokenOf(sha256.Sum256([]byte("b")), s.Now); ok {
+	if _, ok := s.Table.TokenOf(sha256.Sum256([]byte("b")), s.Now); ok {
 		t.Error("another value is taken for a token")
 	}
 	if got := api.CodeOf(add("ci", 0, hash)); got != api.TokenExists {
@@ -34,7 +34,7 @@ func TestTokens(t *testing.T) {
 	}
 
 	s.Now = s.Now.Add(time.Hour)
-	if _, ok := s.TokenOf(hash, s.Now); ok {
+	if _, ok := s.Table.TokenOf(hash, s.Now); ok {
 		t.Error("the token works although it has expired")
 	}
 	if all := status.Tokens(s.World(s.Now)); len(all) != 1 || !all[0].Expired {
@@ -44,7 +44,7 @@ func TestTokens(t *testing.T) {
 	if err := add("ci", 0, next); err != nil {
 		t.Errorf("an expired token cannot be replaced: %v", err)
 	}
-	if _, ok := s.TokenOf(next, s.Now.AddDate(10, 0, 0)); !ok {
+	if _, ok := s.Table.TokenOf(next, s.Now.AddDate(10, 0, 0)); !ok {
 		t.Error("a token without a term does not work for ever")
 	}
 
@@ -53,7 +53,7 @@ func TestTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.MustTake(r)
-	if _, ok := s.TokenOf(next, s.Now); ok || len(status.Tokens(s.World(s.Now))) != 0 {
+	if _, ok := s.Table.TokenOf(next, s.Now); ok || len(status.Tokens(s.World(s.Now))) != 0 {
 		t.Error("the token is still there after its removal")
 	}
 	if _, err := s.Editor().RemoveToken("ci", s.Now); api.CodeOf(err) != api.TokenNotFound {
@@ -74,27 +74,27 @@ func TestUnreadableToken(t *testing.T) {
 	later.Stamp.Minor++
 	later.Value = []byte(`{"role":["of a later release"]}`)
 	s.MustTake(&later)
-	if _, ok := s.TokenOf(hash, s.Now); ok {
+	if _, ok := s.Table.TokenOf(hash, s.Now); ok {
 		t.Error("the token works by its earlier record")
 	}
 }
 
 func TestHistoryNamesTheToken(t *testing.T) {
 	s := nodetest.New(t)
-	nodetest.Create(t, s.Core, s.Table, jobOf("shop", "shop-web"), s.Now)
+	nodetest.Create(t, s.Core, s.Replica, jobOf("shop", "shop-web"), s.Now)
 	for replicas, token := range []string{"ci", "", "boss", "ci"} {
 		ch := change.Scale("shop-web", replicas+2, api.WriteOptions{Key: string(rune('a' + replicas))})
 		ch.By = &api.Token{Name: token, Role: api.AdminRole}
-		nodetest.Put(t, s.Core, s.Table, ch, s.Now)
+		nodetest.Put(t, s.Core, s.Replica, ch, s.Now)
 	}
 	var got []string
-	for _, g := range status.History(s.World(s.Now), s.Job("shop-web")) {
+	for _, g := range status.History(s.World(s.Now), s.Table.Job("shop-web")) {
 		got = append(got, g.Token)
 	}
 	if want := []string{"ci", "boss", "", "ci", ""}; !slices.Equal(got, want) {
 		t.Errorf("the tokens of the generations are %q, want %q", got, want)
 	}
-	if keys := len(s.Job("shop-web").Keys); keys != 5 {
+	if keys := len(s.Table.Job("shop-web").Keys); keys != 5 {
 		t.Errorf("the record has %d entries, want one for each of the 4 keys, and one for the token", keys)
 	}
 }

@@ -36,7 +36,7 @@ func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
 			Target: "/data", Options: map[string]string{"type": "nfs"}}},
 	} {
 		v := nodetest.NewVolumeNode(t)
-		spec := v.Job("db").Spec
+		spec := v.Table.Job("db").Spec
 		spec.Volumes = []api.Volume{nodetest.CIFS("10.0.0.1", "hush")}
 		r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.Now)
 		if err != nil {

@@ -19,7 +19,7 @@ type Store struct {
 // Sync waits until the table's record with that key is on the disk of this node.
 type Sync struct{ Key string }
 
-// AskCoordinates asks another node whether it coordinates a job, see [core.Core.Coordinates].
+// AskCoordinates asks another node whether it coordinates a job, see [core.Auctioneer.Coordinates].
 type AskCoordinates struct {
 	Node        api.NodeID
 	Job         string

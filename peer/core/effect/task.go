@@ -55,5 +55,5 @@ type Delete struct{ Container action.Container }
 // cluster.
 type EndAll struct{ Containers []action.Container }
 
-// List asks the drivers for this node's containers, and passes them to [core.Core.SetContainers].
+// List asks the drivers for this node's containers, and passes them to [core.Machine.SetContainers].
 type List struct{}

@@ -26,7 +26,7 @@ type FindMounts struct {
 	At map[string]string // the mount point of each directory
 }
 
-// SaveMounts saves on this machine's disk on which file systems the data of tasks were seen, as [core.Core.Mounted] returns it.
+// SaveMounts saves on this machine's disk on which file systems the data of tasks were seen, as [core.Mounts.Mounted] returns it.
 type SaveMounts struct{}
 
 // AskEngine finds out the id of this node's container engine, and passes it to [core.Core.SetEngine].

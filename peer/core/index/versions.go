@@ -17,7 +17,7 @@ const (
 )
 
 // versions has the versions of jobs that this node saw replaced. The disk has them too, except those of jobs that were removed,
-// see [core.Core.History]. When there are too many, the oldest are forgotten first.
+// see [core.Table.History]. When there are too many, the oldest are forgotten first.
 type versions struct {
 	Of      map[string][]Version // the versions by job name, oldest first; elements are never changed in place
 	order   []string             // the job name of each version, oldest first

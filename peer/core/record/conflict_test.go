@@ -65,10 +65,10 @@ func TestRunByHandIsNoConflict(t *testing.T) {
 	s := nodetest.New(t)
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type, spec.Schedule = "report", "fake", api.BatchJob, "0 3 * * *"
-	nodetest.Create(t, s.Core, s.Table, spec, s.Now)
-	before := s.Job("report")
-	nodetest.Put(t, s.Core, s.Table, change.Restart("report", api.WriteOptions{}), s.Now.Add(time.Minute))
-	if record.Conflicting(before, s.Job("report")) {
+	nodetest.Create(t, s.Core, s.Replica, spec, s.Now)
+	before := s.Table.Job("report")
+	nodetest.Put(t, s.Core, s.Replica, change.Restart("report", api.WriteOptions{}), s.Now.Add(time.Minute))
+	if record.Conflicting(before, s.Table.Job("report")) {
 		t.Error("the restart conflicts with the version that it was made from, want that it follows it")
 	}
 }

@@ -42,7 +42,7 @@ func running(b *testing.B, jobs int) *core.Core {
 		if err != nil {
 			b.Fatal(err)
 		}
-		c.Apply(now, table.Load(now, recs...).Changed, nil)
+		c.Table.Apply(now, table.Load(now, recs...).Changed, nil)
 	}
 	return c
 }

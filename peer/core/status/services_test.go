@@ -72,7 +72,7 @@ func TestTasksThatTakeConnections(t *testing.T) {
 		"a later release wrote": {"b", func(a *record.Assignment) { a.Listens = "80/tcp 99999 443" }, "web.0@2 [443]", ""},
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
-		s.Runs(s.Job("web"), tt.on, tt.change)
+		s.Runs(s.Table.Job("web"), tt.on, tt.change)
 		got := s.Service("web")
 		var ready []string
 		for _, task := range got.Tasks {
@@ -184,7 +184,7 @@ func TestHostNamesAndNetworks(t *testing.T) {
 	s := nodetest.NewServiceNode(t, time.Now())
 	s.AddJob("one", "shop", func(j *api.Job) { j.Hostname, j.Aliases = "node1", []string{"first"} })
 	s.AddJob("two", "shop", func(j *api.Job) { j.Hostname = "www.example.org"; j.SetNetworks([]string{"proxy"}) })
-	nodetest.Put(t, s.Core, s.Table, change.Stop("one", api.WriteOptions{}), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Stop("one", api.WriteOptions{}), s.Now)
 	one, two := s.Service("one"), s.Service("two")
 	if got, want := fmt.Sprintf("%q %q %q", one.Aliases, one.Hostname, one.Networks), `["first" "node1"] "" []`; got != want {
 		t.Errorf("the first has %s, want %s", got, want)
@@ -206,7 +206,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	again := *s.AddJob("again", "", nil)
 	ingress(&again.Spec)
 	again.Stamp.Minor++
-	nodetest.Learn(t, s.Core, s.Table, &again, s.Now)
+	nodetest.Learn(t, s.Core, s.Replica, &again, s.Now)
 	s.AddJob("local", "", func(j *api.Job) {
 		j.Ports = []api.Port{{Target: 90, Published: 90, Mode: api.PortIngress, HostIP: "127.0.0.1"}}
 	})
@@ -221,9 +221,9 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	}
 	check("first", "again", "port 80 of all nodes belongs to first")
 	bid := func(job string, ports ...api.Port) string {
-		call := bidding.Call{Wire: 1, Job: s.Job("web").Spec, Incarnation: 7, Slots: []int{0}}
+		call := bidding.Call{Wire: 1, Job: s.Table.Job("web").Spec, Incarnation: 7, Slots: []int{0}}
 		call.Job.Name, call.Job.Ports = job, ports
-		if r := s.Bid("b", call, core.LocalFacts{Image: true}, s.Now).Refusal; r != nil {
+		if r := s.Bidder.Bid("b", call, core.LocalFacts{Image: true}, s.Now).Refusal; r != nil {
 			return r.Code + ": " + r.Reason
 		}
 		return ""
@@ -244,7 +244,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 			t.Errorf("a bid for %s: refusal %q, want %q", what, tt.got, tt.want)
 		}
 	}
-	nodetest.Put(t, s.Core, s.Table, change.Stop("first", api.WriteOptions{}), s.Now)
+	nodetest.Put(t, s.Core, s.Replica, change.Stop("first", api.WriteOptions{}), s.Now)
 	check("again", "first", "the job is stopped")
 }
 
@@ -267,7 +267,7 @@ func TestPortOfAllNodesDuringAnUpdate(t *testing.T) {
 		s.Runs(j, "b", func(a *record.Assignment) { a.Listens = tt.listens })
 		spec := j.Spec.Spec()
 		spec.Command, spec.Ports = tt.command, []api.Port{{Target: 8080, Published: 80, Mode: api.PortIngress}}
-		nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)
+		nodetest.Put(t, s.Core, s.Replica, change.Replace(spec, api.WriteOptions{}), s.Now)
 		if got := s.Service("site").Ingress; len(got) != 1 || got[0].Target != tt.want {
 			t.Errorf("%s: port 80 of all nodes leads to %v, want %d", name, got, tt.want)
 		}

@@ -35,7 +35,7 @@ func TestAnOldFailureIsNoReason(t *testing.T) {
 		others := []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Since: now.Add(-time.Hour),
 			Tags: map[string]string{"s": world.StateReady, "r": "2", "synced": "yes"}}}
 		c, table, _ := nodetest.NewCore(t, now.Add(-time.Hour), &others)
-		j := c.Job("web")
+		j := c.Table.Job("web")
 		a := &record.Assignment{
 			State: test.state, Hash: j.Hash, AuctionReason: why, Reason: test.own, AcceptedAt: now.Add(-time.Hour), Key: j.Slot(0),
 			StartedAt: now.Add(-test.ran), Stamp: gossip.Stamp{Major: 2, Mid: "b", Minor: 1, Writer: "b.b2"},

@@ -32,7 +32,7 @@ func TestPickCopy(t *testing.T) {
 		{"a damaged copy that is named", map[string]effect.ReplicaState{"n2": damaged, "n3": damaged}, "n3", "n3"},
 		{"none is whole", map[string]effect.ReplicaState{"n2": {}, "n3": {}}, "n2", "--without-data"},
 	} {
-		w, k, found := c.World(c.Now), c.Job("db").Slot(0), map[api.NodeID]effect.ReplicaState{}
+		w, k, found := c.World(c.Now), c.Table.Job("db").Slot(0), map[api.NodeID]effect.ReplicaState{}
 		for name, has := range tt.found {
 			found[nodetest.ID(name)] = has
 		}

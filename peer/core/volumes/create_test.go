@@ -36,7 +36,7 @@ func TestOnlyUsedVolumesBind(t *testing.T) {
 		report := func(r action.Report) {
 			r.Key = v.Key
 			v.ReportByStart(r, v.Now)
-			v.Take(v.Outbox()...)
+			v.Take(v.Table.Outbox()...)
 		}
 		if tt.ran {
 			report(action.Report{Epoch: 1, State: api.Running,
@@ -75,7 +75,7 @@ func TestAVolumeIsMadeOnce(t *testing.T) {
 	if again := v.MakeVolumes(1); len(again) != 0 {
 		t.Errorf("then it makes %+v", again)
 	}
-	if got := v.VolumesHere("db", []int{0}); !slices.Equal(got, []string{"data"}) {
+	if got := v.Volumes.VolumesHere("db", []int{0}); !slices.Equal(got, []string{"data"}) {
 		t.Errorf("the engine must have %q, want data", got)
 	}
 	if _, refusal := v.Award(2, "data"), v.Award(3, "data"); refusal == nil ||
@@ -87,7 +87,7 @@ func TestAVolumeIsMadeOnce(t *testing.T) {
 // withdraw returns the records with which the node gives up volumes that it has made.
 func withdraw(v *nodetest.VolumeNode, made []volumes.Made) []gossip.Record {
 	v.T.Helper()
-	recs, err := record.EncodeVolumes(v.Volumes().WithdrawVolumes(v.Key, made), v.Now)
+	recs, err := record.EncodeVolumes(v.Volumes.WithdrawVolumes(v.Key, made), v.Now)
 	testkit.Must(v.T, err)
 	return recs
 }
@@ -102,7 +102,7 @@ func TestTheOlderVolumeIsUsed(t *testing.T) {
 		v.Award(1)
 		made := v.MakeVolumes(1)
 		v.Take(onOtherEngine(tt.major))
-		if _, err := v.Volumes().VolumesToMake(v.Key, 1, v.Now); errors.As(err, new(action.ElsewhereError)) != tt.elsewhere {
+		if _, err := v.Volumes.VolumesToMake(v.Key, 1, v.Now); errors.As(err, new(action.ElsewhereError)) != tt.elsewhere {
 			t.Errorf("%s: the attempt is stopped because of %v", name, err)
 		}
 		if got := withdraw(v, made); (len(got) == 1) != tt.elsewhere {
@@ -119,9 +119,9 @@ func TestTheOlderVolumeIsUsed(t *testing.T) {
 // have all volumes of the task.
 func TestVolumesAreWithdrawnTogether(t *testing.T) {
 	v := nodetest.NewVolumeNode(t)
-	spec := v.Job("db").Spec
+	spec := v.Table.Job("db").Spec
 	spec.Volumes = append(spec.Volumes, api.Volume{Type: "volume", Source: "own-{{.Task.Slot}}", Target: "/own"})
-	r := nodetest.Put(t, v.Core, v.Table, change.Replace(spec, api.WriteOptions{}), v.Now)
+	r := nodetest.Put(t, v.Core, v.Replica, change.Replace(spec, api.WriteOptions{}), v.Now)
 	v.JobRecord = r
 	v.Award(1)
 	made := v.MakeVolumes(1)
@@ -141,14 +141,14 @@ func TestVolumeOfAFailedStartIsDeletedOnlyByTheAgentThatMadeIt(t *testing.T) {
 		c.SetEngine("engineofn1")
 		spec := api.NewJob()
 		spec.Name, spec.Driver, spec.Volumes = "db", "fake", []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
-		v := &nodetest.VolumeNode{Node: nodetest.Node{Core: c, T: t, Table: table, Now: started.Add(after)}}
+		v := &nodetest.VolumeNode{Node: nodetest.Node{Core: c, T: t, Replica: table, Now: started.Add(after)}}
 		v.JobRecord = nodetest.Create(t, c, table, spec.Spec(), started)
-		v.Key = v.Job("db").Slot(0)
+		v.Key = v.Table.Job("db").Slot(0)
 		v.Award(1)
 		v.MakeVolumes(1)
 		v.ReportByStart(action.Report{Key: v.Key, Epoch: 1, State: api.Failed}, started.Add(time.Hour))
-		c.Apply(started, table.Load(started, c.Outbox()...).Changed, nil)
-		if got := c.Volumes().OwnRecord("data"); got == nil || !got.Removed || got.Unfinished != setAside {
+		c.Table.Apply(started, table.Load(started, c.Table.Outbox()...).Changed, nil)
+		if got := c.Volumes.OwnRecord("data"); got == nil || !got.Removed || got.Unfinished != setAside {
 			t.Errorf("a volume made %s after the agent started has the record %+v, want it removed, and its contents set aside: %t", after, got, setAside)
 		}
 	}
@@ -156,7 +156,7 @@ func TestVolumeOfAFailedStartIsDeletedOnlyByTheAgentThatMadeIt(t *testing.T) {
 
 // createVolume carries out the flow that creates the volume "data" on the node.
 func createVolume(v *nodetest.VolumeNode) (err error) {
-	f := v.CreateVolume("fake", v.Job("db").Spec.Volumes[0], "", func(fault error) { err = fault })
+	f := v.Volumes.CreateVolume("fake", v.Table.Job("db").Spec.Volumes[0], "", func(fault error) { err = fault })
 	for e := f.Resume(nil, v.Now); e != nil; e = f.Resume(nil, v.Now) {
 		switch e := e.(type) {
 		case *effect.MakeVolume:
@@ -178,7 +178,7 @@ func TestCreateVolume(t *testing.T) {
 		t.Fatalf("the node with the volume refuses the task: %v", refused)
 	}
 	v.ReportByStart(action.Report{Key: v.Key, Epoch: 1, State: api.Failed, Reason: "its port is taken"}, v.Now)
-	v.Take(v.Outbox()...)
+	v.Take(v.Table.Outbox()...)
 	if all, err := status.Volumes(v.World(v.Now), "data"); err != nil || len(all) != 1 || !all[0].Used {
 		t.Errorf("after a task that did not start, the volume is %+v, %v", all, err)
 	}

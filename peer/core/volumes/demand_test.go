@@ -36,13 +36,13 @@ func TestDemandOfAnEarlierRelease(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, "3", nil)
 	c.Pass(time.Minute)
 	editJob(c, func(j *api.Job) { j.Copies = 0 })
-	life := c.Job("db").Incarnation()
+	life := c.Table.Job("db").Incarnation()
 	for stored, want := range map[string]int{
 		`null`: 1,
 		fmt.Sprintf(`{"job":"db","life":%d,"count":2}`, life-1): 2,
 		fmt.Sprintf(`{"job":"db","life":%d,"count":2}`, life):   0,
 	} {
-		v := *c.Volumes().OwnRecord("data")
+		v := *c.Volumes.OwnRecord("data")
 		v.Demand = nil
 		v.Stamp.Minor++
 		testkit.Must(t, json.Unmarshal([]byte(stored), &v.Demand))
@@ -66,15 +66,15 @@ func TestNoLeaseForCopiesThatNeverTakeOver(t *testing.T) {
 		r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)
 		testkit.Must(t, err)
 		c.Take(*r)
-		v := *c.Volumes().OwnRecord("data")
+		v := *c.Volumes.OwnRecord("data")
 		v.Quorum = nil
 		v.Stamp.Minor++
 		withoutQuorum, err := v.Record(c.Now)
 		testkit.Must(t, err)
 		c.Take(withoutQuorum)
 
-		c.Volumes().UpdateQuorums(c.World(c.Now))
-		if got := c.Volumes().OwnRecord("data").Quorum != nil; got != want {
+		c.Volumes.UpdateQuorums(c.World(c.Now))
+		if got := c.Volumes.OwnRecord("data").Quorum != nil; got != want {
 			t.Errorf("with the tag %s, the volume has a quorum: got %t, want %t", tag, got, want)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func TestServiceWaitsForTheJobThatFillsItsVolume(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
 	c.SetVolume("n1", "engineofn1", record.Volume{Filling: record.Filling{TakenEmpty: true, FillFor: []string{"pg"}}})
-	pg := c.Job("db").Spec
+	pg := c.Table.Job("db").Spec
 	pg.Name = "pg"
 	pg.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}
 	c.AddApp(func(j *api.Job) {
@@ -23,7 +23,7 @@ func TestServiceWaitsForTheJobThatFillsItsVolume(t *testing.T) {
 		j.Restart.Policy = "on-failure"
 		j.Volumes = pg.Volumes
 	})
-	got := c.Bid(nodetest.ID("n2"), bidding.Call{Wire: wire.MaxVersion, Job: pg, Slots: []int{0}}, core.LocalFacts{}, c.Now).Refusal
+	got := c.Bidder.Bid(nodetest.ID("n2"), bidding.Call{Wire: wire.MaxVersion, Job: pg, Slots: []int{0}}, core.LocalFacts{}, c.Now).Refusal
 	if want := "waits until job app has filled"; got == nil || !strings.Contains(got.Reason, want) {
 		t.Errorf("got the refusal %+v, want %q", got, want)
 	}

@@ -43,10 +43,10 @@ func TestNodeThatCannotReadAJobGetsNoVote(t *testing.T) {
 		c := nodetest.NewWatched(t, 0)
 		c.SetVolume("gone", "engineofgone", record.Volume{Quorum: &record.Quorum{LeaseTime: api.Duration(time.Second)}})
 		c.AddApp(func(j *api.Job) { j.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}} })
-		c.Job("app").Format = format
+		c.Table.Job("app").Format = format
 		c.Wait(time.Second)
 		ask := effect.LeaseRequest{Volume: "pgdata", Stamp: c.World(c.Now).PrimaryOf("pgdata").Stamp, Failover: true}
-		if got := c.Volumes().Grant(nodetest.ID("n2"), []effect.LeaseRequest{ask}, c.Now); len(got) != want {
+		if got := c.Volumes.Grant(nodetest.ID("n2"), []effect.LeaseRequest{ask}, c.Now); len(got) != want {
 			t.Errorf("format %d: got the grants %v, want %d", format, got, want)
 		}
 	}

@@ -57,15 +57,15 @@ func TestPromise(t *testing.T) {
 			}
 			recs = append(recs, gossip.Record{Key: record.VolumeKey{Name: "data", Engine: "engineOf0"}.Record(),
 				Value: value, Stamp: home, Time: now.UnixMilli()})
-			c.Apply(now, table.Load(now, recs...).Changed, nil)
+			c.Table.Apply(now, table.Load(now, recs...).Changed, nil)
 			for i, q := range asks {
 				now = now.Add(q.after)
-				got := c.Volumes().Grant(ids[q.from],
+				got := c.Volumes.Grant(ids[q.from],
 					[]effect.LeaseRequest{{Volume: "data", Stamp: home, Failover: q.takes}, {Volume: "other", Stamp: home}}, now)
 				if want := map[bool][]string{true: {"data"}}[q.want]; !slices.Equal(got, want) {
 					t.Errorf("question %d: got %v, want %v", i, got, want)
 				}
-				if got := c.Volumes().Grant(ids[q.from], []effect.LeaseRequest{{Volume: "data",
+				if got := c.Volumes.Grant(ids[q.from], []effect.LeaseRequest{{Volume: "data",
 					Stamp: gossip.Stamp{Major: 1, Minor: 2, Writer: "w"}, Failover: q.takes}}, now); len(got) > 0 {
 					t.Errorf("question %d with another version of the record: got %v", i, got)
 				}

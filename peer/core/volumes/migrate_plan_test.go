@@ -23,7 +23,7 @@ func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
 			j.Volumes = append(j.Volumes, api.Volume{Type: "volume", Source: "logs", Target: "/logs"})
 		})
 		c.Plant(core.Faults{Bug: bug})
-		k := c.Job("db").Slot(0)
+		k := c.Table.Job("db").Slot(0)
 		logs := record.Volume{
 			Node: nodetest.ID("n2"), Priority: 1, Key: record.VolumeKey{Name: "logs", Engine: "engineofn2"},
 			Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"},
@@ -46,7 +46,7 @@ func TestVolumeOfAnEndedTaskIsNeeded(t *testing.T) {
 	for bug, want := range map[planted.Bug]int{planted.None: 1, planted.ForgetsIdleVolumes: 0} {
 		c := nodetest.NewPrimary(t, 0, "3", nil)
 		c.Plant(core.Faults{Bug: bug})
-		c.ReportByStart(action.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
+		c.ReportByStart(action.Report{Key: c.Table.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
 		if got := len(c.World(c.Now).NeededOn(nodetest.ID("n1"))); got != want {
 			t.Errorf("bug %d: got %d needed volumes, want %d", bug, got, want)
 		}

@@ -22,7 +22,7 @@ import (
 // A user who names no node for a task whose volumes orch can migrate is not told to copy them by hand.
 func TestMoveWithoutANode(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "3", func(*api.Job) {})
-	_, err := c.Volumes().Move(c.Job("db").Slot(0), api.Node{}, c.Now)
+	_, err := c.Volumes.Move(c.Table.Job("db").Slot(0), api.Node{}, c.Now)
 	var got *api.Error
 	if want := "orch move db.0 NODE takes its volumes along"; !errors.As(err, &got) || got.Hint != want {
 		t.Errorf("got %#v, want the hint %q", err, want)
@@ -37,7 +37,7 @@ func TestVolumesMove(t *testing.T) {
 		Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
 	v.Award(1)
 	v.MakeVolumes(1)
-	recs, err := v.Volumes().Move(v.Key, api.Node{ID: other, Name: "n2"}, v.Now)
+	recs, err := v.Volumes.Move(v.Key, api.Node{ID: other, Name: "n2"}, v.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestOldCopiesAreNamed(t *testing.T) {
 			"a has an old copy of its data (/srv), last used 112 days ago (2026-01-01)", "first move /srv on a to another place"},
 	} {
 		v := nodetest.NewVolumeNode(t)
-		spec := v.Job("db").Spec
+		spec := v.Table.Job("db").Spec
 		spec.Volumes = []api.Volume{tt.volume}
 		r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{}), v.Now)
 		if err != nil {
@@ -93,9 +93,9 @@ func TestOldCopiesAreNamed(t *testing.T) {
 		}
 		v.ReportByStart(action.Report{Key: v.Key, Epoch: 1, State: api.Running,
 			Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.Now}}, v.Now)
-		v.Take(v.Outbox()...)
+		v.Take(v.Table.Outbox()...)
 		move := func(to api.Node) error {
-			recs, err := v.Volumes().Move(v.Key, to, v.Now)
+			recs, err := v.Volumes.Move(v.Key, to, v.Now)
 			v.Take(recs...)
 			return err
 		}
@@ -114,10 +114,10 @@ func TestMoveThatIsWrittenAgainIsOneMove(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, "3", nil)
 	c.Pass(time.Minute)
 	c.SetAway("n1")
-	k, to := c.Job("db").Slot(0), api.Node{ID: nodetest.ID("n2"), Name: "n2"}
+	k, to := c.Table.Job("db").Slot(0), api.Node{ID: nodetest.ID("n2"), Name: "n2"}
 	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{"data": c.Now}, Written: map[string]int{}}
 	for _, want := range []int{2, 0} {
-		recs, err := c.Volumes().MoveToReplica(k, to, taken, c.Now)
+		recs, err := c.Volumes.MoveToReplica(k, to, taken, c.Now)
 		if err != nil || len(recs) != want {
 			t.Fatalf("got %d records, %v; want %d", len(recs), err, want)
 		}

@@ -24,7 +24,7 @@ func TestOriginOfAnEarlierReleaseIsCompleted(t *testing.T) {
 			j.Labels = map[string]string{api.LabelProject: "shop"}
 			j.Volumes[0].External = c.external
 		})
-		v := *n.Volumes().OwnRecord("data")
+		v := *n.Volumes.OwnRecord("data")
 		v.Project, v.Origin = c.project, ""
 		v.Stamp.Minor++
 		r, err := v.Record(n.Now)
@@ -32,7 +32,7 @@ func TestOriginOfAnEarlierReleaseIsCompleted(t *testing.T) {
 		n.Take(r)
 
 		n.Pass(10 * time.Second)
-		if got := n.Volumes().OwnRecord("data").Origin; got != c.want {
+		if got := n.Volumes.OwnRecord("data").Origin; got != c.want {
 			t.Errorf("%s: got the origin %q, want %q", name, got, c.want)
 		}
 	}

@@ -42,7 +42,7 @@ func TestDataOfOtherClusters(t *testing.T) {
 		"a new volume beside a live agent":   {fresh, runtime.Mount{Volume: "new"}, volumes.Others{Agents: agents}, false},
 		"our own volume beside a rehearsal":  {owner, data, volumes.Others{Agents: agents}, false},
 	} {
-		if why := tt.node.Volumes().WhyTheirs(tt.mount, tt.others); (why != nil) != tt.want {
+		if why := tt.node.Volumes.WhyTheirs(tt.mount, tt.others); (why != nil) != tt.want {
 			t.Errorf("%s: got the reason %q, want one: %t", name, why, tt.want)
 		}
 	}

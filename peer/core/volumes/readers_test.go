@@ -27,15 +27,15 @@ func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
 		c := nodetest.NewPrimary(t, 1, "3", nil)
 		c.Plant(core.Faults{Bug: bug})
 		c.Pass(time.Minute)
-		c.Volumes().SetEngine("engineofn2") // which has the replica
+		c.Volumes.SetEngine("engineofn2") // which has the replica
 
 		reader := readerOfData()
 		mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, OnlyRead: true, Incarnation: 1}
-		got := c.Volumes().RecordVolumes([]volumes.Made{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
+		got := c.Volumes.RecordVolumes([]volumes.Made{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
 		if len(got) != want {
 			t.Errorf("with the bug %d: got the records %+v, want %d", bug, got, want)
 		}
-		if got := c.Volumes().KeptEmpty(&reader, 0); !slices.Equal(got, []string{"data"}) {
+		if got := c.Volumes.KeptEmpty(&reader, 0); !slices.Equal(got, []string{"data"}) {
 			t.Errorf("got %q kept empty, want the volume beside the replica", got)
 		}
 	}
@@ -52,7 +52,7 @@ func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
 
 		reader := readerOfData()
 		reader.Copies = 2
-		nodetest.Create(t, c.Core, c.Table, reader.Spec(), c.Now)
+		nodetest.Create(t, c.Core, c.Replica, reader.Spec(), c.Now)
 		c.Pass(time.Minute)
 		if got := c.World(c.Now).WantedReplicas("data"); got != 2 {
 			t.Errorf("with the bug %d: got %d replicas, want the 2 that the reader asks for", bug, got)

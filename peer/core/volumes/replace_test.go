@@ -29,7 +29,7 @@ func TestOnlyALostVolumeIsReplaced(t *testing.T) {
 		for node, v := range tt.on {
 			c.SetVolume(node, "engineof"+node, v)
 		}
-		if got := c.Volumes().Replaces("pgdata", true, c.Now); got != tt.want {
+		if got := c.Volumes.Replaces("pgdata", true, c.Now); got != tt.want {
 			t.Errorf("%s: got %t, want %t", name, got, tt.want)
 		}
 	}

@@ -35,7 +35,7 @@ func replicaNodes(c *nodetest.Primary) string {
 
 // replicationError returns what users read about the copies.
 func replicationError(c *nodetest.Primary) string {
-	return c.Slot(c.Job("db").Slot(0)).ReplicationError
+	return c.Table.Slot(c.Table.Job("db").Slot(0)).ReplicationError
 }
 
 // TestCopyOfLostNodeIsReplaced has a node with a copy that stays away. Its copy has a history that no other has, so it stays listed.
@@ -89,7 +89,7 @@ func TestOldCopySaysWhy(t *testing.T) {
 	if want := "has no whole copy of its data on n2 yet: its disk is full"; replicationError(c) != want {
 		t.Errorf("it says %q, want %q", replicationError(c), want)
 	}
-	spec := c.Job("db").Spec
+	spec := c.Table.Job("db").Spec
 	spec.Copies = 0
 	r, err := nodetest.NextRecord(c.Core, change.Replace(spec.Spec(), api.WriteOptions{}), c.Now)
 	if err != nil {
@@ -105,7 +105,7 @@ func TestOldCopySaysWhy(t *testing.T) {
 // editJob has a person change the job of the node.
 func editJob(c *nodetest.Primary, how func(*api.Job)) {
 	c.T.Helper()
-	spec := c.Job("db").Spec
+	spec := c.Table.Job("db").Spec
 	how(&spec)
 	r, err := nodetest.NextRecord(c.Core, change.Replace(spec.Spec(), api.WriteOptions{}), c.Now)
 	if err != nil {
@@ -150,7 +150,7 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	if want := "no copy has what is mounted at /srv/data/archive, so no other node takes over by itself"; replicationError(c) != want {
 		t.Errorf("it says %q, want %q", replicationError(c), want)
 	}
-	if got, want := volumes.MountsLeftOutOf(c.World(c.Now), c.Job("db").Slot(0)),
+	if got, want := volumes.MountsLeftOutOf(c.World(c.Now), c.Table.Job("db").Slot(0)),
 		"leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
@@ -163,12 +163,12 @@ func TestCopyNow(t *testing.T) {
 	c.Failed["n2"] = "the copy is damaged"
 	c.Pass(time.Minute)
 	for _, want := range []string{"", "the copy is damaged"} { // the second time, an update has failed
-		if kept, busy, fault := c.Volumes().ReplicateNow("data", nodetest.ID("n2"), c.Now); !kept || busy || fault != want {
+		if kept, busy, fault := c.Volumes.ReplicateNow("data", nodetest.ID("n2"), c.Now); !kept || busy || fault != want {
 			t.Errorf("got kept %t, busy %t and the fault %q, want true, false and %q", kept, busy, fault, want)
 		}
 		c.Pass(time.Second)
 	}
-	if kept, _, _ := c.Volumes().ReplicateNow("other", nodetest.ID("n2"), c.Now); kept {
+	if kept, _, _ := c.Volumes.ReplicateNow("other", nodetest.ID("n2"), c.Now); kept {
 		t.Error("the node says that it keeps copies of a volume that it does not have")
 	}
 	if got := volumes.PrimaryNode(c.World(c.Now), "data"); got != nodetest.ID("n1") {
@@ -182,22 +182,22 @@ func TestReplicaStaysUntilReady(t *testing.T) {
 	primary.Pass(time.Minute)
 	name, now := replicaNodes(primary), primary.Now
 	var stored []gossip.Record
-	primary.Table.Range("", func(r gossip.Record) bool {
+	primary.Replica.Range("", func(r gossip.Record) bool {
 		stored = append(stored, r)
 		return true
 	})
 	table := gossip.NewTable(record.Rules())
 	c := core.New(core.Config{
 		Zones: time.LoadLocation, ID: nodetest.ID(name), Boot: "b2", Name: name, Fresh: true, Started: now,
-		Cluster: nodetest.Cluster{Table: table, Others: &primary.Others}, Log: testkit.Quiet(),
+		Cluster: nodetest.Cluster{Replica: table, Others: &primary.Others}, Log: testkit.Quiet(),
 	})
-	c.Apply(now, table.Load(now, stored...).Changed, nil)
+	c.Table.Apply(now, table.Load(now, stored...).Changed, nil)
 	c.SetEngine("engineof" + name)
 	for _, ready := range []bool{false, true} {
 		if ready {
 			c.Begin(now, nil)
 		}
-		if _, got := c.Volumes().AcceptsReplica("data", nodetest.ID("n1"), now); got != ready {
+		if _, got := c.Volumes.AcceptsReplica("data", nodetest.ID("n1"), now); got != ready {
 			t.Errorf("ready is %v: it accepts an update: got %v, want %v", ready, got, ready)
 		}
 	}

@@ -26,7 +26,7 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 		"the node was removed": {"freeze", `{"node":"gone","name":"c","sources":["data"]}`, false},
 	} {
 		v := nodetest.NewVolumeNode(t)
-		spec := v.Job("db").Spec
+		spec := v.Table.Job("db").Spec
 		spec.OnPartition, spec.Volumes = tt.partition, []api.Volume{nodetest.CIFS("10.0.0.1", "x")}
 		r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.Now)
 		if err != nil {
@@ -43,7 +43,7 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 		if !tt.waits {
 			continue
 		}
-		recs, err := v.Volumes().Move(v.Key, api.Node{ID: "a", Name: "a"}, v.Now)
+		recs, err := v.Volumes.Move(v.Key, api.Node{ID: "a", Name: "a"}, v.Now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 // Nodes of the second release call every driver but Docker's own one of the network. Its tasks stay where they run.
 func TestADriverOfTheNodeHoldsItsTask(t *testing.T) {
 	v := nodetest.NewVolumeNode(t)
-	spec := v.Job("db").Spec
+	spec := v.Table.Job("db").Spec
 	spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data", Driver: "local-persist"}}
 	r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.Now)
 	if err != nil {
@@ -68,7 +68,7 @@ func TestADriverOfTheNodeHoldsItsTask(t *testing.T) {
 		Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "a.b0"}},
 		gossip.Record{Key: "v/data/engineOfB", Value: []byte(`{"node":"b","name":"b","shared":true,"made":9}`),
 			Stamp: gossip.Stamp{Major: 9, Minor: 1, Writer: "b.b2"}})
-	a := &record.Assignment{State: api.Running, Hash: v.Job("db").Hash,
+	a := &record.Assignment{State: api.Running, Hash: v.Table.Job("db").Hash,
 		Key: v.Key, Stamp: gossip.Stamp{Major: 1, Mid: "b", Minor: 1, Writer: "b.b2"}}
 	ran, err := a.Record(v.Now)
 	if err != nil {

@@ -35,7 +35,7 @@ func TestImages(t *testing.T) {
 	unreadable := func(name, value string) {
 		stamp := web.Stamp
 		stamp.Minor++
-		c.Apply(now, table.Load(now, gossip.Record{Key: record.JobKey(name), Value: []byte(value), Stamp: stamp}).Changed, nil)
+		c.Table.Apply(now, table.Load(now, gossip.Record{Key: record.JobKey(name), Value: []byte(value), Stamp: stamp}).Changed, nil)
 	}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Image = "db", "fake", "pg:1"
@@ -61,14 +61,14 @@ func TestImages(t *testing.T) {
 		if got, err := c.World(now).Images(); err == nil || !strings.Contains(err.Error(), "job odd") {
 			t.Errorf("a job with the record %s: Images = %q, %v, want an error that names the job", value, got, err)
 		}
-		c.Apply(now, nil, []string{record.JobKey("odd")})
+		c.Table.Apply(now, nil, []string{record.JobKey("odd")})
 	}
 }
 
 // A node that has not compared its table with others yet may lack jobs.
 func TestImagesOfANodeThatIsNotReady(t *testing.T) {
 	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a",
-		Cluster: nodetest.Cluster{Table: gossip.NewTable(record.Rules()), Others: new([]members.Member)}, Log: testkit.Quiet()})
+		Cluster: nodetest.Cluster{Replica: gossip.NewTable(record.Rules()), Others: new([]members.Member)}, Log: testkit.Quiet()})
 	if got, err := c.World(time.Time{}).Images(); err == nil {
 		t.Errorf("Images = %q, want an error", got)
 	}

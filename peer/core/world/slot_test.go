@@ -24,7 +24,7 @@ func TestMovedToCopyWaitsForNobody(t *testing.T) {
 		{"nobody has moved it", false, []string{"n3", "n4"}, world.Undecided},
 	} {
 		c := nodetest.NewPrimary(t, 1, "3", func(j *api.Job) { j.FailoverAfter = api.Duration(2 * time.Minute) })
-		w, j := c.World(c.Now), c.Job("db")
+		w, j := c.World(c.Now), c.Table.Job("db")
 		*w.Nodes[nodetest.ID("n1")] = world.Node{Member: true, AbsentSince: c.Now}
 		for _, name := range tt.without {
 			delete(w.Nodes, nodetest.ID(name))

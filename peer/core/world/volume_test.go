@@ -12,7 +12,7 @@ import (
 // A service whose directory has moved is deployed again without x-orch-copies, on the machine where it began.
 func TestEmptiedDirectoryIsNotMounted(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "3", nil)
-	r, _ := c.Table.Get("v/data/engineofn1")
+	r, _ := c.Replica.Get("v/data/engineofn1")
 	r.Stamp.Minor, r.Stamp.Writer = 99, "other"
 	r.Value = []byte(`{"node":"` + string(nodetest.ID("n1")) +
 		`","chosen":-1,"copy":true,"driver":"local","options":{"type":"none","o":"bind","device":"/srv/photos"}}`)

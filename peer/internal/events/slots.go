@@ -57,7 +57,7 @@ func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
 	a := attemptOf(old)
 	if a.Ended == "" {
 		until := now
-		if since := t.cfg.Core.GoneSince(old.Owner()); !since.IsZero() {
+		if since := t.cfg.Core.Peers.GoneSince(old.Owner()); !since.IsZero() {
 			a.Ended, until = "lost", since
 		} else if next.AuctionKind == reason.KindOwnerFailed(t.builder.Name(old.Owner())) {
 			a.Ended = "lost" // as the auctioneer says; this node has yet to see it

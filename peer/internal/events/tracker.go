@@ -131,7 +131,7 @@ func (t *Tracker) addNodeEvents(w *world.World, alarms map[string]Alarm) {
 func (t *Tracker) assumedBefore(n Node) *Node {
 	switch {
 	case n.ID != t.cfg.ID:
-	case n.Born.Before(t.cfg.Core.Started().Truncate(time.Millisecond)):
+	case n.Born.Before(t.cfg.Core.Phase.Started().Truncate(time.Millisecond)):
 		n.Status, n.Isolated = api.NodeStarting, false
 	default:
 		return nil
@@ -221,7 +221,7 @@ func (t *Tracker) addUnservedEvents(w *world.World) {
 // vacantSlot describes a slot that no node serves.
 func (t *Tracker) vacantSlot(w *world.World, k record.SlotKey, v *world.Vacancy) VacantSlot {
 	o := VacantSlot{Key: k, Record: w.Slots(k), Since: v.Since}
-	j := t.cfg.Core.Job(k.Job)
+	j := t.cfg.Core.Table.Job(k.Job)
 	if j == nil {
 		return o
 	}
@@ -237,7 +237,7 @@ func (t *Tracker) vacantSlot(w *world.World, k record.SlotKey, v *world.Vacancy)
 
 // NodeName returns the name that a node has in its member record, cut to a length that fits into messages, or else its short id.
 func NodeName(c *core.Core, id api.NodeID) string {
-	if m := c.Member(id); m != nil && m.Name != "" {
+	if m := c.Table.Member(id); m != nil && m.Name != "" {
 		return reason.Cut(m.Name, maxName)
 	}
 	return id.Short()

@@ -66,14 +66,14 @@ func NotRunning(t api.Task, epoch uint64) error {
 // or, if another attempt has followed, the labels of the container do.
 func Container(s *state.State, k record.SlotKey, epoch uint64) (driver, container string) {
 	s.Read(func(c *core.Core) {
-		if a, j := c.Slot(k), c.Job(k.Job); a != nil && j != nil {
+		if a, j := c.Table.Slot(k), c.Table.Job(k.Job); a != nil && j != nil {
 			if e := a.Earlier; a.Owner() == s.ID && a.Ran() == epoch {
 				driver, container = j.Spec.Driver, a.ContainerID
 			} else if e != nil && e.Node == s.ID && e.Epoch == epoch {
 				driver, container = j.Spec.Driver, e.ContainerID
 			}
 		}
-		for _, h := range c.Listing().Containers {
+		for _, h := range c.Machine.Listing().Containers {
 			if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
 				driver, container = h.Driver, h.ID
 				return

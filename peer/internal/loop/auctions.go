@@ -36,7 +36,7 @@ func (l *Loop) openAuctions() {
 
 // mayAnswer reports whether it is still worth waiting for a node's answer to an award.
 func (l *Loop) mayAnswer(id api.NodeID) bool {
-	return state.Get(l.state, func(c *core.Core) bool { return c.IsResponsive(id, time.Now()) })
+	return state.Get(l.state, func(c *core.Core) bool { return c.Peers.IsResponsive(id, time.Now()) })
 }
 
 // protocolsOf returns the protocol versions that a node speaks, as it says in gossip.
@@ -49,7 +49,7 @@ func (l *Loop) protocolsOf(id api.NodeID) wire.Versions {
 
 // beginAuction prepares an auction of slots, and returns the function that holds it, or nil if it cannot be held now.
 func (l *Loop) beginAuction(c *core.Core, w *world.World, a action.Auction) func(context.Context) {
-	lot, ok := c.BeginAuction(a, w.Now)
+	lot, ok := c.Auctioneer.BeginAuction(a, w.Now)
 	if !ok {
 		return nil // the next tick asks again
 	}
@@ -60,7 +60,7 @@ func (l *Loop) beginAuction(c *core.Core, w *world.World, a action.Auction) func
 		l.state.Metrics.Auctioned(time.Since(began), len(a.Slots), result)
 		followUp := func(context.Context) {}
 		l.update(func(c *core.Core) {
-			if f := c.EndAuction(a, lot.ID, result, time.Now()); f != nil {
+			if f := c.Auctioneer.EndAuction(a, lot.ID, result, time.Now()); f != nil {
 				followUp = l.startFlow(f)
 			}
 		})
@@ -75,7 +75,7 @@ func (l *Loop) serveRelease(ctx context.Context, req rpc.ReleaseRequest) (rpc.Em
 		return rpc.Release.Call(ctx, l.state.RPC, to, req)
 	}
 	r := action.Release{Key: record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, Epoch: req.Epoch, Job: req.Stamp}
-	l.state.Update(func(c *core.Core) { c.Release(r, time.Now()) })
+	l.state.Update(func(c *core.Core) { c.Tasks.Release(r, time.Now()) })
 	l.state.Wake()
 	return rpc.Empty{}, nil
 }
@@ -84,7 +84,7 @@ func (l *Loop) serveRelease(ctx context.Context, req rpc.ReleaseRequest) (rpc.Em
 // the job alone until then.
 func (l *Loop) beginRewrite(c *core.Core, a action.Rewrite) func(context.Context) {
 	ch := change.Of(a)
-	done := c.HoldJob(ch.Name)
+	done := c.Auctioneer.HoldJob(ch.Name)
 	return func(ctx context.Context) {
 		if _, err := l.state.WriteJob(ctx, ch); err != nil {
 			l.log.WithError(err).WithField("action", a.String()).Warn("a job could not be changed, trying again")
@@ -99,7 +99,7 @@ func (l *Loop) serveCoordinates(_ context.Context, req rpc.JobRequest) (resp rpc
 	late := time.Now().Add(rpc.Timeout / 2)
 	again := time.NewTicker(rpc.Timeout / 100)
 	defer again.Stop()
-	for !l.state.TryRead(func(c *core.Core) { resp.Coordinates = c.Coordinates(req.Job, req.Incarnation, time.Now()) }) {
+	for !l.state.TryRead(func(c *core.Core) { resp.Coordinates = c.Auctioneer.Coordinates(req.Job, req.Incarnation, time.Now()) }) {
 		if time.Now().After(late) {
 			return rpc.CoordinatesResponse{Coordinates: true}, nil
 		}
@@ -118,8 +118,8 @@ func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award)
 		keys    []string
 	)
 	l.state.Update(func(c *core.Core) {
-		aw, refusal = c.AwardToSend(to, aw)
-		job, once = c.AwardsOnce(aw)
+		aw, refusal = c.Auctioneer.AwardToSend(to, aw)
+		job, once = c.Auctioneer.AwardsOnce(aw)
 	})
 	if refusal != nil || !once {
 		return aw, refusal
@@ -127,7 +127,7 @@ func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award)
 	if refusal := l.onDisks(ctx, record.JobKey(job)); refusal != nil {
 		return aw, refusal // and write no note that the other nodes would not get
 	}
-	l.state.Update(func(c *core.Core) { aw, keys, refusal = c.NoteAward(to, aw, time.Now()) })
+	l.state.Update(func(c *core.Core) { aw, keys, refusal = c.Auctioneer.NoteAward(to, aw, time.Now()) })
 	if refusal == nil {
 		// If this fails, the node that was to get the award declines it after a while.
 		refusal = l.onDisks(ctx, keys...)
@@ -138,7 +138,7 @@ func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award)
 // onDisks waits until the records of these keys are on as many disks as an award needs. It
 // returns a refusal if there are too few.
 func (l *Loop) onDisks(ctx context.Context, keys ...string) *api.Refusal {
-	wanted := state.Get(l.state, func(c *core.Core) int { return c.AwardDisks(time.Now()) })
+	wanted := state.Get(l.state, func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
 	ack, err := l.state.Table.CountDisks(ctx, wanted, keys...)
 	if err == nil && ack.Disks >= wanted {
 		return nil
@@ -158,7 +158,7 @@ func (l *Loop) settle(_ context.Context, from api.NodeID, aw bidding.Award, ans 
 		l.state.Table.ReceiveAsync(pid, recs...) // if they are not accepted, the next sync brings them
 		l.state.CatchUp(recs)
 	}
-	l.state.Update(func(c *core.Core) { outcomes = c.Outcomes(from, aw, ans, time.Now()) })
+	l.state.Update(func(c *core.Core) { outcomes = c.Auctioneer.Outcomes(from, aw, ans, time.Now()) })
 	return outcomes
 }
 
@@ -173,7 +173,7 @@ func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid
 		l.lookUpAddresses()
 	}
 	l.state.Metrics.Bids.Inc()
-	l.state.Update(func(c *core.Core) { bid = c.Bid(from, call, here, time.Now()) })
+	l.state.Update(func(c *core.Core) { bid = c.Bidder.Bid(from, call, here, time.Now()) })
 	return bid
 }
 
@@ -192,18 +192,18 @@ func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (an
 		}
 		lost := l.storage.LostVolumes(ctx, name, awardedSlots(aw))
 		var recs []gossip.Record
-		l.update(func(c *core.Core) { recs, refusals = c.Accept(from, aw, job, lost, time.Now()) })
+		l.update(func(c *core.Core) { recs, refusals = c.Bidder.Accept(from, aw, job, lost, time.Now()) })
 		l.storeAccepted(ctx, recs)
 	}
 	l.state.Metrics.Awarded(refusals)
-	l.state.Update(func(c *core.Core) { answer = c.Answer(aw, job, refusals, time.Now()) })
+	l.state.Update(func(c *core.Core) { answer = c.Bidder.Answer(aw, job, refusals, time.Now()) })
 	return answer
 }
 
 // hasPorts reports whether a job publishes ports.
 func (l *Loop) hasPorts(job string) bool {
 	return state.Get(l.state, func(c *core.Core) bool {
-		j := c.Job(job)
+		j := c.Table.Job(job)
 		return j != nil && len(j.Spec.Ports) > 0
 	})
 }
@@ -265,7 +265,7 @@ const prepareWait = 300 * time.Millisecond
 func (l *Loop) prepareFor(aw bidding.Award, job gossip.Record) {
 	var over chan struct{}
 	l.update(func(c *core.Core) {
-		f := c.Prepare(aw, job, time.Now())
+		f := c.Prefetcher.Prepare(aw, job, time.Now())
 		if f == nil {
 			return
 		}

@@ -25,14 +25,14 @@ func (l *Loop) watchClocks(ctx context.Context) error {
 		var due bool
 		l.state.Update(func(c *core.Core) {
 			began = time.Now()
-			due = c.ClocksDue(began)
+			due = c.Clock.ComparisonDue(began)
 		})
 		if !due {
 			continue
 		}
 		peers := l.state.Alive()
 		if ahead := l.compareClocks(ctx, peers); len(ahead) > 0 || len(peers) == 0 { // nodes that do not answer say nothing new
-			l.state.Update(func(c *core.Core) { c.SetClocks(ahead, began) })
+			l.state.Update(func(c *core.Core) { c.Clock.SetComparison(ahead, began) })
 		}
 	}
 	return nil

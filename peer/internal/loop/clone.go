@@ -32,7 +32,7 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 	for {
 		if _, still := l.cfg.Dir.CloneOf(); noted && !still { // a person has decided
 			noted = false
-			l.state.Update(func(c *core.Core) { c.BeginCloneCheck(nil, time.Now()) })
+			l.state.Update(func(c *core.Core) { c.CloneCheck.Begin(nil, time.Now()) })
 		}
 		is, original, acted := l.judgeTwins(ctx)
 		if is == members.Clone && !noted {
@@ -50,7 +50,7 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 func (l *Loop) judgeTwins(ctx context.Context) (is members.Standing, original string, acted bool) {
 	membership := l.state.Membership
 	var call []string
-	l.state.Update(func(c *core.Core) { call = c.OriginalAddresses() })
+	l.state.Update(func(c *core.Core) { call = c.CloneCheck.OriginalAddresses() })
 	if len(call) > 0 {
 		calling, cancel := context.WithTimeout(ctx, callWait)
 		if err := membership.Join(calling, call); err != nil {
@@ -60,11 +60,11 @@ func (l *Loop) judgeTwins(ctx context.Context) (is members.Standing, original st
 	}
 	twins, clones := membership.Twins(), membership.Clones()
 	l.state.Update(func(c *core.Core) {
-		was, _ := c.Standing()
-		acted = c.Ready() == nil
-		c.SetClones(clones)
-		c.JudgeTwins(twins, call, time.Now())
-		is, original = c.Standing()
+		was, _ := c.CloneCheck.Standing()
+		acted = c.Phase.Ready() == nil
+		c.CloneCheck.SetClones(clones)
+		c.CloneCheck.JudgeTwins(twins, call, time.Now())
+		is, original = c.CloneCheck.Standing()
 		membership.SetStanding(is)
 		if is != was {
 			l.state.Wake()
@@ -94,7 +94,7 @@ func (l *Loop) noteClone(original string, acted bool) bool {
 // stopCloned stops the containers that must not run because this agent is a clone: their tasks may also run on the original. The
 // containers are kept, with their logs and volumes.
 func (l *Loop) stopCloned(ctx context.Context) {
-	all := state.Get(l.state, (*core.Core).MustStop)
+	all := state.Get(l.state, func(c *core.Core) []action.Container { return c.CloneCheck.MustStop() })
 	var stopping sync.WaitGroup
 	for _, h := range slices.DeleteFunc(all, l.ofOriginal) {
 		stopping.Go(func() {

@@ -81,14 +81,14 @@ func (l *Loop) ListContainers(ctx context.Context) {
 			all = append(all, action.Container{Driver: name, Container: c})
 		}
 	}
-	l.state.Update(func(c *core.Core) { c.SetContainers(all, unlisted, began) })
+	l.state.Update(func(c *core.Core) { c.Machine.SetContainers(all, unlisted, began) })
 	l.network.TasksChanged()
 	l.state.Wake()
 }
 
 // noteList has the drivers checked at once if the list of one fails although its last check did not, or the other way round.
 func (l *Loop) noteList(driver string, err error) {
-	usable := state.Get(l.state, func(c *core.Core) bool { return c.DriverFault(driver) == "" })
+	usable := state.Get(l.state, func(c *core.Core) bool { return c.Machine.DriverFault(driver) == "" })
 	if (err == nil) == usable {
 		return
 	}
@@ -101,7 +101,7 @@ func (l *Loop) noteList(driver string, err error) {
 // lastContainers returns the containers of one driver in the last list. It returns false if there is no list yet.
 func (l *Loop) lastContainers(driver string) (containers []action.Container, listed bool) {
 	l.state.Read(func(c *core.Core) {
-		last := c.Listing()
+		last := c.Machine.Listing()
 		containers = slices.Clone(last.Containers)
 		listed = !last.At.IsZero()
 	})
@@ -180,10 +180,10 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 			why = err.Error()
 		}
 		l.state.Update(func(c *core.Core) {
-			if c.DriverFault(name) != why {
+			if c.Machine.DriverFault(name) != why {
 				l.log.WithField("driver", name).WithField("fault", why).Info("driver changed")
 			}
-			c.SetDriverFault(name, why)
+			c.Machine.SetDriverFault(name, why)
 		})
 	}
 }
@@ -191,5 +191,5 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 // lookUpAddresses updates the addresses of the machine, which can change while the node runs.
 func (l *Loop) lookUpAddresses() {
 	own := identity.MachineAddresses() // it asks the kernel, so the core is not locked meanwhile
-	l.state.Update(func(c *core.Core) { c.SetAddresses(own) })
+	l.state.Update(func(c *core.Core) { c.Machine.SetAddresses(own) })
 }

@@ -38,7 +38,7 @@ func (l *Loop) PrepareJob(ctx context.Context, job string) error {
 	var run func(context.Context)
 	var cancel func()
 	l.update(func(c *core.Core) {
-		if f := c.PrepareJob(job, func(result error) { err = result }); f != nil {
+		if f := c.Prefetcher.PrepareJob(job, func(result error) { err = result }); f != nil {
 			run = l.startFlow(f)
 			cancel = f.Cancel
 		}

@@ -21,7 +21,7 @@ const leaveTimeout = 5 * time.Second
 // Depart executes the last steps of leaving the cluster for good. Call it after Run and Finish.
 func (l *Loop) Depart() {
 	var run func(context.Context)
-	l.update(func(c *core.Core) { run = l.startFlowIn(context.Background(), c.Depart()) })
+	l.update(func(c *core.Core) { run = l.startFlowIn(context.Background(), c.Departure.Depart()) })
 	run(context.Background())
 }
 
@@ -86,9 +86,9 @@ func (l *Loop) SayGoodbye(lingers bool) {
 // serveGoodbye tells the core that the calling node stops and means to be back.
 func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
 	l.state.Update(func(c *core.Core) {
-		c.NoteGoodbye(rpc.From(ctx), req.Boot, req.For, time.Now())
+		c.Peers.NoteGoodbye(rpc.From(ctx), req.Boot, req.For, time.Now())
 		if req.Lingers {
-			c.NoteLingering(rpc.From(ctx))
+			c.Peers.NoteLingering(rpc.From(ctx))
 		}
 	})
 	l.state.Revisions.Bump("") // its tasks may take no more connections

@@ -20,10 +20,10 @@ func (l *Loop) serveRestart(_ context.Context, req rpc.AttemptRequest) (_ rpc.Ta
 	var t api.Task
 	l.update(func(c *core.Core) {
 		var f *flow.Flow
-		f, err = c.RestartTask(k, req.Epoch, req.StopTimeout, now)
+		f, err = c.Tasks.RestartTask(k, req.Epoch, req.StopTimeout, now)
 		if err == nil {
 			l.queued = append(l.queued, l.startFlow(f))
-			t = status.Task(c.World(now), c.Job(k.Job), k)
+			t = status.Task(c.World(now), c.Table.Job(k.Job), k)
 		}
 	})
 	l.state.Wake()

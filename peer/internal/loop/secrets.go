@@ -28,7 +28,7 @@ func (l *Loop) unseal(e *effect.Unseal) error {
 func (l *Loop) login(registry string) (login api.Login, ok bool) {
 	name := api.LoginPrefix + registry
 	var sealed []record.SealedValue
-	l.state.Read(func(c *core.Core) { sealed = c.SealedValues(name) })
+	l.state.Read(func(c *core.Core) { sealed = c.Table.SealedValues(name) })
 	if len(sealed) == 0 {
 		return login, false
 	}

@@ -16,7 +16,7 @@ type Storage interface {
 	MayJoin(ctx context.Context) error
 	// NoteEngine tells the core the id of a driver's container engine.
 	NoteEngine(ctx context.Context, d runtime.VolumeDriver) error
-	// Unmounted returns the argument of [core.Core.SetUnmounted].
+	// Unmounted returns the argument of [core.Mounts.SetUnmounted].
 	Unmounted() []string
 
 	// BidFacts returns those facts for a bid that are about data.

@@ -173,8 +173,8 @@ func (l *Loop) runObserved() {
 
 // decide has the core decide one tick, and returns the work that follows from it.
 func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)) {
-	l.state.Membership.RequireIsolation(c.Isolated())
-	if tags := c.TagsToGossip(now); tags != nil {
+	l.state.Membership.RequireIsolation(c.Table.Isolated())
+	if tags := c.Publisher.TagsToGossip(now); tags != nil {
 		_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
 	}
 	if w, actions := c.Tick(now); w != nil {
@@ -182,7 +182,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 		l.state.AddTickEvents(c, w, l.network)
 		work = append(l.queued, l.begin(c, w, actions)...)
 		l.queued = nil
-		if c.HasLeft() {
+		if c.Departure.HasLeft() {
 			state.Signal(l.Left)
 		}
 	}
@@ -197,7 +197,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 func (l *Loop) update(f func(*core.Core)) {
 	unmounted := l.storage.Unmounted()
 	l.state.Update(func(c *core.Core) {
-		c.SetUnmounted(unmounted)
+		c.Mounts.SetUnmounted(unmounted)
 		f(c)
 	})
 }

@@ -39,7 +39,7 @@ func (l *Loop) loadReplaced(c *core.Core) {
 		if needed { // else a crash has left it
 			b, err := os.ReadFile(path)
 			if err == nil {
-				needed, err = c.LoadHistory(job, b)
+				needed, err = c.Table.LoadHistory(job, b)
 			}
 			if err != nil {
 				log.WithError(err).Warn("some earlier versions of job " + job + " cannot be read")
@@ -60,7 +60,7 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 	if l.savesReplaced {
 		return nil
 	}
-	jobs := c.ChangedHistories()
+	jobs := c.Table.ChangedHistories()
 	if len(jobs) == 0 {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 
 // saveReplaced writes the earlier versions of one job to disk, or deletes its file if there are none.
 func (l *Loop) saveReplaced(job string) error {
-	all := state.Get(l.state, func(c *core.Core) index.Replaced { return c.History(job) })
+	all := state.Get(l.state, func(c *core.Core) index.Replaced { return c.Table.History(job) })
 	path := l.replacedPath(job)
 	if len(all) == 0 {
 		return atomicfile.Wipe(path)

@@ -43,7 +43,7 @@ func watchdogCalls(t *testing.T, others bool, slow, after time.Duration) {
 	if others {
 		go func() {
 			for ctx.Err() == nil {
-				_ = state.Get(s, (*core.Core).Ready)
+				_ = state.Get(s, func(c *core.Core) error { return c.Phase.Ready() })
 				time.Sleep(3 * time.Second)
 			}
 		}()

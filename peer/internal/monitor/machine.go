@@ -52,8 +52,8 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	var local alerts.Local
 	var listing action.Listing
 	m.state.Read(func(c *core.Core) {
-		data, listing = c.Disk(), c.Listing()
-		sample = c.MemorySample(w.Now)
+		data, listing = c.Machine.Disk(), c.Machine.Listing()
+		sample = c.Usage.MemorySample(w.Now)
 		local = m.state.Local(c, m.services)
 	})
 	m.noteVersions(w)

@@ -43,7 +43,7 @@ func (m *Monitor) sampleUse(ctx context.Context) error {
 	for timing.Sleep(ctx, timing.OnGrid(growthPause)) {
 		pause := max(steadyPause, steadyFactor*took)
 		wasNew := func(c action.Container) bool { return c.State == runtime.Running && last.Sub(c.StartedAt) < growthTime }
-		if slices.ContainsFunc(state.Get(m.state, (*core.Core).Listing).Containers, wasNew) {
+		if slices.ContainsFunc(m.state.Listing().Containers, wasNew) {
 			pause = min(growthFactor*took, steadyPause)
 		}
 		if time.Since(last) < min(pause, longestPause) {
@@ -80,8 +80,8 @@ func (m *Monitor) sample(ctx context.Context) time.Duration {
 
 	took := time.Since(began)
 	m.state.Update(func(c *core.Core) {
-		c.NoteMemory(memory, time.Now())
-		c.NoteCPU(cpu)
+		c.Usage.NoteMemory(memory, time.Now())
+		c.Usage.NoteCPU(cpu)
 	})
 	return took
 }

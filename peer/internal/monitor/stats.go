@@ -12,12 +12,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -264,7 +262,7 @@ func clone[T any](v *T) *T {
 
 // measureTasks has the drivers measure the containers that ran at the last tick. With an error it returns those that it has.
 func (m *Monitor) measureTasks(ctx context.Context) (tasks []stats.Task, fault error) {
-	listing := state.Get(m.state, (*core.Core).Listing)
+	listing := m.state.Listing()
 	if listing.At.IsZero() {
 		return nil, errors.New("it has just started")
 	}

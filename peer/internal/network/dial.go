@@ -100,7 +100,9 @@ func (n *Network) dialOwn(ctx context.Context, client netip.AddrPort, network, t
 
 // servesOnNode reports whether the container h takes the requests of a domain at that port of the node's own network.
 func (n *Network) servesOnNode(h action.Container, port uint16) (ok bool) {
-	n.state.Read(func(c *core.Core) { ok = slices.Contains(c.Job(h.Labels.Job).DomainPortsOnNode(&h.Container), port) })
+	n.state.Read(func(c *core.Core) {
+		ok = slices.Contains(c.Table.Job(h.Labels.Job).DomainPortsOnNode(&h.Container), port)
+	})
 	return ok
 }
 
@@ -111,7 +113,7 @@ func (n *Network) runningTask(task string) (found action.Container, err error) {
 		return found, err
 	}
 	n.state.Read(func(c *core.Core) {
-		if h := c.RunningContainer(id); h != nil {
+		if h := c.Machine.RunningContainer(id); h != nil {
 			found = *h
 		} else {
 			err = fmt.Errorf("%w: %s does not run here", tunnel.NoTask, task)

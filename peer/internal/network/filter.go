@@ -68,7 +68,7 @@ func (n *Network) checkAllFiltered() error {
 
 // unfilteredJobs returns the sorted names of the jobs with containers outside the network that the filter covers.
 func (n *Network) unfilteredJobs() (jobs []string) {
-	for _, h := range state.Get(n.state, (*core.Core).Listing).Containers {
+	for _, h := range n.state.Listing().Containers {
 		if h.OnDefaultBridge {
 			jobs = append(jobs, h.Labels.Job)
 		}
@@ -165,8 +165,8 @@ func (n *Network) enforce(ctx context.Context) (mesh.Policy, error) {
 func (n *Network) runningContainers() (w *world.World, running []action.Container, listed bool) {
 	n.state.Read(func(c *core.Core) {
 		w = c.World(time.Now())
-		listed = !c.Listing().At.IsZero()
-		for _, h := range c.Listing().Containers {
+		listed = !c.Machine.Listing().At.IsZero()
+		for _, h := range c.Machine.Listing().Containers {
 			if h.State == runtime.Running && h.Address.IsValid() {
 				running = append(running, h)
 			}

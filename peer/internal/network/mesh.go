@@ -42,8 +42,8 @@ func (n *Network) followServices(ctx context.Context) {
 		projects := map[string]bool{}
 		n.state.Read(func(c *core.Core) {
 			w = c.World(began)
-			for _, h := range c.Listing().Containers {
-				if j := c.Job(h.Labels.Job); j != nil && h.State != runtime.Exited {
+			for _, h := range c.Machine.Listing().Containers {
+				if j := c.Table.Job(h.Labels.Job); j != nil && h.State != runtime.Exited {
 					projects[j.Spec.Project()] = true
 				}
 			}

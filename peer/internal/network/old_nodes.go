@@ -19,7 +19,7 @@ func (n *Network) checkEnforcesGuards(from api.NodeID, task string) error {
 	}
 	guarded := false
 	n.state.Read(func(c *core.Core) {
-		j := c.Job(id.Job)
+		j := c.Table.Job(id.Job)
 		guarded = j != nil && slices.ContainsFunc(j.Spec.Domains, api.Domain.Guarded)
 	})
 	if guarded && domains.IgnoresGuards(n.state.View().Node(from)) {

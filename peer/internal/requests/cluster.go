@@ -100,8 +100,8 @@ func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, erro
 // secret. They have that from a clone of its data directory, or it from theirs.
 func (rq *Requests) checkKey(peers []string) {
 	rq.state.Update(func(c *core.Core) {
-		if is, _ := c.Standing(); is != members.Clone && len(peers) > 0 && c.Alone() {
-			c.BeginCloneCheck(peers, time.Now())
+		if is, _ := c.CloneCheck.Standing(); is != members.Clone && len(peers) > 0 && c.Table.Alone() {
+			c.CloneCheck.Begin(peers, time.Now())
 			rq.state.Membership.SetStanding(members.Checking)
 		}
 	})

@@ -17,7 +17,7 @@ func (rq *Requests) Leave(_ context.Context, force bool) (err error) {
 			WithHint("first join another machine that they can all dial, or have the machines of all homes but one leave; " +
 				"orch leave --force leaves all the same")
 	}
-	rq.state.Update(func(c *core.Core) { err = c.Leave(force) })
+	rq.state.Update(func(c *core.Core) { err = c.Departure.Leave(force) })
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ func (rq *Requests) reachableNode(ctx context.Context, id, advice string) (api.N
 // amend changes the member record of this node in the name of the API token by, and returns the labels that the node then has.
 func (rq *Requests) amend(ctx context.Context, by string, change core.Amendment) (resp rpc.MemberResponse, err error) {
 	write := func(c *core.Core, now time.Time) (*gossip.Record, error) {
-		next, changed, err := c.Amend(change, now)
+		next, changed, err := c.Membership.Amend(change, now)
 		if err != nil {
 			return nil, err
 		}

@@ -127,7 +127,7 @@ func (rq *Requests) editProject(ctx context.Context, project string, change func
 		return api.Errorf(api.Invalid, "%.80q is not the name of a project", project)
 	}
 	_, err := rq.state.WriteRecords(ctx, "project "+project, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		if err := c.Ready(); err != nil {
+		if err := c.Phase.Ready(); err != nil {
 			return nil, err
 		}
 		e := c.EditProject(project, now)

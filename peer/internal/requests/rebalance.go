@@ -127,7 +127,7 @@ func (rq *Requests) planMoves(
 func (rq *Requests) refuses(ctx context.Context, to *world.Node, m rebalance.Move, moves []rebalance.Move) bool {
 	var lot bidding.Lot
 	var ok bool
-	rq.state.Read(func(c *core.Core) { lot, ok = c.MoveLot(m, time.Now()) })
+	rq.state.Read(func(c *core.Core) { lot, ok = c.Auctioneer.MoveLot(m, time.Now()) })
 	if !ok {
 		return true
 	}
@@ -232,10 +232,10 @@ func (rq *Requests) await(ctx context.Context, done func() bool) error {
 // serveRebalance has the plan of this node move a task, and waits for the end of its auction.
 func (rq *Requests) serveRebalance(ctx context.Context, req rpc.RebalanceRequest) (resp rpc.RebalanceResponse, _ error) {
 	k := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
-	rq.state.Update(func(c *core.Core) { c.AskToMove(k, req.Epoch, req.To, reason.Cut(req.Why, 200), time.Now()) })
+	rq.state.Update(func(c *core.Core) { c.Auctioneer.AskToMove(k, req.Epoch, req.To, reason.Cut(req.Why, 200), time.Now()) })
 	rq.state.Wake()
 	err := rq.await(ctx, func() (over bool) {
-		rq.state.Read(func(c *core.Core) { over, resp.Refusal = c.MoveAnswer(k, req.Epoch, time.Now()) })
+		rq.state.Read(func(c *core.Core) { over, resp.Refusal = c.Auctioneer.MoveAnswer(k, req.Epoch, time.Now()) })
 		return over
 	})
 	return resp, err

@@ -109,7 +109,7 @@ func (rq *Requests) checkValue(ctx context.Context, name string, value []byte) e
 // cluster.
 func (rq *Requests) seal(c *core.Core, name string, value []byte) record.SealedValue {
 	sealed := rq.cfg.Secret.Seal(name, value)
-	for _, old := range c.SealedValues(name) {
+	for _, old := range c.Table.SealedValues(name) {
 		if old.Size != len(value) {
 			continue
 		}

@@ -16,7 +16,7 @@ import (
 // not wait for other nodes.
 func (rq *Requests) TokenOf(value string) (t api.Token, ok bool) {
 	hash := sha256.Sum256([]byte(value))
-	rq.state.Read(func(c *core.Core) { t, ok = c.TokenOf(hash, time.Now()) })
+	rq.state.Read(func(c *core.Core) { t, ok = c.Table.TokenOf(hash, time.Now()) })
 	return t, ok
 }
 

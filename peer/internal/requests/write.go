@@ -46,7 +46,7 @@ func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (
 		return api.Written{}, err
 	}
 	var old *record.Job
-	rq.state.Read(func(c *core.Core) { old = c.Job(spec.Name) })
+	rq.state.Read(func(c *core.Core) { old = c.Table.Job(spec.Name) })
 	w, err := rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec.Spec(), o), spec))
 	if err == nil {
 		rq.state.Update(func(c *core.Core) { c.NoteDeployed(old, w.Job, time.Now()) })

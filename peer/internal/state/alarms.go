@@ -20,10 +20,10 @@ type Services interface {
 func (s *State) Local(c *core.Core, services Services) alerts.Local {
 	faults := map[string]string{}
 	for name := range s.Drivers {
-		faults[name] = c.DriverFault(name)
+		faults[name] = c.Machine.DriverFault(name)
 	}
 	return alerts.Local{
-		ClockOff:       c.ClockOff(),
+		ClockOff:       c.Clock.Offset(),
 		TableFullSince: s.Table.FullSince(),
 		Conflicts:      s.Membership.VersionConflicts(),
 		OtherSecret:    s.Membership.SawOtherSecret() && s.Membership.Isolated(),

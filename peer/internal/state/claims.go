@@ -86,7 +86,7 @@ func SplitClaimed(
 
 // named reports whether the record of a slot that this node owns names the container. The caller holds the lock.
 func (s *State) named(c runtime.Container) bool {
-	a := s.core.Slot(action.Container{Container: c}.Key())
+	a := s.core.Table.Slot(action.Container{Container: c}.Key())
 	return a != nil && a.Owner() == s.ID && a.ContainerID == c.ID
 }
 

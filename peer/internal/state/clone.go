@@ -25,8 +25,8 @@ func (s *State) firstStanding() members.Standing {
 	o.Original, o.Clone = cfg.Dir.CloneOf()
 	s.lock()
 	defer s.unlock()
-	s.core.SetOrigin(o)
-	is, _ := s.core.Standing()
+	s.core.CloneCheck.SetOrigin(o)
+	is, _ := s.core.CloneCheck.Standing()
 	return is
 }
 
@@ -51,8 +51,8 @@ func (s *State) recordedAddress(id string) string {
 func (s *State) CloneError() error {
 	s.lock()
 	defer s.unlock()
-	if is, original := s.core.Standing(); is == members.Clone {
-		return s.core.CloneError(original)
+	if is, original := s.core.CloneCheck.Standing(); is == members.Clone {
+		return s.core.CloneCheck.CloneError(original)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (s *State) TwinError() error {
 		if t.Answers && !t.Standing.Excluded() {
 			s.lock()
 			defer s.unlock()
-			return s.core.CloneError(t.GossipAddr().String())
+			return s.core.CloneCheck.CloneError(t.GossipAddr().String())
 		}
 	}
 	return nil

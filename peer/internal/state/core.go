@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
@@ -30,7 +31,7 @@ func (s *State) Update(f func(*core.Core)) {
 	var delays []time.Duration
 	s.Read(func(c *core.Core) {
 		f(c)
-		recs = c.Outbox()
+		recs = c.Table.Outbox()
 		for _, r := range recs {
 			delays = append(delays, c.SendDelay(r))
 		}
@@ -79,7 +80,7 @@ func (s *State) lock() {
 func (s *State) unlock() { s.mu.Unlock() }
 
 // Alive returns the ids of the other nodes that are alive, in order. It asks gossip and takes no lock.
-func (s *State) Alive() []string { return s.core.Alive() }
+func (s *State) Alive() []string { return s.core.Peers.Alive() }
 
 // NameOf returns the name that a node has in the table, or its short id.
 func (s *State) NameOf(id api.NodeID) string {
@@ -94,13 +95,13 @@ func (s *State) StopFlows() {
 	s.lock()
 	defer s.unlock()
 	s.core.StopFlows()
-	s.core.Outbox()
+	s.core.Table.Outbox()
 }
 
 // tableChanged is the table's callback. It tells the core about changes of the table, in their order, and wakes the loop.
 func (s *State) tableChanged(changed []gossip.Record, dropped []string) {
 	s.lock()
-	s.core.Apply(time.Now(), changed, dropped)
+	s.core.Table.Apply(time.Now(), changed, dropped)
 	wake := s.Nudged
 	if len(dropped) > 0 || slices.ContainsFunc(changed, s.core.IsUrgent) {
 		wake = s.Woken
@@ -114,7 +115,7 @@ func (s *State) tableChanged(changed []gossip.Record, dropped []string) {
 func (s *State) CatchUp(recs []gossip.Record) {
 	s.lock()
 	defer s.unlock()
-	s.core.Apply(time.Now(), s.Table.Current(recs), nil)
+	s.core.Table.Apply(time.Now(), s.Table.Current(recs), nil)
 }
 
 // HandlePutError handles the result of putting a record of the core into the table. If the table did not take it, the core goes back
@@ -131,5 +132,10 @@ func (s *State) HandlePutError(r gossip.Record, err error) {
 	}
 	s.lock()
 	defer s.unlock()
-	s.core.Correct(r.Key)
+	s.core.Table.Correct(r.Key)
+}
+
+// Listing returns the last list of this node's containers. It must not be changed.
+func (s *State) Listing() action.Listing {
+	return Get(s, func(c *core.Core) action.Listing { return c.Machine.Listing() })
 }

@@ -14,7 +14,7 @@ const offMembersValue = "off-members"
 
 // loadOffMembers tells the core which members were off when the previous boot ended. The caller holds the lock.
 func (s *State) loadOffMembers() {
-	s.core.LoadOffMembers(parseOffMembers(s.Table.Value(offMembersValue)))
+	s.core.Freshness.LoadOffMembers(parseOffMembers(s.Table.Value(offMembersValue)))
 }
 
 func parseOffMembers(lines []byte) (ids []api.NodeID) {
@@ -27,12 +27,12 @@ func parseOffMembers(lines []byte) (ids []api.NodeID) {
 // KeepViewCurrent begins the syncs with which the core catches up, and has the members that are off stored. It waits for neither. It
 // has to be called inside [State.Update], after each tick.
 func (s *State) KeepViewCurrent(c *core.Core, now time.Time) {
-	for _, id := range c.DueSyncs(now) {
+	for _, id := range c.Freshness.DueSyncs(now) {
 		if pid, err := s.RPC.PeerID(id); err == nil {
 			s.Table.StartSync(pid)
 		}
 	}
-	if ids, changed := c.OffMembersToStore(); changed {
+	if ids, changed := c.Freshness.OffMembersToStore(); changed {
 		var lines []byte
 		for _, id := range ids {
 			lines = append(lines, id+"\n"...)

@@ -57,8 +57,8 @@ func (s *State) updateDisk() {
 		return
 	}
 	s.lock()
-	s.core.SetDisk(d)
-	full := s.core.DiskFull()
+	s.core.Machine.SetDisk(d)
+	full := s.core.Machine.DiskFull()
 	s.unlock()
 	if s.diskFull.Swap(full) == full {
 		return

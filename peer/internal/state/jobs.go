@@ -30,7 +30,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 	for range maxTries {
 		now := time.Now()
 		s.lock()
-		old := s.core.Job(ch.Name)
+		old := s.core.Table.Job(ch.Name)
 		next, err := s.core.Editor().Next(ch, now)
 		s.unlock()
 		switch {
@@ -105,7 +105,7 @@ func (s *State) written(r gossip.Record, disks, wanted int) (api.Written, error)
 	now := time.Now()
 	w := api.Written{Disks: disks, Wanted: wanted}
 	s.Update(func(c *core.Core) {
-		c.Apply(now, []gossip.Record{r}, nil)
+		c.Table.Apply(now, []gossip.Record{r}, nil)
 		if len(j.Spec.Secrets) > 0 {
 			c.NoteSecrets(j.Spec, now)
 			s.Wake()
@@ -119,7 +119,7 @@ func (s *State) written(r gossip.Record, disks, wanted int) (api.Written, error)
 func (s *State) FindJob(name string) (api.Job, bool) {
 	s.lock()
 	defer s.unlock()
-	j := s.core.Job(name)
+	j := s.core.Table.Job(name)
 	if j == nil || j.Removed {
 		return api.Job{}, false
 	}

@@ -30,7 +30,7 @@ func (s *State) loss() *world.TableLoss {
 func (s *State) WatchLoss(ctx context.Context) error {
 	for {
 		s.lock()
-		lost := s.core.TableLoss() != nil
+		lost := s.core.Table.Loss() != nil
 		back := s.core.TableIsBack(time.Now())
 		s.unlock()
 		if !lost {
@@ -44,7 +44,7 @@ func (s *State) WatchLoss(ctx context.Context) error {
 		}
 		if _, still := s.Config.Dir.Lost(); !still {
 			s.lock()
-			s.core.SetTableLoss(nil)
+			s.core.Table.SetLoss(nil)
 			s.unlock()
 			s.Wake()
 		}

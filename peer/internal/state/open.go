@@ -65,10 +65,10 @@ func (s *State) openGossip(ctx context.Context, links Links) (err error) {
 	}
 
 	s.Membership, err = presence.New(presence.Config{
-		ID: string(s.ID), Boot: s.Boot, Started: s.core.Started(),
+		ID: string(s.ID), Boot: s.Boot, Started: s.core.Phase.Started(),
 		Bind: s.Config.Bind, Advertise: s.Config.Advertise, AdvertisePort: s.Config.AdvertisePort,
 		Port: s.Config.GossipPort, PeerPort: s.Config.PeerPort,
-		Key: s.Config.Secret.GossipKey(), Profile: s.Config.Profile, Tags: s.core.Tags(),
+		Key: s.Config.Secret.GossipKey(), Profile: s.Config.Profile, Tags: s.core.Publisher.Tags(),
 		BookPath: s.Config.Dir.File(identity.Peers), Seeds: s.Config.Seeds,
 		Standing: s.firstStanding(), Recorded: s.recordedAddress,
 		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake, OnTags: s.tagsChanged,
@@ -78,12 +78,12 @@ func (s *State) openGossip(ctx context.Context, links Links) (err error) {
 	if err != nil {
 		return fmt.Errorf("open gossip: %w", err)
 	}
-	s.Membership.RequireIsolation(s.core.Isolated())
+	s.Membership.RequireIsolation(s.core.Table.Isolated())
 	if err = s.Membership.Open(ctx); err != nil {
 		return fmt.Errorf("open gossip: %w", err)
 	}
-	if s.core.Alone() && len(s.Config.Seeds) == 0 && s.Membership.BookEmpty() {
-		s.core.WaitForNobody() // this node is all that is left of its cluster
+	if s.core.Table.Alone() && len(s.Config.Seeds) == 0 && s.Membership.BookEmpty() {
+		s.core.Membership.WaitForNobody() // this node is all that is left of its cluster
 	}
 	s.watchBreaks()
 	return nil
@@ -109,12 +109,12 @@ func (s *State) openTable(h host.Host) (err error) {
 	s.lock()
 	defer s.unlock()
 	s.Table.Range("", func(r gossip.Record) bool {
-		s.core.Load(r)
+		s.core.Table.Load(r)
 		return true
 	})
 	s.openClaims()
 	s.loadOffMembers()
-	s.core.SetTableLoss(s.loss())
+	s.core.Table.SetLoss(s.loss())
 	return nil
 }
 
@@ -168,14 +168,14 @@ func (s *State) tableMembers() []gossip.Member {
 	heard := s.Table.Meta().Heard
 	s.lock()
 	defer s.unlock()
-	return s.core.TombstoneWitnesses(heard, time.Now())
+	return s.core.Peers.TombstoneWitnesses(heard, time.Now())
 }
 
 // Disks returns on how many nodes' disks a write has to be before it counts as safe: three, or all if there are fewer.
 func (s *State) Disks() int {
 	s.lock()
 	defer s.unlock()
-	return s.core.DurableDisks(time.Now())
+	return s.core.Peers.DurableDisks(time.Now())
 }
 
 // leftForGood reports whether a node that has left gossip is no member any more, or never was one. A node that leaves for good

@@ -14,7 +14,7 @@ import (
 )
 
 // AlivePeers returns the libp2p IDs of the other nodes that are alive.
-func (s *State) AlivePeers() []peer.ID { return peerIDs(s.RPC, s.core.Alive()) }
+func (s *State) AlivePeers() []peer.ID { return peerIDs(s.RPC, s.core.Peers.Alive()) }
 
 // peerIDs converts the ids of nodes, and leaves out malformed ones.
 func peerIDs[ID ~string](e *rpc.Endpoint, ids []ID) []peer.ID {

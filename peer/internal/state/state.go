@@ -65,7 +65,7 @@ type State struct {
 
 	earlierSecrets []identity.Secret // former secrets of the cluster, with which values in the table may still be sealed
 	isMember       atomic.Bool       // the cluster's secret is stored, so the next agent on this data directory is a member too
-	diskFull       atomic.Bool       // mirrors [core.Core.DiskFull] for readers without mu
+	diskFull       atomic.Bool       // mirrors [core.Machine.DiskFull] for readers without mu
 	locks          atomic.Uint64     // how often mu was taken, see LockCount
 
 	mu      sync.Mutex // guards the fields below; it is taken with lock, and in TryRead
@@ -138,7 +138,7 @@ func newBoot() string {
 }
 
 // Ready returns nil if the node takes requests, and otherwise why not.
-func (s *State) Ready() error { return Get(s, (*core.Core).Ready) }
+func (s *State) Ready() error { return Get(s, func(c *core.Core) error { return c.Phase.Ready() }) }
 
 // Wake has the loop tick at once. It never blocks.
 func (s *State) Wake() { Signal(s.Woken) }

@@ -32,9 +32,9 @@ func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 	for i := range ids {
 		ids[i] = NumberedID(t, i)
 	}
-	f.Core, f.Table, _ = NewCoreOf(t, ids[0], f.Now, &f.Nodes)
+	f.Core, f.Replica, _ = NewCoreOf(t, ids[0], f.Now, &f.Nodes)
 	for _, id := range ids {
-		tags := maps.Clone(f.Tags())
+		tags := maps.Clone(f.Publisher.Tags())
 		tags["synced"] = "yes"
 		tags["f"] = "1000/1000"
 		tags["s"] = world.StateReady
@@ -50,16 +50,16 @@ func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 		if i >= jobs-waiting {
 			spec.Resources.Memory = 9 << 30
 		}
-		Create(t, f.Core, f.Table, spec, f.Now)
+		Create(t, f.Core, f.Replica, spec, f.Now)
 		if i >= jobs-waiting {
 			continue
 		}
-		j, owner := f.Job(spec.Name), ids[i%nodes]
+		j, owner := f.Table.Job(spec.Name), ids[i%nodes]
 		a := record.Assignment{
 			State: api.Running, Hash: j.Hash, ContainerID: spec.Name, AcceptedAt: f.Now, StartedAt: f.Now,
 			Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(owner), Minor: 3, Writer: string(owner) + ".b1"},
 		}
-		Learn(t, f.Core, f.Table, &a, f.Now)
+		Learn(t, f.Core, f.Replica, &a, f.Now)
 		if owner == ids[0] {
 			held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
 				ID: spec.Name, State: runtime.Running, StartedAt: f.Now,
@@ -68,6 +68,6 @@ func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 			}})
 		}
 	}
-	f.SetContainers(held, nil, f.Now)
+	f.Machine.SetContainers(held, nil, f.Now)
 	return f
 }

@@ -25,8 +25,8 @@ import (
 // Cluster is what surrounds a node that no other node talks to: its table, and the members that
 // gossip lists.
 type Cluster struct {
-	Table  *gossip.Table
-	Others *[]members.Member
+	Replica *gossip.Table
+	Others  *[]members.Member
 }
 
 // Members returns Others.
@@ -35,8 +35,8 @@ func (c Cluster) Members() []members.Member { return *c.Others }
 // Newest returns the latest boot of each member.
 func (c Cluster) Newest() map[string]members.Member { return members.Newest(*c.Others) }
 
-// Get returns a record of Table.
-func (c Cluster) Get(key string) (gossip.Record, bool) { return c.Table.Get(key) }
+// Get returns a record of the replica.
+func (c Cluster) Get(key string) (gossip.Record, bool) { return c.Replica.Get(key) }
 
 // EverSynced reports that the node has never compared its table with another.
 func (c Cluster) EverSynced() bool { return false }
@@ -92,10 +92,10 @@ func NewCoreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Mem
 		ID:    id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64",
 		Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"},
 		Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
-		Cluster: Cluster{Table: table, Others: others}, Log: testkit.Quiet(),
+		Cluster: Cluster{Replica: table, Others: others}, Log: testkit.Quiet(),
 		Random: func() float64 { return 0.5 }, NewID: func() string { return "x" },
 	})
-	c.SetContainers(nil, nil, now)
+	c.Machine.SetContainers(nil, nil, now)
 	Tick(c, now)
 	spec := api.NewJob()
 	spec.Name, spec.Driver = "web", "fake"
@@ -133,7 +133,7 @@ func Put(t testing.TB, c *core.Core, table *gossip.Table, ch change.Change, now 
 	if len(m.Refused) > 0 {
 		t.Fatalf("the table refuses %v", m.Refused)
 	}
-	c.Apply(now, m.Changed, nil)
+	c.Table.Apply(now, m.Changed, nil)
 	return *next
 }
 
@@ -150,23 +150,23 @@ func Learn(t testing.TB, c *core.Core, table *gossip.Table, v interface {
 	t.Helper()
 	r, err := v.Record(now)
 	testkit.Must(t, err)
-	c.Apply(now, table.Load(now, r).Changed, nil)
+	c.Table.Apply(now, table.Load(now, r).Changed, nil)
 }
 
 // Node is a Core with its table and its clock, which the test moves.
 type Node struct {
 	*core.Core
-	T     testing.TB
-	Table *gossip.Table
-	Now   time.Time
+	T       testing.TB
+	Replica *gossip.Table
+	Now     time.Time
 }
 
 // New returns node a, which is the only member of its cluster and has the job web.
 func New(t *testing.T) *Node {
 	n := &Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 	var all []members.Member
-	n.Core, n.Table, _ = NewCore(t, n.Now, &all)
-	all = []members.Member{{ID: "a", Boot: "b1", Status: members.Alive, Tags: n.Tags()}}
+	n.Core, n.Replica, _ = NewCore(t, n.Now, &all)
+	all = []members.Member{{ID: "a", Boot: "b1", Status: members.Alive, Tags: n.Publisher.Tags()}}
 	return n
 }
 
@@ -176,16 +176,16 @@ func (n *Node) MustTake(r *gossip.Record) {
 	if r == nil {
 		return
 	}
-	m := n.Table.Load(n.Now, *r)
+	m := n.Replica.Load(n.Now, *r)
 	if len(m.Refused) > 0 {
 		n.T.Fatalf("the table refuses %v", m.Refused)
 	}
-	n.Apply(n.Now, m.Changed, nil)
+	n.Table.Apply(n.Now, m.Changed, nil)
 }
 
 // Take puts records into the table of the node.
 func (n *Node) Take(recs ...gossip.Record) {
-	n.Apply(n.Now, n.Table.Load(n.Now, recs...).Changed, nil)
+	n.Table.Apply(n.Now, n.Replica.Load(n.Now, recs...).Changed, nil)
 }
 
 // ReportByStart has the node write r to the record of one of its attempts. A Core takes no reports from outside, so r
@@ -214,6 +214,6 @@ func (n *Node) ReportByStart(r action.Report, now time.Time) {
 		}
 	}
 	if !reported {
-		n.T.Fatalf("the start of %s ends before it runs a container: %+v", r.Key, n.Slot(r.Key))
+		n.T.Fatalf("the start of %s ends before it runs a container: %+v", r.Key, n.Table.Slot(r.Key))
 	}
 }

@@ -42,7 +42,7 @@ func NewPrimary(t *testing.T, copies int, reads string, change func(*api.Job)) *
 		}
 		c.Others = append(c.Others, members.Member{ID: string(ID(name)), Boot: "b1", Status: members.Alive, Tags: tags})
 	}
-	c.Core, c.Table, _ = NewCoreOf(t, ID("n1"), c.Now, &c.Others)
+	c.Core, c.Replica, _ = NewCoreOf(t, ID("n1"), c.Now, &c.Others)
 	for id, name := range Names {
 		zone := map[string]string{"n1": "a", "n2": "a", "n3": "b", "n4": "b"}[name]
 		m := record.Member{ID: id, Name: name, OS: "linux", Arch: "amd64", Engine: "engineof" + name,
@@ -63,13 +63,13 @@ func NewPrimary(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	if change != nil {
 		change(&spec)
 	}
-	v := &VolumeNode{Node: c.Node, JobRecord: Create(t, c.Core, c.Table, spec.Spec(), c.Now)}
-	v.Key = v.Job("db").Slot(0)
+	v := &VolumeNode{Node: c.Node, JobRecord: Create(t, c.Core, c.Replica, spec.Spec(), c.Now)}
+	v.Key = v.Table.Job("db").Slot(0)
 	v.Award(1)
 	v.MakeVolumes(1)
 	c.ReportByStart(action.Report{Key: v.Key, Epoch: 1, State: api.Running,
 		Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: c.Now}}, c.Now)
-	c.Take(c.Outbox()...)
+	c.Take(c.Table.Outbox()...)
 	return c
 }
 
@@ -82,7 +82,7 @@ func (c *Primary) Pass(d time.Duration) {
 				c.CarryOut(c.Flow(a))
 			}
 		}
-		c.Take(c.Outbox()...)
+		c.Take(c.Table.Outbox()...)
 	}
 }
 
@@ -109,7 +109,7 @@ func (c *Primary) CarryOut(f *flow.Flow) {
 			}
 		}
 	}
-	c.Take(c.Outbox()...)
+	c.Take(c.Table.Outbox()...)
 }
 
 // auction lets the first node by name win.

@@ -31,7 +31,7 @@ func NewServiceNode(t *testing.T, now time.Time) *ServiceNode {
 	latest.Tags["r"] = strconv.Itoa(record.Format)
 	others := []members.Member{self, member("b", members.Alive), member("c", members.Failed), latest}
 	c, table, _ := NewCore(t, now.Add(-time.Hour), &others)
-	return &ServiceNode{Node{Core: c, T: t, Table: table, Now: now}}
+	return &ServiceNode{Node{Core: c, T: t, Replica: table, Now: now}}
 }
 
 // AddJob creates a job later than all before it.
@@ -46,8 +46,8 @@ func (s *ServiceNode) AddJob(name, project string, change func(*api.Job)) *recor
 		change(&spec)
 	}
 	s.Now = s.Now.Add(time.Second)
-	Create(s.T, s.Core, s.Table, spec, s.Now)
-	return s.Job(name)
+	Create(s.T, s.Core, s.Replica, spec, s.Now)
+	return s.Table.Job(name)
 }
 
 // Runs writes the record of the first task of a job: it runs on a node and listens on port 80.
@@ -58,7 +58,7 @@ func (s *ServiceNode) Runs(j *record.Job, on string, change func(*record.Assignm
 	if change != nil {
 		change(a)
 	}
-	Learn(s.T, s.Core, s.Table, a, s.Now)
+	Learn(s.T, s.Core, s.Replica, a, s.Now)
 }
 
 // Service returns the service of a job.

@@ -59,7 +59,7 @@ func FormatOf(t *testing.T, r gossip.Record) int {
 // Replacing returns the change of the job web that edit makes.
 func Replacing(edit func(*api.Job)) func(*core.Core) change.Change {
 	return func(c *core.Core) change.Change {
-		spec := c.Job("web").Spec.Spec()
+		spec := c.Table.Job("web").Spec.Spec()
 		edit(&spec)
 		return change.Replace(spec, api.WriteOptions{})
 	}

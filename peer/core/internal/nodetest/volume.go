@@ -32,21 +32,21 @@ func NewVolumeNode(t *testing.T) *VolumeNode {
 	v := &VolumeNode{Node: Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}}
 	others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive},
 		{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "b", "s": world.StateReady, "synced": "yes", "r": "2"}}}
-	v.Core, v.Table, _ = NewCore(t, v.Now, &others)
+	v.Core, v.Replica, _ = NewCore(t, v.Now, &others)
 	v.SetEngine(OwnEngine)
 	spec := api.NewJob()
 	spec.Name = "db"
 	spec.Driver = "fake"
 	spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
-	v.JobRecord = Create(t, v.Core, v.Table, spec, v.Now)
-	v.Key = v.Job("db").Slot(0)
+	v.JobRecord = Create(t, v.Core, v.Replica, spec, v.Now)
+	v.Key = v.Table.Job("db").Slot(0)
 	return v
 }
 
 // Award gives the slot to the node, whose engine has lost some volumes, and returns the refusal.
 func (v *VolumeNode) Award(epoch uint64, lost ...string) *api.Refusal {
 	aw := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: epoch, Slots: []bidding.AwardSlot{{Epoch: epoch}}}
-	recs, refusals := v.Accept("b", aw, v.JobRecord, lost, v.Now)
+	recs, refusals := v.Bidder.Accept("b", aw, v.JobRecord, lost, v.Now)
 	v.Take(recs...)
 	return refusals[0]
 }
@@ -54,13 +54,13 @@ func (v *VolumeNode) Award(epoch uint64, lost ...string) *api.Refusal {
 // MakeVolumes makes the volumes that an attempt needs.
 func (v *VolumeNode) MakeVolumes(epoch uint64) []volumes.Made {
 	v.T.Helper()
-	todo, err := v.Volumes().VolumesToMake(v.Key, epoch, v.Now)
+	todo, err := v.Volumes.VolumesToMake(v.Key, epoch, v.Now)
 	testkit.Must(v.T, err)
 	var made []volumes.Made
 	for _, m := range todo {
 		made = append(made, volumes.Made{ToMake: m, Volume: runtime.Volume{Made: m.Incarnation}})
 	}
-	recs, err := record.EncodeVolumes(v.Volumes().RecordVolumes(made), v.Now)
+	recs, err := record.EncodeVolumes(v.Volumes.RecordVolumes(made), v.Now)
 	testkit.Must(v.T, err)
 	v.Take(recs...)
 	return made

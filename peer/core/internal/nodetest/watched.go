@@ -87,12 +87,12 @@ func (c *Watched) Write(ch change.Change) {
 // Pass lets time pass while db.0 runs. The node has no engine that would say so.
 func (c *Watched) Pass(d time.Duration) {
 	c.Primary.Pass(d)
-	j := c.Job("db")
-	if j.Removed || c.Slot(j.Slot(0)).Owner() != c.World(c.Now).Self {
+	j := c.Table.Job("db")
+	if j.Removed || c.Table.Slot(j.Slot(0)).Owner() != c.World(c.Now).Self {
 		return
 	}
 	c.ReportByStart(action.Report{Key: j.Slot(0), Epoch: 1, State: api.Running}, c.Now)
-	c.Take(c.Outbox()...)
+	c.Take(c.Table.Outbox()...)
 }
 
 // AddApp creates the job app.
@@ -100,20 +100,20 @@ func (c *Watched) AddApp(edit func(*api.Job)) {
 	spec := api.NewJob()
 	spec.Name, spec.Driver = "app", "fake"
 	edit(&spec)
-	Create(c.T, c.Core, c.Table, spec.Spec(), c.Now)
+	Create(c.T, c.Core, c.Replica, spec.Spec(), c.Now)
 }
 
 // AcceptApp has this node accept the next attempt at app.0.
 func (c *Watched) AcceptApp() {
 	c.T.Helper()
 	slot := bidding.AwardSlot{Epoch: 1}
-	if a := c.Slot(c.Job("app").Slot(0)); a != nil {
+	if a := c.Table.Slot(c.Table.Job("app").Slot(0)); a != nil {
 		slot.Epoch, slot.Failures = a.Epoch()+1, a.Failures
 	}
-	job, _ := c.Table.Get(record.JobKey("app"))
+	job, _ := c.Replica.Get(record.JobKey("app"))
 	c.awards++
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: c.awards, Slots: []bidding.AwardSlot{slot}}
-	accepted, refusals := c.Accept("b", award, job, nil, c.Now)
+	accepted, refusals := c.Bidder.Accept("b", award, job, nil, c.Now)
 	if len(accepted) != 1 {
 		c.T.Fatalf("the node refuses the slot: %+v", refusals)
 	}
@@ -122,10 +122,10 @@ func (c *Watched) AcceptApp() {
 
 // Tell reports r of the current attempt at app.0, within the limits of [Node.ReportByStart].
 func (c *Watched) Tell(r action.Report) {
-	r.Key = c.Job("app").Slot(0)
-	r.Epoch = c.Slot(r.Key).Epoch()
+	r.Key = c.Table.Job("app").Slot(0)
+	r.Epoch = c.Table.Slot(r.Key).Epoch()
 	c.ReportByStart(r, c.Now)
-	c.Take(c.Outbox()...)
+	c.Take(c.Table.Outbox()...)
 }
 
 // Runs reports that app.0 has started now, and has that health.

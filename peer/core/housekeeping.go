@@ -1,0 +1,128 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/deploys"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// pinChecks is how often in Config.Forget a node checks for pins of removed jobs.
+const pinChecks = 1000
+
+// pinsAtOnce is how many pins a node writes at most in one check for pins of removed jobs.
+const pinsAtOnce = 500
+
+// A housekeeper tidies the table at each tick: it completes releases, publishes deployed values, and removes the records that nothing
+// needs any more. It owns the times of these chores.
+type housekeeper struct {
+	*basis
+	table   *Table
+	clock   *Clock
+	volumes *volumes.Manager
+
+	pinsCheckedAt time.Time     // when this node last looked for expired pins, or started
+	tendedAt      time.Time     // when tendProjects last ran
+	unnamed       unnamedValues // see collectValues
+}
+
+// expirePins notes in the pins of removed jobs since when these are removed, and removes the pins after Config.Forget. It also removes
+// the records of anonymous volumes that are gone. Only the node that ranks first for a job does so, and only if it trusts its table and its
+// clock.
+func (h *housekeeper) expirePins(w *world.World) {
+	if w.Now.Sub(h.pinsCheckedAt) < h.cfg.Forget/pinChecks || !h.table.incarnationsKnown(w) || !h.clock.trustsDates(w) {
+		return
+	}
+	h.pinsCheckedAt = w.Now
+	h.volumes.ForgetAnonymous(w)
+
+	var out []*record.Pin
+	for k, pin := range h.index.Pins {
+		next := pin.Expire(h.index.Jobs[k.Job], h.cfg.Forget, w.Now)
+		if next == nil || !h.index.CanRead(k.Job) || w.MayBeFenced(pin) || !w.Duty(k.Job, api.FormatTwo).IsFirst() {
+			continue
+		}
+		next.Stamp = h.writer.Next(pin.Stamp)
+		out = append(out, next)
+	}
+	slices.SortFunc(out, func(a, b *record.Pin) int { return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), a.Key.Slot-b.Key.Slot) })
+	for _, pin := range out[:min(len(out), pinsAtOnce)] {
+		h.table.put(pin.Record, w.Now)
+	}
+}
+
+// tendEvery is how often a node looks after the releases of projects.
+const tendEvery = 2 * time.Second
+
+// tendProjects writes what [deploys.Edit.Tend] finds. A node of 0.4.0 may rank first and do nothing, so each node does this.
+func (h *housekeeper) tendProjects(w *world.World) {
+	if len(h.index.ProjectReleases) == 0 || w.Now.Sub(h.tendedAt).Abs() < tendEvery {
+		return
+	}
+	h.tendedAt = w.Now
+	wholeTable := h.table.incarnationsKnown(w)
+	for _, p := range deploys.All(w) {
+		e := p.Edit(h.writer)
+		e.Tend(wholeTable)
+		h.table.putEdit(e, w.Now)
+	}
+}
+
+// forgetRuns removes the history of earlier runs of each job that was removed or created anew since, if this node ranks first for that
+// job.
+func (h *housekeeper) forgetRuns(w *world.World) {
+	var gone []*record.Runs
+	for name, r := range h.index.Runs {
+		if r.Removed || !h.index.CanRead(name) {
+			continue
+		}
+		j := h.index.Jobs[name]
+		jobMayArrive := j == nil && !h.table.incarnationsKnown(w)
+		jobRemains := j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major)
+		if jobMayArrive || jobRemains || h.index.AwaitsRuns(name, w.Now) {
+			continue
+		}
+		if w.Duty(name, api.FormatThree).IsFirst() {
+			gone = append(gone, r)
+		}
+	}
+	slices.SortFunc(gone, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
+	for _, r := range gone {
+		h.table.put((&record.Runs{Job: r.Job, Stamp: h.writer.Next(r.Stamp), Removed: true}).Record, w.Now)
+	}
+}
+
+// forgetDismissals removes the dismissals of alerts whose jobs, volumes or nodes are gone.
+func (h *housekeeper) forgetDismissals(w *world.World) {
+	var gone []*record.Dismissal
+	for k, d := range h.index.Dismissals {
+		if !d.Removed && h.subjectGone(w, k) {
+			gone = append(gone, d)
+		}
+	}
+	slices.SortFunc(gone, func(a, b *record.Dismissal) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
+	for _, d := range gone {
+		// A node of an earlier release may rank first and do nothing, so each node writes the tombstone if none has arrived yet.
+		h.table.put((&record.Dismissal{Key: d.Key, Stamp: h.writer.Removal(d.Stamp), Removed: true}).Record, w.Now)
+	}
+}
+
+// subjectGone reports whether the job, volume or node that k names was removed, or is unknown although this node knows the whole table.
+func (h *housekeeper) subjectGone(w *world.World, k record.DismissalKey) bool {
+	if k.OfNode() {
+		m := h.index.Members[api.NodeID(k.Name)]
+		return m != nil && m.Removed || m == nil && h.table.incarnationsKnown(w)
+	}
+	if k.OfVolume() {
+		return len(h.index.Volumes[k.Name]) == 0 && h.table.incarnationsKnown(w)
+	}
+	if j := h.index.Jobs[k.Name]; j != nil {
+		return j.Removed && h.index.CanRead(k.Name)
+	}
+	return h.index.CanRead(k.Name) && h.table.incarnationsKnown(w)
+}

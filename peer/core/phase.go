@@ -1,0 +1,47 @@
+package core
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Phase says whether this node is starting, ready, draining or leaving. Most parts need to know that, so it is apart from those that
+// decide it: [Membership], [CloneCheck], [Freshness] and [Departure].
+type Phase struct {
+	*basis
+
+	notReady  *reason.Reason // why the node does not act yet; nil once it does
+	actsSince time.Time      // when the node began to act, or went on after a stall
+	leaving   bool           // a user has told the node to leave the cluster
+}
+
+// Ready returns nil once this node acts, and until then an error that says why it does not.
+func (p *Phase) Ready() error { return world.NotReadyError(p.cfg.Name, p.notReady) }
+
+// acts reports whether the node is ready: it plans, bids and runs tasks. It stays so, unless it turns out to be a clone.
+func (p *Phase) acts() bool { return p.notReady == nil }
+
+// state returns the state that this node gossips about itself.
+func (p *Phase) state() string {
+	m := p.index.Members[p.cfg.ID]
+	switch {
+	case !p.acts():
+		return world.StateStarting
+	case p.leaving:
+		return world.StateLeaving
+	case m != nil && m.Draining:
+		return world.StateDraining
+	}
+	return world.StateReady
+}
+
+// Started returns when this boot of the agent began.
+func (p *Phase) Started() time.Time { return p.cfg.Started }
+
+// drainExpired reports whether the deadline of this node's drain has passed.
+func (p *Phase) drainExpired(now time.Time) bool {
+	m := p.index.Members[p.cfg.ID]
+	return m != nil && m.Draining && !m.DrainBy.IsZero() && !now.Before(m.DrainBy)
+}
