@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
@@ -118,7 +119,7 @@ func TestWhyATaskWaits(t *testing.T) {
 		"cache": "orch update cache -v NAME:/var/cache",
 	} {
 		j := w.Index.Jobs[name]
-		if got := w.WhyAwaits(j, j.Slot(0)).String(); !strings.Contains(got, want) || !strings.Contains(got, name+".0 NODE --without-data") {
+		if got := policy.Recovery(w).WhyAwaits(j, j.Slot(0)).String(); !strings.Contains(got, want) || !strings.Contains(got, name+".0 NODE --without-data") {
 			t.Errorf("%s: got %q, want %q and the move without data", name, got, want)
 		}
 	}

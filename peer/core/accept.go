@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -94,7 +95,7 @@ func (bd *Bidder) acceptedRecord(
 		a.WinReason = reason.New(reason.WonByPreempting, p).String()
 	}
 	old := bd.index.Slot(k)
-	a.WorkingSet = w.ExpectedWorkingSet(j, k.Slot)
+	a.WorkingSet = capacity.Sizes(w).ExpectedWorkingSet(j, k.Slot)
 	a.Since = s.Epoch
 	if old != nil && old.Owner() == bd.cfg.ID && !old.Declined {
 		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -24,11 +25,11 @@ func (t *Tasks) mountAnonymous(s action.Start, run *runtime.Spec, now time.Time)
 	}
 
 	w := t.view(now)
-	run.Anonymous = w.AnonymousMounts(j, s.Key)
-	run.Inherited = w.InheritedVolumes(&j.Spec, s.Key)
+	run.Anonymous = policy.Anonymous(w).Mounts(j, s.Key)
+	run.Inherited = policy.Anonymous(w).InheritedVolumes(&j.Spec, s.Key)
 
 	byName := j.Spec
-	byName.Volumes = world.MountsByName(&j.Spec, run.Anonymous)
+	byName.Volumes = policy.MountsByName(&j.Spec, run.Anonymous)
 	run.Access = byName.Access().For(s.Key.Slot)
 
 	if old := t.machine.listedContainer(run.Again); old != nil && hasOutdatedMounts(old, run) {

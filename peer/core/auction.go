@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -56,7 +57,7 @@ func (au *Auctioneer) BeginAuction(a action.Auction, now time.Time) (bidding.Lot
 func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding.Lot {
 	call := bidding.Call{
 		Wire: wire.MaxVersion, Auction: au.cfg.NewID(), Job: j.Spec, Incarnation: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
-		Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Size: w.SizeInCall(j, a.Slots),
+		Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Size: capacity.Sizes(w).SizeInCall(j, a.Slots),
 	}
 	call.Job.Ports = j.Spec.HostPorts() // the others take nothing of a node
 	for i := range w.Wanted(j) {
@@ -81,9 +82,9 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 	if a.Spare || w.Bug.SkipsSilentBidders() { // in any other auction, a silent node may be the one that has the data
 		all = slices.DeleteFunc(all, func(n bidding.Candidate) bool { return w.Node(n.ID).IsSilent() })
 	}
-	call.MayPreempt = a.To == "" && !a.Spare && slices.ContainsFunc(a.Slots, func(i int) bool { return w.MayPreempt(j, j.Slot(i)) })
+	call.MayPreempt = a.To == "" && !a.Spare && slices.ContainsFunc(a.Slots, func(i int) bool { return capacity.Preemption(w).MayPreempt(j, j.Slot(i)) })
 	if call.MayPreempt {
-		notePreemptible(all, w.Victims(&j.Spec))
+		notePreemptible(all, capacity.Preemption(w).Victims(&j.Spec))
 	}
 	holders := w.PreferredNodesOf(j, a.Slots)
 	able, lacking := w.OnlyHolders(j, a.Slots, holders, all)
@@ -119,7 +120,7 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 	a := au.index.Slot(k)
 	s := bidding.LotSlot{
 		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, au.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
-		Reason: why.String(), ReasonCode: string(why.Kind()), MayPreempt: why.Kind() != reason.KindSpare && w.MayPreempt(j, k),
+		Reason: why.String(), ReasonCode: string(why.Kind()), MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(j, k),
 	}
 	if r, ok := au.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Pin = record.Marshal(r)

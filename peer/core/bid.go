@@ -9,9 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -50,7 +52,7 @@ type LocalFacts struct {
 	Volumes int  // how many of the volumes that [volumes.Manager.NewVolumes] lists the engine has
 
 	Found []bidding.Found // what an earlier cluster has left of [volumes.Manager.Unrecorded], without the engine
-	Seen  world.Seen      // for the gate
+	Seen  policy.Seen     // for the gate
 }
 
 // Bid returns this node's answer to a call for bids from the auctioneer from.
@@ -73,7 +75,7 @@ func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now t
 		b.Found = nil
 	}
 	use := bd.usage.useInScores(now)
-	knowsUse := use.Excess+use.Other > 0 || use.CPUs > 0 || w.KnowsUse()
+	knowsUse := use.Excess+use.Other > 0 || use.CPUs > 0 || capacity.Sizes(w).KnowsUse()
 	if knowsUse {
 		b.Use = use
 	}

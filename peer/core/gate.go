@@ -10,10 +10,11 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file has the three places at which a node asks [world.World.Gate]: a bid, an award, and a start.
+// This file has the three places at which a node asks [policy.Gate]: a bid, an award, and a start.
 
 // dataPause is the pause before a node is asked again whose data may soon be ready.
 const dataPause = 5 * time.Second
@@ -30,8 +31,8 @@ func (bd *Bidder) gateBid(w *world.World, call bidding.Call, here LocalFacts) *a
 	}
 	j := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}} // its record may not have arrived
 	for _, i := range call.Slots {
-		verdicts := w.Gate(j, j.Slot(i), bd.cfg.ID, seen)
-		if held := verdicts.In(world.DataForeign, world.DataIncomplete, world.DataUnknown, world.DataUnfilled); held != nil {
+		verdicts := policy.Gate(w, j, j.Slot(i), bd.cfg.ID, seen)
+		if held := verdicts.In(policy.DataForeign, policy.DataIncomplete, policy.DataUnknown, policy.DataUnfilled); held != nil {
 			return refusalFor(held)
 		}
 	}
@@ -45,8 +46,8 @@ func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lost []string) *ap
 	if bd.mounts.missingDisk(k) != "" { // its data do not count as lost: the attempt waits, and names the disk
 		lost = nil
 	}
-	verdicts := w.Gate(j, k, bd.cfg.ID, world.Seen{Lost: lost})
-	if held := cmp.Or(verdicts.In(world.DataLost), verdicts.Held()); held != nil {
+	verdicts := policy.Gate(w, j, k, bd.cfg.ID, policy.Seen{Lost: lost})
+	if held := cmp.Or(verdicts.In(policy.DataLost), verdicts.Held()); held != nil {
 		return refusalFor(held)
 	}
 	if h := w.Holders(j, k); h != nil && !slices.Contains(h.Nodes, bd.cfg.ID) {
@@ -56,17 +57,17 @@ func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lost []string) *ap
 }
 
 // refusalFor returns the refusal of a task that the verdict v holds.
-func refusalFor(v *world.Verdict) *api.Refusal {
+func refusalFor(v *policy.Verdict) *api.Refusal {
 	switch v.State {
-	case world.DataForeign:
+	case policy.DataForeign:
 		return RefuseInUse(v.Why)
-	case world.DataIncomplete:
+	case policy.DataIncomplete:
 		return refuseForNow(bidding.CodeDataElsewhere, v.Why)
-	case world.DataUnknown:
+	case policy.DataUnknown:
 		return refuseForNow(codeTableLost, v.Why)
-	case world.DataUnfilled:
+	case policy.DataUnfilled:
 		return refuseForNow(bidding.CodeDataLost, v.Why)
-	case world.DataLost:
+	case policy.DataLost:
 		return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: v.Why.String()}
 	default:
 		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: v.Why.String()}

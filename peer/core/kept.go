@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -18,16 +19,16 @@ func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kep
 		return nil
 	}
 
-	asker := asker{priority: spec.Priority, class: world.ClassOf(spec)}
-	isDown := asker.class == world.ClassService
+	asker := asker{priority: spec.Priority, class: capacity.ClassOf(spec)}
+	isDown := asker.class == capacity.ClassService
 	if j := bd.index.Jobs[k.Job]; j != nil && j.Incarnation() == k.Incarnation {
 		if isReplaced(w, j, k) {
 			return nil
 		}
-		isDown = isDown && w.IsDown(j)
+		isDown = isDown && capacity.Queueing(w).IsDown(j)
 	}
 
-	q := w.QueueForBid(bd.waitingJobs(), k.Job)
+	q := capacity.Queueing(w).QueueForBid(bd.waitingJobs(), k.Job)
 	asker.locate(q, k.Job, bd.cfg.ID)
 	for at, t := range q.Waiters {
 		if t.Seat.Node != bd.cfg.ID || t.Key.Job == k.Job || bd.cannotStart(t.Job, w.Now) {
@@ -44,7 +45,7 @@ func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kep
 // An asker is the job for which a node bids, with its place in the queue.
 type asker struct {
 	priority int
-	class    world.Class
+	class    capacity.Class
 
 	listed        bool // it has waiters in the queue; it has none if its record has yet to arrive
 	firstUnseated int  // the index of its first waiter that cannot have capacity now; 0 if all can
@@ -53,7 +54,7 @@ type asker struct {
 }
 
 // locate finds the place of the named job in q, for a bid of the node self.
-func (a *asker) locate(q *world.Queue, job string, self api.NodeID) {
+func (a *asker) locate(q *capacity.Queue, job string, self api.NodeID) {
 	found := q.Overflows // then there is capacity for all, as far as the queue shows
 	for at, t := range q.Waiters {
 		if t.Key.Job != job {
@@ -74,7 +75,7 @@ func (a *asker) locate(q *world.Queue, job string, self api.NodeID) {
 //
 // A higher priority, a repair and a reservation always keep their seats. Other waiters do so only if there is too little capacity for both,
 // so that the seats do not distort the placement in a cluster that has enough.
-func (a *asker) yieldsTo(t *world.Waiter, at int) (room bidding.Kept, yields bool) {
+func (a *asker) yieldsTo(t *capacity.Waiter, at int) (room bidding.Kept, yields bool) {
 	room = bidding.Kept{Task: t.Key.String(), Resources: t.Job.Spec.Resources}
 	priority := t.Job.Spec.Priority
 	switch {
@@ -83,10 +84,10 @@ func (a *asker) yieldsTo(t *world.Waiter, at int) (room bidding.Kept, yields boo
 		return room, true
 	case priority < a.priority, t.Class > a.class:
 		return room, false
-	case t.Class == world.ClassGlobal && a.class != world.ClassGlobal:
+	case t.Class == capacity.ClassGlobal && a.class != capacity.ClassGlobal:
 		room.Why = reason.New(reason.KeptForGlobal).String()
 		return room, true
-	case t.Class == world.ClassDown:
+	case t.Class == capacity.ClassDown:
 		room.Why = reason.New(reason.KeptForService).String()
 		room.ExceptFirst = true
 		return room, true

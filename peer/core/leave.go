@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -79,7 +80,7 @@ func (d *Departure) noteLeaving(w *world.World) {
 		d.leftAt = w.Now
 	}
 	expects := w.Now.Sub(d.leftAt) < senderWait && d.expectsVolume(w)
-	needed := len(w.NeededOn(d.cfg.ID)) > 0 || len(w.AnonymousToSend(w.Node(d.cfg.ID))) > 0
+	needed := len(policy.Moves(w).NeededOn(d.cfg.ID)) > 0 || len(policy.Anonymous(w).ToSend(w.Node(d.cfg.ID))) > 0
 	d.awaitsVolumes = (expects || needed) && !d.faults.Bug.LeavesEarly()
 }
 

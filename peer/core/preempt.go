@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -17,7 +18,7 @@ import (
 // victims returns what this node may stop for a task of spec. The ledger gives their sizes, so that old instances count too.
 func (bd *Bidder) victims(w *world.World, spec *api.Job) []bidding.Victim {
 	ledger, _ := bd.ledger.Committed()
-	victims := w.Victims(spec)[bd.cfg.ID]
+	victims := capacity.Preemption(w).Victims(spec)[bd.cfg.ID]
 	for _, v := range victims {
 		for i, t := range v.Tasks {
 			v.Tasks[i].Resources = ledger.Used().Sub(ledger.Without(t.Job, t.Incarnation, t.Slot).Used())
@@ -58,10 +59,10 @@ func notePreemptible(all []bidding.Candidate, victims map[api.NodeID][]bidding.V
 
 // whyNotPreempting says that the update of a, a running attempt of j, would find room if it could preempt, or returns nil.
 func whyNotPreempting(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	if a.IsCurrent(j) || w.MayPreempt(j, a.Key) {
+	if a.IsCurrent(j) || capacity.Preemption(w).MayPreempt(j, a.Key) {
 		return nil
 	}
-	node := w.NodeByPreempting(j, a)
+	node := capacity.Preemption(w).NodeByPreempting(j, a)
 	if node == "" {
 		return nil
 	}

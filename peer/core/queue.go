@@ -9,12 +9,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file applies [world.Queue] at each tick: it wakes the slots that have got a seat, skips those that do not use theirs, and holds
+// This file applies [capacity.Queue] at each tick: it wakes the slots that have got a seat, skips those that do not use theirs, and holds
 // auctions in the order of the queue. kept.go applies it to bids.
 
 const (
@@ -52,7 +53,7 @@ func (q *waiting) mayProbe(now time.Time) bool {
 }
 
 // noteQueue returns the queue of this tick, and notes its seats in the vacancies.
-func (au *Auctioneer) noteQueue(w *world.World) *world.Queue {
+func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 	jobs := map[string]bool{}
 	for k, m := range w.Memory {
 		if m.Vacancy != nil {
@@ -60,7 +61,7 @@ func (au *Auctioneer) noteQueue(w *world.World) *world.Queue {
 		}
 	}
 	au.waiting.jobs = slices.Sorted(maps.Keys(jobs))
-	q := w.Queue(au.waiting.jobs)
+	q := capacity.Queueing(w).Queue(au.waiting.jobs)
 
 	before := au.waiting.seated
 	au.waiting.seated = nil
@@ -84,7 +85,7 @@ func (au *Auctioneer) noteQueue(w *world.World) *world.Queue {
 }
 
 // noteSeat updates the vacancy of the waiter t, which has a seat.
-func noteSeat(v *world.Vacancy, t *world.Waiter, w *world.World) {
+func noteSeat(v *world.Vacancy, t *capacity.Waiter, w *world.World) {
 	now := w.Now
 	if !t.Seat.Fits {
 		v.ReservedSince = cmp.Or(v.ReservedSince, now)
@@ -97,7 +98,7 @@ func noteSeat(v *world.Vacancy, t *world.Waiter, w *world.World) {
 		v.UnusedSince = time.Time{}
 	case v.UnusedSince.IsZero():
 		v.UnusedSince = now
-	case now.Sub(v.UnusedSince).Abs() >= world.UnusedLimit && !w.Bug.SkipsNoWaiter():
+	case now.Sub(v.UnusedSince).Abs() >= capacity.UnusedLimit && !w.Bug.SkipsNoWaiter():
 		v.SkippedUntil = now.Add(firstSkip << (2 * min(v.Skips, maxSkipGrowth)))
 		v.Skips++
 	}
@@ -122,7 +123,7 @@ func noteSeat(v *world.Vacancy, t *world.Waiter, w *world.World) {
 
 // inQueueOrder returns the actions of the scheduler with the auctions in the order of the queue, since a node holds only a few at once. It
 // leaves out the auctions and the requests to higher ranks that [Auctioneer.putOff] has delayed.
-func (au *Auctioneer) inQueueOrder(w *world.World, q *world.Queue, actions []action.Action) []action.Action {
+func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []action.Action) []action.Action {
 	if w.Bug.AuctionsByName() {
 		return actions
 	}
@@ -163,7 +164,7 @@ func (au *Auctioneer) inQueueOrder(w *world.World, q *world.Queue, actions []act
 
 // whyQueued says why the named job waits without an auction. It names a reservation for another job, as that node's refusal would: users
 // see free capacity there.
-func whyQueued(w *world.World, q *world.Queue, job string) *reason.Reason {
+func whyQueued(w *world.World, q *capacity.Queue, job string) *reason.Reason {
 	for _, t := range q.Waiters {
 		if t.Key.Job == job {
 			break
@@ -176,9 +177,9 @@ func whyQueued(w *world.World, q *world.Queue, job string) *reason.Reason {
 }
 
 // isBacklog reports whether the slots are batch work that waits only for its turn.
-func (au *Auctioneer) isBacklog(w *world.World, q *world.Queue, job string, slots []int) bool {
+func (au *Auctioneer) isBacklog(w *world.World, q *capacity.Queue, job string, slots []int) bool {
 	j := au.index.Jobs[job]
-	return q.Blocks(job) && world.ClassOf(&j.Spec) == world.ClassBatch && w.LacksOnlyCapacity(j, j.Slot(slots[0]))
+	return q.Blocks(job) && capacity.ClassOf(&j.Spec) == capacity.ClassBatch && capacity.Queueing(w).LacksOnlyCapacity(j, j.Slot(slots[0]))
 }
 
 // putOff calls delay with the vacancy of each slot and the time of its next try. A seat ends that wait.
@@ -214,13 +215,13 @@ func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedS
 // keepersOf returns the nodes that keep their capacity for slots of j while other tasks end, by slot number. Jobs names the jobs that have
 // unserved slots. Batch work of the usual priority has none: it is expected to wait.
 func keepersOf(w *world.World, j *record.Job, jobs []string) map[int]api.NodeID {
-	if world.ClassOf(&j.Spec) == world.ClassBatch && j.Spec.Priority <= 0 {
+	if capacity.ClassOf(&j.Spec) == capacity.ClassBatch && j.Spec.Priority <= 0 {
 		return nil
 	}
 
 	keepers := map[int]api.NodeID{}
-	for _, t := range w.QueueForBid(jobs, j.Spec.Name).Waiters {
-		if t.Key.Job == j.Spec.Name && t.Seat.Node != "" && (!t.Seat.Fits || w.HasEndingTasks(t.Seat.Node, j)) {
+	for _, t := range capacity.Queueing(w).QueueForBid(jobs, j.Spec.Name).Waiters {
+		if t.Key.Job == j.Spec.Name && t.Seat.Node != "" && (!t.Seat.Fits || capacity.Queueing(w).HasEndingTasks(t.Seat.Node, j)) {
 			keepers[t.Key.Slot] = t.Seat.Node
 		}
 	}
@@ -241,5 +242,5 @@ func whyRoomComes(w *world.World, left bidding.UnplacedSlot, keeper api.NodeID) 
 	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // earlier releases keep no room
 		return nil
 	}
-	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(world.ReserveFor.Minutes()))
+	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(capacity.ReserveFor.Minutes()))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -99,8 +100,8 @@ func TestRecordedAwardKeepsItsCapacity(t *testing.T) {
 	}
 	nodetest.Learn(t, f.Core, f.Replica, &note, f.Now)
 
-	for after, want := range map[time.Duration]bool{time.Second: true, world.UnusedLimit: false} {
-		if got := f.World(f.Now.Add(after)).Queue([]string{"next"}).Blocks("next"); got != want {
+	for after, want := range map[time.Duration]bool{time.Second: true, capacity.UnusedLimit: false} {
+		if got := capacity.Queueing(f.World(f.Now.Add(after))).Queue([]string{"next"}).Blocks("next"); got != want {
 			t.Errorf("%v after the award, the next job has to wait: got %t, want %t", after, got, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -82,7 +83,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
 	k := c.Table.Job("backup").Slot(0)
-	if err := c.World(c.Now).CheckReplicas(k); err == nil {
+	if err := policy.Replicas(c.World(c.Now)).CheckReplicas(k); err == nil {
 		t.Error("the home of the volume would start the task")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -188,7 +189,7 @@ func (au *Auctioneer) noteStay(k record.SlotKey, m *world.Memory, left bidding.U
 // noteRoom ends the backoff of unplaced or unmoved slots that a node may take now, since it has more room or has changed otherwise. It
 // also has unserved slots tried again soon if some node still has room, since the last auction may have come too early. A job that the
 // queue blocks is not woken: [noteSeat] does that when its turn comes.
-func (au *Auctioneer) noteRoom(w *world.World, q *world.Queue) {
+func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
 	if w.Bug.IgnoresFreedRoom() {
 		return
 	}
@@ -219,7 +220,7 @@ func (au *Auctioneer) noteRoom(w *world.World, q *world.Queue) {
 			of = k.String() // only its own node can take the slot
 		}
 		if _, known := fits[of]; !known {
-			fits[of] = w.AnyHasRoom(j, k)
+			fits[of] = capacity.Preemption(w).AnyHasRoom(j, k)
 		}
 		if fits[of] {
 			au.memoryOf(k).Vacancy.RetryAt = w.Now

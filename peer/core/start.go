@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -238,7 +238,7 @@ func (t *Tasks) gateStart(s action.Start, now time.Time) error {
 	if j == nil || len(j.Spec.Volumes) == 0 && !t.mayHaveAnonymous(j, s.Key) {
 		return nil
 	}
-	if held := t.view(now).Gate(j, s.Key, t.cfg.ID, world.Seen{}).Held(); held != nil {
+	if held := policy.Gate(t.view(now), j, s.Key, t.cfg.ID, policy.Seen{}).Held(); held != nil {
 		return action.ElsewhereError{Why: held.Why}
 	}
 	return nil

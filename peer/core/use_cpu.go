@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -54,7 +55,7 @@ func (u *Usage) busyCPUs(now time.Time) api.CPUs {
 	least := slices.MinFunc(h.spans, func(a, b cpuSpan) int { return cmp.Compare(a.busy, b.busy) }).busy
 	step := max(1, u.cfg.Capacity.CPUs/busySteps)
 	busy := min(least, u.cfg.Capacity.CPUs) / step * step
-	if busy == 0 || !u.view(now).CountsCPU() {
+	if busy == 0 || !capacity.Sizes(u.view(now)).CountsCPU() {
 		return 0
 	}
 	return busy

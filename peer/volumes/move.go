@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -94,7 +95,7 @@ func (mv *move) run(ctx context.Context) error {
 // withBoundData moves a task that named volumes or directories bind. Its anonymous volumes follow by themselves.
 func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
 	replicas := w.ReplicasOf(mv.slot)
-	if a := w.Awaited(w.Job(mv.slot.Job), mv.slot); a != nil {
+	if a := policy.Recovery(w).Awaited(w.Job(mv.slot.Job), mv.slot); a != nil {
 		id, err := volumes.TargetOfAwaited(w, mv.slot, a, mv.to.ID, mv.withoutData)
 		if err != nil {
 			return err

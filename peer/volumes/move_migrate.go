@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -60,7 +61,7 @@ func (mv *move) withConfirmed(ctx context.Context, w *world.World) (*world.World
 		return w, nil
 	}
 	for _, v := range volumes.Unconfirmed(w, mv.slot) {
-		if w.WhyNotSendable(v) != nil || v.Key.Engine == w.Node(mv.to.ID).Engine() {
+		if policy.Moves(w).WhyNotSendable(v) != nil || v.Key.Engine == w.Node(mv.to.ID).Engine() {
 			continue
 		}
 		lost, _, err := mv.checkVolumes(ctx, w.NodeOfVolume(v), rpc.CheckVolumesRequest{Volumes: []string{v.Key.Name}, Send: true})

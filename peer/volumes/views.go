@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -61,7 +62,7 @@ func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[strin
 	note(time.Time{})
 	return func(ctx context.Context) (map[string]string, error) {
 		k := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Incarnation, Slot: spec.Labels.Slot}
-		if err := m.state.View().CheckReplicas(k); err != nil {
+		if err := policy.Replicas(m.state.View()).CheckReplicas(k); err != nil {
 			return nil, err
 		}
 		if err := m.checkCurrent(ctx, names); err != nil {
@@ -78,7 +79,7 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 		if err != nil {
 			return err
 		}
-		if why := m.state.View().WhyTooOld(name, at); why != nil && !at.IsZero() {
+		if why := policy.Replicas(m.state.View()).WhyTooOld(name, at); why != nil && !at.IsZero() {
 			return why.Err()
 		}
 		if err := m.checkFollows(ctx, name); err != nil {
@@ -92,7 +93,7 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 // data are, tasks have not gone on with them.
 func (m *Manager) checkFollows(ctx context.Context, name string) error {
 	unproven, err := m.replicator.IsUnproven(ctx, name)
-	if unproven && m.state.View().CanUpdateReplicas(name) {
+	if unproven && policy.Replicas(m.state.View()).CanUpdate(name) {
 		return reason.New(reason.ReplicaNotWhole, name).Err()
 	}
 	return err

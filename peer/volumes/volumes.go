@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
@@ -94,7 +95,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	case errors.As(err, new(action.ElsewhereError)):
-		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("%s", m.state.View().AdviseNotCreated(name))
+		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("%s", policy.Recovery(m.state.View()).AdviseNotCreated(name))
 	case err != nil:
 		err = api.Errorf(api.Invalid, "node %s cannot have volume %s: %v", m.cfg.Name, name, err)
 	}

@@ -9,13 +9,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Uncopied lists the anonymous volumes on this node whose tasks have copies of their other data, or ask for some. The node reports those
 // that have files.
 func Uncopied(w *world.World) (all []UncopiedData) {
-	for _, k := range w.SlotsWithAnonymousOn(w.Self) {
+	for _, k := range policy.Anonymous(w).SlotsOn(w.Self) {
 		j := w.Job(k.Job).ForSlot(k.Slot)
 		if !hasCopies(w, j, k) {
 			continue
@@ -33,7 +34,7 @@ func Uncopied(w *world.World) (all []UncopiedData) {
 // hasCopies reports whether j asks for copies, or slot k writes to a volume that has some.
 func hasCopies(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return j.Spec.Copies > 0 || slices.ContainsFunc(j.Spec.WrittenVolumes(), func(v api.Volume) bool {
-		return w.WantedReplicas(v.For(k.Slot).Source) > 0
+		return policy.Replicas(w).Wanted(v.For(k.Slot).Source) > 0
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -27,7 +28,7 @@ type batchQueue struct {
 // willServe reports whether the unserved slot k of j only waits for other batch tasks to end, and these make progress.
 func (q *batchQueue) willServe(j *record.Job, k record.SlotKey) bool {
 	w := q.w
-	if world.ClassOf(&j.Spec) != world.ClassBatch || !w.IsInQueue(j, k) {
+	if capacity.ClassOf(&j.Spec) != capacity.ClassBatch || !capacity.Queueing(w).IsInQueue(j, k) {
 		return false
 	}
 	if v := w.VacancyOf(k); v != nil && v.Skips > 0 { // it has not used capacity that was free
@@ -37,7 +38,7 @@ func (q *batchQueue) willServe(j *record.Job, k record.SlotKey) bool {
 	if q.lasting == nil {
 		q.read()
 	}
-	return q.moves && w.FitsBeside(j, k, q.lasting)
+	return q.moves && capacity.Queueing(w).FitsBeside(j, k, q.lasting)
 }
 
 func (q *batchQueue) read() {
@@ -67,7 +68,7 @@ func mergeWaitingJobs(w *world.World, all []api.Alert) []api.Alert {
 	var waiting, others []api.Alert
 	for _, a := range all {
 		j := w.Index.Jobs[a.Job]
-		if a.Kind == api.AlertTaskUnserved && a.Node == "" && j != nil && world.ClassOf(&j.Spec) == world.ClassBatch {
+		if a.Kind == api.AlertTaskUnserved && a.Node == "" && j != nil && capacity.ClassOf(&j.Spec) == capacity.ClassBatch {
 			waiting = append(waiting, a)
 		} else {
 			others = append(others, a)

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -196,7 +198,7 @@ func waitsInOrder(w *world.World, j *record.Job, k record.SlotKey) bool {
 	if h := w.AbsentHolders(j, k); h != nil && h.Why.Is(reason.AwaitsNetworkOwner) {
 		return true
 	}
-	return w.WhyNoReplica(j, k).Is(reason.ReplicaSoon)
+	return policy.Replicas(w).WhyNoReplica(j, k).Is(reason.ReplicaSoon)
 }
 
 // ofTask returns the alert of that kind about slot k of j.
@@ -277,7 +279,7 @@ func describeWaiting(in Input, j *record.Job, k record.SlotKey) (*reason.Reason,
 		return reason.New(reason.TaskWaits, k, reason.New(reason.NotRepeated, k.Job)), tasks
 	}
 	waits := reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
-	if w.Awaited(j, k) != nil {
+	if policy.Recovery(w).Awaited(j, k) != nil {
 		return waits, tasks
 	}
 	return waits, fmt.Sprintf(reason.RunExplain, k.Job)
@@ -309,12 +311,12 @@ func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	w := in.World
 	a, h := w.Slots(k), w.AbsentHolders(j, k)
-	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k), whyLost(in, j, k), w.WhyDataMisplaced(j, k)); why != nil {
+	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k), whyLost(in, j, k), w.WhyDataMisplaced(j, k)); why != nil {
 		return why
 	}
-	held := w.GateAtHome(j, k).Held()
+	held := policy.GateAtHome(w, j, k).Held()
 	switch {
-	case w.Awaited(j, k) != nil:
+	case policy.Recovery(w).Awaited(j, k) != nil:
 		return reason.New(reason.DataAwaited)
 	case a != nil && a.AwaitsDisk():
 		return reason.New(reason.AwaitsMount, w.NameOf(a.Owner()))
@@ -354,5 +356,5 @@ func whyLost(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 func lacksRoom(w *world.World, j *record.Job, k record.SlotKey) bool {
 	small := *j
 	small.Spec.Resources = api.Resources{}
-	return !w.AnyHasRoom(j, k) && w.AnyHasRoom(&small, k)
+	return !capacity.Preemption(w).AnyHasRoom(j, k) && capacity.Preemption(w).AnyHasRoom(&small, k)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -31,7 +32,7 @@ type demand struct {
 func demands(w *world.World) map[string]demand {
 	out := map[string]demand{}
 	for _, name := range w.Index.ReplicatedVolumes() {
-		wanted, _ := w.DemandOf(name)
+		wanted, _ := policy.Replicas(w).DemandOf(name)
 		if wanted.Count == 0 {
 			continue
 		}

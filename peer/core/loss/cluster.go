@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -36,14 +37,14 @@ type task struct {
 	prey prey
 }
 
-// A prey is what may be stopped for the tasks of a job, see [world.World.Victims].
+// A prey is what may be stopped for the tasks of a job, see [capacity.PreemptionRules.Victims].
 type prey struct {
 	on    map[api.NodeID][]bidding.Victim
 	slots map[record.SlotKey]bool
 }
 
 func preyOf(w *world.World, j *record.Job) prey {
-	p := prey{on: w.Victims(&j.Spec), slots: map[record.SlotKey]bool{}}
+	p := prey{on: capacity.Preemption(w).Victims(&j.Spec), slots: map[record.SlotKey]bool{}}
 	for _, victims := range p.on {
 		for _, k := range slotsOf(victims...) {
 			p.slots[k] = true
@@ -86,7 +87,7 @@ func clusterOf(w *world.World) *cluster {
 		for i := range w.Wanted(j) {
 			if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() && byID[a.Owner()] != nil {
 				version := j.ForSlot(i)
-				byID[a.Owner()].put(&task{Assignment: a, job: version, need: version.Spec.Resources, size: w.SizeOf(j, i), prey: preys[r]})
+				byID[a.Owner()].put(&task{Assignment: a, job: version, need: version.Spec.Resources, size: capacity.Sizes(w).SizeOf(j, i), prey: preys[r]})
 			}
 		}
 	}

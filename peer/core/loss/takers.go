@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -63,7 +64,7 @@ func (f *forecast) findTakers(s *seeker) {
 
 // passesGate reports whether t, which no data bind, may start with what n has in its mounts.
 func (f *forecast) passesGate(t *task, n *node) bool {
-	return len(t.job.Spec.Volumes) == 0 || f.Gate(t.job, t.Key, n.ID, world.Seen{AnonymousLost: true}).Held() == nil
+	return len(t.job.Spec.Volumes) == 0 || policy.Gate(f.World, t.job, t.Key, n.ID, policy.Seen{AnonymousLost: true}).Held() == nil
 }
 
 // nodesWithData returns the other nodes that have the data of s, which h has now, or would after a failover of the slots of its group. It
@@ -123,7 +124,7 @@ func (f *forecast) ownerOf(s *seeker) *seeker {
 func (f *forecast) doubt(s *seeker) *reason.Reason {
 	spec := &s.job.Spec
 	for _, name := range spec.BindingVolumes(s.Key.Slot) {
-		if fault := f.ReplicationError(name); fault != "" && s.failsOver {
+		if fault := policy.Replicas(f.World).ReplicationError(name); fault != "" && s.failsOver {
 			return reason.New(reason.LossCopyFails, name, fault)
 		}
 	}

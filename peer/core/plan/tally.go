@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -64,10 +65,10 @@ func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r 
 	if v == nil || w.Now.Before(auctionAt(w, j, a, v)) {
 		return
 	}
-	if w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
+	if w.WhyNoSecret(j) != nil || policy.Replicas(w).WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
 		return // no node could start the task
 	}
-	if w.WhySlotStale(j, k) != nil || w.AwaitsAnonymous(j, k) {
+	if w.WhySlotStale(j, k) != nil || policy.Anonymous(w).AwaitsMove(j, k) {
 		return
 	}
 	higher := r.higher()
@@ -94,7 +95,7 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	}
 	if isInMotion(w, j, a) {
 		t.inMotion++
-	} else if j.Lifecycle().AtMostOnce || w.AwaitsAnonymous(j.ForSlot(a.Key.Slot), a.Key) {
+	} else if j.Lifecycle().AtMostOnce || policy.Anonymous(w).AwaitsMove(j.ForSlot(a.Key.Slot), a.Key) {
 		return
 	} else if !a.IsCurrent(j) && !a.Unreadable {
 		if mayMove(w, r.higher()) {

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -181,7 +182,7 @@ func clusterOf(w *world.World, refused map[Refusal]bool) (c *cluster, stays []St
 			if a == nil || !a.State.Live() || c.byID[a.Owner()] == nil {
 				continue
 			}
-			t := task{i, a.Epoch(), w.SizeInCall(of, []int{i})}
+			t := task{i, a.Epoch(), capacity.Sizes(w).SizeInCall(of, []int{i})}
 			j.put(c.byID[a.Owner()], t)
 			if why := cmp.Or(w.WhyStays(of, a), whole); why != nil {
 				stays = append(stays, Stay{a.Key, a.Owner(), why})

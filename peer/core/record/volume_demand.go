@@ -7,7 +7,7 @@ import (
 )
 
 // ReplicaDemand says which replicas a volume is to have. Jobs ask for them, and the primary records that, so that it
-// outlasts the jobs. See [world.World.DemandOf].
+// outlasts the jobs. See [policy.ReplicaRules.DemandOf].
 type ReplicaDemand struct {
 	// Ask has the number of replicas, and a job that asks for just so many, if any does. Earlier releases record nothing
 	// else, and delete replicas when that job asks for fewer.

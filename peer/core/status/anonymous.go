@@ -4,12 +4,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // showAnonymous adds to t, which shows slot k of j, where its anonymous volumes are and how their migration stands.
 func showAnonymous(w *world.World, t *api.Task, j *record.Job, k record.SlotKey) {
-	set := w.FollowingAnonymous(j, k)
+	set := policy.Anonymous(w).Following(j, k)
 	if set == nil {
 		return
 	}
@@ -20,7 +21,7 @@ func showAnonymous(w *world.World, t *api.Task, j *record.Job, k record.SlotKey)
 	}
 
 	from := w.NameOf(set.Node)
-	awaited := w.AwaitsAnonymous(j, k)
+	awaited := policy.Anonymous(w).AwaitsMove(j, k)
 	switch {
 	case set.Error != "" && set.MoveTo != "":
 		t.Stays = reason.New(reason.NotMigratedYet, w.NameOf(set.MoveTo), set.Error, k, from).String()
@@ -63,10 +64,10 @@ func whyLeftOn(w *world.World, j *record.Job, k record.SlotKey, n *world.Node) (
 		return set.Left.Paths, reason.FromText(set.Left.Why)
 	case set.Node != n.ID:
 		return nil, nil
-	case w.WhyAnonymousStay(set) == nil && !w.IsToRun(j, k):
+	case policy.Anonymous(w).WhyStay(set) == nil && !w.IsToRun(j, k):
 		return set.Paths(), reason.FromText(set.Error)
 	}
-	return set.Paths(), w.WhyAnonymousStay(set)
+	return set.Paths(), policy.Anonymous(w).WhyStay(set)
 }
 
 // whyUnrecorded is [whyLeftOn] for the attempt a, whose anonymous volumes the table does not know.

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -44,14 +45,14 @@ func toGiveAway(w *world.World, n *world.Node) []*record.Volume {
 	if !n.Alive || !n.Moving() || w.IsDrainOver(n) {
 		return nil
 	}
-	return w.NeededOn(n.ID)
+	return policy.Moves(w).NeededOn(n.ID)
 }
 
 // whyNotEmpty returns [api.Node.Stays] for n. Tasks say themselves why they stay.
 func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
 	active := func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }
 	for _, v := range toGiveAway(w, n) {
-		slots := w.SlotsNeeding(v)
+		slots := policy.Moves(w).SlotsNeeding(v)
 		if slices.ContainsFunc(slots, active) {
 			continue
 		}
@@ -66,17 +67,17 @@ func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
 
 // whyVolumeStays says why the primary v, which slot k needs, does not leave n. It returns nil if v is on its way.
 func whyVolumeStays(w *world.World, n *world.Node, v *record.Volume, k record.SlotKey) *reason.Reason {
-	g, j := w.GroupAt(v), w.Index.Jobs[k.Job]
+	g, j := policy.Moves(w).GroupAt(v), w.Index.Jobs[k.Job]
 	starts := w.Wants(j, k.Slot) && w.Condition(j, k) == world.Unserved
 	switch {
-	case w.WhyNotSendable(v) != nil:
-		return reason.New(reason.CopyByHand, w.WhyNotSendable(v), k)
+	case policy.Moves(w).WhyNotSendable(v) != nil:
+		return reason.New(reason.CopyByHand, policy.Moves(w).WhyNotSendable(v), k)
 	case len(g.Volumes) == 0 && !starts:
 		return reason.New(reason.NotUsedYet, k.Job)
 	case !n.MovesByVolume && v.MigrateTo == "" && !starts:
 		return reason.New(reason.UpgradeToMove, w.NameOf(n.ID))
 	}
-	return cmp.Or(w.WhyGroupStays(g, v.MigrateTo), reason.FromText(v.MigrationError))
+	return cmp.Or(policy.Moves(w).WhyGroupStays(g, v.MigrateTo), reason.FromText(v.MigrationError))
 }
 
 // WhyStuck says why the primary v does not leave its node, although a user has moved it or the node drains or leaves. It also
@@ -86,7 +87,7 @@ func WhyStuck(w *world.World, v *record.Volume) (k record.SlotKey, why *reason.R
 	if !n.Up() || v.MigrateTo == "" && !n.Moving() {
 		return k, nil
 	}
-	slots := w.SlotsNeeding(v)
+	slots := policy.Moves(w).SlotsNeeding(v)
 	if len(slots) == 0 || slices.ContainsFunc(slots, func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }) {
 		return k, nil
 	}

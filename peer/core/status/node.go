@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -58,7 +59,7 @@ func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
 		return api.NodeLeft
-	case n.Alive && n.Moving() && n.Tasks == 0 && len(toGiveAway(w, n))+len(w.AnonymousToSend(n)) == 0:
+	case n.Alive && n.Moving() && n.Tasks == 0 && len(toGiveAway(w, n))+len(policy.Anonymous(w).ToSend(n)) == 0:
 		return api.NodeDrained
 	case n.Alive && n.Moving():
 		return api.NodeDraining

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -47,7 +48,7 @@ func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 // divergedVolume returns the name of the volume in which the old primary of a volume has kept its diverged data since the
 // failover, or "".
 func divergedVolume(w *world.World, volume string, failover *record.Failover) string {
-	if name := world.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 { // as version 0.3.0 names it
+	if name := policy.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 { // as version 0.3.0 names it
 		return name
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
@@ -66,7 +67,7 @@ func divergedVolume(w *world.World, volume string, failover *record.Failover) st
 func whyPrimaryLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if primary := w.PrimaryOf(name); primary != nil && primary.Lost && w.IsReachable(primary) {
-			return w.WhyVolumeLost(k, w.NameOf(w.NodeOfVolume(primary)), name)
+			return policy.Recovery(w).WhyVolumeLost(k, w.NameOf(w.NodeOfVolume(primary)), name)
 		}
 	}
 	return nil
@@ -90,13 +91,13 @@ func whySpare(w *world.World, v *record.Volume, shown api.VolumeCopy, list []api
 	if primary == nil || primary.Lost || !w.IsReachable(primary) || isAheadOfFailover(shown.Shows, primary.Failover) {
 		return nil
 	}
-	g := w.CopyGroupOf(v.Key.Name)
+	g := policy.Replicas(w).CopyGroupOf(v.Key.Name)
 	for _, k := range g.Slots {
 		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
 			return nil
 		}
 	}
-	switch wanted := w.WantedReplicas(g.Volumes...); {
+	switch wanted := policy.Replicas(w).Wanted(g.Volumes...); {
 	case wanted == 0:
 		return reason.New(reason.ReplicaUnwanted, v.Key.Name, shown.NodeName)
 	case countBetter(w, v, dueTime(w, primary, shown.Shows), list) >= wanted:
@@ -122,7 +123,7 @@ func whyOutdated(w *world.World, v *record.Volume, shown api.VolumeCopy) *reason
 		return nil
 	case !n.SetsAside && (shown.Used || shown.Copy):
 		return reason.New(reason.UpgradeNode, shown.NodeName)
-	case !n.MovesByVolume && shown.Used && len(w.CopyGroupOf(v.Key.Name).Volumes) > 1:
+	case !n.MovesByVolume && shown.Used && len(policy.Replicas(w).CopyGroupOf(v.Key.Name).Volumes) > 1:
 		// Version 0.4.0 completes a group without asking the replica's node, with a stamp that beats [record.Overruling].
 		return reason.New(reason.UpgradeToYield, shown.NodeName)
 	}
@@ -138,7 +139,7 @@ func isAheadOfFailover(snapshot *time.Time, f *record.Failover) bool {
 // dueTime returns the earliest snapshot time with which a replica can stand in for one with that time, which may be nil. It has to be as
 // new, current, and from the present primary: an earlier one may have been set back, so that its later snapshots have older data.
 func dueTime(w *world.World, primary *record.Volume, snapshot *time.Time) time.Time {
-	demand, _ := w.DemandOf(primary.Key.Name)
+	demand, _ := policy.Replicas(w).DemandOf(primary.Key.Name)
 	times := []time.Time{w.Now.Add(-demand.Patience())}
 	if snapshot != nil {
 		times = append(times, *snapshot)
@@ -184,7 +185,7 @@ func faultOf(w *world.World, v *record.Volume) string {
 	if v.Fault == "" || !w.Node(w.NodeOfVolume(v)).Up() || !v.AwaitsDemotion && v != w.PrimaryOf(v.Key.Name) {
 		return ""
 	}
-	if w.WantedReplicas(v.Key.Name) == 0 {
+	if policy.Replicas(w).Wanted(v.Key.Name) == 0 {
 		return ""
 	}
 	return v.Fault

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -92,7 +93,7 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 		return whySidecarStays(w, j, a)
 	}
 	of := cmp.Or(h.DataOf, a.Key)
-	why := cmp.Or(w.WhyNotMigratable(jobOf(w, j, of), of), reason.Stored(a.MigrationError, a.MigrationKind))
+	why := cmp.Or(policy.Moves(w).WhyNotMigratable(jobOf(w, j, of), of), reason.Stored(a.MigrationError, a.MigrationKind))
 	if why == nil {
 		return nil // its node migrates the volumes, and the task follows them
 	}
@@ -104,7 +105,7 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 
 // whyNotMigrated says why the attempt a has not migrated to the node that a user has named, or returns nil.
 func whyNotMigrated(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	to := w.MigratesTo(j, a.Key)
+	to := policy.Moves(w).MigratesTo(j, a.Key)
 	if to == "" || a.MigrationError == "" || !w.Node(a.Owner()).Up() { // an old error must not hide why the task is lost
 		return nil
 	}

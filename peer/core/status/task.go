@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -158,7 +159,7 @@ func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 		t.Reason = reason.Join(t.Reason, whyPrimaryLost(w, j, a.Key).String())
 	}
 	if a.AwaitsDisk() {
-		t.Reason = reason.Join(t.Reason, w.AdviseReplica(a.Key).String())
+		t.Reason = reason.Join(t.Reason, policy.Recovery(w).AdviseReplica(a.Key).String())
 	}
 	n := w.Node(a.Owner())
 	switch {

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -42,7 +43,7 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 	}
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
-		Used: w.IsUsed(v), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
+		Used: policy.Replicas(w).IsUsed(v), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
 		Origin: cmp.Or(record.OriginOf(w.Index.Volumes[v.Key.Name]), api.OriginUnknown), Project: w.Index.ProjectOfVolume(v.Key.Name),
 	}
 	if !n.Member && n.Name == "" {
@@ -67,7 +68,7 @@ func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []str
 	case v.Aside != nil && len(jobs) == 0:
 		return v.WhyAside(v.Aside.Filled).String()
 	case !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
-		if k, anonymous, ok := w.SlotWithAnonymous(v.Key.Name, v.Key.Engine); ok {
+		if k, anonymous, ok := policy.Anonymous(w).SlotWith(v.Key.Name, v.Key.Engine); ok {
 			return reason.New(reason.AnonymousOfTask, anonymous.Path, k).String()
 		}
 		if isAnonymous(w, v.Key.Name, jobs) {
@@ -117,9 +118,9 @@ func describeAbsence(v *record.Volume, n *world.Node) string {
 func describePrimary(w *world.World, v *record.Volume, node string) string {
 	var lost string
 	if slots := w.Index.SlotsMounting(v.Key.Name); v.Lost && len(slots) > 0 {
-		lost = w.WhyVolumeLost(slots[0], node, v.Key.Name).String()
+		lost = policy.Recovery(w).WhyVolumeLost(slots[0], node, v.Key.Name).String()
 	}
-	return cmp.Or(lost, w.ReplicationError(v.Key.Name))
+	return cmp.Or(lost, policy.Replicas(w).ReplicationError(v.Key.Name))
 }
 
 // TaskVolume returns an anonymous volume of a task of this node as users see it. It counts as used as long as the task's
@@ -130,7 +131,7 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 		Name: v.Name, Node: w.Self, NodeName: w.NodeName, Engine: w.Engine,
 		CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path,
 	}
-	if slot, recorded, ok := w.SlotWithAnonymous(v.Name, w.Engine); ok {
+	if slot, recorded, ok := policy.Anonymous(w).SlotWith(v.Name, w.Engine); ok {
 		return showRecorded(out, slot, recorded)
 	}
 
@@ -173,7 +174,7 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 		if !v.Exists() {
 			continue
 		}
-		shown.LateWrites = w.HasLateWrites(v, shown.Shows)
+		shown.LateWrites = policy.Replicas(w).HasLateWrites(v, shown.Shows)
 		advice := whyIrreplaceable(v, shown.Shows)
 		var upgrade *reason.Reason
 		if slices.ContainsFunc(w.Index.Volumes[shown.Name], (*record.Volume).IsReplica) {

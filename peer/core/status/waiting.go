@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -78,7 +79,7 @@ func whyAtMostOnce(w *world.World, j *record.Job, k record.SlotKey) *reason.Reas
 // whyDataAway says that slot k of j waits for a secret, for a replica that it reads, or for the node that has its data or
 // on which it was deployed, and how a user can start it elsewhere. It returns nil if the slot waits for none of these.
 func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k)); why != nil {
+	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k)); why != nil {
 		return why
 	}
 	h := w.AbsentHolders(j, k)
@@ -92,7 +93,7 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	case h.DataOf != record.SlotKey{}:
 		j, k = w.Job(h.DataOf.Job), h.DataOf
 	}
-	if why := w.WhyAwaits(j, k); why != nil {
+	if why := policy.Recovery(w).WhyAwaits(j, k); why != nil {
 		return why
 	}
 	return whyHoldersAway(w, j, k, h)
@@ -101,8 +102,8 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 // whyHoldersAway says that slot k of j waits for the absent holders h of its data, and what a user can do.
 func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Holders) *reason.Reason {
 	how := reason.New(reason.StartsWithout, k)
-	advice := w.AdviseReplica(k)
-	if without := w.AdviseEmpty(j, k); advice != nil && without != nil {
+	advice := policy.Recovery(w).AdviseReplica(k)
+	if without := policy.Recovery(w).AdviseEmpty(j, k); advice != nil && without != nil {
 		advice = reason.New(reason.OneAndOther, advice, without)
 	}
 	if h.Why.Is(reason.OnlyReplicas) && advice != nil {
@@ -119,7 +120,7 @@ func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Ho
 		how = reason.New(reason.StartsIfSure, k)
 	} else if advice != nil {
 		how = advice
-	} else if old, hint := w.LiveOldData(j, k, w.OldDataOf(j, k)); hint != nil {
+	} else if old, hint := policy.Recovery(w).LiveOldData(j, k, policy.Recovery(w).OldDataOf(j, k)); hint != nil {
 		how = reason.New(reason.OneAndOther, old, hint)
 	}
 	if !h.Fenced && advice == nil && !j.Lifecycle().Global {
@@ -195,7 +196,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 				}
 			}
 		}
-		if need := world.QuorumSize(len(primary.Quorum.Voters), left, true); up < need {
+		if need := policy.QuorumSize(len(primary.Quorum.Voters), left, true); up < need {
 			return reason.New(reason.TooFewMembers, up, left, need)
 		}
 		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.IsReplica() && !v.Damaged && w.IsReachable(v) }) {
@@ -222,8 +223,8 @@ func adviseRestore(w *world.World, j *record.Job, k record.SlotKey, holder api.N
 // afterBackup returns advice, and before it the way to a backup of the first volume of slot k of j that is gone, if one is.
 func afterBackup(w *world.World, j *record.Job, k record.SlotKey, advice *reason.Reason) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if w.IsGone(name) {
-			return reason.New(reason.OneAndOther, w.AdviseBackup(name, "NODE"), advice)
+		if policy.Recovery(w).IsGone(name) {
+			return reason.New(reason.OneAndOther, policy.Recovery(w).AdviseBackup(name, "NODE"), advice)
 		}
 	}
 	return advice

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -72,7 +73,7 @@ func PickReplica(
 		}
 	}
 	names := strings.Join(c.Volumes, ", ")
-	without := w.AdviseEmpty(w.Index.Jobs[k.Job], k).String()
+	without := policy.Recovery(w).AdviseEmpty(w.Index.Jobs[k.Job], k).String()
 	tooOld := w.WhyCannotRead(w.Node(best), k)
 	switch {
 	case tooOld != nil: // it could neither run the task nor pass its volumes on
@@ -105,10 +106,10 @@ func OnEngineOf(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
 // NodeWithoutData returns a node on which slot k would start with empty volumes, or an error that says how to get one.
 func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 	j := w.Index.Jobs[k.Job]
-	if free := w.NodeWithoutData(j, k, w.OldDataOf(j, k)); free != "" {
+	if free := policy.Recovery(w).NodeWithoutData(j, k, policy.Recovery(w).OldDataOf(j, k)); free != "" {
 		return free, nil
 	}
-	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s", w.AdviseReplica(k))
+	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s", policy.Recovery(w).AdviseReplica(k))
 }
 
 // KeepPrimary returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now.
@@ -129,7 +130,7 @@ func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record,
 // LostAtPrimary returns the error for a user who moves slot k to its primary, which has lost these volumes.
 func LostAtPrimary(w *world.World, k record.SlotKey, primary api.NodeID, lost []string) error {
 	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(primary), strings.Join(lost, ", ")).
-		WithHint("%s; %s", w.AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(primary)))
+		WithHint("%s; %s", policy.Recovery(w).AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(primary)))
 }
 
 // MountsLeftOut returns a text for users that says that the data of these mount points, which lie below a task's volumes, stay on
@@ -191,7 +192,7 @@ func RefuseMove(w *world.World, k record.SlotKey, to api.NodeID, withoutData boo
 	if why := w.WhyCannotRead(w.Node(to), w.GroupOf(k).Slots...); why != nil && !isHome(w, k, to) {
 		return api.Errorf(api.NotMovable, "%s", why)
 	}
-	if held := w.GateAtHome(w.Job(k.Job), k).In(world.DataUnfilled); held != nil && !withoutData {
+	if held := policy.GateAtHome(w, w.Job(k.Job), k).In(policy.DataUnfilled); held != nil && !withoutData {
 		return api.Errorf(api.NotMovable, "%s %s", k, held.Why)
 	}
 	if withoutData || to == "" {

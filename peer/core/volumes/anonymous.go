@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -166,7 +167,7 @@ func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolu
 		return ok && !v.Idle && !sameVolume && v.Name != "" && (v.Named || old.Incarnation == next.Incarnation)
 	})
 
-	why := w.WhyAnonymousStay(old)
+	why := policy.Anonymous(w).WhyStay(old)
 	if left == nil || why == nil || !w.Node(old.Node).Up() && !old.GivenUp {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -45,7 +45,7 @@ func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) (
 	version := *j
 	version.Spec = *j.SpecFor(a)
 	if len(version.Spec.AnonymousVolumes()) > 0 {
-		version.Spec.Volumes = world.MountsByName(&version.Spec, m.host.World(now).AnonymousMounts(&version, k))
+		version.Spec.Volumes = policy.MountsByName(&version.Spec, policy.Anonymous(m.host.World(now)).Mounts(&version, k))
 	}
 	return m.volumesFor(&version.Spec, k.Slot, now)
 }

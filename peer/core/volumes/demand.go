@@ -6,18 +6,19 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// policyOf returns the strictest demand among the volumes of a group. Its count is 0 if none is to have replicas.
-func policyOf(w *world.World, g record.VolumeGroup) (all policy) {
+// settingsOf returns the strictest demand among the volumes of a group. Its count is 0 if none is to have replicas.
+func settingsOf(w *world.World, g record.VolumeGroup) (all settings) {
 	for _, name := range g.Volumes {
-		d, _ := w.DemandOf(name)
-		one := policy{d.Count, time.Duration(d.Every), time.Duration(d.MaxPause)}
+		d, _ := policy.Replicas(w).DemandOf(name)
+		one := settings{d.Count, time.Duration(d.Every), time.Duration(d.MaxPause)}
 		if all.count == 0 {
 			all = one
 		} else if one.count > 0 {
-			all = policy{max(all.count, one.count), min(all.every, one.every), min(all.maxPause, one.maxPause)}
+			all = settings{max(all.count, one.count), min(all.every, one.every), min(all.maxPause, one.maxPause)}
 		}
 	}
 	return all
@@ -26,7 +27,7 @@ func policyOf(w *world.World, g record.VolumeGroup) (all policy) {
 // isLowered reports whether a user has asked for fewer replicas of one of the volumes, and these have yet to be dropped.
 func isLowered(w *world.World, volumes ...string) bool {
 	return slices.ContainsFunc(volumes, func(name string) bool {
-		_, lowered := w.DemandOf(name)
+		_, lowered := policy.Replicas(w).DemandOf(name)
 		return lowered
 	})
 }
@@ -63,7 +64,7 @@ func (m *Manager) outdateRemovals(w *world.World, name string) {
 // recordDemands writes the demand of each volume of a group to the record of its primary.
 func (m *Manager) recordDemands(g record.VolumeGroup, now time.Time) {
 	m.updatePrimaries(g, now, func(v *record.Volume) {
-		d, _ := m.host.World(now).DemandOf(v.Key.Name)
+		d, _ := policy.Replicas(m.host.World(now)).DemandOf(v.Key.Name)
 		if len(g.Slots) > 0 {
 			d.Group = g.Volumes[0]
 		}
@@ -75,7 +76,7 @@ func (m *Manager) recordDemands(g record.VolumeGroup, now time.Time) {
 // demands. If the policy changes meanwhile, it leaves both to the next round.
 func (f *volumeFlow) dropReplicas(t *replication) error {
 	m := f.m
-	current := func() bool { return policyOf(m.host.World(f.Now), t.VolumeGroup).count == t.count }
+	current := func() bool { return settingsOf(m.host.World(f.Now), t.VolumeGroup).count == t.count }
 	if isLowered(m.host.World(f.Now), t.Volumes...) || m.bug.DropsReplicas() {
 		surplus, ok := f.surplusReplicas(t)
 		if !ok || !current() {

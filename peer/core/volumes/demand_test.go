@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -49,7 +50,7 @@ func TestDemandOfAnEarlierRelease(t *testing.T) {
 		r, err := v.Record(c.Now)
 		testkit.Must(t, err)
 		c.Take(r)
-		if got := c.World(c.Now).WantedReplicas("data"); got != want {
+		if got := policy.Replicas(c.World(c.Now)).Wanted("data"); got != want {
 			t.Errorf("%s: got %d replicas, want %d", stored, got, want)
 		}
 	}

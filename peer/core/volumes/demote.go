@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -29,7 +30,7 @@ func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 	}
 	slices.Sort(due)
 	for _, name := range due {
-		g := w.CopyGroupOf(name)
+		g := policy.Replicas(w).CopyGroupOf(name)
 		names := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return !slices.Contains(due, name) })
 		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(g) == "" {
 			out = append(out, action.Demote{Volumes: names})
@@ -83,7 +84,7 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	}
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
-	if policyOf(w, w.CopyGroupOf(a.Volumes[0])).count > 0 {
+	if settingsOf(w, policy.Replicas(w).CopyGroupOf(a.Volumes[0])).count > 0 {
 		if err := f.Do(e); err != nil {
 			return err
 		}
@@ -105,10 +106,10 @@ func (f *volumeFlow) demote(a action.Demote) error {
 // AsideName returns an unused name for a new volume in which this node sets aside data of volume, such as diverged data that replication
 // would overwrite. An example is "pgdata.n1-20261222-120410".
 func (m *Manager) AsideName(volume string, now time.Time) string {
-	for m.index.Volume(record.VolumeKey{Name: world.AsideName(volume, m.name, now), Engine: m.engine}) != nil {
+	for m.index.Volume(record.VolumeKey{Name: policy.AsideName(volume, m.name, now), Engine: m.engine}) != nil {
 		now = now.Add(time.Second)
 	}
-	return world.AsideName(volume, m.name, now)
+	return policy.AsideName(volume, m.name, now)
 }
 
 // NoteAside returns the record of the volume v, which this node has made for data that it sets aside. Made is the incarnation that the

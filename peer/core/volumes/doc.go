@@ -10,7 +10,7 @@
 //
 // # The gate
 //
-// [world.World.Gate] says for each mount of a task whether a node has its newest data, and whether anything else fills or writes
+// [policy.Gate] says for each mount of a task whether a node has its newest data, and whether anything else fills or writes
 // them that must not. A node asks it before it bids, accepts an award, or starts a container, also again in place. So first
 // starts, updates, moves, failovers, restores and one-off commands all pass it: this package only writes the records that it reads.
 // A task that it holds has no node, and gets an alert. fill.go records how far a backup has filled a volume.
@@ -44,8 +44,8 @@
 //
 // # Replication
 //
-// A job can ask for replicas, and from then on the volume has them, with or without jobs: see [world.World.DemandOf] and demand.go.
-// [world.World.CopyGroupOf] says which volumes share a snapshot.
+// A job can ask for replicas, and from then on the volume has them, with or without jobs: see [policy.ReplicaRules.DemandOf] and demand.go.
+// [policy.ReplicaRules.CopyGroupOf] says which volumes share a snapshot.
 //
 // The primary chooses the replicas' nodes, sends them a snapshot at intervals, and replaces those whose nodes stay
 // away. The table says which engines have replicas. How old these are is written there only once the primary is away. See

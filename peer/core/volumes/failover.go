@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -53,7 +54,7 @@ func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
 		if seen[name] {
 			continue
 		}
-		g := w.CopyGroupOf(name)
+		g := policy.Replicas(w).CopyGroupOf(name)
 		for _, name := range g.Volumes {
 			seen[name] = true
 		}
@@ -83,7 +84,7 @@ func (m *Manager) canPromote(w *world.World, g record.VolumeGroup) bool {
 
 // failsOver reports whether the volumes of g are to have replicas, nothing is mounted below them, and a task is to run on them.
 func failsOver(w *world.World, g record.VolumeGroup) bool {
-	return policyOf(w, g).count > 0 && len(mountsOf(w, g)) == 0 && len(wantedSlots(w, g)) > 0
+	return settingsOf(w, g).count > 0 && len(mountsOf(w, g)) == 0 && len(wantedSlots(w, g)) > 0
 }
 
 // promotionFlow returns the flow of one try to promote this node's replicas of a volume group.
@@ -234,12 +235,12 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) 
 	return agreed, of, nil
 }
 
-// countVotes returns how many voters of q have granted a lease, and how many have to, see [world.QuorumSize]. While the voters change,
+// countVotes returns how many voters of q have granted a lease, and how many have to, see [policy.QuorumSize]. While the voters change,
 // the old and the new ones each have to agree, and the figures are those of the first set that does not.
 func countVotes(x *index.Index, q *record.Quorum, granted func(api.NodeID) bool, failover bool) (got, need int) {
 	for _, voters := range [][]api.NodeID{q.OldVoters, q.Voters} {
 		left := slices.DeleteFunc(slices.Clone(voters), x.IsRemovedNode)
-		need = world.QuorumSize(len(voters), len(left), failover)
+		need = policy.QuorumSize(len(voters), len(left), failover)
 		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !granted(id) }))
 		if got < need {
 			break
@@ -288,7 +289,7 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 			delete(m.timeRecorded, name)
 			continue
 		}
-		if g := w.CopyGroupOf(name); m.index.HasReplicas(g, m.engine) && g.Volumes[0] == name && !m.timeRecorded[name] {
+		if g := policy.Replicas(w).CopyGroupOf(name); m.index.HasReplicas(g, m.engine) && g.Volumes[0] == name && !m.timeRecorded[name] {
 			m.timeRecorded[name] = true
 			out = append(out, action.RecordSnapshotTime{VolumeGroup: g})
 		}

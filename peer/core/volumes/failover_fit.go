@@ -7,18 +7,19 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // wantedSlots lists the slots of a volume group that are to run after a failover.
 func wantedSlots(w *world.World, g record.VolumeGroup) []record.SlotKey {
-	return slices.DeleteFunc(w.FailoverSlots(g), func(k record.SlotKey) bool { return !w.Index.Jobs[k.Job].Wants(k.Slot) })
+	return slices.DeleteFunc(policy.Replicas(w).FailoverSlots(g), func(k record.SlotKey) bool { return !w.Index.Jobs[k.Job].Wants(k.Slot) })
 }
 
 // readsNone reports whether tasks are to run with the named volume, and n can read the job of none. Such a node may still ask for
 // votes, by an earlier version of a job.
 func readsNone(w *world.World, n *world.Node, volume string) bool {
-	slots := wantedSlots(w, w.CopyGroupOf(volume))
+	slots := wantedSlots(w, policy.Replicas(w).CopyGroupOf(volume))
 	return len(slots) > 0 && !slices.ContainsFunc(slots, func(k record.SlotKey) bool { return w.WhyCannotRead(n, k) == nil })
 }
 
@@ -48,7 +49,7 @@ func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string)
 // HasRoom reports whether this node takes new tasks, and would bid for all that use the volumes, which form one volume group.
 func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 	w := m.host.World(now)
-	slots := wantedSlots(w, w.CopyGroupOf(volumes[0]))
+	slots := wantedSlots(w, policy.Replicas(w).CopyGroupOf(volumes[0]))
 	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() || m.whyBlocked(volumes) != nil {
 		return false
 	}
@@ -60,7 +61,7 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 // last writes in vain, or if a container is in the way. It notes the reason in the records of its replicas, for users.
 func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	w := m.host.World(now)
-	slots := withoutSidecars(w, wantedSlots(w, w.CopyGroupOf(volumes[0])))
+	slots := withoutSidecars(w, wantedSlots(w, policy.Replicas(w).CopyGroupOf(volumes[0])))
 	why := m.whyBlocked(volumes).String()
 	if all := m.refusals(slots, now); len(all) > 0 && len(all) == len(slots) && !m.bug.PromotesUnfit() {
 		why = reason.Cut(all[0], maxStatusText)

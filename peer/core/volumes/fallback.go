@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -43,7 +44,7 @@ func (m *Manager) whyLost(g record.VolumeGroup, found *effect.InspectVolumes, no
 	if len(found.Lost) == 0 {
 		return nil
 	}
-	return w.WhyVolumeLost(k, self, found.Lost[0])
+	return policy.Recovery(w).WhyVolumeLost(k, self, found.Lost[0])
 }
 
 // unsendable lists the volumes of a group that this node has lost, or that may be on a disk which is not mounted.
@@ -104,7 +105,7 @@ func (m *Manager) missingDiskOf(g record.VolumeGroup) string {
 func WarnedOfDamage(w *world.World, k record.SlotKey, to api.NodeID) bool {
 	return slices.ContainsFunc(w.GroupOf(k).Slots, func(k record.SlotKey) bool {
 		a, j := w.Slots(k), w.Index.Jobs[k.Job]
-		return a != nil && j != nil && w.MigratesTo(j, k) == to && a.MigrationKind == reason.KindNoWholeCopy
+		return a != nil && j != nil && policy.Moves(w).MigratesTo(j, k) == to && a.MigrationKind == reason.KindNoWholeCopy
 	})
 }
 

@@ -11,11 +11,11 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
 // A volume that was taken empty, in place of an awaited or lost one, is filled from a backup. This file records how far that is,
-// and [world.World.Gate] holds its jobs meanwhile.
+// and [policy.Gate] holds its jobs meanwhile.
 
 // ToBeFilled lists the volumes of this node that were taken empty, and must have data before the slots in a call for bids start.
 func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
@@ -53,7 +53,7 @@ func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 		switch {
 		case slices.Contains(v.FillFor, k.Job): // from now on its tasks may empty it
 			next.Filling = record.Filling{}
-		case j.Removed || !world.Fills(j, v):
+		case j.Removed || !policy.Fills(j, v):
 			continue
 		case !succeeded && v.Filler == "":
 			next.Filler, next.Program = k.Job, programOf(spec)

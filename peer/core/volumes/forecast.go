@@ -5,13 +5,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Successors returns the live nodes whose replicas could replace the primary of the named volume for slot k, given the votes. The table
 // does not tell whether these replicas are whole.
 func Successors(w *world.World, name string, k record.SlotKey) (nodes []api.NodeID) {
-	g := w.CopyGroupOf(name)
+	g := policy.Replicas(w).CopyGroupOf(name)
 	if !failsOver(w, g) || !slices.Contains(wantedSlots(w, g), k) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -26,7 +27,7 @@ func TestNodeThatCannotReadAJobIsNoTarget(t *testing.T) {
 		picked, _ := volumes.PickReplica(w, k, &world.Replicas{Nodes: []api.NodeID{n2}}, found, "")
 		for what, got := range map[string]bool{
 			"may take it":       w.MayTake(w.Node(n2), j, k),
-			"is advised":        w.NodeWithoutData(j, k, nil) == n2,
+			"is advised":        policy.Recovery(w).NodeWithoutData(j, k, nil) == n2,
 			"may be named":      volumes.RefuseMove(w, k, n2, true) == nil,
 			"gets its group":    w.Node(n2).CanRun(both),
 			"has the best copy": picked == n2,

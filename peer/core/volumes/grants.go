@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -133,7 +134,7 @@ func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []
 		ends = append(ends, end)
 	}
 	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
-	if need := world.QuorumSize(len(voters), len(ends), primary.Quorum.Unconfirmed && !m.bug.PromotesWithHalf()); need > 0 {
+	if need := policy.QuorumSize(len(voters), len(ends), primary.Quorum.Unconfirmed && !m.bug.PromotesWithHalf()); need > 0 {
 		return ends[need-1]
 	}
 	return w.Now.Add(lasts)

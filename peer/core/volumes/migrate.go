@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -87,7 +88,7 @@ func (t *migration) noteIntruder(w *world.World, name string) {
 	if !t.committed || primary == nil {
 		return
 	}
-	for _, k := range w.SlotsNeeding(primary) {
+	for _, k := range policy.Moves(w).SlotsNeeding(primary) {
 		if !slices.Contains(t.Slots, k) {
 			t.intruder = fmt.Errorf("%s has begun to use volume %s meanwhile", k, name)
 		}
@@ -135,15 +136,15 @@ func (m *Manager) namedMigrations(w *world.World) (out []action.Migrate) {
 		if !m.manages(w, primary) || primary.MigrateTo == "" {
 			continue
 		}
-		if g := w.GroupAt(primary); len(g.Volumes) > 0 {
+		if g := policy.Moves(w).GroupAt(primary); len(g.Volumes) > 0 {
 			out = append(out, action.Migrate{VolumeGroup: g, To: primary.MigrateTo})
 		}
 	}
 	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
 		return out
 	}
-	for _, primary := range w.NeededOn(m.self) {
-		if g := w.GroupAt(primary); len(g.Volumes) > 0 && senderOf(w, g, primary) == m.self && mayTry(w, g) {
+	for _, primary := range policy.Moves(w).NeededOn(m.self) {
+		if g := policy.Moves(w).GroupAt(primary); len(g.Volumes) > 0 && senderOf(w, g, primary) == m.self && mayTry(w, g) {
 			out = append(out, action.Migrate{VolumeGroup: g})
 		}
 	}
@@ -163,8 +164,8 @@ func senderOf(w *world.World, g record.VolumeGroup, primary *record.Volume) api.
 // mayTry reports whether a node that drains tries to send g: nothing keeps the group, or nothing keeps one of its
 // tasks, whose record then gets the reason.
 func mayTry(w *world.World, g record.VolumeGroup) bool {
-	return w.WhyGroupStays(g, "") == nil || slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
-		return w.IsActiveOn(k, w.Engine) && w.WhyNotMigratable(w.Index.Jobs[k.Job], k) == nil
+	return policy.Moves(w).WhyGroupStays(g, "") == nil || slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
+		return w.IsActiveOn(k, w.Engine) && policy.Moves(w).WhyNotMigratable(w.Index.Jobs[k.Job], k) == nil
 	})
 }
 

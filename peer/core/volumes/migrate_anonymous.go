@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -24,7 +25,7 @@ const (
 // anonymousIn lists those of the slots whose anonymous volumes this node has to send along.
 func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []record.SlotKey) {
 	for _, k := range slots {
-		if set := w.FollowingAnonymous(m.jobOf(k), k); set != nil && set.Node == m.self {
+		if set := policy.Anonymous(w).Following(m.jobOf(k), k); set != nil && set.Node == m.self {
 			out = append(out, k)
 		}
 	}
@@ -37,7 +38,7 @@ func (m *Manager) jobOf(k record.SlotKey) *record.Job { return m.index.Jobs[k.Jo
 // anonymousMigrations lists the migrations that anonymous volumes on this node call for. Those of the slots in named, the migrations of
 // named volumes, go with these. For a task that may stay after all, it clears what earlier tries have recorded.
 func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (out []action.Migrate) {
-	for _, k := range w.SlotsWithAnonymousOn(m.self) {
+	for _, k := range policy.Anonymous(w).SlotsOn(m.self) {
 		j := m.jobOf(k)
 		set := w.AnonymousOf(j, k)
 		if w.Stale != nil || slices.ContainsFunc(named, func(a action.Migrate) bool { return slices.Contains(a.Slots, k) }) {
@@ -51,8 +52,8 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (o
 				set.Error = ""
 				set.GivenUp = false
 			})
-		case w.FollowingAnonymous(j, k) != nil && !w.IsInOnlyRun(j, k):
-			a.VolumeGroup = w.GroupFrom([]record.SlotKey{k}, m.engine)
+		case policy.Anonymous(w).Following(j, k) != nil && !policy.Moves(w).IsInOnlyRun(j, k):
+			a.VolumeGroup = policy.Moves(w).GroupFrom([]record.SlotKey{k}, m.engine)
 			out = append(out, a)
 		}
 	}
@@ -61,7 +62,7 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (o
 
 // migrationOf reports whether set, the anonymous volumes of slot k of j, should leave this node, and returns where to.
 func (m *Manager) migrationOf(w *world.World, j *record.Job, k record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
-	to, must := w.MustLeave(j, k, set)
+	to, must := policy.Anonymous(w).MustLeave(j, k, set)
 	switch {
 	case to != "":
 		return action.Migrate{To: to, Forced: true}, true
@@ -148,7 +149,7 @@ func (e unsentError) Unwrap() error { return e.error }
 // no use. It is of use while a task that runs at most once has them.
 func (m *Manager) asObstacle(a action.Migrate, err error, now time.Time) error {
 	w := m.host.World(now)
-	passes := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return w.IsInOnlyRun(m.jobOf(k), k) })
+	passes := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return policy.Moves(w).IsInOnlyRun(m.jobOf(k), k) })
 	if len(a.Volumes) > 0 || passes {
 		return err
 	}
@@ -177,7 +178,7 @@ func (m *Manager) noteUnsent(a action.Migrate, t *migration, err error, now time
 		}
 
 		// A task that only lacks capacity here rather waits than leaves the data of a VOLUME.
-		_, must := w.MustLeave(j, k, own)
+		_, must := policy.Anonymous(w).MustLeave(j, k, own)
 		mayLeave := must || len(a.Volumes) > 0 || !own.HasDeclared()
 		m.updateAnonymous(k, now, func(set *record.AnonymousSet) {
 			set.Error = reason.Cut(reason.FromError(err).String(), maxStatusText)

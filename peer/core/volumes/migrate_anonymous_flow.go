@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -99,7 +100,7 @@ func (m *Manager) addToTransfer(
 		e.InUse = append(e.InUse, v.Name)
 	}
 
-	_, _, usedThere := w.SlotWithAnonymous(there.Name, there.Engine)
+	_, _, usedThere := policy.Anonymous(w).SlotWith(there.Name, there.Engine)
 	if v.Named && k.Slot == 0 && mayKeepName && !usedThere && len(m.index.SlotsMounting(v.Name)) == 0 {
 		if m.index.Volume(there).Exists() {
 			e.Outdated = append(e.Outdated, v.Name)
@@ -188,7 +189,7 @@ func checkUnchanged(w *world.World, a action.Migrate, j *record.Job, k record.Sl
 		return errors.New("its anonymous volumes have changed meanwhile")
 	}
 
-	for _, sharer := range w.SharersOf(k) {
+	for _, sharer := range policy.Moves(w).SharersOf(k) {
 		if !slices.Contains(a.Slots, sharer) {
 			return fmt.Errorf("%s has begun to use the anonymous volumes of %s meanwhile", sharer, k)
 		}

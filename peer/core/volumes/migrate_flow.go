@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -65,7 +66,7 @@ func (m *Manager) noteMigration(g record.VolumeGroup, progress string, failure *
 // checkMigration returns an error if the table shows an obstacle to the migration a.
 func (m *Manager) checkMigration(a action.Migrate, now time.Time) error {
 	w := m.host.World(now)
-	if why := w.WhyGroupStays(a.VolumeGroup, a.To); why != nil {
+	if why := policy.Moves(w).WhyGroupStays(a.VolumeGroup, a.To); why != nil {
 		return why.Err()
 	}
 	for _, k := range a.Slots {

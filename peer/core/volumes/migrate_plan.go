@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -47,7 +48,7 @@ func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
 		case !target.CanMigrate(), !canSend(w, name), primary.Unused && len(own) == 1:
 			s.Behind = append(s.Behind, name)
 		default:
-			g := w.GroupAt(primary)
+			g := policy.Moves(w).GroupAt(primary)
 			along = append(along, g.Unmade...)
 			s.add(w.NodeOfVolume(primary), slices.DeleteFunc(g.Volumes, func(name string) bool { return !canSend(w, name) }))
 		}
@@ -62,12 +63,12 @@ func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
 // canSend reports whether the named volume has data, and a node that can send them.
 func canSend(w *world.World, name string) bool {
 	primary := w.PrimaryOf(name)
-	return primary != nil && !w.LacksPrimary(name) && w.HasData(name) && w.WhyNotSendable(primary) == nil
+	return primary != nil && !w.LacksPrimary(name) && w.HasData(name) && policy.Moves(w).WhyNotSendable(primary) == nil
 }
 
 // pendingWith lists the volumes in the group of a primary that a user has asked to migrate.
 func pendingWith(w *world.World, primary *record.Volume) []string {
-	return slices.DeleteFunc(w.GroupAt(primary).Volumes, func(name string) bool { return w.PrimaryOf(name).MigrateTo == "" })
+	return slices.DeleteFunc(policy.Moves(w).GroupAt(primary).Volumes, func(name string) bool { return w.PrimaryOf(name).MigrateTo == "" })
 }
 
 // Without returns those of names that are not in others.
@@ -114,7 +115,7 @@ func (s *Migration) LeavesData(w *world.World) bool {
 func (s *Migration) Check(w *world.World) error {
 	j := w.Index.Jobs[s.Slot.Job]
 	for _, src := range s.Sources {
-		if w.IsInOnlyRun(j, s.Slot) {
+		if policy.Moves(w).IsInOnlyRun(j, s.Slot) {
 			return api.Errorf(api.NotMovable, "%s runs at most once, and still uses its volumes", s.Slot).
 				WithHint("move it when it has ended")
 		}
@@ -223,7 +224,7 @@ func optionsOf(w *world.World, v *record.Volume) map[string]string {
 	if v.Driver != "" {
 		return v.Options
 	}
-	for _, k := range w.SlotsNeeding(v) {
+	for _, k := range policy.Moves(w).SlotsNeeding(v) {
 		for _, mount := range w.Index.Jobs[k.Job].Spec.NamedVolumes(k.Slot) {
 			if mount.Source == v.Key.Name {
 				return mount.Options

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
 func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
@@ -47,7 +48,7 @@ func TestVolumeOfAnEndedTaskIsNeeded(t *testing.T) {
 		c := nodetest.NewPrimary(t, 0, "3", nil)
 		c.Plant(core.Faults{Bug: bug})
 		c.ReportByStart(action.Report{Key: c.Table.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
-		if got := len(c.World(c.Now).NeededOn(nodetest.ID("n1"))); got != want {
+		if got := len(policy.Moves(c.World(c.Now)).NeededOn(nodetest.ID("n1"))); got != want {
 			t.Errorf("bug %d: got %d needed volumes, want %d", bug, got, want)
 		}
 	}

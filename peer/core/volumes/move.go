@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -50,7 +51,7 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
 	}
-	h, old := w.BoundNodes(j, k), w.OldDataOf(j, k)
+	h, old := w.BoundNodes(j, k), policy.Recovery(w).OldDataOf(j, k)
 	if refused := notMovable(w, j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
@@ -62,14 +63,14 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	case h == nil && len(old) == 0:
 		return nil, api.Errorf(api.NotMovable, "no node has data of %s that would keep it there", k).
 			WithHint(reason.TryCordon)
-	case abandonsLiveData && !h.Fenced && w.WhyNotMigratable(j, k) == nil:
+	case abandonsLiveData && !h.Fenced && policy.Moves(w).WhyNotMigratable(j, k) == nil:
 		return nil, api.Errorf(api.NotMovable, "%s, and is up: name the node that %s is to move to", h.Why, k).
 			WithHint(reason.TryMoveWithData, k)
 	case abandonsLiveData:
 		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, name a node", h.Why, k).
 			WithHint(reason.TryCopyData, k)
 	case to.ID == "":
-		if o, hint := w.LiveOldData(j, k, old); hint != nil {
+		if o, hint := policy.Recovery(w).LiveOldData(j, k, old); hint != nil {
 			return nil, api.Errorf(api.NotMovable, "%s", o).WithHint("%s", hint)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -14,7 +15,7 @@ import (
 func OnlyAnonymous(w *world.World, k record.SlotKey) *record.AnonymousSet {
 	j := w.Job(k.Job).ForSlot(k.Slot)
 	set := w.AnonymousOf(j, k)
-	if set == nil || !w.Node(set.Node).Up() || w.Holders(j, k) != nil || len(w.OldDataOf(j, k)) > 0 {
+	if set == nil || !w.Node(set.Node).Up() || w.Holders(j, k) != nil || len(policy.Recovery(w).OldDataOf(j, k)) > 0 {
 		return nil
 	}
 	return set
@@ -56,12 +57,12 @@ func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.Anonymous
 	case to == "":
 		return api.Errorf(api.NotMovable, "%s has the data of %s, and is up: name the node to move it to", w.NameOf(set.Node), k).
 			WithHint(reason.TryMoveWithData, k)
-	case w.IsInOnlyRun(w.Job(k.Job), k):
+	case policy.Moves(w).IsInOnlyRun(w.Job(k.Job), k):
 		return api.Errorf(api.NotMovable, "%s runs at most once, and still uses its volumes", k).WithHint("move it when it has ended")
 	case misfit != nil:
 		return api.Errorf(api.NotMovable, "%s %s", w.NameOf(to), misfit).WithHint(reason.TryConstraint, k.Job)
-	case w.WhyNoAnonymousMoves() != nil:
-		return api.Errorf(api.NotMovable, "%s", w.WhyNoAnonymousMoves()).WithHint("upgrade all nodes, and move the task then")
+	case policy.Anonymous(w).WhyNoMoves() != nil:
+		return api.Errorf(api.NotMovable, "%s", policy.Anonymous(w).WhyNoMoves()).WithHint("upgrade all nodes, and move the task then")
 	case w.IsDrainOver(w.Node(set.Node)):
 		return api.Errorf(api.NotMovable, "%s sends no more data, since its drain was forced", w.NameOf(set.Node)).
 			WithHint("run orch node resume %s, and move the task then", w.NameOf(set.Node))
@@ -79,7 +80,7 @@ func DescribeAnonymousMove(w *world.World, k record.SlotKey, to api.NodeID) stri
 	}
 
 	paths, from := reason.List(set.Paths()), w.NameOf(set.Node)
-	switch why := w.WhyAnonymousStay(set); {
+	switch why := policy.Anonymous(w).WhyStay(set); {
 	case !w.Node(set.Node).Up():
 		return reason.New(reason.AnonymousStay, k, paths, from, "that node is down").String()
 	case why != nil:

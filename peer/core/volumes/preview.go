@@ -10,10 +10,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Preview says what would become of data if next were written. It asks [world.World.Gate] about each node on which a task could
+// Preview says what would become of data if next were written. It asks [policy.Gate] about each node on which a task could
 // start, since the real auction may have another winner than a dry one. The result is not nil.
 func Preview(w *world.World, next *record.Job) []api.PlanData {
 	out := []api.PlanData{}
@@ -122,7 +123,7 @@ func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
 
 // whyHeld returns why the gate would not let the slot start with v on a node, or nil.
 func (p slotPreview) whyHeld(v api.Volume, node api.NodeID) *reason.Reason {
-	for _, verdict := range p.w.Gate(p.next, p.slot, node, world.Seen{}) {
+	for _, verdict := range policy.Gate(p.w, p.next, p.slot, node, policy.Seen{}) {
 		if verdict.Source == v.Source && verdict.Why != nil {
 			return verdict.Why
 		}
@@ -214,7 +215,7 @@ func (p slotPreview) adviseKeeping(was, v api.Volume) *reason.Reason {
 
 // adviseVolume advises to mount v, with the number of replicas that it has, so that none is deleted.
 func (p slotPreview) adviseVolume(v api.Volume) *reason.Reason {
-	return reason.New(reason.PlanKeepVolume, v.Source, p.w.WantedReplicas(v.Source))
+	return reason.New(reason.PlanKeepVolume, v.Source, policy.Replicas(p.w).Wanted(v.Source))
 }
 
 // ofFormerMounts returns an entry for the data that bind the slot now, and would not in the next version.

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -31,7 +32,7 @@ func previewReplicas(w *world.World, next *record.Job) (out []api.PlanData) {
 	}
 	done := map[string]bool{}
 	for _, first := range slices.Sorted(maps.Keys(names)) {
-		group := after.CopyGroupOf(first).Volumes
+		group := policy.Replicas(after).CopyGroupOf(first).Volumes
 		for _, name := range group {
 			if d := replicasAfter(after, name, group); d.Effect != "" && !done[name] {
 				out = append(out, d)
@@ -67,7 +68,7 @@ func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 	}
 	on, ask := strings.Join(nodes, ", "), highestAsk(w, group)
 	kept := reason.New(reason.PlanCopiesKept, name, on)
-	switch surplus := len(nodes) - w.WantedReplicas(group...); {
+	switch surplus := len(nodes) - policy.Replicas(w).Wanted(group...); {
 	case surplus > 0 && isLowered(w, group...):
 		return entry(api.CopiesEnded, reason.New(reason.PlanCopiesEnded, name, surplus, on), nil)
 	case len(nodes) > 0 && ask.Count == 0:
@@ -83,7 +84,7 @@ func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 // highestAsk returns the most replicas that a job asks for of one of the volumes.
 func highestAsk(w *world.World, volumes []string) (highest record.Ask) {
 	for _, name := range volumes {
-		d, _ := w.DemandOf(name)
+		d, _ := policy.Replicas(w).DemandOf(name)
 		for _, ask := range d.Asks {
 			if ask.Count > highest.Count {
 				highest = ask

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -51,7 +52,7 @@ func (m *Manager) withGroups(w *world.World, volumes []string) []string {
 	all := slices.Clone(volumes)
 	for _, name := range volumes {
 		if m.isSource(w, name) && !m.bug.JoinsWithoutLease() {
-			all = append(all, w.CopyGroupOf(name).Volumes...)
+			all = append(all, policy.Replicas(w).CopyGroupOf(name).Volumes...)
 		}
 	}
 	return all
@@ -85,9 +86,9 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 // since these get stale, if no task could use them, or if something is mounted below the volume, since no replica has those data.
 // Nor may it if only bind mounts write to its directory: their tasks cannot fail over, so a lease would only stop them.
 func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
-	g := w.CopyGroupOf(primary.Key.Name)
-	usable := len(g.Slots) == 0 || len(w.FailoverSlots(g)) > 0
-	return len(primary.Mounts) == 0 && usable && policyOf(w, g).count > 0 && !awaitsUpgrade(w, g) && !m.onlyBindMountsWrite(primary)
+	g := policy.Replicas(w).CopyGroupOf(primary.Key.Name)
+	usable := len(g.Slots) == 0 || len(policy.Replicas(w).FailoverSlots(g)) > 0
+	return len(primary.Mounts) == 0 && usable && settingsOf(w, g).count > 0 && !awaitsUpgrade(w, g) && !m.onlyBindMountsWrite(primary)
 }
 
 // onlyBindMountsWrite reports whether jobs write to the directory of a volume, and none does so through the volume.

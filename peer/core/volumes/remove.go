@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -128,7 +129,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 		if node != "" && !slices.Contains(w.NodesWith(v), node) {
 			continue
 		}
-		if len(by) > 0 && w.IsUsed(v) {
+		if len(by) > 0 && policy.Replicas(w).IsUsed(v) {
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
@@ -140,7 +141,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 		if len(by) > 0 {
 			gone.MarkUnused()
 		}
-		if node != "" && v.IsOriginal() && w.HasLateWrites(v, nil) {
+		if node != "" && v.IsOriginal() && policy.Replicas(w).HasLateWrites(v, nil) {
 			gone.Unfinished = true
 		}
 		out = append(out, gone)

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -20,12 +21,12 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
 	if primary != nil && primary.Key.Engine == m.engine {
-		return missing && !primary.MayBeEmpty && w.CanRemake(name)
+		return missing && !primary.MayBeEmpty && policy.Recovery(w).CanRemake(name)
 	}
 	// A restore into old data would mix the two, and a volume that is being deleted would take the new data along.
 	own := m.OwnRecord(name)
 	hasOld := own != nil && (!own.Removed || own.Incarnation != 0)
-	return w.IsGone(name) && !hasOld
+	return policy.Recovery(w).IsGone(name) && !hasOld
 }
 
 // RefuseBesideReplicas returns an error for a user who creates the named volume, which this node's engine lacks, if this node is its
@@ -38,10 +39,10 @@ func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 	}
 	hadData := !primary.MayBeEmpty && len(primary.Options) == 0 // with options, the data lie outside the engine
 	slots := m.slotsMounting(name)
-	if !hadData || w.CanRemake(name) || len(slots) == 0 {
+	if !hadData || policy.Recovery(w).CanRemake(name) || len(slots) == 0 {
 		return nil
 	}
-	return api.Errorf(api.VolumeDiffers, "%s", w.WhyVolumeLost(slots[0], m.name, name)).WithHint(reason.TryBackupInstead)
+	return api.Errorf(api.VolumeDiffers, "%s", policy.Recovery(w).WhyVolumeLost(slots[0], m.name, name)).WithHint(reason.TryBackupInstead)
 }
 
 // Replace returns the records by which got, a volume of this node's engine, takes the place of a lost one. If the node of that comes
@@ -49,7 +50,7 @@ func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 func (m *Manager) Replace(name string, got runtime.Volume, has Contents, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
-	if primary == nil || primary.Key.Engine != m.engine && !w.IsGone(name) {
+	if primary == nil || primary.Key.Engine != m.engine && !policy.Recovery(w).IsGone(name) {
 		return nil, api.Errorf(api.VolumeDiffers, "another node has taken or removed volume %s meanwhile", name)
 	}
 	if err := m.MayTake(name, has); err != nil {

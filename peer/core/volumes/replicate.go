@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -24,9 +25,9 @@ const (
 	staleGrace         = time.Minute      // a replica may miss one update, and be this much later, before users are told
 )
 
-// A policy is what the volumes of a group demand of its replication: the number of replicas, the interval between snapshots, and the
+// settings is what the volumes of a group demand of its replication: the number of replicas, the interval between snapshots, and the
 // longest time for which tasks may be paused to take one.
-type policy struct {
+type settings struct {
 	count           int
 	every, maxPause time.Duration
 }
@@ -34,7 +35,7 @@ type policy struct {
 // A replication is what a primary remembers about the replicas of one volume group.
 type replication struct {
 	record.VolumeGroup
-	policy
+	settings
 	flow    *flow.Flow // nil between tries
 	stopped bool       // the flow was cancelled
 	began   time.Time  // when this node began to replicate the group
@@ -65,7 +66,7 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 		if kept[name] || !m.isSource(w, name) {
 			continue
 		}
-		g := w.CopyGroupOf(name)
+		g := policy.Replicas(w).CopyGroupOf(name)
 		for _, name := range g.Volumes {
 			kept[name] = true
 		}
@@ -77,8 +78,8 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 		if soon := w.Now.Add(divergedPause); t.due.After(soon) && m.hasUntriedDiverged(w, t) {
 			t.due = soon
 		}
-		if next := policyOf(w, g); next != t.policy || !w.Now.Before(t.due) {
-			t.VolumeGroup, t.policy = g, next
+		if next := settingsOf(w, g); next != t.settings || !w.Now.Before(t.due) {
+			t.VolumeGroup, t.settings = g, next
 			out = append(out, action.Replicate{VolumeGroup: g})
 		}
 	}
@@ -205,7 +206,7 @@ func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.
 	if !n.IsMember() || n.State == world.StateLeaving || longAway {
 		return false
 	}
-	return !slices.ContainsFunc(w.WriterSlots(g), func(k record.SlotKey) bool {
+	return !slices.ContainsFunc(policy.Replicas(w).WriterSlots(g), func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
 		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.WhyMisfit(j, n) != nil || w.WhyCannotRead(n, k) != nil
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -85,7 +86,7 @@ func (f *volumeFlow) replicate(t *replication) *reason.Reason {
 // whyNotCopyable returns why this node can take no snapshot of a volume group, or nil.
 func (m *Manager) whyNotCopyable(g record.VolumeGroup, now time.Time) *reason.Reason {
 	w := m.host.World(now)
-	if !w.CanCopy(g.Volumes[0]) {
+	if !policy.Replicas(w).CanCopy(g.Volumes[0]) {
 		return reason.New(reason.MigratesOnlyLocal)
 	}
 	for _, k := range g.Slots {
@@ -207,7 +208,7 @@ func (f *volumeFlow) nodeForReplica(t *replication, have []string) (to api.NodeI
 			return "", lack
 		}
 
-		slots := w.FailoverSlots(t.VolumeGroup)
+		slots := policy.Replicas(w).FailoverSlots(t.VolumeGroup)
 		if len(slots) == 0 { // there is no task to bid for
 			if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).TakesTasks() }); i >= 0 {
 				return nodes[i], nil
@@ -215,7 +216,7 @@ func (f *volumeFlow) nodeForReplica(t *replication, have []string) (to api.NodeI
 			return "", lack
 		}
 		if need == fitForWriters {
-			writers := w.WriterSlots(t.VolumeGroup)
+			writers := policy.Replicas(w).WriterSlots(t.VolumeGroup)
 			if len(writers) == len(slots) {
 				break
 			}
@@ -279,7 +280,7 @@ func (m *Manager) replicaCandidates(w *world.World, t *replication, have []strin
 		case !n.CanMigrate():
 			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
 		case !m.canHoldReplica(w, t.VolumeGroup, n):
-			why = cmp.Or(w.WhyCannotRead(n, w.WriterSlots(t.VolumeGroup)...), why)
+			why = cmp.Or(w.WhyCannotRead(n, policy.Replicas(w).WriterSlots(t.VolumeGroup)...), why)
 		case w.Now.Before(t.refusedUntil[n.Engine()]):
 			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.failures[n.Engine()])
 		case blocked:
@@ -326,8 +327,8 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 	if len(e.To) == 0 {
 		return nil
 	}
-	writers := w.WriterSlots(t.VolumeGroup)
-	for _, k := range w.FailoverSlots(t.VolumeGroup) {
+	writers := policy.Replicas(w).WriterSlots(t.VolumeGroup)
+	for _, k := range policy.Replicas(w).FailoverSlots(t.VolumeGroup) {
 		// A node takes no update until it has the images of these jobs. That of a reader which does not run may not exist.
 		a := w.Slots(k)
 		needed := slices.Contains(writers, k) || a != nil && a.State == api.Running

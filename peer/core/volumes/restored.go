@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -97,11 +98,11 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 // TargetOfAwaited returns the node to which a user's move takes slot k, which waits for the data a of the former cluster. To is the node
 // that the user has named, or "". Unless withoutData is set, it fails if the task might start without some of its data. The result is ""
 // if the move has to choose among the replicas.
-func TargetOfAwaited(w *world.World, k record.SlotKey, a *world.Awaited, to api.NodeID, withoutData bool) (api.NodeID, error) {
+func TargetOfAwaited(w *world.World, k record.SlotKey, a *policy.Awaited, to api.NodeID, withoutData bool) (api.NodeID, error) {
 	j, replicas := w.Index.Jobs[k.Job], w.ReplicasOf(k)
-	refused := api.Errorf(api.NotMovable, "%s %s", k, w.WhyAwaits(j, k))
+	refused := api.Errorf(api.NotMovable, "%s %s", k, policy.Recovery(w).WhyAwaits(j, k))
 	if withoutData {
-		to = cmp.Or(to, a.Rest, w.NodeWithoutData(j, k, nil))
+		to = cmp.Or(to, a.Rest, policy.Recovery(w).NodeWithoutData(j, k, nil))
 		if to == "" {
 			return "", refused
 		}

@@ -3,12 +3,14 @@ package world
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// This file says which anonymous volumes a task has, and where they are. anonymous_move.go says when they leave their node, and
+// This file says which anonymous volumes a task has, and where they are. Package policy says when they leave their node, and
 // anonymous_shared.go which other tasks mount them.
 
 // Storage lists all storage of slot k of j, sorted by path: what the job specifies, and the anonymous volumes that the task has or
@@ -115,45 +117,33 @@ func (w *World) UnrecordedPaths(j *record.Job, a *record.Assignment) []string {
 	return paths
 }
 
-// SlotWithAnonymous returns the slot that has the anonymous volume of that name on an engine, and that volume. Ok is false if no job
-// has it.
-func (w *World) SlotWithAnonymous(name, engine string) (k record.SlotKey, v record.AnonymousVolume, ok bool) {
-	for key, set := range w.Index.Anonymous {
-		i := slices.IndexFunc(set.Volumes, func(v record.AnonymousVolume) bool { return v.Name == name })
-		j := w.Index.Jobs[key.Job]
-		if i < 0 || set.Engine != engine || j == nil || j.Removed {
-			continue
-		}
-
-		slot := j.Slot(key.Slot)
-		found, _ := w.AnonymousFor(&j.Spec, slot).At(set.Volumes[i].Path)
-		if found.Name == name && (!ok || slot.Compare(k) < 0) {
-			k, v, ok = slot, found, true
-		}
+// IsWithinReach reports whether a task of j can still count on the node and the engine that have set.
+func (w *World) IsWithinReach(j *record.Job, set *record.AnonymousSet) bool {
+	n := w.Node(set.Node)
+	lostAt, lost := n.LostDrivers[j.Spec.Driver]
+	if lost && w.Now.Sub(lostAt) >= DriverGrace {
+		return false
 	}
-	return k, v, ok
+	return n.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone
 }
 
-// SlotsWithAnonymousOn lists the slots whose anonymous volumes are on that node, sorted. It leaves out those beyond their job's number of
-// tasks.
-func (w *World) SlotsWithAnonymousOn(id api.NodeID) (slots []record.SlotKey) {
-	if w.Index == nil {
+// IsUnwelcome reports whether n drains or leaves, or the placement rules of j keep slot k off it.
+func (w *World) IsUnwelcome(j *record.Job, k record.SlotKey, n *Node) bool {
+	if a := w.Slots(k); a != nil && a.Owner() == n.ID {
+		return n.Moving() || w.WhyMisplaced(j, a) != nil
+	}
+	return n.Moving() || w.WhyMisfit(j, n) != nil
+}
+
+// anonymousHolder returns the node with set, the anonymous volumes of slot k of j, if the next attempt should be there, and else nil.
+func (w *World) anonymousHolder(j *record.Job, k record.SlotKey, set *record.AnonymousSet) *Holders {
+	if set.GivenUp || !w.IsWithinReach(j, set) || w.IsUnwelcome(j, k, w.Node(set.Node)) {
 		return nil
 	}
+	return &Holders{Nodes: []api.NodeID{set.Node}, Why: w.DescribeAnonymous(set)}
+}
 
-	for key, set := range w.Index.Anonymous {
-		if set.Node != id {
-			continue
-		}
-		j := w.Index.Jobs[key.Job]
-		if j == nil || j.Removed || !w.Index.CanRead(key.Job) || key.Slot >= max(1, j.Spec.Replicas) {
-			continue
-		}
-		if k := j.Slot(key.Slot); w.AnonymousOf(j.ForSlot(k.Slot), k) != nil {
-			slots = append(slots, k)
-		}
-	}
-
-	slices.SortFunc(slots, record.SlotKey.Compare)
-	return slots
+// DescribeAnonymous says, for users, which node has set.
+func (w *World) DescribeAnonymous(set *record.AnonymousSet) *reason.Reason {
+	return reason.New(reason.HasData, w.NameOf(set.Node), reason.List(set.Paths()))
 }

@@ -65,7 +65,7 @@ func (w *World) ofService(j *record.Job, k record.SlotKey) *record.AnonymousSet 
 	set := w.AnonymousFor(&j.Spec, k).Only(func(v record.AnonymousVolume) bool {
 		return !v.Idle && (j.Spec.Keeps(v.Storage()) || v.Declared && !j.Spec.MountsAt(v.Path))
 	})
-	if set == nil || !w.isWithinReach(j, set) {
+	if set == nil || !w.IsWithinReach(j, set) {
 		return nil // the service would start without them too
 	}
 
@@ -97,27 +97,4 @@ func (w *World) withShared(j *record.Job, k record.SlotKey, own *Holders) *Holde
 		}
 	}
 	return own
-}
-
-// SharersOf lists the slots that mount anonymous volumes of slot k, except those that have ended and will not run again.
-func (w *World) SharersOf(k record.SlotKey) (slots []record.SlotKey) {
-	if w.Anonymous == nil || !w.Anonymous(k.Pin()).Exists() {
-		return nil
-	}
-
-	for _, j := range w.Index.Jobs {
-		if j.Removed || !SharesAnonymous(&j.Spec) {
-			continue
-		}
-		for i := range j.Spec.Replicas {
-			slot := j.Slot(i)
-			over := j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled && !w.IsToRun(j, slot)
-			if !over && slices.ContainsFunc(w.SharedWith(j, slot), func(s SharedSet) bool { return s.Owner == k }) {
-				slots = append(slots, slot)
-			}
-		}
-	}
-
-	slices.SortFunc(slots, record.SlotKey.Compare)
-	return slots
 }

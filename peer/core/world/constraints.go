@@ -33,7 +33,7 @@ func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.R
 	if h == nil || h.Fenced {
 		return nil
 	}
-	if w.wasPlaced(j) || w.wasPointedAtData(j, k) {
+	if w.WasPlaced(j) || w.wasPointedAtData(j, k) {
 		return nil
 	}
 	for _, id := range h.Nodes {
@@ -57,8 +57,8 @@ func (w *World) wasPointedAtData(j *record.Job, k record.SlotKey) bool {
 	})
 }
 
-// wasPlaced reports whether a node has accepted a task of j, in this run or an earlier one.
-func (w *World) wasPlaced(j *record.Job) bool {
+// WasPlaced reports whether a node has accepted a task of j, in this run or an earlier one.
+func (w *World) WasPlaced(j *record.Job) bool {
 	for k, a := range w.Index.Slots[j.Spec.Name] {
 		if k.Incarnation == j.Incarnation() && a.Accepted() {
 			return true

@@ -5,6 +5,9 @@
 // status that users see (package status) put their questions to it, so all of them get the same answers. Nothing here does
 // I/O, reads a clock or changes the table. A method whose name begins with Why returns a reason, or nil if there is none.
 //
+// A World says where data are, since that decides where a slot may run. The rules for starting on them, and for replicating, moving and
+// recovering them, are in package volumes/policy. The queue and preemption are in package capacity.
+//
 // # Slots
 //
 // A slot is the place of one task in a job. Each award of a slot to a node begins an attempt, whose epoch is higher than
@@ -40,7 +43,7 @@
 //   - A sidecar, which is a task that joins the network of another one, runs on the node of that network owner.
 //   - A task that reads replicas of a volume runs on a node that has them, see [World.LacksReplicas].
 //   - Constraints and MaxPerNode exclude nodes, see [World.WhyMisplaced]. They do not hold against data.
-//   - Anonymous volumes keep a slot on their node until that has sent them to another one, see [World.FollowingAnonymous].
+//   - Anonymous volumes keep a slot on their node until that has sent them to another one, see policy.AnonymousRules.Following.
 //
 // # Coordinators
 //

@@ -45,7 +45,7 @@ type Vacancy struct {
 	RoomAt       time.Time // from this time on, a node that seems to have room ends the pause; zero if more than room was lacking
 	HeardAt      time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
 
-	// The slot's seat in the [Queue].
+	// The slot's seat in the queue of package capacity.
 	ReadyOn       api.NodeID // the node that had capacity for the slot at the last tick, or ""
 	ReservedSince time.Time  // when the slot first had a seat that was not free; zero if it never had
 	UnusedSince   time.Time  // since when its seat has been free; zero if it is not

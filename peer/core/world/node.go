@@ -277,3 +277,8 @@ func (w *World) SeesAllDataOf(j *record.Job) bool {
 	}
 	return true
 }
+
+// IsDrainOver reports whether n drains, and no longer waits for its tasks and data to move.
+func (w *World) IsDrainOver(n *Node) bool {
+	return n.Record != nil && !n.Record.DrainBy.IsZero() && !w.Now.Before(n.Record.DrainBy) && n.State != StateLeaving
+}

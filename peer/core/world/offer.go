@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -38,19 +37,4 @@ func (o *Offer) Change(next *Offer) OfferChange {
 		return MoreRoom
 	}
 	return NoBetter
-}
-
-// AnyHasRoom reports whether gossip shows some node that could take slot k of j and has room for it, or may make room.
-func (w *World) AnyHasRoom(j *record.Job, k record.SlotKey) bool {
-	var victims map[api.NodeID][]bidding.Victim
-	if w.MayPreempt(j, k) {
-		victims = w.Victims(&j.Spec)
-	}
-	for _, n := range w.Nodes {
-		room := n.Free.Add(bidding.RoomOf(victims[n.ID]...))
-		if j.Spec.Resources.Fits(room) && w.suits(n, j, k) {
-			return true
-		}
-	}
-	return false
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -31,7 +30,7 @@ func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
 				out.Nodes = append(out.Nodes, w.NodeOfVolume(v))
 			}
 		}
-		if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) && len(w.replicaEngines(name)) > 0 {
+		if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) && len(w.ReplicaEngines(name)) > 0 {
 			out.Primary = cmp.Or(out.Primary, w.NodeOfVolume(primary))
 			away = away || !w.IsReachable(primary)
 		}
@@ -47,26 +46,8 @@ func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
 	return out
 }
 
-// ReplicationError returns what is wrong with the replication of the named volume, or "". The node of the primary notes
-// that in the records of the slots that mount the volume. It cannot correct the note of an attempt that has ended.
-func (w *World) ReplicationError(name string) string {
-	x, primary := w.Index, w.PrimaryOf(name)
-	if w.WantedReplicas(name) == 0 {
-		return ""
-	}
-	for _, job := range x.JobsMounting(name) {
-		for k, a := range x.Slots[job] {
-			if a.ReplicationError != "" && !a.State.Final() && primary != nil && slices.Contains(w.NodesWith(primary), a.Owner()) &&
-				slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
-				return a.ReplicationError
-			}
-		}
-	}
-	return ""
-}
-
-// replicaNodes lists the nodes that have a replica of the named volume.
-func (w *World) replicaNodes(name string) (out []*Node) {
+// ReplicaNodes lists the nodes that have a replica of the named volume.
+func (w *World) ReplicaNodes(name string) (out []*Node) {
 	for _, v := range w.Volumes(name) {
 		if !v.Replica {
 			continue
@@ -86,7 +67,7 @@ func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *r
 		return nil
 	}
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
-		if why := w.lacksReplica(name, id); why != nil {
+		if why := w.WhyLacksReplica(name, id); why != nil {
 			return why
 		}
 	}
@@ -102,7 +83,7 @@ func (w *World) whyBlocksReplica(j *record.Job, k record.SlotKey, id api.NodeID)
 		}
 
 		name := v.For(k.Slot).Source
-		hasReplica := slices.ContainsFunc(w.replicaNodes(name), func(n *Node) bool { return n.ID == id })
+		hasReplica := slices.ContainsFunc(w.ReplicaNodes(name), func(n *Node) bool { return n.ID == id })
 		if hasReplica && !slices.Contains(j.Spec.BindingVolumes(k.Slot), name) {
 			return reason.New(reason.WritesToReplica, name)
 		}
@@ -110,9 +91,9 @@ func (w *World) whyBlocksReplica(j *record.Job, k record.SlotKey, id api.NodeID)
 	return nil
 }
 
-// lacksReplica says that the node id has no replica of the named volume, or returns nil.
-func (w *World) lacksReplica(name string, id api.NodeID) *reason.Reason {
-	if w.Bug.ReadsAnywhere() || slices.ContainsFunc(w.replicaNodes(name), func(n *Node) bool { return n.ID == id }) {
+// WhyLacksReplica says that the node id has no replica of the named volume, or returns nil.
+func (w *World) WhyLacksReplica(name string, id api.NodeID) *reason.Reason {
+	if w.Bug.ReadsAnywhere() || slices.ContainsFunc(w.ReplicaNodes(name), func(n *Node) bool { return n.ID == id }) {
 		return nil
 	}
 	return reason.New(reason.NoReplicaHere, name)
@@ -128,50 +109,6 @@ func (w *World) lacksReplicasForAll(j *record.Job, slots []int, id api.NodeID) (
 		}
 	}
 	return why
-}
-
-// CheckReplicas returns nil if this node has the replicas that slot k reads, and an [action.ElsewhereError] otherwise.
-func (w *World) CheckReplicas(k record.SlotKey) error {
-	if why := w.LacksReplicas(w.Index.Jobs[k.Job], k, w.Self); why != nil {
-		return action.ElsewhereError{Why: why}
-	}
-	return nil
-}
-
-// WhyNoReplica says that slot k of j reads a replica of a volume, why no live node has one, and what helps. It returns nil
-// if the slot does not have to wait for a replica.
-func (w *World) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reason {
-	if w.Volumes == nil || w.Index == nil {
-		return nil
-	}
-	for _, name := range j.Spec.CopiesRead(k.Slot) {
-		on, by := w.replicaNodes(name), w.Index.JobsMounting(name)
-		replicating := slices.IndexFunc(by, func(job string) bool { return w.Index.Jobs[job].Spec.Copies > 0 })
-		up := slices.ContainsFunc(on, (*Node).Up)
-		switch {
-		case up:
-		case len(on) > 0:
-			return reason.New(reason.ReplicasAway, name, w.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
-		case replicating >= 0:
-			return reason.New(reason.ReplicaSoon, name, by[replicating], w.ReplicationError(name))
-		case len(by) > 0:
-			return reason.New(reason.NoReplicas, name, by[0])
-		case len(w.Volumes(name)) > 0:
-			return reason.New(reason.ReplicasUnwanted, name)
-		default:
-			return reason.New(reason.NoSuchVolume, name)
-		}
-	}
-	return nil
-}
-
-// QuorumSize returns how many of a volume's voters have to grant a lease: half of them for the primary, and more than half
-// for a failover. It is never more than left, the number of voters that are still members.
-func QuorumSize(voters, left int, failover bool) int {
-	if failover {
-		return min(voters/2+1, left)
-	}
-	return min((voters+1)/2, left)
 }
 
 // PromotedVolume returns the first primary among the volumes of slot k of j that was promoted from a replica, or nil. Its
@@ -233,26 +170,13 @@ func (w *World) whyLeaseLasts(old, primary *record.Volume, a *record.Assignment)
 	return nil
 }
 
-// IsUsed reports whether the tasks that mount a volume use its record v, as opposed to a replica or old data.
-func (w *World) IsUsed(v *record.Volume) bool {
-	return v == w.PrimaryOf(v.Key.Name) || v.Shared || !v.IsReplica() && w.Index.OnEachNode(v.Key.Name)
-}
-
-// HasLateWrites reports whether v is a former primary that may have writes which the present one lacks. For a replica, snapshot is the
-// time that its node reports, or nil if that node does not answer.
-func (w *World) HasLateWrites(v *record.Volume, snapshot *time.Time) bool {
-	switch v.Role() {
-	case record.RoleDiverged:
-		return snapshot == nil || v.MayHaveLateWrites(snapshot)
-	case record.RoleLeft: // it could not become a replica, so no update has set its writes aside
-		primary := w.PrimaryOf(v.Key.Name)
-		return primary != nil && primary.Failover != nil && primary.Failover.Engine == v.Key.Engine
+// ReplicaEngines lists the engines with a replica of the named volume, sorted.
+func (w *World) ReplicaEngines(name string) (engines []string) {
+	for _, v := range w.Index.Volumes[name] {
+		if v.IsReplica() {
+			engines = append(engines, v.Key.Engine)
+		}
 	}
-	return v.MayHaveLateWrites(snapshot)
-}
-
-// AsideName returns the name of the volume in which a node keeps the diverged data that it had in a volume at that time.
-func AsideName(volume, node string, at time.Time) string {
-	const most = 50 // bytes of each of the two names, so that there is room for both
-	return volume[:min(len(volume), most)] + "." + node[:min(len(node), most)] + "-" + at.UTC().Format("20060102-150405")
+	slices.Sort(engines)
+	return engines
 }

@@ -2,9 +2,7 @@ package world
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -165,27 +163,8 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 // CanMigrate reports whether the node is up and can send and receive volumes. Nodes of version 0.2.0 cannot.
 func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRead(api.FormatThree) }
 
-// MigratesTo returns the node to which a user has asked slot k of j to migrate with its volumes, or "".
-func (w *World) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := w.PrimaryOf(name); primary != nil && primary.MigrateTo != "" {
-			return primary.MigrateTo
-		}
-	}
-	return ""
-}
-
-// whyDirectoryLeft says that the data of a directory on that node have migrated to another one as a volume, so that the
-// directory is empty or out of date. It returns nil otherwise.
-func (w *World) whyDirectoryLeft(path string, node api.NodeID) *reason.Reason {
-	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		own := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Node(node).Engine()})
-		if !own.Exists() || !own.Replica && !own.WasLeft() {
-			continue
-		}
-		if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
-			return reason.New(reason.DirectoryLeft, dir, name)
-		}
-	}
-	return nil
+// IsActiveOn reports whether slot k has an attempt that has not ended on a node with that engine.
+func (w *World) IsActiveOn(k record.SlotKey, engine string) bool {
+	a := w.Slots(k)
+	return a != nil && !a.State.Final() && w.Node(a.Owner()).Engine() == engine
 }

@@ -81,3 +81,9 @@ func (w *World) nodeOfGlobalSlot(i int) *Node {
 	w.globalSlots()
 	return w.Nodes[w.globalNodes[i]]
 }
+
+// IsToRun reports whether slot k of j runs or is about to, as opposed to being stopped or over.
+func (w *World) IsToRun(j *record.Job, k record.SlotKey) bool {
+	condition := w.Condition(j, k)
+	return w.Wants(j, k.Slot) && condition != Done && condition != Spent
+}

@@ -1,17 +1,18 @@
-package world_test
+package policy_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
 func TestSlowReplicaIsReadForAnHour(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, "3", nil)
 	c.Pass(time.Minute)
 	for age, want := range map[time.Duration]bool{time.Minute: false, time.Hour: false, 2 * time.Hour: true} {
-		if got := c.World(c.Now).WhyTooOld("data", c.Now.Add(-age)); (got != nil) != want {
+		if got := policy.Replicas(c.World(c.Now)).WhyTooOld("data", c.Now.Add(-age)); (got != nil) != want {
 			t.Errorf("at the age of %s: got %q, want a refusal: %t", age, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package world
+package policy
 
 import (
 	"slices"
@@ -12,25 +12,25 @@ import (
 // a restore that has failed leaves files too. See [record.Filling].
 
 // whyHalfFilled says that slot k of j waits for a job that fills the volume v and has not succeeded, or returns nil.
-func (w *World) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *reason.Reason {
+func (g gate) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *reason.Reason {
 	if len(v.FillFor) == 0 {
 		return nil
 	}
 	cameLater := !slices.Contains(v.FillFor, k.Job)
 	switch {
-	case cameLater && w.wasPlaced(j): // it has begun to use the volume before
+	case cameLater && g.facts.WasPlaced(j): // it has begun to use the volume before
 		return nil
 	case Fills(j, v): // it may be the next try of a job that has failed
-		return w.whyBeingFilled(j, v)
+		return g.whyBeingFilled(j, v)
 	case cameLater && j.Lifecycle().HasOneRun(): // it only looks into the volume
 		return nil
 	}
 	abandoned := v.Filler != ""
-	for _, name := range w.Index.JobsMounting(v.Key.Name) {
-		filler := w.Index.Jobs[name]
+	for _, name := range g.index.JobsMounting(v.Key.Name) {
+		filler := g.index.Jobs[name]
 		switch {
 		case !Fills(filler, v):
-		case !w.hasSucceeded(filler):
+		case !g.hasSucceeded(filler):
 			return reason.New(reason.StillFilled, name, v.Key.Name)
 		case name == v.Filler:
 			abandoned = false
@@ -43,9 +43,9 @@ func (w *World) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume)
 }
 
 // whyBeingFilled says that a job other than j has a task that fills the volume v now, or returns nil.
-func (w *World) whyBeingFilled(j *record.Job, v *record.Volume) *reason.Reason {
-	for _, k := range w.Index.SlotsMounting(v.Key.Name) {
-		if a := w.Slots(k); k.Job != j.Spec.Name && a != nil && a.State.Live() && Fills(w.Index.Jobs[k.Job], v) {
+func (g gate) whyBeingFilled(j *record.Job, v *record.Volume) *reason.Reason {
+	for _, k := range g.index.SlotsMounting(v.Key.Name) {
+		if a := g.slotRecord(k); k.Job != j.Spec.Name && a != nil && a.State.Live() && Fills(g.index.Jobs[k.Job], v) {
 			return reason.New(reason.BeingFilled, k.Job, v.Key.Name)
 		}
 	}
@@ -59,9 +59,9 @@ func Fills(j *record.Job, v *record.Volume) bool {
 }
 
 // hasSucceeded reports whether all tasks of the batch job j are complete.
-func (w *World) hasSucceeded(j *record.Job) bool {
+func (g gate) hasSucceeded(j *record.Job) bool {
 	for i := range j.Spec.Replicas {
-		if a := w.Slots(j.Slot(i)); a == nil || a.State != api.Complete {
+		if a := g.slotRecord(j.Slot(i)); a == nil || a.State != api.Complete {
 			return false
 		}
 	}

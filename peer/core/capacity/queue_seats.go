@@ -1,4 +1,4 @@
-package world
+package capacity
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // ReserveFor is how long a node reserves its capacity for a waiter while batch tasks end. One of them may run for days, so the node then
@@ -26,7 +27,7 @@ type Seat struct {
 
 // seating gives seats to waiters, one after the other.
 type seating struct {
-	w       *World
+	rules   QueueRules
 	free    map[api.NodeID]api.Resources // what the seats so far leave; negative where one counts on tasks to end
 	most    api.Resources                // no node has more free
 	seated  map[jobOnNode]int
@@ -46,15 +47,15 @@ type comingRoom struct {
 }
 
 // seatAll sets the seats of the waiters, which are sorted. It reports whether it has stopped at maxWaiters seats.
-func (w *World) seatAll(waiters []*Waiter) (overflows bool) {
+func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 	if len(waiters) == 0 {
 		return false
 	}
 
-	s := &seating{w: w, free: map[api.NodeID]api.Resources{}, seated: map[jobOnNode]int{}, coming: map[int]*comingRoom{}}
-	for id, n := range w.Nodes {
+	s := &seating{rules: r, free: map[api.NodeID]api.Resources{}, seated: map[jobOnNode]int{}, coming: map[int]*comingRoom{}}
+	for id, n := range r.nodes {
 		if n.Alive {
-			s.free[id] = n.Capacity.Sub(w.Index.Reserved[id].Resources)
+			s.free[id] = n.Capacity.Sub(r.index.Reserved[id].Resources)
 		}
 	}
 	s.takeAwarded()
@@ -75,15 +76,15 @@ func (w *World) seatAll(waiters []*Waiter) (overflows bool) {
 // takeAwarded takes the capacity of the tasks that run at most once and whose awards are being recorded. They wait no more, and the table
 // does not count them for their nodes yet.
 func (s *seating) takeAwarded() {
-	w := s.w
-	for name, slots := range w.Index.Slots {
+	r := s.rules
+	for name, slots := range r.index.Slots {
 		for k, a := range slots {
-			if a.State != record.Awarded || w.Now.Sub(w.Changed(k)) >= UnusedLimit {
+			if a.State != record.Awarded || r.now.Sub(r.changed(k)) >= UnusedLimit {
 				continue
 			}
 
 			free, isAlive := s.free[a.Owner()]
-			if j := w.Index.Jobs[name]; isAlive && j != nil && j.Incarnation() == k.Incarnation {
+			if j := r.index.Jobs[name]; isAlive && j != nil && j.Incarnation() == k.Incarnation {
 				s.free[a.Owner()] = free.Sub(j.Spec.Resources)
 			}
 		}
@@ -114,7 +115,7 @@ func (s *seating) seat(t *Waiter) bool {
 	if !ready {
 		node = s.reserve(t)
 	}
-	if node == "" || !fits && s.w.pausesReserving(t.Key) {
+	if node == "" || !fits && s.rules.pausesReserving(t.Key) {
 		return false
 	}
 
@@ -132,7 +133,7 @@ func (s *seating) seat(t *Waiter) bool {
 // only the first may, so that smaller tasks can use the remaining nodes.
 func (s *seating) reserve(t *Waiter) api.NodeID {
 	isRepair := t.Class <= ClassDown
-	if !isRepair && (s.hasHead || s.w.Bug.ReservesNoNode()) || len(s.comingFor(t).ending) == 0 {
+	if !isRepair && (s.hasHead || s.rules.bug.ReservesNoNode()) || len(s.comingFor(t).ending) == 0 {
 		return ""
 	}
 
@@ -142,9 +143,9 @@ func (s *seating) reserve(t *Waiter) api.NodeID {
 }
 
 // pausesReserving reports whether slot k has had capacity reserved for so long that other tasks get their turn.
-func (w *World) pausesReserving(k record.SlotKey) bool {
-	v := w.VacancyOf(k)
-	return v != nil && !v.ReservedSince.IsZero() && w.Now.Sub(v.ReservedSince).Abs()%(2*ReserveFor) >= ReserveFor
+func (r QueueRules) pausesReserving(k record.SlotKey) bool {
+	v := r.facts.VacancyOf(k)
+	return v != nil && !v.ReservedSince.IsZero() && r.now.Sub(v.ReservedSince).Abs()%(2*ReserveFor) >= ReserveFor
 }
 
 // bestNode returns a node on which t fits once it has the coming capacity too, or "". It is the one that has most of what t needs free. So
@@ -158,9 +159,9 @@ func (s *seating) bestNode(t *Waiter, coming map[api.NodeID]api.Resources) (best
 			continue
 		}
 
-		covered, tie := bidding.Covered(need, free), Rendezvous(t.Key.Job, id)
+		covered, tie := bidding.Covered(need, free), world.Rendezvous(t.Key.Job, id)
 		isBetter := best == "" || cmp.Or(cmp.Compare(covered, bestCovered), cmp.Compare(tie, bestTie)) > 0
-		if isBetter && s.suits(s.w.Nodes[id], t) {
+		if isBetter && s.suits(s.rules.nodes[id], t) {
 			best, bestCovered, bestTie = id, covered, tie
 		}
 	}
@@ -168,9 +169,9 @@ func (s *seating) bestNode(t *Waiter, coming map[api.NodeID]api.Resources) (best
 }
 
 // suits reports whether the table shows nothing but capacity that would keep n from taking t.
-func (s *seating) suits(n *Node, t *Waiter) bool {
-	w, j := s.w, t.Job
-	if !w.suits(n, j, t.Key) || api.Lacks(j.Spec.Access().Needs(), n.Allow) != "" || w.whyPortTaken(n, j) != nil {
+func (s *seating) suits(n *world.Node, t *Waiter) bool {
+	r, j := s.rules, t.Job
+	if !r.facts.Suits(n, j, t.Key) || api.Lacks(j.Spec.Access().Needs(), n.Allow) != "" || r.facts.WhyPortTaken(n, j) != nil {
 		return false
 	}
 	most := j.Spec.MaxPerNode
@@ -183,7 +184,7 @@ func (s *seating) suits(n *Node, t *Waiter) bool {
 // tasksOf counts the tasks of j that a node has, or has seats for.
 func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
 	count := s.seated[jobOnNode{j.Spec.Name, id}]
-	for _, a := range s.w.Index.Slots[j.Spec.Name] {
+	for _, a := range s.rules.index.Slots[j.Spec.Name] {
 		if a.Owner() == id && a.State.Live() {
 			count++
 		}
@@ -195,26 +196,26 @@ func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
 func (s *seating) comingFor(t *Waiter) *comingRoom {
 	priority := t.Job.Spec.Priority
 	if s.coming[priority] == nil {
-		s.coming[priority] = s.w.comingRoom(priority)
+		s.coming[priority] = s.rules.comingRoom(priority)
 	}
 	return s.coming[priority]
 }
 
 // comingRoom returns the capacity that a task of that priority can count on.
-func (w *World) comingRoom(priority int) *comingRoom {
+func (r QueueRules) comingRoom(priority int) *comingRoom {
 	room := &comingRoom{preemptible: map[api.NodeID]api.Resources{}, ending: map[api.NodeID]api.Resources{}}
 	spec := &api.Job{Priority: priority}
-	preempts := w.outranksAny(spec)
+	preempts := r.preemption.outranksAny(spec)
 
-	for name, slots := range w.Index.Slots {
-		j := w.Index.Jobs[name]
+	for name, slots := range r.index.Slots {
+		j := r.index.Jobs[name]
 		for k, a := range slots {
 			isReserved := j != nil && k.Incarnation == j.Incarnation() && (a.State.Live() || a.State == api.Stopping)
 			if !isReserved {
 				continue
 			}
 
-			givesWay := w.givesWay(j, a, spec)
+			givesWay := r.preemption.givesWay(j, a, spec)
 			if givesWay && preempts {
 				room.preemptible[a.Owner()] = room.preemptible[a.Owner()].Add(j.SpecFor(a).Resources)
 			}
@@ -227,21 +228,21 @@ func (w *World) comingRoom(priority int) *comingRoom {
 }
 
 // HasEndingTasks reports whether a node has tasks whose capacity a task of j can count on.
-func (w *World) HasEndingTasks(node api.NodeID, j *record.Job) bool {
-	_, has := w.comingRoom(j.Spec.Priority).ending[node]
+func (r QueueRules) HasEndingTasks(node api.NodeID, j *record.Job) bool {
+	_, has := r.comingRoom(j.Spec.Priority).ending[node]
 	return has
 }
 
 // LacksOnlyCapacity reports whether some node could take slot k of j if it had no other tasks.
-func (w *World) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
-	return w.FitsBeside(j, k, nil)
+func (r QueueRules) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
+	return r.FitsBeside(j, k, nil)
 }
 
 // FitsBeside reports whether some node could take slot k of j if it had only the given reservations.
-func (w *World) FitsBeside(j *record.Job, k record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
-	for id, n := range w.Nodes {
+func (r QueueRules) FitsBeside(j *record.Job, k record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
+	for id, n := range r.nodes {
 		fits := j.Spec.Resources.Fits(n.Capacity.Sub(reserved[id]))
-		if fits && w.suits(n, j, k) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == "" {
+		if fits && r.facts.Suits(n, j, k) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == "" {
 			return true
 		}
 	}

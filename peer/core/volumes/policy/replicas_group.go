@@ -1,4 +1,4 @@
-package world
+package policy
 
 import (
 	"slices"
@@ -10,20 +10,20 @@ import (
 // CopyGroupOf returns the volumes that are replicated and fail over together with the named one, and their slots. It is
 // the part of their volume group of which one engine can take a snapshot, so nothing else that a job mounts stops it. It
 // has no slots if no job mounts the volume.
-func (w *World) CopyGroupOf(name string) record.VolumeGroup {
-	slots := w.Index.SlotsMounting(name)
+func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
+	slots := r.index.SlotsMounting(name)
 	if len(slots) == 0 {
-		return record.VolumeGroup{Volumes: w.idleGroupOf(name)}
+		return record.VolumeGroup{Volumes: r.idleGroupOf(name)}
 	}
-	g := w.GroupOf(slots[0])
+	g := r.facts.GroupOf(slots[0])
 	if !slices.Contains(g.Volumes, name) {
 		return record.VolumeGroup{Slots: slots, Volumes: []string{name}}
 	}
-	own := w.sourceOf(name)
-	g.Volumes = slices.DeleteFunc(g.Volumes, func(other string) bool { return w.sourceOf(other) != own })
+	own := r.sourceOf(name)
+	g.Volumes = slices.DeleteFunc(g.Volumes, func(other string) bool { return r.sourceOf(other) != own })
 	names := slices.Concat(g.Volumes, g.Unmade)
 	g.Slots = slices.DeleteFunc(g.Slots, func(k record.SlotKey) bool {
-		mounts := w.Index.Jobs[k.Job].Spec.BindingVolumes(k.Slot)
+		mounts := r.index.Jobs[k.Job].Spec.BindingVolumes(k.Slot)
 		return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(v string) bool { return slices.Contains(names, v) })
 	})
 	return g
@@ -37,27 +37,27 @@ type source struct {
 	split    bool // all its slots also mount volumes of other engines
 }
 
-func (w *World) sourceOf(name string) source {
-	s := source{copyable: w.CanCopy(name)}
-	if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) {
+func (r ReplicaRules) sourceOf(name string) source {
+	s := source{copyable: r.CanCopy(name)}
+	if primary := r.facts.PrimaryOf(name); primary != nil && !r.facts.LacksPrimary(name) {
 		s.engine = primary.Key.Engine
 	}
-	if slots := w.Index.SlotsMounting(name); len(slots) > 0 {
-		s.mounted, s.split = true, w.Index.IsSplit(slots[0])
+	if slots := r.index.SlotsMounting(name); len(slots) > 0 {
+		s.mounted, s.split = true, r.index.IsSplit(slots[0])
 	}
 	return s
 }
 
 // idleGroupOf lists the named volume, which no job mounts, and those that were last used with it, sorted. Their replicas
 // go on showing one moment, so that a job can start on them.
-func (w *World) idleGroupOf(name string) []string {
-	names, group := []string{name}, w.keptDemand(name).Group
+func (r ReplicaRules) idleGroupOf(name string) []string {
+	names, group := []string{name}, r.keptDemand(name).Group
 	if group == "" {
 		return names
 	}
-	for other := range w.Index.Volumes {
-		together := other != name && w.keptDemand(other).Group == group && w.sourceOf(other) == w.sourceOf(name)
-		if together && slices.Equal(w.replicaEngines(other), w.replicaEngines(name)) {
+	for other := range r.index.Volumes {
+		together := other != name && r.keptDemand(other).Group == group && r.sourceOf(other) == r.sourceOf(name)
+		if together && slices.Equal(r.facts.ReplicaEngines(other), r.facts.ReplicaEngines(name)) {
 			names = append(names, other)
 		}
 	}
@@ -66,29 +66,29 @@ func (w *World) idleGroupOf(name string) []string {
 }
 
 // CanCopy reports whether the driver and the options of the named volume let orch read its files.
-func (w *World) CanCopy(name string) bool {
-	primary := w.PrimaryOf(name)
+func (r ReplicaRules) CanCopy(name string) bool {
+	primary := r.facts.PrimaryOf(name)
 	return primary == nil || api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}.CanCopy()
 }
 
 // FailoverSlots lists the slots of g that could go on with its replicas. Only they count when a node is chosen.
-func (w *World) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
+func (r ReplicaRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
 	return slices.DeleteFunc(slices.Clone(g.Slots), func(k record.SlotKey) bool {
-		return !startsOnReplicas(w.Index.Jobs[k.Job])
+		return !startsOnReplicas(r.index.Jobs[k.Job])
 	})
 }
 
-// WriterSlots lists those of [World.FailoverSlots] that write to a volume of g which is to have replicas, or all of them if none does.
+// WriterSlots lists those of [ReplicaRules.FailoverSlots] that write to a volume of g which is to have replicas, or all of them if none does.
 // A replica's node has to be able to run only these, so the constraints of a reader cannot leave a volume without replicas.
-func (w *World) WriterSlots(g record.VolumeGroup) []record.SlotKey {
-	all := w.FailoverSlots(g)
+func (r ReplicaRules) WriterSlots(g record.VolumeGroup) []record.SlotKey {
+	all := r.FailoverSlots(g)
 	if len(all) < 2 {
 		return all
 	}
 
-	replicated := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return w.WantedReplicas(name) == 0 })
+	replicated := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return r.Wanted(name) == 0 })
 	writers := slices.DeleteFunc(slices.Clone(all), func(k record.SlotKey) bool {
-		return !slices.ContainsFunc(replicated, w.Index.Jobs[k.Job].Spec.WritesVolume)
+		return !slices.ContainsFunc(replicated, r.index.Jobs[k.Job].Spec.WritesVolume)
 	})
 	if len(writers) == 0 {
 		return all

@@ -1,12 +1,16 @@
-package world
+package policy
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // DataState says what a task would find in one of its mounts on some node.
@@ -44,7 +48,7 @@ type Seen struct {
 	AnonymousLost bool // the node with the anonymous volumes counts as lost, as in a forecast
 }
 
-// A Verdict is what [World.Gate] says about one mount.
+// A Verdict is what [Gate] says about one mount.
 type Verdict struct {
 	Source string // the name of the volume, or the path of the directory
 	State  DataState
@@ -76,14 +80,19 @@ func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
 // The table need not have j.
 //
 // Scratch gets no verdict. Anonymous volumes get one while they follow their task, or a restored cluster waits for them.
-func (w *World) Gate(j *record.Job, k record.SlotKey, node api.NodeID, seen Seen) (all Verdicts) {
+func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen Seen) (all Verdicts) {
 	if j == nil || w.Bug.SkipsGate() {
 		return nil
 	}
-	g := gate{World: w, job: j, slot: k, node: node, seen: seen}
-	if w.DataHolders(j, k) == nil && !w.Bug.StartsOnOldData() { // else the node was chosen for the slot, or is not its node anyway
-		g.old = w.OldDataOf(j, k)
+
+	g := gate{
+		facts: w, index: w.Index, slotRecord: w.Slots, volumeRecords: w.Volumes, recovery: Recovery(w),
+		job: j, slot: k, node: node, seen: seen,
 	}
+	if w.DataHolders(j, k) == nil && !w.Bug.StartsOnOldData() { // else the node was chosen for the slot, or is not its node anyway
+		g.old = g.recovery.OldDataOf(j, k)
+	}
+
 	judge := func(sources []string, by func(string) (DataState, *reason.Reason)) {
 		for _, source := range sources {
 			state, why := by(source)
@@ -93,20 +102,42 @@ func (w *World) Gate(j *record.Job, k record.SlotKey, node api.NodeID, seen Seen
 	judge(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
 	judge(g.volumes(), g.volumeVerdict)
 	judge(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
-	if set := w.FollowingAnonymous(j, k); set != nil && set.Node != node && !seen.AnonymousLost {
-		all = append(all, Verdict{set.Volumes[0].Name, DataElsewhere, w.describeAnonymous(set)})
+
+	// On another node the task would start without anonymous volumes that can still be sent there.
+	if set := Anonymous(w).Following(j, k); set != nil && set.Node != node && !seen.AnonymousLost {
+		all = append(all, Verdict{set.Volumes[0].Name, DataElsewhere, w.DescribeAnonymous(set)})
 	}
 	return all
 }
 
-// A gate has the arguments of one call of [World.Gate].
+// A gate has the arguments of one call of [Gate].
 type gate struct {
-	*World
+	facts         gateFacts
+	index         *index.Index
+	slotRecord    func(record.SlotKey) *record.Assignment
+	volumeRecords func(string) []*record.Volume
+	recovery      RecoveryRules
+
 	job  *record.Job
 	slot record.SlotKey
 	node api.NodeID
 	seen Seen
 	old  []OldData // on which the task must not start
+}
+
+// gateFacts is what a gate asks of a [world.World].
+type gateFacts interface {
+	DescribeVolume(v *record.Volume) *reason.Reason
+	FencingPin(j *record.Job, k record.SlotKey) *record.Pin
+	LacksPrimary(name string) bool
+	NameOf(id api.NodeID) string
+	Node(id api.NodeID) *world.Node
+	NodesWith(v *record.Volume) (out []api.NodeID)
+	Pin(j *record.Job, k record.SlotKey) *record.Pin
+	PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume
+	WasPlaced(j *record.Job) bool
+	WhyLacksReplica(name string, id api.NodeID) *reason.Reason
+	WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason
 }
 
 // volumes lists the named volumes that bind the slot, and those on network storage that must have only one writer.
@@ -125,7 +156,7 @@ func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 	if slices.Contains(g.seen.Incomplete, name) {
 		return DataIncomplete, reason.New(reason.ReplicaNotWhole, name)
 	}
-	if why := g.lacksReplica(name, g.node); why != nil {
+	if why := g.facts.WhyLacksReplica(name, g.node); why != nil {
 		return DataNoReplica, why
 	}
 	return DataNewest, nil
@@ -133,31 +164,31 @@ func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 
 // volumeVerdict judges the named volume.
 func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
-	fence := g.FencingPin(g.job, g.slot)
+	fence := g.facts.FencingPin(g.job, g.slot)
 	switch {
 	case g.seen.Writers[name] != "":
-		return DataForeign, reason.New(reason.FoundInUse, g.seen.Writers[name], name, g.NameOf(g.node))
+		return DataForeign, reason.New(reason.FoundInUse, g.seen.Writers[name], name, g.facts.NameOf(g.node))
 	case slices.Contains(g.seen.Unknown, name):
-		return DataUnknown, reason.New(reason.VolumeUnknown, name, name, g.NameOf(g.node))
+		return DataUnknown, reason.New(reason.VolumeUnknown, name, name, g.facts.NameOf(g.node))
 	case slices.Contains(g.seen.Lost, name):
-		return DataLost, g.whyLostOn(g.job, g.slot, name, g.node)
+		return DataLost, g.recovery.whyLostOn(g.job, g.slot, name, g.node)
 	case fence != nil && fence.Node != g.node:
-		return DataInUse, reason.New(reason.MayWrite, g.NameOf(fence.Node))
+		return DataInUse, reason.New(reason.MayWrite, g.facts.NameOf(fence.Node))
 	case !slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name):
 		return DataNewest, nil
-	case g.LacksPrimary(name):
+	case g.facts.LacksPrimary(name):
 		return DataElsewhere, reason.New(reason.OnlyReplicas, name)
 	}
-	if why := g.WhyOldPrimaryWrites(name, g.slot); why != nil {
+	if why := g.facts.WhyOldPrimaryWrites(name, g.slot); why != nil {
 		return DataInUse, why
 	}
-	if primary := g.PrimaryFor(g.job, g.slot, name); primary != nil {
+	if primary := g.facts.PrimaryFor(g.job, g.slot, name); primary != nil {
 		return g.primaryVerdict(primary)
 	}
 	if why := g.whyOld(func(o OldData) bool { return o.volume == name }); why != nil {
 		return DataOld, why
 	}
-	if slices.ContainsFunc(g.Volumes(name), func(v *record.Volume) bool { return v.Shared }) {
+	if slices.ContainsFunc(g.volumeRecords(name), func(v *record.Volume) bool { return v.Shared }) {
 		return DataNewest, nil
 	}
 	return DataNew, nil
@@ -169,13 +200,13 @@ func (g gate) primaryVerdict(v *record.Volume) (DataState, *reason.Reason) {
 	halfFilled := g.whyHalfFilled(g.job, g.slot, v)
 	switch {
 	case v.Awaited():
-		return DataAwaited, g.WhyAwaits(g.job, g.slot)
-	case !slices.Contains(g.NodesWith(v), g.node):
-		return DataElsewhere, g.DescribeVolume(v)
+		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
+	case !slices.Contains(g.facts.NodesWith(v), g.node):
+		return DataElsewhere, g.facts.DescribeVolume(v)
 	case halfFilled != nil:
 		return DataUnfilled, halfFilled
 	case slices.Contains(g.seen.Empty, name):
-		return DataUnfilled, reason.New(reason.StillEmpty, name, g.slot.Job, g.slot, g.NameOf(g.node))
+		return DataUnfilled, reason.New(reason.StillEmpty, name, g.slot.Job, g.slot, g.facts.NameOf(g.node))
 	case v.MayBeEmpty:
 		return DataAccepted, nil
 	}
@@ -188,12 +219,12 @@ func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
 	if why := cmp.Or(g.whyDirectoryLeft(path, g.node), old); why != nil {
 		return DataOld, why
 	}
-	pin := g.Pin(g.job, g.slot)
+	pin := g.facts.Pin(g.job, g.slot)
 	switch {
 	case !slices.Contains(pin.Holds(&g.job.Spec), path):
 		return DataNew, nil
 	case pin.Awaited():
-		return DataAwaited, g.WhyAwaits(g.job, g.slot)
+		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
 	case pin.Node != g.node:
 		return DataElsewhere, pin.Describe(&g.job.Spec)
 	}
@@ -210,12 +241,27 @@ func (g gate) whyOld(isMounted func(OldData) bool) *reason.Reason {
 	return nil
 }
 
-// GateAtHome is [World.Gate] for the node that has all data of slot k of j, as far as the table tells. It returns nil if there is
+// GateAtHome is [Gate] for the node that has all data of slot k of j, as far as the table tells. It returns nil if there is
 // no such node.
-func (w *World) GateAtHome(j *record.Job, k record.SlotKey) Verdicts {
+func GateAtHome(w *world.World, j *record.Job, k record.SlotKey) Verdicts {
 	h := w.DataHolders(j, k)
 	if h == nil || len(h.Nodes) == 0 {
 		return nil
 	}
-	return w.Gate(j, k, h.Nodes[0], Seen{})
+	return Gate(w, j, k, h.Nodes[0], Seen{})
+}
+
+// whyDirectoryLeft says that the data of a directory on that node have migrated to another one as a volume, so that the
+// directory is empty or out of date. It returns nil otherwise.
+func (g gate) whyDirectoryLeft(path string, node api.NodeID) *reason.Reason {
+	for _, name := range slices.Sorted(maps.Keys(g.index.Volumes)) {
+		own := g.index.Volume(record.VolumeKey{Name: name, Engine: g.facts.Node(node).Engine()})
+		if !own.Exists() || !own.Replica && !own.WasLeft() {
+			continue
+		}
+		if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
+			return reason.New(reason.DirectoryLeft, dir, name)
+		}
+	}
+	return nil
 }

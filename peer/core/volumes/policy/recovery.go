@@ -1,4 +1,4 @@
-package world
+package policy
 
 import (
 	"cmp"
@@ -8,20 +8,57 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // If the primary of a volume is away and there is no failover, or if it has lost its data, a user decides with `orch move`.
 // The task then goes on with a complete replica, wherever that is, unless the user says explicitly that it is to start
 // without data. This file finds what is left of the data of a slot, and advises the user.
 
+// RecoveryRules say what is left of lost or unreachable data, and advise the user how to go on.
+type RecoveryRules struct {
+	facts         recoveryFacts
+	index         *index.Index
+	self          api.NodeID
+	now           time.Time
+	nodes         map[api.NodeID]*world.Node
+	pinRecord     func(record.PinKey) *record.Pin
+	volumeRecords func(string) []*record.Volume
+}
+
+// recoveryFacts is what [RecoveryRules] ask of a [world.World].
+type recoveryFacts interface {
+	GroupOf(first record.SlotKey) (group record.VolumeGroup)
+	IsReachable(v *record.Volume) bool
+	MeetsConstraints(n *world.Node, j *record.Job) bool
+	NameOf(id api.NodeID) string
+	Node(id api.NodeID) *world.Node
+	NodeOfVolume(v *record.Volume) api.NodeID
+	NodesWith(v *record.Volume) (out []api.NodeID)
+	Pin(j *record.Job, k record.SlotKey) *record.Pin
+	PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume
+	PrimaryOf(name string) *record.Volume
+	ReplicasOf(k record.SlotKey) *world.Replicas
+	WhyCannotRead(n *world.Node, slots ...record.SlotKey) *reason.Reason
+	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
+}
+
+// Recovery returns the RecoveryRules for the cluster that w shows.
+func Recovery(w *world.World) RecoveryRules {
+	return RecoveryRules{
+		facts: w, index: w.Index, self: w.Self, now: w.Now, nodes: w.Nodes, pinRecord: w.Pins, volumeRecords: w.Volumes,
+	}
+}
+
 // whyLostOn says that the engine of a node lacks the named volume of slot k of j, as the reason of that node's refusal.
-func (w *World) whyLostOn(j *record.Job, k record.SlotKey, name string, node api.NodeID) *reason.Reason {
-	on := w.NameOf(node)
-	advice := cmp.Or(w.AdviseReplica(k), w.AdviseOldData(j, k, node))
-	if advice == nil && w.CanRemake(name) {
-		advice = w.AdviseBackup(name, on)
+func (r RecoveryRules) whyLostOn(j *record.Job, k record.SlotKey, name string, node api.NodeID) *reason.Reason {
+	on := r.facts.NameOf(node)
+	advice := cmp.Or(r.AdviseReplica(k), r.AdviseOldData(j, k, node))
+	if advice == nil && r.CanRemake(name) {
+		advice = r.AdviseBackup(name, on)
 	}
 	if advice == nil {
 		return reason.New(reason.VolumeLost, name, k, on)
@@ -31,14 +68,14 @@ func (w *World) whyLostOn(j *record.Job, k record.SlotKey, name string, node api
 
 // WhyVolumeLost says that the named node has lost a volume of slot k, and what a user can do about it. Advice that keeps
 // data comes first.
-func (w *World) WhyVolumeLost(k record.SlotKey, node, volume string) *reason.Reason {
-	advice := cmp.Or(w.AdviseReplica(k), w.AdviseOldData(w.Index.Jobs[k.Job], k, ""))
+func (r RecoveryRules) WhyVolumeLost(k record.SlotKey, node, volume string) *reason.Reason {
+	advice := cmp.Or(r.AdviseReplica(k), r.AdviseOldData(r.index.Jobs[k.Job], k, ""))
 	if advice == nil {
 		return reason.New(reason.OfTask, node, reason.New(reason.VolumeLost, volume, k, node))
 	}
 	lost := reason.New(reason.PrimaryLost, node, volume)
-	others := slices.DeleteFunc(w.GroupOf(k).Volumes, func(name string) bool { return name == volume })
-	if len(others) > 0 && w.ReplicasOf(k) != nil {
+	others := slices.DeleteFunc(r.facts.GroupOf(k).Volumes, func(name string) bool { return name == volume })
+	if len(others) > 0 && r.facts.ReplicasOf(k) != nil {
 		lost = reason.New(reason.OneAndOther, lost, reason.New(reason.OthersInDoubt, strings.Join(others, ", ")))
 	}
 	return reason.New(reason.OneAndOther, lost, reason.New(reason.OneAndOther, advice, reason.New(reason.StartsEmpty, k, node)))
@@ -46,20 +83,20 @@ func (w *World) WhyVolumeLost(k record.SlotKey, node, volume string) *reason.Rea
 
 // AdviseReplica says how a user can start slot k with the best replica of its data that the table shows. It returns nil if
 // there are no replicas.
-func (w *World) AdviseReplica(k record.SlotKey) *reason.Reason {
-	best := w.bestReplica(k)
+func (r RecoveryRules) AdviseReplica(k record.SlotKey) *reason.Reason {
+	best := r.bestReplica(k)
 	if best == nil {
 		return nil
 	}
-	on, name := w.NameOf(w.NodeOfVolume(best)), best.Key.Name
+	on, name := r.facts.NameOf(r.facts.NodeOfVolume(best)), best.Key.Name
 	switch {
-	case !w.IsReachable(best):
+	case !r.facts.IsReachable(best):
 		return reason.New(reason.ReplicaAway, on, name)
 	case best.Damaged:
 		return reason.New(reason.ReplicaDamaged, on, name, k)
-	case w.whyRefusesWith(best, k) != nil:
-		return reason.New(reason.ReplicaUnfit, on, name, w.whyRefusesWith(best, k))
-	case best.SnapshotTime.IsZero() || w.ReplicasOf(k).Primary != "": // nobody records its age while the primary is up
+	case r.whyRefusesWith(best, k) != nil:
+		return reason.New(reason.ReplicaUnfit, on, name, r.whyRefusesWith(best, k))
+	case best.SnapshotTime.IsZero() || r.facts.ReplicasOf(k).Primary != "": // nobody records its age while the primary is up
 		return reason.New(reason.UseReplica, on, name, k)
 	}
 	return reason.New(reason.UseReplicaOfTime, on, name, best.SnapshotTime.UTC().Format(time.RFC3339), k)
@@ -67,13 +104,13 @@ func (w *World) AdviseReplica(k record.SlotKey) *reason.Reason {
 
 // bestReplica returns the replica of the data of slot k that a user should try first, or nil if there is none. An undamaged
 // replica on a live node that would run the task is best, and among equals the newest.
-func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
-	replicas := w.ReplicasOf(k)
+func (r RecoveryRules) bestReplica(k record.SlotKey) (best *record.Volume) {
+	replicas := r.facts.ReplicasOf(k)
 	if replicas == nil {
 		return nil
 	}
 	rank := func(v *record.Volume) int {
-		n := w.Node(w.NodeOfVolume(v))
+		n := r.facts.Node(r.facts.NodeOfVolume(v))
 		switch {
 		case n.Left:
 			return 0
@@ -81,13 +118,13 @@ func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
 			return 1
 		case !n.Up():
 			return 2
-		case w.whyRefusesWith(v, k) != nil:
+		case r.whyRefusesWith(v, k) != nil:
 			return 3
 		}
 		return 4
 	}
 	for _, name := range replicas.Volumes {
-		for _, v := range w.Volumes(name) {
+		for _, v := range r.volumeRecords(name) {
 			if v.Replica && (best == nil || cmp.Or(rank(v)-rank(best), v.SnapshotTime.Compare(best.SnapshotTime)) > 0) {
 				best = v
 			}
@@ -98,19 +135,19 @@ func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
 
 // AdviseEmpty says how a user can start slot k of j with empty volumes, on a node that has none of its data. It returns nil
 // if there is no such node, since nobody is advised to delete a replica.
-func (w *World) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
-	if free := w.NodeWithoutData(j, k, w.OldDataOf(j, k)); free != "" {
-		return reason.New(reason.StartsEmpty, k, w.NameOf(free))
+func (r RecoveryRules) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
+	if free := r.NodeWithoutData(j, k, r.OldDataOf(j, k)); free != "" {
+		return reason.New(reason.StartsEmpty, k, r.facts.NameOf(free))
 	}
 	return nil
 }
 
 // NodeWithoutData returns a node that could run slot k of j and has neither a replica of its data nor any of old, or "". Of
 // several it returns the first by name.
-func (w *World) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
-	replicas := w.ReplicasOf(k)
-	for id, n := range w.Nodes {
-		if !n.InService() || !n.CanRun(j) || !w.meetsConstraints(n, j) {
+func (r RecoveryRules) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
+	replicas := r.facts.ReplicasOf(k)
+	for id, n := range r.nodes {
+		if !n.InService() || !n.CanRun(j) || !r.facts.MeetsConstraints(n, j) {
 			continue
 		}
 		hasOldData := slices.ContainsFunc(old, func(o OldData) bool { return o.node == id })
@@ -118,7 +155,7 @@ func (w *World) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) 
 		if hasOldData || hasReplica {
 			continue
 		}
-		if first == "" || w.NameOf(id) < w.NameOf(first) {
+		if first == "" || r.facts.NameOf(id) < r.facts.NameOf(first) {
 			first = id
 		}
 	}
@@ -158,14 +195,14 @@ func (o OldData) String() string {
 }
 
 // OldDataOf lists the data of slot k of j that its tasks do not use, on all nodes, the newest first.
-func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
-	if w.Pins == nil || w.Volumes == nil || j == nil || j.Lifecycle().Global {
+func (r RecoveryRules) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
+	if r.pinRecord == nil || r.volumeRecords == nil || j == nil || j.Lifecycle().Global {
 		return nil
 	}
 	add := func(node api.NodeID, volume string, paths []string, until time.Time, replica bool) {
-		out = append(out, OldData{node, w.NameOf(node), volume, paths, until, replica, w.Now.Sub(until)})
+		out = append(out, OldData{node, r.facts.NameOf(node), volume, paths, until, replica, r.now.Sub(until)})
 	}
-	if pin := w.Pins(k.Pin()); pin != nil {
+	if pin := r.pinRecord(k.Pin()); pin != nil {
 		for _, left := range pin.Left {
 			paths := slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(left.Sources, path) })
 			if len(paths) > 0 {
@@ -174,8 +211,8 @@ func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 		}
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		primary := w.PrimaryFor(j, k, name)
-		for _, v := range w.Volumes(name) {
+		primary := r.facts.PrimaryFor(j, k, name)
+		for _, v := range r.volumeRecords(name) {
 			empty := v.Unused
 			if v.Replica {
 				empty = v.SnapshotTime.IsZero()
@@ -184,7 +221,7 @@ func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 				continue
 			}
 			until := currentUntil(v, primary)
-			for _, id := range w.NodesWith(v) {
+			for _, id := range r.facts.NodesWith(v) {
 				add(id, name, nil, until, v.Replica)
 			}
 		}
@@ -211,15 +248,15 @@ func currentUntil(v, primary *record.Volume) time.Time {
 
 // LiveOldData returns the first of old that is on a live node, and a hint how a user can start slot k of j with or without
 // it. The hint is nil if no live node has any.
-func (w *World) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o OldData, hint *reason.Reason) {
-	i := slices.IndexFunc(old, func(o OldData) bool { return w.Node(o.node).Up() })
+func (r RecoveryRules) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o OldData, hint *reason.Reason) {
+	i := slices.IndexFunc(old, func(o OldData) bool { return r.facts.Node(o.node).Up() })
 	if i < 0 {
 		return o, nil
 	}
 	o = old[i]
 	instead := reason.New(reason.DeletePaths, strings.Join(o.paths, ", "), o.nodeName)
-	if free := w.NodeWithoutData(j, k, old); free != "" {
-		instead = reason.New(reason.StartsFree, k, w.NameOf(free))
+	if free := r.NodeWithoutData(j, k, old); free != "" {
+		instead = reason.New(reason.StartsFree, k, r.facts.NameOf(free))
 	} else if o.volume != "" {
 		instead = reason.New(reason.DeleteVolume, o.volume, o.nodeName)
 	}
@@ -228,11 +265,28 @@ func (w *World) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o O
 
 // AdviseOldData says how a user can start slot k of j with the newest old data on a live node other than except. It returns
 // nil if there is none.
-func (w *World) AdviseOldData(j *record.Job, k record.SlotKey, except api.NodeID) *reason.Reason {
-	for _, o := range w.OldDataOf(j, k) {
-		if o.node != except && w.Node(o.node).Up() {
+func (r RecoveryRules) AdviseOldData(j *record.Job, k record.SlotKey, except api.NodeID) *reason.Reason {
+	for _, o := range r.OldDataOf(j, k) {
+		if o.node != except && r.facts.Node(o.node).Up() {
 			return reason.New(reason.OnlyOldData, o, k, o.nodeName)
 		}
+	}
+	return nil
+}
+
+// whyRefusesWith says why the node of the replica v would refuse slot k after a user's move, or returns nil. Constraints do not
+// count, since a job that has run stays with its data.
+func (r RecoveryRules) whyRefusesWith(v *record.Volume, k record.SlotKey) *reason.Reason {
+	j, n := r.index.Jobs[k.Job], r.facts.Node(r.facts.NodeOfVolume(v))
+	if j == nil || !n.Up() {
+		return nil
+	}
+	if why := cmp.Or(r.facts.WhyCannotRead(n, k), r.facts.WhyPortTaken(n, j)); why != nil {
+		return why
+	}
+	primary := r.facts.PrimaryOf(v.Key.Name)
+	if primary != nil && !r.facts.IsReachable(primary) && r.facts.MeetsConstraints(n, j) {
+		return reason.FromText(v.Refusal)
 	}
 	return nil
 }

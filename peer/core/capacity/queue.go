@@ -1,17 +1,54 @@
-package world
+package capacity
 
 import (
 	"cmp"
+	"iter"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Each job has its own coordinator, so no node owns a queue of all waiting tasks. But every node sees them in the table, puts them into the
 // same order, and gives each the same seat: the node whose capacity is meant for it. Coordinators auction the tasks that have a seat, and
 // bidders keep a seat from the tasks behind it. Nodes whose tables differ may disagree for a moment, which costs only time.
+
+// QueueRules put the waiting tasks of all jobs into one order, and give each its seat.
+type QueueRules struct {
+	facts      queueFacts
+	index      *index.Index
+	now        time.Time
+	nodes      map[api.NodeID]*world.Node
+	slotRecord func(record.SlotKey) *record.Assignment
+	changed    func(record.SlotKey) time.Time
+	bug        planted.Bug
+	preemption PreemptionRules
+}
+
+// queueFacts is what [QueueRules] ask of a [world.World].
+type queueFacts interface {
+	Condition(j *record.Job, k record.SlotKey) world.Condition
+	Earlier(j *record.Job, k record.SlotKey) *record.Earlier
+	Node(id api.NodeID) *world.Node
+	Suits(n *world.Node, j *record.Job, k record.SlotKey) bool
+	VacancyOf(k record.SlotKey) *world.Vacancy
+	Wanted(j *record.Job) iter.Seq[int]
+	WhyNoSecret(j *record.Job) *reason.Reason
+	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
+}
+
+// Queueing returns the QueueRules for the cluster that w shows.
+func Queueing(w *world.World) QueueRules {
+	return QueueRules{
+		facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.Slots, changed: w.Changed, bug: w.Bug, preemption: Preemption(w),
+	}
+}
 
 // maxWaiters limits the waiters of one job, and the seats of all, and so the work for one tick or bid.
 const maxWaiters = 256
@@ -68,7 +105,7 @@ func (t *Waiter) Compare(other *Waiter) int {
 	if order != 0 {
 		return order
 	}
-	return cmp.Or(cmp.Compare(Rendezvous(t.Key.Job, ""), Rendezvous(other.Key.Job, "")), t.Key.Compare(other.Key))
+	return cmp.Or(cmp.Compare(world.Rendezvous(t.Key.Job, ""), world.Rendezvous(other.Key.Job, "")), t.Key.Compare(other.Key))
 }
 
 // A Queue has the waiters of the whole cluster, in the order in which they get capacity.
@@ -81,28 +118,28 @@ type Queue struct {
 	ready map[string]bool    // the jobs of which a waiter has a seat that is ready
 }
 
-// Queue returns the queue of the named jobs, which are those with unserved slots. It reads Index.Reserved, so w must not be a snapshot.
-func (w *World) Queue(jobs []string) *Queue { return w.queue(jobs, "") }
+// Queue returns the queue of the named jobs, which are those with unserved slots. It reads Index.Reserved, so the world must not be a snapshot.
+func (r QueueRules) Queue(jobs []string) *Queue { return r.queue(jobs, "") }
 
-// QueueForBid is like [World.Queue], for a bid or an award of the job named own. That job is about to choose its node, so if it is down, it
+// QueueForBid is like [QueueRules.Queue], for a bid or an award of the job named own. That job is about to choose its node, so if it is down, it
 // leaves the other services that are down their choice. It is never skipped.
-func (w *World) QueueForBid(jobs []string, own string) *Queue {
+func (r QueueRules) QueueForBid(jobs []string, own string) *Queue {
 	if _, listed := slices.BinarySearch(jobs, own); !listed {
 		jobs = append(slices.Clip(jobs), own)
 	}
-	return w.queue(jobs, own)
+	return r.queue(jobs, own)
 }
 
-func (w *World) queue(jobs []string, own string) *Queue {
+func (r QueueRules) queue(jobs []string, own string) *Queue {
 	q := &Queue{first: make(map[string]*Waiter, len(jobs)), ready: map[string]bool{}}
 	for _, name := range jobs {
-		j := w.Index.Job(name)
+		j := r.index.Job(name)
 		if j == nil {
 			continue
 		}
 
-		waiters := w.waitersOf(j)
-		if len(waiters) == 0 || name != own && w.IsSkipped(waiters[0].Key) {
+		waiters := r.waitersOf(j)
+		if len(waiters) == 0 || name != own && r.IsSkipped(waiters[0].Key) {
 			continue
 		}
 		waiters[0].last = name == own && waiters[0].Class == ClassDown
@@ -111,11 +148,11 @@ func (w *World) queue(jobs []string, own string) *Queue {
 	}
 
 	slices.SortFunc(q.Waiters, (*Waiter).Compare)
-	if !w.Bug.SharesNoBatchCapacity() && w.shareBetweenProjects(q.Waiters) {
+	if !r.bug.SharesNoBatchCapacity() && r.shareBetweenProjects(q.Waiters) {
 		slices.SortStableFunc(q.Waiters, (*Waiter).Compare)
 	}
 
-	q.Overflows = w.seatAll(q.Waiters)
+	q.Overflows = r.seatAll(q.Waiters)
 	for _, t := range q.Waiters {
 		if t.Seat.Ready {
 			q.ready[t.Key.Job] = true
@@ -137,18 +174,18 @@ func (q *Queue) First(j *record.Job) *Waiter {
 }
 
 // IsSkipped reports whether the queue goes on without slot k and its job, since it has left free capacity unused.
-func (w *World) IsSkipped(k record.SlotKey) bool {
-	v := w.VacancyOf(k)
-	return v != nil && w.Now.Before(v.SkippedUntil)
+func (r QueueRules) IsSkipped(k record.SlotKey) bool {
+	v := r.facts.VacancyOf(k)
+	return v != nil && r.now.Before(v.SkippedUntil)
 }
 
 // IsDown reports whether j is a service none of whose tasks runs or starts.
-func (w *World) IsDown(j *record.Job) bool {
+func (r QueueRules) IsDown(j *record.Job) bool {
 	if j.Lifecycle().Batch {
 		return false
 	}
-	for i := range w.Wanted(j) {
-		if k := j.Slot(i); w.Condition(j, k) == Served || w.Earlier(j, k) != nil {
+	for i := range r.facts.Wanted(j) {
+		if k := j.Slot(i); r.facts.Condition(j, k) == world.Served || r.facts.Earlier(j, k) != nil {
 			return false
 		}
 	}
@@ -156,46 +193,46 @@ func (w *World) IsDown(j *record.Job) bool {
 }
 
 // waitersOf returns the slots of j that wait for a node, in ascending order.
-func (w *World) waitersOf(j *record.Job) (waiters []*Waiter) {
-	if !w.mayStart(j) {
+func (r QueueRules) waitersOf(j *record.Job) (waiters []*Waiter) {
+	if !r.mayStart(j) {
 		return nil
 	}
 
 	class := ClassOf(&j.Spec)
-	for i := range w.Wanted(j) {
+	for i := range r.facts.Wanted(j) {
 		if len(waiters) == maxWaiters {
 			break
 		}
-		if k := j.Slot(i); w.awaitsNode(j, k) {
+		if k := j.Slot(i); r.awaitsNode(j, k) {
 			waiters = append(waiters, &Waiter{Job: j.ForSlot(i), Key: k, Class: class})
 		}
 	}
 
-	if len(waiters) > 0 && class == ClassService && w.IsDown(j) {
+	if len(waiters) > 0 && class == ClassService && r.IsDown(j) {
 		waiters[0].Class = ClassDown
 	}
 	return waiters
 }
 
 // mayStart reports whether j has all that it needs, except a node.
-func (w *World) mayStart(j *record.Job) bool {
-	hasNoAwarder := j.Lifecycle().AtMostOnce && !w.Node(j.Awarder.Node).IsAwarderOf(j)
-	return !hasNoAwarder && w.WhyNoSecret(j) == nil
+func (r QueueRules) mayStart(j *record.Job) bool {
+	hasNoAwarder := j.Lifecycle().AtMostOnce && !r.facts.Node(j.Awarder.Node).IsAwarderOf(j)
+	return !hasNoAwarder && r.facts.WhyNoSecret(j) == nil
 }
 
 // IsInQueue reports whether slot k of j would start if a node took it, and its last attempt has not failed.
-func (w *World) IsInQueue(j *record.Job, k record.SlotKey) bool {
-	a := w.Slots(k)
-	return (a == nil || a.State != api.Failed) && w.awaitsNode(j, k) && w.mayStart(j)
+func (r QueueRules) IsInQueue(j *record.Job, k record.SlotKey) bool {
+	a := r.slotRecord(k)
+	return (a == nil || a.State != api.Failed) && r.awaitsNode(j, k) && r.mayStart(j)
 }
 
 // awaitsNode reports whether nothing serves slot k of j, and it does not pause after a failure.
-func (w *World) awaitsNode(j *record.Job, k record.SlotKey) bool {
-	if w.Condition(j, k) != Unserved || w.Earlier(j, k) != nil {
+func (r QueueRules) awaitsNode(j *record.Job, k record.SlotKey) bool {
+	if r.facts.Condition(j, k) != world.Unserved || r.facts.Earlier(j, k) != nil {
 		return false
 	}
-	a := w.Slots(k)
-	pauses := a != nil && a.State == api.Failed && a.IsCurrent(j) && w.Now.Sub(w.Changed(k)) < bidding.Backoff(a.Failures, 0.5)
+	a := r.slotRecord(k)
+	pauses := a != nil && a.State == api.Failed && a.IsCurrent(j) && r.now.Sub(r.changed(k)) < bidding.Backoff(a.Failures, 0.5)
 	return !pauses
 }
 
@@ -207,7 +244,7 @@ type projectLoad struct {
 
 // shareBetweenProjects gives each batch waiter the share of the cluster that its project will have when its turn comes, by the scarcer
 // resource. Sorting by that interleaves the projects. The waiters have to be sorted by age. It reports whether there are several projects.
-func (w *World) shareBetweenProjects(waiters []*Waiter) bool {
+func (r QueueRules) shareBetweenProjects(waiters []*Waiter) bool {
 	loads := map[string]*projectLoad{}
 	for _, t := range waiters {
 		if project := t.Job.Spec.Project(); t.Class == ClassBatch && loads[project] == nil {
@@ -217,10 +254,10 @@ func (w *World) shareBetweenProjects(waiters []*Waiter) bool {
 	if len(loads) < 2 {
 		return false
 	}
-	w.addBatchLoads(loads)
+	r.addBatchLoads(loads)
 
 	var total api.Resources
-	for _, n := range w.Nodes {
+	for _, n := range r.nodes {
 		total = total.Add(n.Capacity)
 	}
 
@@ -237,9 +274,9 @@ func (w *World) shareBetweenProjects(waiters []*Waiter) bool {
 }
 
 // addBatchLoads adds the batch tasks of the table to the loads of their projects.
-func (w *World) addBatchLoads(loads map[string]*projectLoad) {
-	for name, slots := range w.Index.Slots {
-		j := w.Index.Jobs[name]
+func (r QueueRules) addBatchLoads(loads map[string]*projectLoad) {
+	for name, slots := range r.index.Slots {
+		j := r.index.Jobs[name]
 		if j == nil || ClassOf(&j.Spec) != ClassBatch || loads[j.Spec.Project()] == nil {
 			continue
 		}
@@ -247,7 +284,7 @@ func (w *World) addBatchLoads(loads map[string]*projectLoad) {
 		load := loads[j.Spec.Project()]
 		for _, a := range slots {
 			load.lastStart = max(load.lastStart, a.AcceptedAt.UnixMilli())
-			if a.State.Live() && w.Node(a.Owner()).Up() {
+			if a.State.Live() && r.facts.Node(a.Owner()).Up() {
 				load.reserved = load.reserved.Add(j.Spec.Resources)
 			}
 		}
