@@ -16,7 +16,7 @@ var (
 	types     = newLayer("types", "api", "runtime").on(pauses, paths)
 	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/tree", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding").on(types, protocols)
-	core      = newLayer("core", "peer/core/...", "peer/internal/rights").on(auction)
+	core      = newLayer("core", "peer/core/...").on(auction)
 
 	// I/O that knows nothing of a node.
 	utilities = newLayer("utilities", "api/certs", "runtime/util/...", "runtime/oci", "peer/volumes/mounts")

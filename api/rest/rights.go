@@ -17,7 +17,7 @@ type rule func(s *Server, r *http.Request, who api.Token) error
 //
 // Whoever may read a job does not see the values of its variables, unless the token has the job: see [hidden]. The rules
 // here need only the request and the job that it names. All that depends on the rest of the cluster, or on the form in which a
-// task really runs, the node asks of package peer/internal/rights.
+// task really runs, the node asks of package peer/core/rights.
 type rights struct{ read, deploy rule }
 
 // The rights that most routes have.

@@ -119,7 +119,8 @@ func TestWhyATaskWaits(t *testing.T) {
 		"cache": "orch update cache -v NAME:/var/cache",
 	} {
 		j := w.Index.Jobs[name]
-		if got := policy.Recovery(w).WhyAwaits(j, j.Slot(0)).String(); !strings.Contains(got, want) || !strings.Contains(got, name+".0 NODE --without-data") {
+		got := policy.Recovery(w).WhyAwaits(j, j.Slot(0)).String()
+		if !strings.Contains(got, want) || !strings.Contains(got, name+".0 NODE --without-data") {
 			t.Errorf("%s: got %q, want %q and the move without data", name, got, want)
 		}
 	}

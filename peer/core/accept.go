@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -17,8 +18,8 @@ import (
 )
 
 // Accept decides whether this node takes each slot of an award from the auctioneer from. The award's records (see [AwardRecords]) have to
-// be in the table already. Lost lists those of [volumes.Manager.VolumesHere] that the engine does not have. An accepted slot counts against the
-// node's resources at once.
+// be in the table already. Lost lists those of [volumes.Manager.VolumesHere] that the engine does not have. An accepted slot counts against
+// the node's resources at once.
 //
 // It returns the new records of the accepted slots, and of the declined slots of a job that runs at most once: these have to be on disk
 // before [Bidder.Answer] is sent. It also returns a refusal for each slot, which is nil if the slot was accepted.
@@ -49,7 +50,7 @@ func (bd *Bidder) Accept(
 		}
 		b := bd.stateFor(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot})
 		b.Kept = kept
-		if s.IfSpare > 0 && !w.Bug.TrustsOldBids() {
+		if s.IfSpare > 0 && w.Bug != planted.TrustsOldBids {
 			b.Use = bd.usage.useInScores(now)
 		}
 		v := bidding.Consider(aw, s, st, b)
@@ -114,7 +115,7 @@ func (bd *Bidder) acceptedRecord(
 	}
 	inheritPorts(w, j, a, old)
 	a.Replaces = replaces(j, old, a.RequiresPorts() && !a.PortsDeferred)
-	if a.AuctionKind == reason.KindRebalanced && !w.Bug.RebalancesUnproven() {
+	if a.AuctionKind == reason.KindRebalanced && w.Bug != planted.RebalancesUnproven {
 		a.Replaces = j.Hash // the old instance can stay, so nothing speaks against a trial
 	}
 	return a.Record(w.Now)

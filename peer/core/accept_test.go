@@ -34,7 +34,9 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
 	s.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
-		Labels: runtime.Labels{Job: "web", Incarnation: s.Table.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
+		Labels: runtime.Labels{
+			Job: "web", Incarnation: s.Table.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good,
+		},
 	}}}, nil, s.Now)
 	accepted, refusals := s.Bidder.Accept("b", award, r, nil, s.Now)
 	if len(accepted) != 1 {

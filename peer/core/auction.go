@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -22,8 +23,8 @@ import (
 const maxAuctions = 16
 
 // BeginAuction begins the auction a, and returns its lot: the slots, the call for bids, and the nodes to ask. The caller holds the
-// auction, and has to call [Auctioneer.EndAuction]. It returns false if the job is changing at the moment or too many auctions are under way;
-// the next tick asks for the auction again.
+// auction, and has to call [Auctioneer.EndAuction]. It returns false if the job is changing at the moment or too many auctions are under
+// way; the next tick asks for the auction again.
 func (au *Auctioneer) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool) {
 	j := au.index.Jobs[a.Job]
 	job, ok := au.cfg.Cluster.Get(record.JobKey(a.Job))
@@ -79,13 +80,16 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 		delete(call.Zones, "")
 	}
 	all := candidates(w.Nodes, j.Format)
-	if a.Spare || w.Bug.SkipsSilentBidders() { // in any other auction, a silent node may be the one that has the data
+	if a.Spare || w.Bug == planted.SkipsSilentBidders { // in any other auction, a silent node may be the one that has the data
 		all = slices.DeleteFunc(all, func(n bidding.Candidate) bool { return w.Node(n.ID).IsSilent() })
 	}
-	call.MayPreempt = a.To == "" && !a.Spare && slices.ContainsFunc(a.Slots, func(i int) bool { return capacity.Preemption(w).MayPreempt(j, j.Slot(i)) })
+
+	preemption := capacity.Preemption(w)
+	call.MayPreempt = a.To == "" && !a.Spare && slices.ContainsFunc(a.Slots, func(i int) bool { return preemption.MayPreempt(j, j.Slot(i)) })
 	if call.MayPreempt {
-		notePreemptible(all, capacity.Preemption(w).Victims(&j.Spec))
+		notePreemptible(all, preemption.Victims(&j.Spec))
 	}
+
 	holders := w.PreferredNodesOf(j, a.Slots)
 	able, lacking := w.OnlyHolders(j, a.Slots, holders, all)
 	var ask, more []bidding.Candidate
@@ -120,7 +124,8 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 	a := au.index.Slot(k)
 	s := bidding.LotSlot{
 		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, au.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
-		Reason: why.String(), ReasonCode: string(why.Kind()), MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(j, k),
+		Reason: why.String(), ReasonCode: string(why.Kind()),
+		MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(j, k),
 	}
 	if r, ok := au.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Pin = record.Marshal(r)
@@ -139,7 +144,9 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 
 // dryLot returns the lot of a dry auction, which awards nothing: it asks the nodes for which may is true whether they would take a slot
 // of j, wherever its data are. Some is false if there is no such node.
-func (au *Auctioneer) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool) {
+func (au *Auctioneer) dryLot(
+	j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool,
+) (lot bidding.Lot, some bool) {
 	j = j.ForSlot(slot)
 	w, nodes := au.view(now), map[api.NodeID]*world.Node{}
 	for id, n := range w.Nodes {

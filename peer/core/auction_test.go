@@ -234,8 +234,9 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	life := int64(r.Stamp.Major)
 	c.Report(action.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
 	spec := c.Table.Job("web")
-	bid := c.Bidder.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Incarnation: life, TemplateHash: spec.Hash, Slots: []int{0}},
-		core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
+	bid := c.Bidder.Bid("x", bidding.Call{
+		Wire: wire.MaxVersion, Job: spec.Spec, Incarnation: life, TemplateHash: spec.Hash, Slots: []int{0},
+	}, core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
 	if bid.Refusal == nil || bid.Refusal.Code != bidding.CodeExcluded {
 		t.Errorf("at the next auction the node bids %+v, want a refusal with code %s", bid, bidding.CodeExcluded)
 	}
@@ -400,8 +401,9 @@ func TestRivals(t *testing.T) {
 			spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
 			r := nodetest.Create(t, c, table, spec, now)
 			for _, caller := range []api.NodeID{"b", "d"} {
-				c.Bidder.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry},
-					core.LocalFacts{}, now)
+				c.Bidder.Bid(caller, bidding.Call{
+					Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry,
+				}, core.LocalFacts{}, now)
 			}
 			_, refusals := c.Bidder.Accept(from,
 				bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)

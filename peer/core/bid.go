@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
@@ -71,7 +72,7 @@ func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now t
 		f.Engine = cmp.Or(bd.machine.engine, string(bd.cfg.ID))
 		b.Found = append(b.Found, f)
 	}
-	if bd.faults.Bug.HidesFoundVolumes() {
+	if bd.faults.Bug == planted.HidesFoundVolumes {
 		b.Found = nil
 	}
 	use := bd.usage.useInScores(now)
@@ -98,7 +99,8 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 	ledger, _ := bd.ledger.Committed()
 	b := bidding.Bidder{
 		ID: bd.cfg.ID, Name: bd.cfg.Name, Drivers: map[string]string{}, Zone: bd.machine.zone(),
-		Allow: bd.cfg.Allow, Addresses: bd.machine.addresses, MaxStarts: bd.cfg.MaxStarts, Starting: bd.ledger.cache.starting, Ledger: ledger,
+		Allow: bd.cfg.Allow, Addresses: bd.machine.addresses, MaxStarts: bd.cfg.MaxStarts,
+		Starting: bd.ledger.cache.starting, Ledger: ledger,
 		OldInstances: map[int]uint64{}, Taken: map[int]uint64{}, Victims: func() []bidding.Victim { return bd.victims(w, &j) },
 	}
 	for _, name := range bd.cfg.Drivers {
@@ -181,7 +183,9 @@ func (bd *Bidder) whyClosed(only bool) *api.Refusal {
 	m, state := bd.index.Members[bd.cfg.ID], bd.phase.state()
 	switch {
 	case !bd.phase.acts():
-		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: bd.phase.notReady.String()}
+		return &api.Refusal{
+			Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: bd.phase.notReady.String(),
+		}
 	case bd.machine.DiskFull():
 		return bd.refuseIfFull()
 	case only:

@@ -149,7 +149,9 @@ func TestTimesInTheFutureDoNotCount(t *testing.T) {
 			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Table.Job(s.spec.Name).ETag, Due: s.Now})}
 		},
 		"a skipped run": func(s timed) []change.Change {
-			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Table.Job(s.spec.Name).ETag, Due: s.Now, Skip: true})}
+			return []change.Change{change.Of(action.BeginRun{
+				Job: s.spec.Name, ETag: s.Table.Job(s.spec.Name).ETag, Due: s.Now, Skip: true,
+			})}
 		},
 		"a change": func(s timed) []change.Change { return []change.Change{changed(s, "0-59/10 * * * *")} },
 		"a new job": func(s timed) []change.Change {

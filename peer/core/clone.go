@@ -161,7 +161,9 @@ func (c *CloneCheck) checked(now time.Time) bool {
 	if c.standing.Foreign && waited < originalWait {
 		return false
 	}
-	return c.table.Alone() || len(c.peers.Alive()) > 0 || waited >= c.cfg.Settle // the original may have moved too, and the others know where
+
+	// The original may have moved too, and the others know where.
+	return c.table.Alone() || len(c.peers.Alive()) > 0 || waited >= c.cfg.Settle
 }
 
 // yieldsTo reports whether this agent has to count as a clone of t, a live agent with the same key.
@@ -242,8 +244,8 @@ func (c *CloneCheck) CloneError(original string) error {
 }
 
 // twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one that
-// this process has ended, does not count: gossip has just not forgotten it yet. Only [CloneCheck.JudgeTwins] can tell a live agent with this
-// node's address from an earlier run.
+// this process has ended, does not count: gossip has just not forgotten it yet. Only [CloneCheck.JudgeTwins] can tell a live agent with
+// this node's address from an earlier run.
 func (c *CloneCheck) twin() (members.Member, bool) {
 	for _, m := range c.cfg.Cluster.Members() {
 		otherAgent := m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && !slices.Contains(c.cfg.Ended, m.Boot)

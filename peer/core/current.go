@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/plan"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -92,7 +93,7 @@ type Freshness struct {
 func (f *Freshness) catchUpAt(now time.Time) *catchUp {
 	stall := f.stallBefore(now)
 	switch {
-	case !f.phase.acts() || stall == 0 || f.faults.Bug.ActsAfterSleep():
+	case !f.phase.acts() || stall == 0 || f.faults.Bug == planted.ActsAfterSleep:
 	case stall >= sleepAfter:
 		return newCatchUp(slept, now, catchUpPatience)
 	case f.catchUp != nil || f.lastTick.late:
@@ -120,7 +121,7 @@ func (f *Freshness) noteSyncs(now time.Time) {
 			u.met[id] = true
 			u.until = now.Add(min(u.patience, catchUpLimit-now.Sub(u.since)))
 		}
-		hasWitness = hasWitness || n.Coordinates() && (!n.Stale || f.faults.Bug.TrustsAnyWitness())
+		hasWitness = hasWitness || n.Coordinates() && (!n.Stale || f.faults.Bug == planted.TrustsAnyWitness)
 	}
 	if hasWitness || u.after == stalled && len(u.met) >= stallSyncs {
 		u.witnessAt = cmp.Or(u.witnessAt, now)
@@ -147,7 +148,7 @@ func (f *Freshness) awaited(u *catchUp, nodes map[api.NodeID]*world.Node, now ti
 	switch {
 	case u == nil || !now.Before(u.until):
 		return nil
-	case u.after == booted && (f.cfg.Fresh || f.faults.Bug.ActsAfterBoot()):
+	case u.after == booted && (f.cfg.Fresh || f.faults.Bug == planted.ActsAfterBoot):
 		return nil
 	case u.after == lagged && len(u.met) > 0:
 		return nil

@@ -28,31 +28,61 @@
 //
 // From the bottom up. None of them imports core.
 //
-//	reason     why something is so: a code for decisions, and a sentence for users
-//	planted    bugs that the simulator plants to test itself
-//	record     the keys and records of the table, and which of two records wins
-//	index      the decoded table
-//	action     what the deciders return
-//	effect     what a flow asks the node to do
-//	flow       the coroutine
-//	world      an immutable snapshot of what a node knows: the table, the nodes, the state of each slot, who coordinates a job
-//	plan       the scheduler
-//	reconcile  the reconciler of this node's containers
-//	status     what users are shown
-//	volumes    named volumes: migration, replication, leases, failover
-//	change     the records for users' writes
+//	reason          why something is so: a code for decisions, and a sentence for users
+//	planted         bugs that the simulator plants to test itself
+//	record          the keys and records of the table, and which of two records wins
+//	rights          what a deploy token may do
+//	index           the decoded table
+//	action          what the deciders return
+//	effect          what a flow asks the node to do
+//	flow            the coroutine
+//	world           an immutable snapshot of what a node knows: the table, the nodes, the state of each slot, who coordinates a job
+//	capacity        the queue of waiting tasks, preemption, and the sizes of tasks
+//	volumes/policy  the rules for data: the gate before a start, replicas, moves, recovery
+//	plan            the scheduler
+//	rebalance       which running tasks would be better on another node
+//	reconcile       the reconciler of this node's containers
+//	volumes         migration, replication, leases and failover
+//	loss            what would become of the tasks if one node died
+//	deploys         the releases of projects, and the lock of a deploy
+//	domains         which job gets a name, and when its certificate is ordered
+//	addresses       which node holds a floating address
+//	status          what users are shown
+//	alerts          what needs attention
+//	notifications   what receivers are told of alerts, and by which node
+//	change          the records for users' writes
 //
-// # The files
+// The helpers for their tests are below internal.
 //
-// What is left in this package has state that outlives a tick.
+// # The parts
 //
-//	the loop         core.go, table.go, tick.go, flow.go, slots.go, edit.go
-//	membership       ready.go, current.go, member.go, nodes.go, tags.go, clock.go, leave.go
-//	odd machines     clone.go, engines.go, lost_table.go
-//	as coordinator   auction.go, queue.go, retry.go, stepin.go, release.go, once.go, schedule.go
-//	as bidder        bid.go, ledger.go, prepare.go, accept.go, preempt.go, kept.go, use.go, use_cpu.go
-//	own tasks        start.go, spec.go, containers.go, report.go, reclaim.go
-//	their data       pins.go, mounts.go, volumes.go
+// This package has the state that outlives a tick. Each part of a [Core] owns some of it, and has fields for the parts above it in this
+// list that it needs. The type of a part is in the first of its files.
+//
+//	Table          table.go, table_read.go, table_history.go, accept_ports.go
+//	Machine        machine.go
+//	Phase          phase.go
+//	Clock          clock.go
+//	flowSet        flow.go
+//	failureMemory  failures.go
+//	Ledger         ledger.go
+//	Mounts         mounts.go
+//	Usage          use.go, use_cpu.go
+//	Peers          nodes.go, relays.go, durability.go
+//	Freshness      current.go
+//	CloneCheck     clone.go
+//	EngineCheck    engines.go
+//	Membership     member.go, ready.go
+//	Publisher      publish.go
+//	Departure      leave.go
+//	Auctioneer     auctioneer.go, auction.go, queue.go, retry.go, stepin.go, release.go, once.go, rebalance.go
+//	Prefetcher     prepare.go
+//	Bidder         bid.go, accept.go, gate.go, kept.go, preempt.go
+//	Tasks          tasks.go, start.go, stop.go, spec.go, anonymous.go, hooks.go, report.go, reclaim.go, pins.go
+//	runTimer       schedule.go
+//	housekeeper    housekeeping.go, values.go
+//
+// Core itself joins them, in core.go, tick.go, edit.go, urgent.go, leftovers.go, lost_table.go and volumes.go.
 //
 // # Limits
 //

@@ -35,8 +35,8 @@ type EngineCheck struct {
 	compared map[api.NodeID]string // by node: the boot whose engine was compared with this one; nil turns comparisons off
 }
 
-// EnableComparisons turns on comparisons of engines: the caller promises to execute those that [EngineCheck.ToCompare] returns. A node that is new
-// on its engine then waits for one before it acts.
+// EnableComparisons turns on comparisons of engines: the caller promises to execute those that [EngineCheck.ToCompare] returns. A node that
+// is new on its engine then waits for one before it acts.
 func (e *EngineCheck) EnableComparisons() { e.compared = map[api.NodeID]string{} }
 
 // sharers lists the other live nodes that have the id of this node's engine, in the order in which they joined.
@@ -127,7 +127,9 @@ func (e *EngineCheck) volumesOf(engine string) (out []*record.Volume) {
 
 // whyUncompared returns the reason that this node is new on its engine and still waits for a comparison of engines, or nil.
 func (e *EngineCheck) whyUncompared(now time.Time) *reason.Reason {
-	if own := e.index.Members[e.cfg.ID]; own != nil && !own.Removed && own.Engine == e.machine.engine || now.Sub(e.cfg.Started) >= compareWait {
+	own := e.index.Members[e.cfg.ID]
+	wasOnEngine := own != nil && !own.Removed && own.Engine == e.machine.engine
+	if wasOnEngine || now.Sub(e.cfg.Started) >= compareWait {
 		return nil
 	}
 	if due := e.ToCompare(now); due != nil {

@@ -24,7 +24,9 @@ func TestStartWithoutItsJob(t *testing.T) {
 	spec.Name, spec.Driver = "shop", "fake"
 	c.Table.Load(nodetest.Create(t, elsewhere, table, spec, now))
 	k := c.Table.Job("shop").Slot(0)
-	a := record.Assignment{State: api.Accepted, Hash: c.Table.Job("shop").Hash, Key: k, Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
+	a := record.Assignment{
+		State: api.Accepted, Hash: c.Table.Job("shop").Hash, Key: k, Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"},
+	}
 	r, err := a.Record(now)
 	if err != nil {
 		t.Fatal(err)

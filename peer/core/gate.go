@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file has the three places at which a node asks [policy.Gate]: a bid, an award, and a start.
+// A node asks [policy.Gate] at three places. This file has the bid and the award; the third is [Tasks.gateStart].
 
 // dataPause is the pause before a node is asked again whose data may soon be ready.
 const dataPause = 5 * time.Second

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -41,7 +42,7 @@ func (t *Tasks) runHooks(f *flow.Flow, e effect.RunHooks) error {
 
 // mayRunHooks reports whether this node holds the leases that the task of slot k needs.
 func (t *Tasks) mayRunHooks(k record.SlotKey, now time.Time) bool {
-	return t.volumes.MayWrite(t.view(now), k, true) || t.faults.Bug.HooksOutlastLease()
+	return t.volumes.MayWrite(t.view(now), k, true) || t.faults.Bug == planted.HooksOutlastLease
 }
 
 // watchHooks cancels the flows that run hooks in a task whose lease ends. The next tick stops that task.

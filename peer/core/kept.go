@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -15,7 +16,7 @@ import (
 // keptFrom returns the capacity that this node withholds from slot k of a job with that spec, and from the other slots of its auction. The
 // table need not have the job.
 func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.KeptRoom) {
-	if !slices.ContainsFunc(bd.waitingJobs(), func(name string) bool { return name != k.Job }) || w.Bug.KeepsNoRoom() {
+	if !slices.ContainsFunc(bd.waitingJobs(), func(name string) bool { return name != k.Job }) || w.Bug == planted.KeepsNoRoom {
 		return nil
 	}
 
@@ -116,5 +117,6 @@ func isReplaced(w *world.World, j *record.Job, k record.SlotKey) bool {
 func (bd *Bidder) cannotStart(j *record.Job, now time.Time) bool {
 	_, excluded := bd.failures.excluded(j.Spec.Name, j.Hash, now)
 	image := bd.prefetcher.unprepared(j, now)
-	return excluded != nil || bd.failures.absentImage(j.Spec.PinnedImage(), now) != nil || image != nil && image.Code == bidding.CodeNotPrepared
+	fetchFailed := image != nil && image.Code == bidding.CodeNotPrepared
+	return excluded != nil || bd.failures.absentImage(j.Spec.PinnedImage(), now) != nil || fetchFailed
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -81,7 +82,7 @@ func (d *Departure) noteLeaving(w *world.World) {
 	}
 	expects := w.Now.Sub(d.leftAt) < senderWait && d.expectsVolume(w)
 	needed := len(policy.Moves(w).NeededOn(d.cfg.ID)) > 0 || len(policy.Anonymous(w).ToSend(w.Node(d.cfg.ID))) > 0
-	d.awaitsVolumes = (expects || needed) && !d.faults.Bug.LeavesEarly()
+	d.awaitsVolumes = (expects || needed) && d.faults.Bug != planted.LeavesEarly
 }
 
 // expectsVolume reports whether a volume may be migrating to this node.

@@ -4,6 +4,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -166,7 +167,7 @@ func (l *Ledger) endWork(k record.SlotKey) {
 
 // noteStart reserves the resources of the task that s starts, until the work on its slot ends.
 func (l *Ledger) noteStart(s action.Start) {
-	if l.faults.Bug.ForgetsStarts() {
+	if l.faults.Bug == planted.ForgetsStarts {
 		return
 	}
 

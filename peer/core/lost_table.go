@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // A node stops the containers of jobs that the table does not have, since they must have been removed. That does not follow if the table
@@ -28,7 +29,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 	for id, n := range c.Peers.nodes(now) {
 		witness := !n.TableLost && n.Record != nil && n.Joined <= before
 		compared := id != c.cfg.ID && n.Alive && !n.Unsynced
-		if compared && (witness || c.faults.Bug.TrustsAnyTable()) {
+		if compared && (witness || c.faults.Bug == planted.TrustsAnyTable) {
 			return true
 		}
 	}

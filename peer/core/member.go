@@ -111,8 +111,8 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 // not into the outbox.
 func (ms *Membership) enroll(now time.Time) (gossip.Record, bool) {
 	m := &record.Member{
-		ID: ms.cfg.ID, Name: ms.cfg.Name, Address: ms.cfg.Cluster.Address(), Labels: ms.machine.labels(nil), OS: ms.cfg.OS, Arch: ms.cfg.Arch,
-		Engine: ms.machine.engine, GPUs: ms.cfg.GPUs,
+		ID: ms.cfg.ID, Name: ms.cfg.Name, Address: ms.cfg.Cluster.Address(), Labels: ms.machine.labels(nil),
+		OS: ms.cfg.OS, Arch: ms.cfg.Arch, Engine: ms.machine.engine, GPUs: ms.cfg.GPUs,
 	}
 	old := ms.index.Members[ms.cfg.ID]
 	if old == nil || old.Removed {

@@ -113,7 +113,8 @@ func (m *Mounts) awaitedDisk(k record.SlotKey) string {
 		return ""
 	}
 	for _, name := range m.index.Jobs[k.Job].SpecFor(m.index.Slot(k)).BindingVolumes(k.Slot) {
-		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && m.machine.engine != "" && primary.Key.Engine != m.machine.engine {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		if primary != nil && m.machine.engine != "" && primary.Key.Engine != m.machine.engine {
 			return ""
 		}
 	}

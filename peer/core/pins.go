@@ -34,8 +34,8 @@ func (t *Tasks) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
 }
 
 // pinRecord returns the record that pins slot k to this node. Local has the exclusive volumes and the directories that only this node
-// has, shared the directories on network file systems. The record has to be on as many disks as [Peers.DurableDisks] says before the attempt
-// starts.
+// has, shared the directories on network file systems. The record has to be on as many disks as [Peers.DurableDisks] says before the
+// attempt starts.
 func (t *Tasks) pinRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	pin := &record.Pin{Node: t.cfg.ID, NodeName: t.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
 	// With the incarnation as its major part, the stamp is above those of all pins that have expired.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -72,7 +73,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	truth.ReadTags(tags)
 	if p.allCorrectFigures() {
 		believed.Reserve(p.index.Reserved[p.cfg.ID])
-		if p.faults.Bug.KeepsFiguresToItself() {
+		if p.faults.Bug == planted.KeepsFiguresToItself {
 			return false
 		}
 		if truth.Tasks > believed.Tasks {

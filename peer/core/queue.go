@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -98,7 +99,7 @@ func noteSeat(v *world.Vacancy, t *capacity.Waiter, w *world.World) {
 		v.UnusedSince = time.Time{}
 	case v.UnusedSince.IsZero():
 		v.UnusedSince = now
-	case now.Sub(v.UnusedSince).Abs() >= capacity.UnusedLimit && !w.Bug.SkipsNoWaiter():
+	case now.Sub(v.UnusedSince).Abs() >= capacity.UnusedLimit && w.Bug != planted.SkipsNoWaiter:
 		v.SkippedUntil = now.Add(firstSkip << (2 * min(v.Skips, maxSkipGrowth)))
 		v.Skips++
 	}
@@ -109,7 +110,7 @@ func noteSeat(v *world.Vacancy, t *capacity.Waiter, w *world.World) {
 		return
 	}
 	v.ReadyOn = t.Seat.Node
-	if v.ReadyOn == wasReadyOn || !v.WaitsForRoom || w.Bug.IgnoresFreedRoom() {
+	if v.ReadyOn == wasReadyOn || !v.WaitsForRoom || w.Bug == planted.IgnoresFreedRoom {
 		return
 	}
 
@@ -124,7 +125,7 @@ func noteSeat(v *world.Vacancy, t *capacity.Waiter, w *world.World) {
 // inQueueOrder returns the actions of the scheduler with the auctions in the order of the queue, since a node holds only a few at once. It
 // leaves out the auctions and the requests to higher ranks that [Auctioneer.putOff] has delayed.
 func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []action.Action) []action.Action {
-	if w.Bug.AuctionsByName() {
+	if w.Bug == planted.AuctionsByName {
 		return actions
 	}
 

@@ -10,7 +10,8 @@ import (
 
 // whyNotReady returns why this node must not act yet, or nil.
 func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
-	if why := cmp.Or(ms.cloneCheck.whyApart(), ms.cloneCheck.whyTwinned(), ms.outdated(now), ms.engineCheck.whyUncompared(now)); why != nil {
+	why := cmp.Or(ms.cloneCheck.whyApart(), ms.cloneCheck.whyTwinned(), ms.outdated(now), ms.engineCheck.whyUncompared(now))
+	if why != nil {
 		return why
 	}
 	tooFar := ms.tooFar()

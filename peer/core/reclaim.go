@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -85,7 +86,7 @@ func (t *Tasks) reclaim(w *world.World, l *reconcile.State) {
 		}
 		mine, other := l.Displaced[k], l.Slots[k]
 		delete(t.index.Displaced, k)
-		if other == nil || !l.Outlasts(mine, other) || !t.faults.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
+		if other == nil || !l.Outlasts(mine, other) || t.faults.Bug != planted.ReclaimsAnySlot && !w.MayReclaim(l.Jobs[k.Job], mine) {
 			continue
 		}
 		if !t.countReclaim(w, other) {
@@ -111,7 +112,7 @@ func (t *Tasks) reclaim(w *world.World, l *reconcile.State) {
 // takes a new silence, and those are damped.
 func (t *Tasks) countReclaim(w *world.World, other *record.Assignment) bool {
 	if other.AuctionKind == reason.KindSpare {
-		return !w.Bug.YieldsToSpares()
+		return w.Bug != planted.YieldsToSpares
 	}
 
 	m := t.stateOf(other.Key)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -20,7 +21,7 @@ const relayGrace = bootGrace
 
 // awaitRelays keeps absent members from counting as dead while their relays restart. The views are otherwise complete.
 func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
-	if p.faults.Bug.IgnoresRelayRestart() {
+	if p.faults.Bug == planted.IgnoresRelayRestart {
 		return
 	}
 	for _, n := range nodes {

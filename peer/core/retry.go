@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -21,9 +22,9 @@ const roomPause = 5 * time.Second
 // spreadTime is how long a record may take to reach all nodes, with a comparison of tables or two.
 const spreadTime = 5 * time.Second
 
-// EndAuction notes the result of an auction that [Auctioneer.BeginAuction] began, and sets when to try again for slots that it did not place.
-// ID is that of the lot. It returns a flow that asks owners to release slots whose tasks have to stop before they move, or nil if there
-// are none.
+// EndAuction notes the result of an auction that [Auctioneer.BeginAuction] began, and sets when to try again for slots that it did not
+// place. ID is that of the lot. It returns a flow that asks owners to release slots whose tasks have to stop before they move, or nil if
+// there are none.
 func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *flow.Flow {
 	releases := au.releases(a, result)
 	delete(index.Own(au.index.Owned, &au.auctions), a.Job)
@@ -190,7 +191,7 @@ func (au *Auctioneer) noteStay(k record.SlotKey, m *world.Memory, left bidding.U
 // also has unserved slots tried again soon if some node still has room, since the last auction may have come too early. A job that the
 // queue blocks is not woken: [noteSeat] does that when its turn comes.
 func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
-	if w.Bug.IgnoresFreedRoom() {
+	if w.Bug == planted.IgnoresFreedRoom {
 		return
 	}
 
@@ -203,7 +204,7 @@ func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
 			continue
 		}
 
-		isBlocked := waits && q.Blocks(k.Job) && !w.Bug.AuctionsByName()
+		isBlocked := waits && q.Blocks(k.Job) && w.Bug != planted.AuctionsByName
 		if isBlocked && v.WaitsForRoom {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/deploys"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -183,7 +184,7 @@ func (t *Table) Loss() *world.TableLoss { return t.loss }
 // least one. Nodes that only gossip has reached for long do not count: what they know has come from other nodes. It is never so while the
 // table is lost.
 func (t *Table) incarnationsKnown(w *world.World) bool {
-	if w.Now.Sub(t.cfg.Started) < bootGrace || t.loss != nil && !t.faults.Bug.TrustsLostTable() {
+	if w.Now.Sub(t.cfg.Started) < bootGrace || t.loss != nil && t.faults.Bug != planted.TrustsLostTable {
 		return false
 	}
 	others, synced := 0, 0

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -21,7 +22,7 @@ func (t *Table) Member(id api.NodeID) *record.Member { return t.index.Members[id
 
 // jobFor returns the job of slot k in the version that the slot should run, or nil.
 func (t *Table) jobFor(k record.SlotKey) *record.Job {
-	if t.faults.Bug.SpreadsCanaries() {
+	if t.faults.Bug == planted.SpreadsCanaries {
 		return t.index.Jobs[k.Job]
 	}
 	return t.index.Jobs[k.Job].ForSlot(k.Slot)

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -187,7 +188,7 @@ func (t *Tasks) flowOn(k record.SlotKey, body func(*taskFlow)) *taskFlow {
 		t.ledger.endWork(k)
 	}
 	watch := func(local *reconcile.State) {
-		if f.job != nil && !t.faults.Bug.ForgetsStarts() {
+		if f.job != nil && t.faults.Bug != planted.ForgetsStarts {
 			t.watchStart(f, local)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -133,7 +134,7 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 
 // useInScores is [Usage.memoryUse] with the tasks whose size is presumed.
 func (u *Usage) useInScores(now time.Time) bidding.Use {
-	if u.faults.Bug.IgnoresUse() {
+	if u.faults.Bug == planted.IgnoresUse {
 		return bidding.Use{}
 	}
 	use := u.memoryUse(now)

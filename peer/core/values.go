@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -114,7 +115,7 @@ func (h *housekeeper) collectValues(w *world.World) {
 	named := h.namedValues()
 	var gone []*record.Deployed
 	for k, d := range h.index.Deployed {
-		deploying := h.index.ProjectLocks[k.Project].Held(w.Now) && !w.Bug.CollectsDuringDeploy()
+		deploying := h.index.ProjectLocks[k.Project].Held(w.Now) && w.Bug != planted.CollectsDuringDeploy
 		if d.Removed || named[k] || deploying {
 			continue
 		}
@@ -131,7 +132,7 @@ func (h *housekeeper) collectValues(w *world.World) {
 
 // seesAllNames reports whether this node has, and can read, all records that may name a deployed value.
 func (h *housekeeper) seesAllNames(w *world.World) bool {
-	if w.Bug.CollectsInPartition() {
+	if w.Bug == planted.CollectsInPartition {
 		return true
 	}
 	for _, n := range w.Nodes {

@@ -39,7 +39,8 @@ func (s *Sim) repairJob(h *host, st Step) {
 	if !h.awake() {
 		return
 	}
-	if j := h.agent.core.Table.Job(st.Job); j != nil && !j.Removed && (slices.Equal(j.Spec.Command, crashingCommand) || j.Spec.Update.Paused) {
+	j := h.agent.core.Table.Job(st.Job)
+	if j != nil && !j.Removed && (slices.Equal(j.Spec.Command, crashingCommand) || j.Spec.Update.Paused) {
 		s.write(h, st.String(), change.Replace(specOf(st.Job, j.Spec.Replicas, int(st.At)), api.WriteOptions{}))
 	}
 }

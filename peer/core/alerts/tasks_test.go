@@ -113,7 +113,8 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	const coming = "after 2m0s, the node with the newest copy starts it"
 	c.Says(c.Wants("while the node may come back", "task_unserved/db"), coming, "orch ps --all --no-trunc db")
 	c.Says(alerts.List(alerts.Input{World: c.World(c.Now)})[0], "has 1 task (db), which will fail over to a copy", "orch ps -f node=n1")
-	if got := status.Task(c.World(c.Now), c.Table.Job("db"), k); !strings.Contains(got.Reason, coming) || !strings.Contains(got.Unknown, coming) {
+	got := status.Task(c.World(c.Now), c.Table.Job("db"), k)
+	if !strings.Contains(got.Reason, coming) || !strings.Contains(got.Unknown, coming) {
 		t.Errorf("the task says %q and %q, want %q in both", got.Reason, got.Unknown, coming)
 	}
 }

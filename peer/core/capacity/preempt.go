@@ -123,7 +123,7 @@ func (r PreemptionRules) outranksAny(spec *api.Job) bool {
 
 // outranks reports whether tasks of j may be stopped for one of spec.
 func (r PreemptionRules) outranks(spec *api.Job, j *record.Job) bool {
-	lower := j.Spec.Priority < spec.Priority || j.Spec.Priority == spec.Priority && r.bug.PreemptsEquals()
+	lower := j.Spec.Priority < spec.Priority || j.Spec.Priority == spec.Priority && r.bug == planted.PreemptsEquals
 	if !lower {
 		return false
 	}
@@ -176,7 +176,7 @@ func (r PreemptionRules) victimOf(attempts []*record.Assignment) bidding.Victim 
 // isLastTask reports whether a is the task that the service j loses last if its node preempts. That is its oldest, unless another node
 // has one.
 func (r PreemptionRules) isLastTask(j *record.Job, a *record.Assignment) bool {
-	if j.Lifecycle().Batch || r.bug.PreemptsLastTasks() {
+	if j.Lifecycle().Batch || r.bug == planted.PreemptsLastTasks {
 		return false
 	}
 

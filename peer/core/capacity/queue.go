@@ -46,7 +46,8 @@ type queueFacts interface {
 // Queueing returns the QueueRules for the cluster that w shows.
 func Queueing(w *world.World) QueueRules {
 	return QueueRules{
-		facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.Slots, changed: w.Changed, bug: w.Bug, preemption: Preemption(w),
+		facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.Slots, changed: w.Changed, bug: w.Bug,
+		preemption: Preemption(w),
 	}
 }
 
@@ -118,11 +119,12 @@ type Queue struct {
 	ready map[string]bool    // the jobs of which a waiter has a seat that is ready
 }
 
-// Queue returns the queue of the named jobs, which are those with unserved slots. It reads Index.Reserved, so the world must not be a snapshot.
+// Queue returns the queue of the named jobs, which are those with unserved slots. It reads Index.Reserved, so the world must not be a
+// snapshot.
 func (r QueueRules) Queue(jobs []string) *Queue { return r.queue(jobs, "") }
 
-// QueueForBid is like [QueueRules.Queue], for a bid or an award of the job named own. That job is about to choose its node, so if it is down, it
-// leaves the other services that are down their choice. It is never skipped.
+// QueueForBid is like [QueueRules.Queue], for a bid or an award of the job named own. That job is about to choose its node, so if it is
+// down, it leaves the other services that are down their choice. It is never skipped.
 func (r QueueRules) QueueForBid(jobs []string, own string) *Queue {
 	if _, listed := slices.BinarySearch(jobs, own); !listed {
 		jobs = append(slices.Clip(jobs), own)
@@ -148,7 +150,7 @@ func (r QueueRules) queue(jobs []string, own string) *Queue {
 	}
 
 	slices.SortFunc(q.Waiters, (*Waiter).Compare)
-	if !r.bug.SharesNoBatchCapacity() && r.shareBetweenProjects(q.Waiters) {
+	if r.bug != planted.SharesNoBatchCapacity && r.shareBetweenProjects(q.Waiters) {
 		slices.SortStableFunc(q.Waiters, (*Waiter).Compare)
 	}
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -133,7 +134,7 @@ func (s *seating) seat(t *Waiter) bool {
 // only the first may, so that smaller tasks can use the remaining nodes.
 func (s *seating) reserve(t *Waiter) api.NodeID {
 	isRepair := t.Class <= ClassDown
-	if !isRepair && (s.hasHead || s.rules.bug.ReservesNoNode()) || len(s.comingFor(t).ending) == 0 {
+	if !isRepair && (s.hasHead || s.rules.bug == planted.ReservesNoNode) || len(s.comingFor(t).ending) == 0 {
 		return ""
 	}
 

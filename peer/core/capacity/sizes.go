@@ -77,7 +77,7 @@ func (r SizeRules) SizeInCall(j *record.Job, slots []int) (size api.Bytes) {
 // ExpectedWorkingSet returns what the next attempt at a slot of j will use, within the job's limit: as much as the last one or, in a new
 // slot, as the job's other tasks.
 func (r SizeRules) ExpectedWorkingSet(j *record.Job, slot int) (expected api.Bytes) {
-	if r.bug.ForgetsSizes() {
+	if r.bug == planted.ForgetsSizes {
 		return 0
 	}
 	if a := r.slotRecord(j.Slot(slot)); a != nil && a.Accepted() {

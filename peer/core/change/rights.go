@@ -7,7 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 // permitted returns a Forbidden error if the token of ch may not give the job old the specification next. Old is nil if there is

@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 // SendValue returns the records that store v as a value which a project deploys for the named secret. They create the secret if there is

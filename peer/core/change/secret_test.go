@@ -74,7 +74,8 @@ func TestJobsFollowTheirSecrets(t *testing.T) {
 	setSecret(s, "pin", "a", 1)
 	hash := s.Table.Job("db").Hash
 	if jobs := followSecrets(s); !slices.Equal(jobs, []string{"db"}) || s.Table.Job("db").Hash == hash || waits() != "" {
-		t.Errorf("when they exist, %q follow, the hash was %s and is %s, and the job waits: %q", jobs, hash, s.Table.Job("db").Hash, waits())
+		t.Errorf("when they exist, %q follow, the hash was %s and is %s, and the job waits: %q",
+			jobs, hash, s.Table.Job("db").Hash, waits())
 	}
 	if jobs := followSecrets(s); len(jobs) > 0 {
 		t.Errorf("%q follow again although nothing has changed", jobs)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -54,7 +55,7 @@ func (e *Edit) Lock(r api.LockRequest) api.ProjectLock {
 	case own:
 		next = *old
 		next.Stamp = e.writer.Next(old.Stamp)
-	case r.Action == api.LockTake && (!old.Held(e.w.Now) || e.w.Bug.SharesLock()):
+	case r.Action == api.LockTake && (!old.Held(e.w.Now) || e.w.Bug == planted.SharesLock):
 		e.Tend(false) // a project that was just removed begins anew
 		next = record.ProjectLock{Project: e.Name, Deploy: r.Deploy, Deployer: r.By, Since: e.w.Now.UTC()}
 		next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), old))

@@ -87,7 +87,8 @@ func clusterOf(w *world.World) *cluster {
 		for i := range w.Wanted(j) {
 			if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() && byID[a.Owner()] != nil {
 				version := j.ForSlot(i)
-				byID[a.Owner()].put(&task{Assignment: a, job: version, need: version.Spec.Resources, size: capacity.Sizes(w).SizeOf(j, i), prey: preys[r]})
+				size := capacity.Sizes(w).SizeOf(j, i)
+				byID[a.Owner()].put(&task{Assignment: a, job: version, need: version.Spec.Resources, size: size, prey: preys[r]})
 			}
 		}
 	}

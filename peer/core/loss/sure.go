@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
@@ -14,7 +15,7 @@ import (
 func (f *forecast) judgeRoom() {
 	open := filter(f.seekers, (*seeker).isOpen)
 	nobody := func(*task) bool { return false }
-	rivals := filter(open, func(s *seeker) bool { return s.mayFit(nobody) && !f.Bug.ForeseesNoRivals() })
+	rivals := filter(open, func(s *seeker) bool { return s.mayFit(nobody) && f.Bug != planted.ForeseesNoRivals })
 	pressed := filter(rivals, func(s *seeker) bool { return !s.surelyFits(rivals, nobody) }) // these may have to stop others
 	threatened := func(t *task) bool { return slices.ContainsFunc(pressed, func(s *seeker) bool { return s.mayStop(t) }) }
 	for _, s := range open {

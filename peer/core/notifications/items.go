@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -33,7 +34,7 @@ func due(w *world.World, notices []record.Notice) (items []Item) {
 		}
 	}
 	for _, n := range notices {
-		if n.Times == 0 && n.Open == n.Told || w.Bug.HidesRelapses() && n.Open && !n.SaidAt.IsZero() {
+		if n.Times == 0 && n.Open == n.Told || w.Bug == planted.HidesRelapses && n.Open && !n.SaidAt.IsZero() {
 			continue
 		}
 		item := Item{Alert: n.Alert, Over: !n.Open, Times: n.Times, Again: !n.SaidAt.IsZero()}

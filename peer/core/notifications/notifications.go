@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -129,7 +130,7 @@ func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 			anyOver = anyOver || missing >= needed
 		}
 	}
-	if !anyOver || w.Bug.NeverEndsAlerts() {
+	if !anyOver || w.Bug == planted.NeverEndsAlerts {
 		return
 	}
 	for i, at := range ending {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -64,7 +65,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 		s.alert = a
 		s.last = now
 		listed = append(listed, s)
-		if isUrgent(a) || v.ripe(s) && w.IsCurrent() || w.Bug.SaysAlertsAtOnce() {
+		if isUrgent(a) || v.ripe(s) && w.IsCurrent() || w.Bug == planted.SaysAlertsAtOnce {
 			s.lasted = s.since
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -50,7 +51,7 @@ func (s *Steady) Unsteady(w *world.World) (out []*record.Job) {
 		name := j.Spec.Name
 		if len(w.Sidecars(name)) > 0 {
 			out = append(out, j)
-		} else if known := s.jobs[name]; known.job == j && (w.Now.Before(known.until) || w.Bug.StaysSteady()) {
+		} else if known := s.jobs[name]; known.job == j && (w.Now.Before(known.until) || w.Bug == planted.StaysSteady) {
 			continue
 		} else if owners, ok := isSteady(w, j); ok {
 			s.jobs[name] = steadyJob{j, owners, w.Now.Add(steadyFor)}
@@ -78,7 +79,7 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 			s.nodes[id] = ownerStateOf(n)
 		}
 	}
-	if len(changed) == 0 || w.Bug.StaysSteady() {
+	if len(changed) == 0 || w.Bug == planted.StaysSteady {
 		return
 	}
 	for name, known := range s.jobs {

@@ -1,147 +1,106 @@
-// Package planted names bugs that the simulator plants in a node, to show that it notices the lack of each safety rule. The code
-// of a rule asks one predicate of a [Bug] whether to break itself. Real nodes have [None], for which all predicates are false.
+// Package planted names the bugs that the simulator plants in a node, to show that it notices the lack of each safety rule. The code
+// of a rule compares the node's [Bug] with the one that breaks it. Real nodes have [None].
 package planted
 
-// A Bug is one planted bug, or [None].
+// A Bug is one planted bug, or [None]. Its number is neither stored nor sent.
 type Bug int
 
-// The bugs that can be planted. The method of [Bug] with the same name describes each.
+// The bugs, each with what goes wrong in a node that has it.
 const (
 	None Bug = iota
-	ForgetsStarts
-	MigratesRunning
-	MigratesHalf
-	MigratesToLeaver
-	LeavesEarly
-	AcceptsAnyReplica
-	DropsReplicas
-	ReadsAnywhere
-	TrustsLostTable
-	TrustsAnyTable
-	ReclaimsAnySlot
-	SparesAnyTask
-	SkipsSilentBidders
-	YieldsToSpares
-	GrantsTwice
-	GrantsAfterRestart
-	PromotesWithHalf
-	SkipsJointQuorum
-	PromotesAnyReplica
-	WritesWithoutLease
-	StartsWithoutLease
-	OpensFailoverEarly
-	DropsQuorumOnMove
-	SkipsOldLease
-	HidesFoundVolumes
-	RebalancesUnproven
-	RebalancesAtOnce
-	IgnoresRelayRestart
-	KeepsFiguresToItself
-	StaysSteady
-	SpreadsCanaries
-	ActsAfterBoot
-	ActsAfterSleep
-	TrustsAnyWitness
+
+	// Views and tables.
+
+	ActsAfterBoot        // takes its view for current as soon as it is ready
+	ActsAfterSleep       // takes its view for current after a stall
+	TrustsAnyWitness     // takes its view for current after a sync with a node whose view is not
+	IgnoresRelayRestart  // takes members for dead while the relay through which it reaches them restarts
+	KeepsFiguresToItself // leaves it to the table alone to show what it has free
+	TrustsLostTable      // stops the containers of unknown jobs although its table was lost
+	TrustsAnyTable       // takes the table of any node as a replacement for its lost one
+
+	// Tasks.
+
+	ForgetsStarts      // does not remember which tasks it is starting
+	StaysSteady        // a job stays steady whatever happens to the nodes with its tasks
+	SpreadsCanaries    // starts a version that is not promoted in any slot that it is awarded
+	IgnoresTimeLimit   // lets a task run beyond the time limit of its job
+	ReclaimsAnySlot    // reclaims a slot that a user or a failover has moved away
+	SparesAnyTask      // a task on a silent node gets a spare even if it has data, or must not run twice
+	SkipsSilentBidders // all auctions leave out silent nodes, and not only those for spares
+	YieldsToSpares     // a node that was silent stops its tasks in favour of their spares
+	RebalancesUnproven // calls the new instance of a rebalanced task good as soon as it runs
+	RebalancesAtOnce   // rebalances a task while another one of its job is moving
+
+	// Capacity.
+
+	PreemptsEquals        // a task is stopped for one of the same priority
+	PreemptsLastTasks     // the last task of a service is as good a victim as any other
+	StartsBesideVictims   // a task starts while those that make room for it still run
+	IgnoresUse            // a node bids as if only reserved memory were in use
+	ForgetsSizes          // a task that heals counts as its reservation
+	TrustsOldBids         // a winner accepts without another look at the memory in use
+	KeepsNoRoom           // room that frees goes to the first job that asks
+	ForeseesNoRivals      // a forecast judges each task as if it alone needed a node
+	AuctionsByName        // freed capacity wakes all waiting jobs, and their auctions are held in the order of their names
+	SharesNoBatchCapacity // batch work is ordered by age alone, whatever its project
+	ReservesNoNode        // small tasks take all capacity that frees, while a larger one waits at the head of the queue
+	SkipsNoWaiter         // a waiter keeps its seat for ever, although it does not use it
+	IgnoresFreedRoom      // a slot waits out its backoff although capacity has become free
+
+	// Starting on data, and moving them.
+
+	SkipsGate          // starts a task whatever its mounts have, and wherever its volumes are
+	StartsOnOldData    // starts a task of which it has only data that were left or given up
+	HidesFoundVolumes  // the node's bids leave out the volumes that an earlier cluster has left on it
+	ForgetsAnonymous   // places and moves tasks without regard to the records of their anonymous volumes
+	MigratesRunning    // migrates volumes while their tasks go on writing
+	MigratesHalf       // hands volumes over although not all of their data have arrived
+	MigratesToLeaver   // hands volumes over to a node that leaves the cluster
+	LeavesEarly        // leaves the cluster without waiting for volumes that are on their way to it
+	MovesAllOrNothing  // a move sends no volume if its target has one of them
+	ForgetsIdleVolumes // a node counts as empty although it has volumes of jobs that do not run
+
+	// Replicas.
+
+	AcceptsAnyReplica      // accepts replicas that the table does not assign to it
+	DropsReplicas          // deletes replicas although no user has asked for fewer
+	ReadsAnywhere          // lets a task that reads replicas run on a node without them
+	ForgetsDemand          // replicates a volume only while a job asks for that
+	ReadersReplaceReplicas // records its replica as an ordinary volume when a global or scratch mount uses it
+	ReadersLowerDemand     // a job that only reads a volume can end the replicas that other jobs have asked for
+
+	// Leases.
+
+	GrantsTwice           // grants the lease of a volume to two nodes at a time
+	GrantsAfterRestart    // votes for a failover although a restart has made it forget its grants
+	WritesWithoutLease    // lets tasks write to a volume whose lease has run out
+	StartsWithoutLease    // starts a container before it has given it a lease
+	HooksOutlastLease     // lets the hooks of a task run although its lease ends
+	DirectoryNeedsNoLease // a task may write to the directory of a replicated volume without a lease, through a bind mount
+	JoinsWithoutLease     // a volume that joins a replicated group gets its replicas before its quorum
+	SkipsOldLease         // starts a task that a user has moved to a replica while the lease of the old primary may last
+	SkipsJointQuorum      // changes the voters of a volume without a quorum of the old ones
+	DropsQuorumOnMove     // migrates a volume without passing its quorum to the new primary
+
+	// Failover.
+
+	PromotesWithHalf   // promotes its replica with the votes of only half of the voters
+	PromotesAnyReplica // promotes its replica without asking whether another one is newer
+	PromotesUnfit      // promotes its replicas although it would not bid for their tasks
+	OpensFailoverEarly // allows failover before all running containers have a lease
+	YieldsToOldPrimary // the node's records of a failover can lose to what the old primary writes meanwhile
+	SkipsDemotion      // records an old primary as a plain replica, if it has a replica of another volume of the group
+
+	// Deploys.
+
+	SharesLock           // grants the lock of a project although another deploy holds it
+	CollectsDuringDeploy // removes deployed values although a deploy holds the lock of their project
+	CollectsInPartition  // removes deployed values that a member which is away may need
+
+	// Notifications. The simulator sends none, so the tests of scenarios/datatest have to catch these.
+
+	HidesRelapses    // keeps quiet about an alert that has come back
+	NeverEndsAlerts  // never says that an alert is over
+	SaysAlertsAtOnce // tells of an alert however short it is
 )
-
-// ForgetsStarts reports whether the node does not remember which tasks it is starting.
-func (b Bug) ForgetsStarts() bool { return b == ForgetsStarts }
-
-// SpreadsCanaries reports whether the node starts a version that is not promoted in any slot that it is awarded.
-func (b Bug) SpreadsCanaries() bool { return b == SpreadsCanaries }
-
-// MigratesRunning reports whether the node migrates volumes while their tasks go on writing.
-func (b Bug) MigratesRunning() bool { return b == MigratesRunning }
-
-// MigratesHalf reports whether the node hands volumes over although not all of their data have arrived.
-func (b Bug) MigratesHalf() bool { return b == MigratesHalf }
-
-// MigratesToLeaver reports whether the node hands volumes over to a node that leaves the cluster.
-func (b Bug) MigratesToLeaver() bool { return b == MigratesToLeaver }
-
-// LeavesEarly reports whether the node leaves the cluster without waiting for volumes that are on their way to it.
-func (b Bug) LeavesEarly() bool { return b == LeavesEarly }
-
-// AcceptsAnyReplica reports whether the node accepts replicas that the table does not assign to it.
-func (b Bug) AcceptsAnyReplica() bool { return b == AcceptsAnyReplica }
-
-// DropsReplicas reports whether the node deletes replicas although no user has asked for fewer.
-func (b Bug) DropsReplicas() bool { return b == DropsReplicas }
-
-// ReadsAnywhere reports whether the node lets a task that reads replicas run on a node without them.
-func (b Bug) ReadsAnywhere() bool { return b == ReadsAnywhere }
-
-// TrustsLostTable reports whether the node stops the containers of unknown jobs although its table was lost.
-func (b Bug) TrustsLostTable() bool { return b == TrustsLostTable }
-
-// TrustsAnyTable reports whether the node takes the table of any node as a replacement for its lost one.
-func (b Bug) TrustsAnyTable() bool { return b == TrustsAnyTable }
-
-// ReclaimsAnySlot reports whether the node reclaims a slot that a user or a failover has moved away.
-func (b Bug) ReclaimsAnySlot() bool { return b == ReclaimsAnySlot }
-
-// GrantsTwice reports whether the node grants the lease of a volume to two nodes at a time.
-func (b Bug) GrantsTwice() bool { return b == GrantsTwice }
-
-// GrantsAfterRestart reports whether the node votes for a failover although a restart has made it forget its grants.
-func (b Bug) GrantsAfterRestart() bool { return b == GrantsAfterRestart }
-
-// PromotesWithHalf reports whether the node promotes its replica with the votes of only half of the voters.
-func (b Bug) PromotesWithHalf() bool { return b == PromotesWithHalf }
-
-// SkipsJointQuorum reports whether the node changes the voters of a volume without a quorum of the old ones.
-func (b Bug) SkipsJointQuorum() bool { return b == SkipsJointQuorum }
-
-// PromotesAnyReplica reports whether the node promotes its replica without asking whether another one is newer.
-func (b Bug) PromotesAnyReplica() bool { return b == PromotesAnyReplica }
-
-// WritesWithoutLease reports whether the node lets tasks write to a volume whose lease has run out.
-func (b Bug) WritesWithoutLease() bool { return b == WritesWithoutLease }
-
-// StartsWithoutLease reports whether the node starts a container before it has given it a lease.
-func (b Bug) StartsWithoutLease() bool { return b == StartsWithoutLease }
-
-// OpensFailoverEarly reports whether the node allows failover before all running containers have a lease.
-func (b Bug) OpensFailoverEarly() bool { return b == OpensFailoverEarly }
-
-// DropsQuorumOnMove reports whether the node migrates a volume without passing its quorum to the new primary.
-func (b Bug) DropsQuorumOnMove() bool { return b == DropsQuorumOnMove }
-
-// SkipsOldLease reports whether the node starts a task that a user has moved to a replica while the lease of the old primary may last.
-func (b Bug) SkipsOldLease() bool { return b == SkipsOldLease }
-
-// HidesFoundVolumes reports whether the node's bids leave out the volumes that an earlier cluster has left on it.
-func (b Bug) HidesFoundVolumes() bool { return b == HidesFoundVolumes }
-
-// RebalancesUnproven reports whether the node calls the new instance of a rebalanced task good as soon as it runs.
-func (b Bug) RebalancesUnproven() bool { return b == RebalancesUnproven }
-
-// RebalancesAtOnce reports whether the node rebalances a task while another one of its job is moving.
-func (b Bug) RebalancesAtOnce() bool { return b == RebalancesAtOnce }
-
-// IgnoresRelayRestart reports whether the node takes members for dead while the relay through which it reaches them restarts.
-func (b Bug) IgnoresRelayRestart() bool { return b == IgnoresRelayRestart }
-
-// ActsAfterBoot reports whether the node takes its view for current as soon as it is ready.
-func (b Bug) ActsAfterBoot() bool { return b == ActsAfterBoot }
-
-// ActsAfterSleep reports whether the node takes its view for current after a stall.
-func (b Bug) ActsAfterSleep() bool { return b == ActsAfterSleep }
-
-// TrustsAnyWitness reports whether the node takes its view for current after a sync with a node whose view is not.
-func (b Bug) TrustsAnyWitness() bool { return b == TrustsAnyWitness }
-
-// KeepsFiguresToItself reports whether the node leaves it to the table alone to show what it has free.
-func (b Bug) KeepsFiguresToItself() bool { return b == KeepsFiguresToItself }
-
-// StaysSteady reports whether a job stays steady whatever happens to the nodes with its tasks.
-func (b Bug) StaysSteady() bool { return b == StaysSteady }
-
-// SparesAnyTask reports whether a task on a silent node gets a spare even if it has data, or must not run twice.
-func (b Bug) SparesAnyTask() bool { return b == SparesAnyTask }
-
-// SkipsSilentBidders reports whether all auctions leave out silent nodes, and not only those for spares.
-func (b Bug) SkipsSilentBidders() bool { return b == SkipsSilentBidders }
-
-// YieldsToSpares reports whether a node that was silent stops its tasks in favour of their spares.
-func (b Bug) YieldsToSpares() bool { return b == YieldsToSpares }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -36,7 +37,7 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 // idleAttempt returns the actions for an attempt whose container c has exited or is nil. It holds back a start for
 // which something is missing.
 func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Container, containers []action.Container) []action.Action {
-	if a.AwaitsRoom() && s.Overcommitted && !s.Bug.StartsBesideVictims() {
+	if a.AwaitsRoom() && s.Overcommitted && s.Bug != planted.StartsBesideVictims {
 		return s.awaitRoom(k, a, containers)
 	}
 	out := s.noContainer(k, a)

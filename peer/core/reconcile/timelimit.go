@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -17,7 +18,7 @@ import (
 func (s *State) isPastTimeLimit(a *record.Assignment, c *action.Container) bool {
 	limit := time.Duration(s.Jobs[a.Key.Job].Spec.TimeLimit)
 	runs := a.State == api.Running && c != nil && c.State == runtime.Running && !c.StartedAt.IsZero()
-	return limit > 0 && runs && s.Now.Sub(c.StartedAt) >= limit && !s.Bug.IgnoresTimeLimit()
+	return limit > 0 && runs && s.Now.Sub(c.StartedAt) >= limit && s.Bug != planted.IgnoresTimeLimit
 }
 
 // stopAtTimeLimit returns the report that has the containers of attempt a stopped.

@@ -109,7 +109,8 @@ func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 	if free := policy.Recovery(w).NodeWithoutData(j, k, policy.Recovery(w).OldDataOf(j, k)); free != "" {
 		return free, nil
 	}
-	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s", policy.Recovery(w).AdviseReplica(k))
+	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).
+		WithHint("%s", policy.Recovery(w).AdviseReplica(k))
 }
 
 // KeepPrimary returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now.

@@ -13,10 +13,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -63,7 +64,7 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 		own := m.index.Volume(key)
 		primary := record.PrimaryOf(records)
 		had := false
-		if slices.Contains(binding, v.Source) && primary != nil && !m.bug.SkipsGate() {
+		if slices.Contains(binding, v.Source) && primary != nil && m.bug != planted.SkipsGate {
 			if primary.Key != key {
 				return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
 			}
@@ -135,7 +136,7 @@ func (m *Manager) keepsRecord(old *record.Volume, got Made) bool {
 	switch {
 	case got.Unbound && old.IsReplica():
 		// The task mounts the empty volume beside the replica. As an original, that would take the replica's files and end its history.
-		return !m.bug.ReadersReplaceReplicas()
+		return m.bug != planted.ReadersReplaceReplicas
 	case got.Unbound && got.OnlyRead && old.IsGivenUp():
 		return true
 	case old.IsPlaceholder() && !got.OnlyRead:

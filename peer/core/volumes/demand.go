@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -77,7 +78,7 @@ func (m *Manager) recordDemands(g record.VolumeGroup, now time.Time) {
 func (f *volumeFlow) dropReplicas(t *replication) error {
 	m := f.m
 	current := func() bool { return settingsOf(m.host.World(f.Now), t.VolumeGroup).count == t.count }
-	if isLowered(m.host.World(f.Now), t.Volumes...) || m.bug.DropsReplicas() {
+	if isLowered(m.host.World(f.Now), t.Volumes...) || m.bug == planted.DropsReplicas {
 		surplus, ok := f.surplusReplicas(t)
 		if !ok || !current() {
 			return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -161,7 +162,7 @@ func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
 	if err := f.Do(here); err != nil {
 		return err
 	}
-	if m.bug.PromotesAnyReplica() {
+	if m.bug == planted.PromotesAnyReplica {
 		return nil
 	}
 	own := effect.ReplicaState{SnapshotTime: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
@@ -223,7 +224,7 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) 
 		granted := func(id api.NodeID) bool {
 			return id == m.self && slices.Contains(own, primary.Key.Name) || slices.Contains(ask.Granted[id], primary.Key.Name)
 		}
-		got, need := countVotes(m.index, primary.Quorum, granted, !m.bug.PromotesWithHalf())
+		got, need := countVotes(m.index, primary.Quorum, granted, m.bug != planted.PromotesWithHalf)
 		if got < need {
 			return got, need, reason.New(reason.TooFewAgree, got, need, primary.Key.Name).Err()
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -54,7 +55,7 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 		return false
 	}
 	j, slot := m.index.CombinedJob(slots)
-	return m.bug.PromotesUnfit() || len(m.refusals(slots, now)) == 0 && m.host.Refusal(j, slot, now) == nil
+	return m.bug == planted.PromotesUnfit || len(m.refusals(slots, now)) == 0 && m.host.Refusal(j, slot, now) == nil
 }
 
 // checkFit fails if this node would bid for none of the tasks that use the volumes, so that a failover would give up the
@@ -63,7 +64,7 @@ func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	w := m.host.World(now)
 	slots := withoutSidecars(w, wantedSlots(w, policy.Replicas(w).CopyGroupOf(volumes[0])))
 	why := m.whyBlocked(volumes).String()
-	if all := m.refusals(slots, now); len(all) > 0 && len(all) == len(slots) && !m.bug.PromotesUnfit() {
+	if all := m.refusals(slots, now); len(all) > 0 && len(all) == len(slots) && m.bug != planted.PromotesUnfit {
 		why = reason.Cut(all[0], maxStatusText)
 	}
 	if w.SeesHalf() { // else it is this node that is away, and the primary may be writing these records

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -65,8 +66,8 @@ func (m *Manager) Grant(from api.NodeID, requests []effect.LeaseRequest, now tim
 // agent's start may last.
 func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume, failover bool) bool {
 	last := m.given[primary.Key.Name]
-	elsewhere := last.engine != engine && w.Now.Before(last.until) && !m.bug.GrantsTwice()
-	forgot := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && !m.bug.GrantsAfterRestart()
+	elsewhere := last.engine != engine && w.Now.Before(last.until) && m.bug != planted.GrantsTwice
+	forgot := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && m.bug != planted.GrantsAfterRestart
 	free := !elsewhere && !forgot
 	switch {
 	case failover:
@@ -134,7 +135,7 @@ func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []
 		ends = append(ends, end)
 	}
 	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
-	if need := policy.QuorumSize(len(voters), len(ends), primary.Quorum.Unconfirmed && !m.bug.PromotesWithHalf()); need > 0 {
+	if need := policy.QuorumSize(len(voters), len(ends), primary.Quorum.Unconfirmed && m.bug != planted.PromotesWithHalf); need > 0 {
 		return ends[need-1]
 	}
 	return w.Now.Add(lasts)
@@ -220,7 +221,7 @@ func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
 
 	// A bind mount of a volume's directory writes to the same data, which the other nodes may fail over.
 	directories := spec.Data()
-	if len(directories) == 0 || m.bug.DirectoryNeedsNoLease() {
+	if len(directories) == 0 || m.bug == planted.DirectoryNeedsNoLease {
 		return out
 	}
 	for _, primary := range m.withQuorum() {
@@ -243,7 +244,7 @@ func (m *Manager) MayWrite(w *world.World, k record.SlotKey, runs bool) bool {
 	for _, primary := range m.quorumVolumesOf(k) {
 		grace := m.collectsSince.Add(time.Duration(primary.Quorum.LeaseTime) / graceShare)
 		if !m.heldUntil(w, primary).Add(-primary.Quorum.Margin()).After(w.Now) && !(runs && grace.After(w.Now)) &&
-			!m.bug.WritesWithoutLease() {
+			m.bug != planted.WritesWithoutLease {
 			return false
 		}
 	}

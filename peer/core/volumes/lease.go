@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -38,7 +39,7 @@ func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
 // is [runtime.ErrNoLease] if it must not start, since the grants have expired while its image was fetched.
 func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
 	k := record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}
-	if len(m.quorumVolumesOf(k)) == 0 || m.bug.StartsWithoutLease() {
+	if len(m.quorumVolumesOf(k)) == 0 || m.bug == planted.StartsWithoutLease {
 		return time.Time{}, nil
 	}
 	w := m.host.World(now)
@@ -105,7 +106,7 @@ func (m *Manager) extensionFlow(a action.ExtendLeases) *flow.Flow {
 // stopped.
 func (m *Manager) leased(volume string) bool {
 	slots := m.index.SlotsMounting(volume)
-	if m.bug.OpensFailoverEarly() {
+	if m.bug == planted.OpensFailoverEarly {
 		return true
 	}
 	return !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -158,7 +159,7 @@ func (f *volumeFlow) migrateTo(a action.Migrate, t *migration, to api.NodeID, an
 			return err
 		}
 		e.Last = true
-		if err := sendNamed(); err != nil && !m.bug.MigratesHalf() {
+		if err := sendNamed(); err != nil && m.bug != planted.MigratesHalf {
 			return err
 		}
 		return f.recordHandover(a, to, anonymous, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
@@ -287,7 +288,7 @@ func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
 
 // stopAll stops all containers of the slots, one after the other.
 func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
-	if f.m.bug.MigratesRunning() {
+	if f.m.bug == planted.MigratesRunning {
 		return nil
 	}
 	if err := f.Do(effect.List{}); err != nil {
@@ -313,7 +314,7 @@ func (f *volumeFlow) recordHandover(
 	m, w := f.m, f.m.host.World(f.Now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
 	// A target that leaves may be gone before it hears of the volumes.
-	if n := w.Node(id); (!n.IsMember() || n.State == world.StateLeaving) && !m.bug.MigratesToLeaver() {
+	if n := w.Node(id); (!n.IsMember() || n.State == world.StateLeaving) && m.bug != planted.MigratesToLeaver {
 		return fmt.Errorf("%s leaves the cluster", to.Name)
 	}
 	recs := m.movedUnmade(w, a.VolumeGroup, to)
@@ -384,7 +385,7 @@ func (m *Manager) reportMoved(k record.SlotKey, to string, now time.Time) {
 // their start. A quorum that the new primary formed itself would come some seconds later, and never if it were cut off meanwhile.
 func (m *Manager) passQuorum(primary *record.Volume, on api.NodeID) {
 	t := m.migrations[primary.Key.Name]
-	if t == nil || primary.MayBeEmpty || m.bug.DropsQuorumOnMove() {
+	if t == nil || primary.MayBeEmpty || m.bug == planted.DropsQuorumOnMove {
 		return
 	}
 	if q := t.quorums[primary.Key.Name]; q != nil && slices.Contains(q.Voters, on) {

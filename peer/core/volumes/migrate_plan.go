@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -54,7 +55,7 @@ func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
 		}
 	}
 	s.Behind = Without(s.Behind, along)
-	if len(s.There) > 0 && w.Bug.MovesAllOrNothing() {
+	if len(s.There) > 0 && w.Bug == planted.MovesAllOrNothing {
 		s.LeaveBehind(s.Sent())
 	}
 	return s

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -272,7 +273,7 @@ func (m *Manager) movedToReplica(
 		if v.Key == primary.Key {
 			v.BeginDemotion(time.Time{})
 		}
-		if !m.bug.YieldsToOldPrimary() { // which may be cut off, and still write both records
+		if m.bug != planted.YieldsToOldPrimary { // which may be cut off, and still write both records
 			v.Stamp = record.Overruling(v.Stamp)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -51,7 +52,7 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 func (m *Manager) withGroups(w *world.World, volumes []string) []string {
 	all := slices.Clone(volumes)
 	for _, name := range volumes {
-		if m.isSource(w, name) && !m.bug.JoinsWithoutLease() {
+		if m.isSource(w, name) && m.bug != planted.JoinsWithoutLease {
 			all = append(all, policy.Replicas(w).CopyGroupOf(name).Volumes...)
 		}
 	}
@@ -149,7 +150,7 @@ func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, replicated 
 		return nil, false
 	case q.OldVoters != nil:
 		return &record.Quorum{Voters: q.Voters, LeaseTime: q.LeaseTime}, false
-	case !slices.Equal(voters, q.Voters) && m.bug.SkipsJointQuorum():
+	case !slices.Equal(voters, q.Voters) && m.bug == planted.SkipsJointQuorum:
 		return &record.Quorum{Voters: voters, LeaseTime: q.LeaseTime}, false
 	case !slices.Equal(voters, q.Voters):
 		return &record.Quorum{Voters: voters, OldVoters: q.Voters, LeaseTime: q.LeaseTime}, false

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -187,7 +188,7 @@ func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []stri
 func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) (incarnation int64, ok bool) {
 	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
 	primary := record.PrimaryOf(m.index.Volumes[volume])
-	if m.bug.AcceptsAnyReplica() {
+	if m.bug == planted.AcceptsAnyReplica {
 		return 1, true
 	}
 	if primary == nil || !m.index.HasReplica(volume, m.engine) {

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -184,7 +185,8 @@ func (f *volumeFlow) assignReplicas(t *replication, on ...*world.Node) *reason.R
 	for _, n := range on {
 		for _, name := range t.Volumes {
 			// An old primary becomes a replica only by its own demotion. A plain replica could be deleted with its late writes.
-			if f.m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}).Role() == record.RoleDemoting && !f.m.bug.SkipsDemotion() {
+			demoting := f.m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}).Role() == record.RoleDemoting
+			if demoting && f.m.bug != planted.SkipsDemotion {
 				continue
 			}
 			if v, news := f.m.replicaRecord(name, n, f.Now); news {

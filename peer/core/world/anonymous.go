@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -63,7 +64,7 @@ func (w *World) AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSe
 // AnonymousFor returns the anonymous volumes that a container of spec at slot k can inherit, whether or not it mounts them. It returns
 // nil if there are none.
 func (w *World) AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousSet {
-	if w.Anonymous == nil || w.Bug.ForgetsAnonymous() {
+	if w.Anonymous == nil || w.Bug == planted.ForgetsAnonymous {
 		return nil
 	}
 
@@ -105,7 +106,7 @@ func (w *World) AnonymousOwner(spec *api.Job, k record.SlotKey) record.SlotKey {
 // is all there is to go by if a node of an earlier release has run the task.
 func (w *World) UnrecordedPaths(j *record.Job, a *record.Assignment) []string {
 	paths := a.AnonymousPaths()
-	if a.StartedAt.IsZero() || w.Bug.ForgetsAnonymous() {
+	if a.StartedAt.IsZero() || w.Bug == planted.ForgetsAnonymous {
 		return paths
 	}
 

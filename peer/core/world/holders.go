@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -63,7 +64,7 @@ func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := w.PrimaryFor(j, k, name)
 		switch {
-		case w.Bug.SkipsGate():
+		case w.Bug == planted.SkipsGate:
 		case w.LacksPrimary(name):
 			return &Holders{Why: reason.New(reason.OnlyReplicas, name)}
 		case w.WhyOldPrimaryWrites(name, k) != nil:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -93,7 +94,7 @@ func (w *World) whyBlocksReplica(j *record.Job, k record.SlotKey, id api.NodeID)
 
 // WhyLacksReplica says that the node id has no replica of the named volume, or returns nil.
 func (w *World) WhyLacksReplica(name string, id api.NodeID) *reason.Reason {
-	if w.Bug.ReadsAnywhere() || slices.ContainsFunc(w.ReplicaNodes(name), func(n *Node) bool { return n.ID == id }) {
+	if w.Bug == planted.ReadsAnywhere || slices.ContainsFunc(w.ReplicaNodes(name), func(n *Node) bool { return n.ID == id }) {
 		return nil
 	}
 	return reason.New(reason.NoReplicaHere, name)
@@ -127,7 +128,7 @@ func (w *World) PromotedVolume(j *record.Job, k record.SlotKey) (primary *record
 // enough: its job may have been changed or created anew, or the owner removed from the cluster.
 func (w *World) WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason {
 	primary, a := w.PrimaryOf(volume), w.Slots(k)
-	if w.Volumes == nil || w.Bug.SkipsOldLease() {
+	if w.Volumes == nil || w.Bug == planted.SkipsOldLease {
 		return nil
 	}
 	if primary != nil {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 // Rights returns the facts about the cluster that package rights needs to decide what a token may do.

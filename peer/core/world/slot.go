@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -125,7 +126,7 @@ func (w *World) abandoned(j *record.Job, a *record.Assignment) bool {
 			members++
 		}
 	}
-	return members <= 2 || w.Bug.SkipsOldLease()
+	return members <= 2 || w.Bug == planted.SkipsOldLease
 }
 
 // WhyUnserved says why a slot of j is unserved. The record of the slot is a, or nil if it was never placed.

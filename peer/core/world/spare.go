@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -43,7 +44,7 @@ func (w *World) NeedsSpare(j *record.Job, a *record.Assignment) bool {
 	// Only a good task can be reclaimed, and only then are the VOLUMEs of its image known.
 	isSettled := a.Good() && a.IsCurrent(j) && a.Earlier == nil
 	j = j.ForSlot(a.Key.Slot)
-	return isSettled && w.mayRunTwice(j) && (w.isStateless(j, a.Key) || w.Bug.SparesAnyTask())
+	return isSettled && w.mayRunTwice(j) && (w.isStateless(j, a.Key) || w.Bug == planted.SparesAnyTask)
 }
 
 // mayRunTwice reports whether j is a service that expects several instances. A lone worker may rely on being the only one.

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 	"github.com/exitae337/orchestergo/peer/core/status"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
 // Secrets lists the secrets, see api.Service.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 // May applies a check of package rights to the caller and a name, unless the caller is an admin.

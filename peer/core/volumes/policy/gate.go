@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -81,7 +82,7 @@ func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
 //
 // Scratch gets no verdict. Anonymous volumes get one while they follow their task, or a restored cluster waits for them.
 func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen Seen) (all Verdicts) {
-	if j == nil || w.Bug.SkipsGate() {
+	if j == nil || w.Bug == planted.SkipsGate {
 		return nil
 	}
 
@@ -89,7 +90,7 @@ func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen
 		facts: w, index: w.Index, slotRecord: w.Slots, volumeRecords: w.Volumes, recovery: Recovery(w),
 		job: j, slot: k, node: node, seen: seen,
 	}
-	if w.DataHolders(j, k) == nil && !w.Bug.StartsOnOldData() { // else the node was chosen for the slot, or is not its node anyway
+	if w.DataHolders(j, k) == nil && w.Bug != planted.StartsOnOldData { // else the node was chosen for the slot, or is not its node anyway
 		g.old = g.recovery.OldDataOf(j, k)
 	}
 

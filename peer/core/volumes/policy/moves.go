@@ -199,13 +199,17 @@ func (r MoveRules) NeededOn(id api.NodeID) (out []*record.Volume) {
 		return out
 	}
 	engine := r.facts.Node(id).Engine()
-	counts := func(k record.SlotKey) bool { return !r.bug.ForgetsIdleVolumes() || r.facts.IsActiveOn(k, engine) }
+	counts := func(k record.SlotKey) bool {
+		return r.bug != planted.ForgetsIdleVolumes || r.facts.IsActiveOn(k, engine)
+	}
 	for name := range r.index.Volumes {
 		v := r.facts.PrimaryOf(name)
 		if v == nil || v.Key.Engine != engine || r.facts.LacksPrimary(name) {
 			continue
 		}
-		if slices.Contains(r.facts.EligibleHolders(&world.Holders{Nodes: r.facts.NodesWith(v)}), id) && slices.ContainsFunc(r.SlotsNeeding(v), counts) {
+
+		holders := r.facts.EligibleHolders(&world.Holders{Nodes: r.facts.NodesWith(v)})
+		if slices.Contains(holders, id) && slices.ContainsFunc(r.SlotsNeeding(v), counts) {
 			out = append(out, v)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -20,7 +21,7 @@ import (
 func (r ReplicaRules) DemandOf(name string) (d record.ReplicaDemand, lowered bool) {
 	kept, asking := r.keptDemand(name), r.askingJobs(name)
 	d, lowered = r.settleDemand(name, asking, kept)
-	if r.bug.ReadersLowerDemand() {
+	if r.bug == planted.ReadersLowerDemand {
 		return d, lowered
 	}
 
@@ -59,7 +60,7 @@ func (r ReplicaRules) settleDemand(name string, asking []*record.Job, kept recor
 		same := func(b record.Ask) bool { return a.Job == b.Job && a.Count == b.Count }
 		return namesNumber(r.index.Jobs[a.Job], name) && !slices.ContainsFunc(kept.AllAsks(), same)
 	})
-	if kept.Count > d.Count && !lowered && !namedAnew && !r.bug.ForgetsDemand() {
+	if kept.Count > d.Count && !lowered && !namedAnew && r.bug != planted.ForgetsDemand {
 		d.Ask = record.Ask{Count: max(d.Count, r.notRemoved(name, kept.Count))}
 	}
 	d.Every = cmp.Or(d.Every, kept.Every, replicaDefaults.CopyEvery)

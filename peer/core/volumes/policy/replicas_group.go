@@ -78,8 +78,8 @@ func (r ReplicaRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
 	})
 }
 
-// WriterSlots lists those of [ReplicaRules.FailoverSlots] that write to a volume of g which is to have replicas, or all of them if none does.
-// A replica's node has to be able to run only these, so the constraints of a reader cannot leave a volume without replicas.
+// WriterSlots lists those of [ReplicaRules.FailoverSlots] that write to a volume of g which is to have replicas, or all of them if none
+// does. A replica's node has to be able to run only these, so the constraints of a reader cannot leave a volume without replicas.
 func (r ReplicaRules) WriterSlots(g record.VolumeGroup) []record.SlotKey {
 	all := r.FailoverSlots(g)
 	if len(all) < 2 {

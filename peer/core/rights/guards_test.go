@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 func TestTokenAndOptionsOfDomains(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 func TestTokenStaysOnItsNetworks(t *testing.T) {

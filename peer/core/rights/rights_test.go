@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 var (
