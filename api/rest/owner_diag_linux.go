@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"time"
 
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -19,17 +21,15 @@ type diagID struct {
 // anyCookie is the cookie of a request that finds a socket by its addresses alone.
 const anyCookie = ^uint64(0)
 
-// diagRequest is a netlink message with a struct inet_diag_req_v2.
+// diagRequest is struct inet_diag_req_v2.
 type diagRequest struct {
-	Header           unix.NlMsghdr
 	Family, Protocol uint8
 	_                [6]byte
 	ID               diagID
 }
 
-// diagResponse is a netlink message with a struct inet_diag_msg.
+// diagResponse is struct inet_diag_msg.
 type diagResponse struct {
-	Header     unix.NlMsghdr
 	Family     uint8
 	_          [3]byte
 	ID         diagID
@@ -61,7 +61,6 @@ func serverSockets(server, client netip.AddrPort) ([]socket, error) {
 // findSocket returns the TCP socket that gets packets from remote to local: their connection, or else a listener.
 func findSocket(local, remote netip.AddrPort) (socket, error) {
 	req := diagRequest{Family: unix.AF_INET6, Protocol: unix.IPPROTO_TCP, ID: diagID{Cookie: anyCookie}}
-	req.Header = unix.NlMsghdr{Len: uint32(binary.Size(req)), Type: unix.SOCK_DIAG_BY_FAMILY, Flags: unix.NLM_F_REQUEST}
 	if local.Addr().Is4() {
 		req.Family = unix.AF_INET
 	}
@@ -69,13 +68,12 @@ func findSocket(local, remote netip.AddrPort) (socket, error) {
 	binary.BigEndian.PutUint16(req.ID.RemotePort[:], remote.Port())
 	copy(req.ID.Local[:], local.Addr().AsSlice())
 	copy(req.ID.Remote[:], remote.Addr().AsSlice())
+
 	resp, err := askKernel(req)
 	if err != nil {
 		return socket{}, err
 	}
-	if resp.Header.Type != unix.SOCK_DIAG_BY_FAMILY {
-		return socket{}, errNoSocket
-	}
+
 	at := func(ip [16]byte, port [2]byte) netip.AddrPort {
 		addr := netip.AddrFrom16(ip).Unmap()
 		if resp.Family == unix.AF_INET {
@@ -89,28 +87,35 @@ func findSocket(local, remote netip.AddrPort) (socket, error) {
 	}, nil
 }
 
-// askKernel sends req and returns the response. It never waits, since the kernel answers during the write.
+// diagTimeout is only a safeguard: the kernel answers during the write.
+const diagTimeout = time.Second
+
+// askKernel sends req and returns the response. Other users cannot forge that, since sending to a sock_diag socket of a process requires
+// CAP_NET_ADMIN.
 func askKernel(req diagRequest) (resp diagResponse, err error) {
-	message, err := binary.Append(nil, binary.NativeEndian, req)
+	body, err := binary.Append(nil, binary.NativeEndian, req)
 	if err != nil {
 		return resp, err
 	}
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
+
+	conn, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, nil)
 	if err != nil {
 		return resp, err
 	}
-	defer func() { _ = unix.Close(fd) }()
-	if _, err := unix.Write(fd, message); err != nil {
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(diagTimeout)); err != nil {
 		return resp, err
 	}
-	answer := make([]byte, binary.Size(resp)) // the attributes that follow are cut off
-	n, from, err := unix.Recvfrom(fd, answer, unix.MSG_DONTWAIT)
+
+	header := netlink.Header{Type: unix.SOCK_DIAG_BY_FAMILY, Flags: netlink.Request}
+	replies, err := conn.Execute(netlink.Message{Header: header, Data: body})
 	if err != nil {
 		return resp, err
 	}
-	if sender, ok := from.(*unix.SockaddrNetlink); !ok || sender.Pid != 0 {
-		return resp, errors.New("the answer is not from the kernel")
+	if len(replies) == 0 || replies[0].Header.Type != header.Type {
+		return resp, errNoSocket
 	}
-	_, err = binary.Decode(answer[:n], binary.NativeEndian, &resp)
+
+	_, err = binary.Decode(replies[0].Data, binary.NativeEndian, &resp)
 	return resp, err
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/agnivade/levenshtein"
+
 	"github.com/exitae337/orchestergo/api"
 )
 
@@ -174,27 +176,11 @@ func didYouMean(word string, names []string) string {
 	return "; did you mean " + best + "?"
 }
 
-// distance returns the Levenshtein distance of a and b: how many bytes have to be inserted, deleted
-// or replaced to turn a into b. If their lengths differ by more than 3, it returns a larger number.
+// distance returns the Levenshtein distance of a and b. If their lengths differ by more than 3, it returns a larger number without
+// comparing them, so that a huge word in a request costs no time.
 func distance(a, b string) int {
 	if len(a) > len(b)+3 || len(b) > len(a)+3 {
 		return len(a) + len(b)
 	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, diagonal+1)
-		}
-	}
-	return row[len(b)]
+	return levenshtein.ComputeDistance(a, b)
 }

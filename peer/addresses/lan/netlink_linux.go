@@ -2,38 +2,56 @@ package lan
 
 import (
 	"encoding/binary"
+	"errors"
 	"net/netip"
 	"os"
-	"syscall"
 	"time"
 
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
+// execute sends one request of rtnetlink(7) and returns the replies. The request consists of the struct head and the encoded attributes.
+func execute(kind netlink.HeaderType, flags netlink.HeaderFlags, head any, attributes []byte) ([]netlink.Message, error) {
+	body, err := binary.Append(nil, binary.NativeEndian, head)
+	if err != nil {
+		return nil, err
+	}
+	body = append(body, attributes...)
+
+	conn, err := netlink.Dial(unix.NETLINK_ROUTE, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+
+	replies, err := conn.Execute(netlink.Message{Header: netlink.Header{Type: kind, Flags: netlink.Request | flags}, Data: body})
+	if failed, ok := errors.AsType[*netlink.OpError](err); ok {
+		return nil, failed.Err // users see this error, and only the kernel's reason helps them
+	}
+	return replies, err
+}
+
 // dump asks the kernel for one of its IPv4 tables. It calls each for the entries that have an address in that attribute.
-func dump[Head any](table int, attribute uint16, each func(Head, netip.Addr)) error {
-	b, err := syscall.NetlinkRIB(table, unix.AF_INET)
+func dump[Head any](table netlink.HeaderType, attribute uint16, each func(Head, netip.Addr)) error {
+	entries, err := execute(table, netlink.Dump, unix.RtGenmsg{Family: unix.AF_INET}, nil)
 	if err != nil {
 		return os.NewSyscallError("netlink", err)
 	}
-	entries, err := syscall.ParseNetlinkMessage(b)
-	if err != nil {
-		return err
-	}
+
 	for _, entry := range entries {
-		if entry.Header.Type == unix.NLMSG_DONE {
-			break
-		}
 		var head Head
-		if _, err := binary.Decode(entry.Data, binary.NativeEndian, &head); err != nil {
-			return err
-		}
-		attributes, err := syscall.ParseNetlinkRouteAttr(&entry)
+		headSize, err := binary.Decode(entry.Data, binary.NativeEndian, &head)
 		if err != nil {
 			return err
 		}
+		attributes, err := netlink.UnmarshalAttributes(entry.Data[headSize:])
+		if err != nil {
+			return err
+		}
+
 		for _, a := range attributes {
-			if ip, ok := netip.AddrFromSlice(a.Value); ok && a.Attr.Type == attribute {
+			if ip, ok := netip.AddrFromSlice(a.Data); ok && a.Type == attribute {
 				each(head, ip)
 			}
 		}
@@ -59,53 +77,22 @@ func listRouters() (all []netip.Addr, err error) {
 	return all, err
 }
 
-// An addressRequest adds or deletes an address, see rtnetlink(7).
-type addressRequest struct {
-	Head      unix.NlMsghdr
-	Message   unix.IfAddrmsg
-	Local     attribute[[4]byte]
-	Address   attribute[[4]byte] // without it, a deletion would ignore the length of the prefix
-	Lifetimes attribute[unix.IfaCacheinfo]
-}
-
-type attribute[T any] struct {
-	Head  unix.RtAttr
-	Value T
-}
-
-func newAttribute[T any](kind uint16, value T) attribute[T] {
-	return attribute[T]{unix.RtAttr{Len: uint16(unix.SizeofRtAttr + binary.Size(value)), Type: kind}, value}
-}
-
 // changeAddress sends a request of that kind about ip/32 on an interface. Beside an address of the subnet, the kernel does not choose
 // a /32 as the source of connections.
-func changeAddress(kind, flags uint16, index int, ip netip.Addr, lifetime time.Duration) error {
-	req := addressRequest{
-		Head:      unix.NlMsghdr{Type: kind, Flags: unix.NLM_F_REQUEST | unix.NLM_F_ACK | flags},
-		Message:   unix.IfAddrmsg{Family: unix.AF_INET, Prefixlen: 32, Index: uint32(index)},
-		Local:     newAttribute(unix.IFA_LOCAL, ip.As4()),
-		Address:   newAttribute(unix.IFA_ADDRESS, ip.As4()),
-		Lifetimes: newAttribute(unix.IFA_CACHEINFO, unix.IfaCacheinfo{Valid: uint32(lifetime / time.Second)}),
-	}
-	req.Head.Len = uint32(binary.Size(req))
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
+func changeAddress(kind netlink.HeaderType, flags netlink.HeaderFlags, index int, ip netip.Addr, lifetime time.Duration) error {
+	address := ip.As4()
+	encoder := netlink.NewAttributeEncoder()
+	encoder.Bytes(unix.IFA_LOCAL, address[:])
+	encoder.Bytes(unix.IFA_ADDRESS, address[:]) // without it, a deletion would ignore the length of the prefix
+	encoder.Do(unix.IFA_CACHEINFO, func() ([]byte, error) {
+		return binary.Append(nil, binary.NativeEndian, unix.IfaCacheinfo{Valid: uint32(lifetime / time.Second)})
+	})
+	attributes, err := encoder.Encode()
 	if err != nil {
-		return os.NewSyscallError("socket", err)
-	}
-	kernel := os.NewFile(uintptr(fd), "netlink")
-	defer kernel.Close()
-	if err := binary.Write(kernel, binary.NativeEndian, req); err != nil {
 		return err
 	}
-	var ack struct {
-		Head  unix.NlMsghdr
-		Error int32
-	}
-	if err := binary.Read(kernel, binary.NativeEndian, &ack); err != nil {
-		return err
-	}
-	if ack.Error != 0 {
-		return unix.Errno(-ack.Error)
-	}
-	return nil
+
+	head := unix.IfAddrmsg{Family: unix.AF_INET, Prefixlen: 32, Index: uint32(index)}
+	_, err = execute(kind, netlink.Acknowledge|flags, head, attributes)
+	return err
 }

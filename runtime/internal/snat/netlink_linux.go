@@ -2,8 +2,11 @@ package snat
 
 import (
 	"encoding/binary"
+	"errors"
 	"os"
+	"slices"
 
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -16,60 +19,72 @@ const (
 	deleteEntry
 )
 
+// netfilterHeader is the struct nfgenmsg that precedes the attributes of each message.
+var netfilterHeader = [4]byte{unix.AF_INET, unix.NFNETLINK_V0}
+
 // table is a netlink socket to conntrack, the kernel's table of connections.
-type table int
+type table struct{ conn *netlink.Conn }
 
 func openTable() (table, error) {
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_NETFILTER)
-	return table(fd), os.NewSyscallError("socket", err)
+	conn, err := netlink.Dial(unix.NETLINK_NETFILTER, nil)
+	return table{conn}, err
 }
 
-func (t table) close() { _ = unix.Close(int(t)) }
+func (t table) close() { _ = t.conn.Close() }
 
-// ask sends a request with the attributes about to conntrack, and waits for the response. For getEntry it returns the attributes of the
-// entry.
-func (t table) ask(what request, about []byte) ([]byte, error) {
-	const head = unix.SizeofNlMsghdr + 4 // with the family and the version
-	flags := uint16(unix.NLM_F_REQUEST)
-	if what != getEntry { // getEntry has a response of its own
-		flags |= unix.NLM_F_ACK
-	}
-	if what == newEntry {
-		flags |= unix.NLM_F_CREATE | unix.NLM_F_EXCL
-	}
-	b := binary.NativeEndian.AppendUint32(nil, uint32(head+len(about)))
-	b = binary.NativeEndian.AppendUint16(b, unix.NFNL_SUBSYS_CTNETLINK<<8|uint16(what))
-	b = binary.NativeEndian.AppendUint16(b, flags)
-	b = append(b, 0, 0, 0, 0, 0, 0, 0, 0) // no numbers, since there is one request at a time
-	b = append(b, unix.AF_INET, 0, 0, 0)  // the version is 0
-	if err := unix.Sendto(int(t), append(b, about...), 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
-		return nil, os.NewSyscallError("sendto", err)
-	}
-	answer := make([]byte, 4096)
-	n, _, err := unix.Recvfrom(int(t), answer, 0)
-	if err == nil && n < head {
-		err = unix.EBADMSG
-	}
+// ask sends a request to conntrack, and waits for the response. For getEntry it returns the attributes of the entry.
+func (t table) ask(what request, about *netlink.AttributeEncoder) ([]byte, error) {
+	attributes, err := about.Encode()
 	if err != nil {
-		return nil, os.NewSyscallError("recvfrom", err)
+		return nil, err
 	}
-	if binary.NativeEndian.Uint16(answer[4:]) == unix.NLMSG_ERROR {
-		if code := -int32(binary.NativeEndian.Uint32(answer[unix.SizeofNlMsghdr:])); code != 0 {
-			return nil, os.NewSyscallError("conntrack", unix.Errno(code))
+
+	header := netlink.Header{Type: unix.NFNL_SUBSYS_CTNETLINK<<8 | netlink.HeaderType(what), Flags: netlink.Request | netlink.Acknowledge}
+	if what == newEntry {
+		header.Flags |= netlink.Create | netlink.Excl
+	}
+	if _, err := t.conn.Send(netlink.Message{Header: header, Data: slices.Concat(netfilterHeader[:], attributes)}); err != nil {
+		return nil, err
+	}
+
+	entry, err := t.receive()
+	if errno, ok := errors.AsType[unix.Errno](err); ok {
+		return nil, os.NewSyscallError("conntrack", errno)
+	}
+	return entry, err
+}
+
+// receive reads up to the acknowledgement of a request, and returns the attributes of the entry before it, if any. Even getEntry needs an
+// acknowledgement: conntrack flags its reply as multipart, but sends no final part.
+func (t table) receive() (entry []byte, err error) {
+	for {
+		replies, err := t.conn.Receive()
+		if err != nil {
+			return nil, err
+		}
+
+		for _, reply := range replies {
+			if reply.Header.Type == netlink.Error { // with the code 0, or Receive would have failed
+				return entry, nil
+			}
+			if len(reply.Data) < len(netfilterHeader) {
+				return nil, unix.EBADMSG
+			}
+			entry = reply.Data[len(netfilterHeader):]
 		}
 	}
-	return answer[head:n], nil
 }
 
-// attribute encodes a netlink attribute of that kind, whose value is the concatenation of parts. The parts may be nested attributes.
-func attribute(kind uint16, parts ...[]byte) []byte {
-	b := make([]byte, 4)
-	for _, p := range parts {
-		b = append(b, p...)
-	}
-	binary.NativeEndian.PutUint16(b, uint16(len(b)))
-	binary.NativeEndian.PutUint16(b[2:], kind)
-	return append(b, make([]byte, -len(b)&3)...)
+// newAttributes returns an encoder for conntrack, whose numbers are in network byte order.
+func newAttributes() *netlink.AttributeEncoder {
+	encoder := netlink.NewAttributeEncoder()
+	encoder.ByteOrder = binary.BigEndian
+	return encoder
+}
+
+// nest adds the attributes of inner to outer, as one attribute of that kind.
+func nest(outer *netlink.AttributeEncoder, kind uint16, inner *netlink.AttributeEncoder) {
+	outer.Do(netlink.Nested|kind, inner.Encode)
 }
 
 // find returns the value of a nested netlink attribute, or nil if there is none. path has the kinds of the attributes from the outermost
@@ -78,18 +93,15 @@ func find(attributes []byte, path ...uint16) []byte {
 	if len(path) == 0 {
 		return attributes
 	}
-	for b := attributes; len(b) >= 4; {
-		size := int(binary.NativeEndian.Uint16(b))
-		if size < 4 || size > len(b) {
-			return nil
+
+	decoder, err := netlink.NewAttributeDecoder(attributes)
+	if err != nil {
+		return nil
+	}
+	for decoder.Next() {
+		if decoder.Type() == path[0] {
+			return find(decoder.Bytes(), path[1:]...)
 		}
-		if binary.NativeEndian.Uint16(b[2:])&^unix.NLA_F_NESTED == path[0] {
-			return find(b[4:size], path[1:]...)
-		}
-		b = b[min((size+3)&^3, len(b)):]
 	}
 	return nil
 }
-
-func number16(n uint16) []byte { return binary.BigEndian.AppendUint16(nil, n) }
-func number32(n uint32) []byte { return binary.BigEndian.AppendUint32(nil, n) }

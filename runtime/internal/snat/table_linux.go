@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
-	"slices"
 
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -41,14 +41,11 @@ const firstPacket = 10
 // add creates the conntrack entry for a connection from from to to that is about to begin, so that its server sees client as the source.
 // If client has no port, the kernel chooses one. add fails with EEXIST if such a connection exists already.
 func (t table) add(from, to, client netip.AddrPort) error {
-	address := client.Addr().AsSlice()
-	seen := append(attribute(attrFirstAddress, address), attribute(attrLastAddress, address)...)
-	if client.Port() != 0 {
-		port := number16(client.Port())
-		seen = append(seen, attribute(attrPorts, attribute(attrFirstPort, port), attribute(attrLastPort, port))...)
-	}
-	entry := slices.Concat(connection(attrOriginal, from, to), connection(attrReply, to, from),
-		attribute(attrSource, seen), attribute(attrTimeout, number32(firstPacket)))
+	entry := entryKey(from, to)
+	nest(entry, attrReply, tuple(to, from))
+	nest(entry, attrSource, sourceRange(client))
+	entry.Uint32(attrTimeout, firstPacket)
+
 	_, err := t.ask(newEntry, entry)
 	if errors.Is(err, unix.EEXIST) && t.dropEnded(from, to) {
 		_, err = t.ask(newEntry, entry)
@@ -59,7 +56,7 @@ func (t table) add(from, to, client netip.AddrPort) error {
 // dropEnded deletes the conntrack entry of a connection if the connection has ended, and reports whether it has done so. The kernel
 // would keep the entry for two minutes.
 func (t table) dropEnded(from, to netip.AddrPort) bool {
-	which := connection(attrOriginal, from, to)
+	which := entryKey(from, to)
 	entry, err := t.ask(getEntry, which)
 	if err != nil {
 		return false
@@ -76,7 +73,7 @@ func (t table) dropEnded(from, to netip.AddrPort) bool {
 // used the entry, and with EEXIST if the entry was gone too early. That happens if the server takes the connection
 // for an earlier one at first.
 func (t table) check(from, to netip.AddrPort, client netip.Addr) error {
-	entry, err := t.ask(getEntry, connection(attrOriginal, from, to))
+	entry, err := t.ask(getEntry, entryKey(from, to))
 	if err != nil {
 		return err
 	}
@@ -89,11 +86,41 @@ func (t table) check(from, to netip.AddrPort, client netip.Addr) error {
 	return nil
 }
 
-// connection returns the attribute that names a TCP connection.
-func connection(kind uint16, from, to netip.AddrPort) []byte {
-	return attribute(kind,
-		attribute(attrAddresses, attribute(attrFrom, from.Addr().AsSlice()), attribute(attrTo, to.Addr().AsSlice())),
-		attribute(attrProtocol, attribute(attrNumber, []byte{unix.IPPROTO_TCP}), attribute(attrFromPort, number16(from.Port())),
-			attribute(attrToPort, number16(to.Port()))),
-	)
+// entryKey returns the attributes that identify the entry of a connection.
+func entryKey(from, to netip.AddrPort) *netlink.AttributeEncoder {
+	key := newAttributes()
+	nest(key, attrOriginal, tuple(from, to))
+	return key
+}
+
+// tuple returns the attributes of one direction of a TCP connection.
+func tuple(from, to netip.AddrPort) *netlink.AttributeEncoder {
+	addresses := newAttributes()
+	addresses.Bytes(attrFrom, from.Addr().AsSlice())
+	addresses.Bytes(attrTo, to.Addr().AsSlice())
+
+	protocol := newAttributes()
+	protocol.Uint8(attrNumber, unix.IPPROTO_TCP)
+	protocol.Uint16(attrFromPort, from.Port())
+	protocol.Uint16(attrToPort, to.Port())
+
+	both := newAttributes()
+	nest(both, attrAddresses, addresses)
+	nest(both, attrProtocol, protocol)
+	return both
+}
+
+// sourceRange returns the attributes of a NAT range that contains only client. Port 0 allows any port.
+func sourceRange(client netip.AddrPort) *netlink.AttributeEncoder {
+	source := newAttributes()
+	source.Bytes(attrFirstAddress, client.Addr().AsSlice())
+	source.Bytes(attrLastAddress, client.Addr().AsSlice())
+
+	if client.Port() != 0 {
+		ports := newAttributes()
+		ports.Uint16(attrFirstPort, client.Port())
+		ports.Uint16(attrLastPort, client.Port())
+		nest(source, attrPorts, ports)
+	}
+	return source
 }
