@@ -32,8 +32,6 @@ var (
 	})
 )
 
-func init() { register(187, listAddresses, addAddress, removeAddress) }
-
 // FloatingAddresses implements api.AddressKeeper.
 func (c *Client) FloatingAddresses(ctx context.Context) ([]api.FloatingAddress, error) {
 	return listAddresses.call(ctx, c, request{})

@@ -52,10 +52,6 @@ var (
 	})
 )
 
-func init() {
-	register(10, getIndex, getOpenAPI, getHealth, getReady, getMetrics, getVersion)
-}
-
 // index answers with a list of all routes for people.
 func (s *Server) index(w http.ResponseWriter, _ *http.Request) error {
 	var b strings.Builder

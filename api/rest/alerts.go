@@ -35,10 +35,6 @@ var (
 	})
 )
 
-func init() {
-	register(230, listAlerts, dismissAlerts)
-}
-
 // Alerts implements api.Alerter.
 func (c *Client) Alerts(ctx context.Context) ([]api.Alert, error) {
 	return listAlerts.call(ctx, c, request{})

@@ -25,10 +25,6 @@ var attachTask = route{
 // execProtocol is the subprotocol that the server chooses for a browser, which offers it beside a sign-in code.
 const execProtocol = "orch-exec"
 
-func init() {
-	register(80, attachTask)
-}
-
 // attach runs a command over a WebSocket. The first message has the command, and package attach
 // describes the others. Errors are messages too, since the status is sent before the command is
 // known.

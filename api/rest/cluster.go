@@ -41,11 +41,6 @@ var (
 	})
 )
 
-func init() {
-	register(240, getCluster, joinCluster, rotateSecret)
-	register(260, leaveCluster)
-}
-
 // leaving is the body of a request to leave the cluster.
 type leaving struct {
 	Force bool `json:"force"`

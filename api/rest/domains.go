@@ -38,10 +38,6 @@ var (
 	})
 )
 
-func init() {
-	register(180, listDomains, renewDomain, getDomainSettings, setDomainSettings)
-}
-
 // Domains implements api.DomainServer.
 func (c *Client) Domains(ctx context.Context) ([]api.DomainStatus, error) {
 	return listDomains.call(ctx, c, request{})

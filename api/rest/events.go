@@ -30,10 +30,6 @@ var getEvents = route{
 	about: "a stream of events; since=10m, after=ID, type=task,node.failed; with follow=false it ends after the kept events, and with limit=500 it is a page of them",
 }
 
-func init() {
-	register(250, getEvents)
-}
-
 const mediaEvents = "text/event-stream"
 
 // eventTimeout is how long a write to a reader of events can take before the stream ends.

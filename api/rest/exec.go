@@ -19,10 +19,6 @@ var execInTask = route{
 	about: `run a command in a running task, or in the only one of a job: {"command":["ls","-l"]}; the answer is its output, and the trailer Orch-Exit-Code its exit code`,
 }
 
-func init() {
-	register(70, execInTask)
-}
-
 // headerExitCode is the trailer with the exit code of a command whose output is sent as text.
 const headerExitCode = "Orch-Exit-Code"
 

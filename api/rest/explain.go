@@ -36,11 +36,6 @@ var (
 	})
 )
 
-func init() {
-	register(60, getTaskAuction)
-	register(110, explainTask, explainJob)
-}
-
 // maxBack is the largest n in a request for an earlier auction. No node keeps more.
 const maxBack = 10_000
 

@@ -60,10 +60,6 @@ var (
 	})
 )
 
-func init() {
-	register(200, pushImage, loadImage, countImageLayers, listMissingImages)
-}
-
 // mediaTar is the media type of an archive in a request.
 const mediaTar = "application/x-tar"
 

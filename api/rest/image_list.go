@@ -30,10 +30,6 @@ var (
 	})
 )
 
-func init() {
-	register(199, listImages, listOutdatedImages)
-}
-
 func (s *Server) outdatedImages(_ http.ResponseWriter, r *http.Request) (api.ImageReport, error) {
 	refresh, err := boolParameter(r.URL.Query(), "refresh")
 	if err != nil {

@@ -115,11 +115,6 @@ var (
 	})
 )
 
-func init() {
-	register(30, listJobs, createJob, getJob, getJobHistory, putJob, removeJob, scaleJob, stopJob, restartJob,
-		listTasksOfJob, waitJob)
-}
-
 func (s *Server) jobs(w http.ResponseWriter, r *http.Request) ([]api.Job, error) {
 	q := r.URL.Query()
 	f, err := readJobFilter(q)

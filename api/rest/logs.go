@@ -61,10 +61,6 @@ var (
 	}
 )
 
-func init() {
-	register(50, getTaskLogs, getJobLogs, getLogs)
-}
-
 const (
 	mediaLines = "application/x-ndjson" // one JSON object a line
 	mediaText  = "text/plain; charset=utf-8"

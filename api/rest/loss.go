@@ -25,10 +25,6 @@ var (
 	})
 )
 
-func init() {
-	register(225, getLossOfNode, listRiskyLosses)
-}
-
 func (s *Server) getLossOfNode(_ http.ResponseWriter, r *http.Request) (api.NodeLoss, error) {
 	service, err := lossForecaster.Of(s.cfg.Service)
 	if err != nil {

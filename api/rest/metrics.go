@@ -35,10 +35,6 @@ var (
 	}
 )
 
-func init() {
-	register(130, listMetricsTargets, getMetricsOfCluster, getMetricsOfNode)
-}
-
 // A metricsReader is a Service that has metrics in the text format of Prometheus, as that of a node does.
 type metricsReader interface {
 	ClusterMetrics(ctx context.Context) ([]byte, error)

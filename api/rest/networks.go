@@ -32,10 +32,6 @@ var (
 	})
 )
 
-func init() {
-	register(183, listNetworks, getIsolation, setIsolation)
-}
-
 // Networks implements api.NetworkServer.
 func (c *Client) Networks(ctx context.Context) (api.NetworkList, error) {
 	return listNetworks.call(ctx, c, request{})

@@ -102,11 +102,6 @@ var (
 	})
 )
 
-func init() {
-	register(210, listNodes, getNode, forgetNode, drainNode, cordonNode, resumeNode, labelNode, listUsage,
-		listContainersOfNode, listComposeOfNode, getDigestOfNode, listNodesSeenByNode, listAsideOfNode, restoreJob)
-}
-
 // nodes lists the nodes that have the status and the labels in the query.
 func (s *Server) nodes(_ http.ResponseWriter, r *http.Request) ([]api.Node, error) {
 	q := r.URL.Query()

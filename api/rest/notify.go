@@ -55,10 +55,6 @@ var (
 	})
 )
 
-func init() {
-	register(190, listReceivers, addReceiver, removeReceiver, turnReceiverOn, turnReceiverOff, testReceiver)
-}
-
 // switching returns the function that turns the named receiver on or off.
 func switching(on bool) func(api.Service, context.Context, string) (api.Receiver, error) {
 	return optional.Call(notifier, func(n api.Notifier, ctx context.Context, name string) (api.Receiver, error) {

@@ -19,8 +19,6 @@ var preparePath = validRoute(optional.Call(pathPreparer, api.PathPreparer.Prepar
 	about:   "say what a node has at a path that a job is to mount, and with create make a missing directory",
 })
 
-func init() { register(155, preparePath) }
-
 // withHostMounts allows a request if the token lets jobs mount paths of nodes.
 func withHostMounts(s *Server, r *http.Request, who api.Token) error {
 	if slices.Contains(who.Allow, api.AllowHostMounts) {

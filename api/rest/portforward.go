@@ -30,10 +30,6 @@ var forwardPort = route{
 	about: "a WebSocket that carries one TCP connection to a port of a task, or of any task of a job",
 }
 
-func init() {
-	register(90, forwardPort)
-}
-
 // A taskDialer is a Service that connects to ports of tasks, as that of a node does.
 type taskDialer interface {
 	// DialTask connects to a TCP port of a task, or of a task of a job. The result has the method CloseWrite.

@@ -54,8 +54,6 @@ var (
 	})
 )
 
-func init() { register(195, listReleases, lockProject, beginRelease, endRelease) }
-
 // ownProject allows a request about a project of the token.
 func ownProject(_ *Server, r *http.Request, who api.Token) error {
 	if slices.Contains(who.Projects, pathName(r)) {

@@ -33,10 +33,6 @@ var (
 	}
 )
 
-func init() {
-	register(220, planRebalance, rebalance)
-}
-
 // rebalanceProgress is one line of the answer to a rebalance. If no line has done or error, the node has stopped before the end.
 type rebalanceProgress struct {
 	Move  *api.TaskMove `json:"move,omitempty"`  // a move that has begun or ended

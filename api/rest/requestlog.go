@@ -36,10 +36,6 @@ var (
 	})
 )
 
-func init() {
-	register(183, getRequestLog, getRequestLogSettings, setRequestLogSettings)
-}
-
 // namesNoJobs reports whether r has neither names nor a project.
 func namesNoJobs(r *http.Request) bool {
 	q := r.URL.Query()

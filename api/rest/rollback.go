@@ -33,8 +33,6 @@ var (
 	}
 )
 
-func init() { register(196, rollBackJob, rollBackProject) }
-
 // jobRollback is the body of a request to roll back a job.
 type jobRollback struct {
 	Version string `json:"version,omitempty"` // a number or an ETag; without it, the last good version before the current one

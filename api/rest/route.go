@@ -11,8 +11,8 @@ import (
 )
 
 // A route is one method of one path. The server, the client, openapi.json and the page at / are
-// all made from it. The file of a feature declares its routes beside their methods of [Client], and passes them
-// to [register]. After a change, generate openapi.json:
+// all made from it. The file of a feature declares its routes beside their methods of [Client], and [routeTable]
+// lists them. After a change, generate openapi.json:
 //
 //	UPDATE_GOLDEN=1 go test ./api/rest -run OpenAPI
 type route struct {

@@ -1,42 +1,76 @@
 package rest
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A section is some routes that follow each other on the page at /.
-type section struct {
-	position int
-	routes   []route
-}
+// routeTable lists all routes, in the order of the page at /. Each is declared in the file of its feature.
+var routeTable = []declaration{
+	// The agent and its sessions.
+	getIndex, getOpenAPI, getHealth, getReady, getMetrics, getVersion,
+	createCode, createSession,
 
-// sections has all routes, by position. It changes only while the package is initialized.
-var sections []section
+	// Jobs and tasks.
+	listJobs, createJob, getJob, getJobHistory, putJob, removeJob, scaleJob, stopJob, restartJob,
+	listTasksOfJob, waitJob,
+	listTasks, getTask,
+	getTaskLogs, getJobLogs, getLogs,
+	getTaskAuction,
+	execInTask,
+	attachTask,
+	forwardPort,
+	restartTask, moveTask,
+	explainTask, explainJob,
+
+	// Resource usage and metrics.
+	getStats,
+	listMetricsTargets, getMetricsOfCluster, getMetricsOfNode,
+
+	// Services, storage and credentials.
+	listServices, getService,
+	listVolumes, getVolume, createVolume, removeVolume, verifyVolume,
+	preparePath,
+	listSecrets, getSecret, setSecret, sendValue, removeSecret,
+	listTokens, createToken, removeToken,
+
+	// Networking.
+	listDomains, renewDomain, getDomainSettings, setDomainSettings,
+	listNetworks, getIsolation, setIsolation,
+	getRequestLog, getRequestLogSettings, setRequestLogSettings,
+	listAddresses, addAddress, removeAddress,
+
+	// Notifications.
+	listReceivers, addReceiver, removeReceiver, turnReceiverOn, turnReceiverOff, testReceiver,
+
+	// Releases and images.
+	listReleases, lockProject, beginRelease, endRelease,
+	rollBackJob, rollBackProject,
+	listImages, listOutdatedImages,
+	pushImage, loadImage, countImageLayers, listMissingImages,
+
+	// Nodes and the cluster.
+	listNodes, getNode, forgetNode, drainNode, cordonNode, resumeNode, labelNode, listUsage,
+	listContainersOfNode, listComposeOfNode, getDigestOfNode, listNodesSeenByNode, listAsideOfNode, restoreJob,
+	planRebalance, rebalance,
+	getLossOfNode, listRiskyLosses,
+	listAlerts, dismissAlerts,
+	getCluster, joinCluster, rotateSecret,
+	getEvents,
+	leaveCluster,
+}
 
 // A declaration is a route or a routeTo.
 type declaration interface{ untyped() route }
 
 func (rt route) untyped() route { return rt }
 
-// register gives every Server these routes. The file that declares them calls it from init. The position only orders
-// the page at /, lowest first, and need not be unique.
-func register(position int, declared ...declaration) {
-	s := section{position: position}
-	for _, d := range declared {
-		s.routes = append(s.routes, d.untyped())
-	}
-	sections = append(sections, s)
-	slices.SortStableFunc(sections, func(a, b section) int { return cmp.Compare(a.position, b.position) })
-}
-
-// routes returns all routes, in the order of the page at /.
+// routes returns the routes of routeTable without their response types.
 func routes() []route {
-	var all []route
-	for _, s := range sections {
-		all = append(all, s.routes...)
+	all := make([]route, len(routeTable))
+	for i, declared := range routeTable {
+		all[i] = declared.untyped()
 	}
 	return all
 }

@@ -84,10 +84,6 @@ var (
 	})
 )
 
-func init() {
-	register(160, listSecrets, getSecret, setSecret, sendValue, removeSecret)
-}
-
 // Secrets implements api.Service.
 func (c *Client) Secrets(ctx context.Context) ([]api.Secret, error) {
 	return listSecrets.call(ctx, c, request{})

@@ -25,10 +25,6 @@ var (
 	})
 )
 
-func init() {
-	register(140, listServices, getService)
-}
-
 // services lists the services, or those of one project.
 func (s *Server) services(_ http.ResponseWriter, r *http.Request) ([]api.NamedService, error) {
 	all, err := s.cfg.Service.Services(r.Context())

@@ -32,10 +32,6 @@ var (
 	})
 )
 
-func init() {
-	register(20, createCode, createSession)
-}
-
 // This file signs browsers in to the dashboard. A browser keeps no token of the cluster. Instead, somebody who can use the API gets a
 // sign-in code for it. The browser exchanges the code for a session, and sends that in the header Authorization. There is no cookie,
 // since browsers send those to every port of a machine, so also to containers.

@@ -24,10 +24,6 @@ var getStats = jsonRoute((*Server).stats, route{
 	about:  "the CPU, memory, network and disk that running tasks use now, and the nodes that do not say; name=web,db.0",
 })
 
-func init() {
-	register(120, getStats)
-}
-
 func (s *Server) stats(_ http.ResponseWriter, r *http.Request) (api.Stats, error) {
 	reader, err := statsReader.Of(s.cfg.Service)
 	if err != nil {

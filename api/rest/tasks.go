@@ -43,11 +43,6 @@ var (
 	})
 )
 
-func init() {
-	register(40, listTasks, getTask)
-	register(100, restartTask, moveTask)
-}
-
 func (s *Server) tasks(_ http.ResponseWriter, r *http.Request) ([]api.Task, error) {
 	f, err := taskFilter(r)
 	if err != nil {

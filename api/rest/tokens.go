@@ -31,10 +31,6 @@ var (
 	})
 )
 
-func init() {
-	register(170, listTokens, createToken, removeToken)
-}
-
 // Tokens implements api.Service.
 func (c *Client) Tokens(ctx context.Context) ([]api.Token, error) {
 	return listTokens.call(ctx, c, request{})

@@ -58,10 +58,6 @@ var (
 	}
 )
 
-func init() {
-	register(150, listVolumes, getVolume, createVolume, removeVolume, verifyVolume)
-}
-
 // verifyVolume has the replicas of a volume verified, and streams the progress of the nodes as JSON lines.
 func (s *Server) verifyVolume(w http.ResponseWriter, r *http.Request) error {
 	if err := readNoBody(w, r); err != nil {
