@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"encoding/json"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -74,3 +75,17 @@ func (r *Replica) AssumeSynced(id peer.ID, boot string) {
 
 // SkipFsync makes commits return before the disk has them. It must be called before Run.
 func (r *Replica) SkipFsync() { r.store.db.NoSync = true }
+
+// Receive calls ReceiveAsync and waits for the disk.
+func (r *Replica) Receive(ctx context.Context, from peer.ID, recs ...gossip.Record) (synced bool, err error) {
+	if !r.ReceiveAsync(from, recs...) {
+		return false, nil
+	}
+	return true, r.store.Flush(ctx)
+}
+
+// SetValue calls QueueValue and waits for the disk.
+func (r *Replica) SetValue(ctx context.Context, name string, v []byte) error {
+	r.QueueValue(name, v)
+	return r.store.Flush(ctx)
+}

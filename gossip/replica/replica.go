@@ -337,16 +337,11 @@ func (r *Replica) Meta() gossip.Meta {
 	return r.table.Meta()
 }
 
-// Value returns what SetValue stored under name, or nil. Values belong to this node; they are not
+// Value returns what QueueValue stored under name, or nil. Values belong to this node; they are not
 // replicated.
 func (r *Replica) Value(name string) []byte { return r.store.Value(name) }
 
-// SetValue stores v under name in the data file, and returns when it is on disk. nil deletes it.
-func (r *Replica) SetValue(ctx context.Context, name string, v []byte) error {
-	return r.store.Commit(Batch{Values: map[string][]byte{name: slices.Clone(v)}})(ctx)
-}
-
-// QueueValue is like SetValue, and does not wait for the disk.
+// QueueValue stores v under name in the data file, without waiting for the disk. nil deletes it.
 func (r *Replica) QueueValue(name string, v []byte) {
 	r.store.Commit(Batch{Values: map[string][]byte{name: slices.Clone(v)}})
 }

@@ -113,32 +113,16 @@ func (r *Replica) runCallbacks(e replicaEvent) {
 	}
 }
 
-// Receive merges records that a peer sent in a message of another protocol, and returns when they
-// are on disk. If no sync with the peer has completed on this connection, it merges nothing, starts
-// a sync, and returns false.
-func (r *Replica) Receive(ctx context.Context, from peer.ID, recs ...gossip.Record) (synced bool, err error) {
-	wait, synced := r.receive(from, recs)
-	if !synced {
-		return false, nil
-	}
-	return true, wait(ctx)
-}
-
-// ReceiveAsync is Receive without waiting for the disk. Later writes reach the disk after these
-// records, never before them.
+// ReceiveAsync merges records that a peer sent in a message of another protocol. It does not wait for the disk, but later writes reach the
+// disk after these records. If no sync with the peer has completed on this connection, it merges nothing, starts a sync, and returns false.
 func (r *Replica) ReceiveAsync(from peer.ID, recs ...gossip.Record) (synced bool) {
-	_, synced = r.receive(from, recs)
-	return synced
-}
-
-func (r *Replica) receive(from peer.ID, recs []gossip.Record) (wait func(context.Context) error, synced bool) {
-	m, wait, synced := r.mergeFromPeer(from, recs, false)
+	m, _, synced := r.mergeFromPeer(from, recs, false)
 	if synced {
 		r.broadcast(m.Changed, from, idlePushDelay) // delayed, since the writer's own push may arrive first
 	} else {
 		r.startFirstSync(from)
 	}
-	return wait, synced
+	return synced
 }
 
 // mergeFromPeer merges records if a sync with the peer has completed. It checks this with r.mu

@@ -35,7 +35,7 @@ func openWays(b *testing.B, serve func(*net.TCPConn)) map[string]string {
 			c.Close()
 			return
 		}
-		tunnel.Join(context.Background(), c, to)
+		tunnel.JoinWatched(context.Background(), c, to, nil, nil)
 	})
 	return map[string]string{"direct": task.Addr().String(), "other-node": gateway.Addr().String()}
 }
@@ -112,7 +112,7 @@ func BenchmarkMessageBesideBulk(b *testing.B) {
 			far.main.SetStreamHandler("/bulk", func(s network.Stream) {
 				c, err := net.Dial("tcp", task.Addr().String())
 				if err == nil {
-					tunnel.Join(context.Background(), c.(*net.TCPConn), s)
+					tunnel.JoinWatched(context.Background(), c.(*net.TCPConn), s, nil, nil)
 				}
 			})
 			far.main.SetStreamHandler("/echo", func(s network.Stream) { _, _ = io.Copy(s, s) })

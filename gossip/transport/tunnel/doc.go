@@ -1,7 +1,7 @@
 // Package tunnel proxies TCP connections and UDP datagrams between tasks of different nodes.
 //
 // A node asks another for a connection to one of its tasks with [Tunnel.Dial]. The other node
-// connects to the task, and from then on [Join] copies between the two ends. Each connection is a
+// connects to the task, and from then on [JoinWatched] copies between the two ends. Each connection is a
 // stream of libp2p, so it is encrypted, and no port is open but that of the nodes.
 //
 // Datagrams go over streams too, one session for each sender ([Tunnel.DialSession]). Each arrives whole, or not at

@@ -19,13 +19,6 @@ type Conn interface {
 	CloseWrite() error // ends the writing, and leaves the reading open
 }
 
-// Join copies between a and b until both directions have ended, and closes both. It returns how many
-// bytes it has copied to b and to a. When one end stops to write, the other end sees that, and can
-// still answer. When one end is reset, or ctx ends, both are reset.
-func Join(ctx context.Context, a, b Conn) (toB, toA int64) {
-	return JoinWatched(ctx, a, b, nil, nil)
-}
-
 // A Watcher is told what comes from one end of a connection, before the other end sees it: nil for the first bytes, and at last io.EOF,
 // or the error that has ended the copying.
 type Watcher func(error)
@@ -36,7 +29,9 @@ func (w Watcher) tell(err error) {
 	}
 }
 
-// JoinWatched is [Join] with a Watcher for each end, which may be nil.
+// JoinWatched copies between a and b until both directions have ended, and closes both. It returns how many bytes it has copied to b and
+// to a. When one end stops writing, the other end sees that, and can still answer. When one end is reset, or ctx ends, both are reset.
+// Either Watcher may be nil.
 func JoinWatched(ctx context.Context, a, b Conn, fromA, fromB Watcher) (toB, toA int64) {
 	toB, toA, _ = joinWatched(ctx, a, b, fromA, fromB)
 	return toB, toA
@@ -45,7 +40,8 @@ func JoinWatched(ctx context.Context, a, b Conn, fromA, fromB Watcher) (toB, toA
 // errReset says that a connection has not ended in order.
 var errReset = errors.New("the connection was reset")
 
-// join is Join, and returns errReset if it has reset a and b. A stream is reset in the background, so the caller must not close it then.
+// join is JoinWatched without watchers, and returns errReset if it has reset a and b. A stream is reset in the background, so the
+// caller must not close it then.
 func join(ctx context.Context, a, b Conn) (toB, toA int64, err error) {
 	return joinWatched(ctx, a, b, nil, nil)
 }

@@ -56,7 +56,7 @@ func eachWay(t *testing.T, f func(t *testing.T, client, task *net.TCPConn, stop 
 			out, task := open(t)
 			client, in := pair(t)
 			go func() {
-				sent, received := tunnel.Join(ctx, in, out)
+				sent, received := tunnel.JoinWatched(ctx, in, out, nil, nil)
 				joined <- [2]int64{sent, received}
 			}()
 			for _, c := range []*net.TCPConn{client, task} {

@@ -1,6 +1,10 @@
 package snapshot
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+)
 
 var ReadStep, WriteStep = readStep, writeStep
 
@@ -18,4 +22,10 @@ func NewProcess(t *testing.T) {
 	old := process
 	process += "+"
 	t.Cleanup(func() { process = old })
+}
+
+// State is like [Store.SparseState], with all files in Sums.
+func (s *Store) State() (dirsync.State, error) {
+	state, err := s.SparseState()
+	return state.Dense(), err
 }

@@ -14,7 +14,7 @@ import (
 // the first phase of the commit: when it returns, the delta, the new index and the undo record are durable, but the replica's files are
 // unchanged until [CommitOrAbort].
 //
-// The error is ErrDamaged if damage was found that [Store.State] has not reported.
+// The error is ErrDamaged if damage was found that [Store.SparseState] has not reported.
 func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
 	if err := s.inOrder(s.begin); err != nil {
 		return err

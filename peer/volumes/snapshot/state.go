@@ -45,12 +45,6 @@ func (s *Store) verifiedIndex() (*index, error) {
 	return s.index()
 }
 
-// State is like [Store.SparseState], with all files in Sums.
-func (s *Store) State() (dirsync.State, error) {
-	state, err := s.SparseState()
-	return state.Dense(), err
-}
-
 // SparseState returns the files and block checksums of the replica, for the primary's [dirsync.NewStoreSource]. It must not be called
 // while a delta arrives.
 //

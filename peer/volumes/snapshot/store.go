@@ -47,7 +47,7 @@ type Store struct {
 	buffer   *bufio.Writer // buffers the writes to delta
 	size     int64         // the uncompressed bytes that the delta writes
 
-	reported map[string]bool       // the damage notes that State has reported to the primary
+	reported map[string]bool       // the damage notes that SparseState has reported to the primary
 	metas    map[string]recordMeta // caches the metadata of undo records, by file name
 	prunedAt time.Time             // when prune last ran
 }

@@ -16,7 +16,7 @@ type Manifest map[string]Item
 // Item is the metadata and the checksum of one path in a [Manifest].
 type Item struct {
 	Entry
-	Sum uint64 // the [FileSum] of a regular file; 0 if it was not read, or changed or vanished while it was read
+	Sum uint64 // the [fileSum] of a regular file; 0 if it was not read, or changed or vanished while it was read
 }
 
 // Checksums lists all paths of a tree, with the checksums of the regular files for which only returns true, or of all if only is nil.
@@ -53,7 +53,7 @@ func Checksums(ctx context.Context, root *os.Root, only func(name string, size i
 	return out, nil
 }
 
-// checksum reads the file base in dir and returns its [FileSum]. It fails with errMoved if the file no longer matches st afterwards.
+// checksum reads the file base in dir and returns its [fileSum]. It fails with errMoved if the file no longer matches st afterwards.
 func checksum(ctx context.Context, dir *directory, base string, st fileStat, buf []byte) (uint64, error) {
 	f, err := dir.open(base, st.id)
 	if err != nil {
@@ -86,17 +86,8 @@ func checksum(ctx context.Context, dir *directory, base string, st fileStat, buf
 	return sum.value(), nil
 }
 
-// FileSum returns the checksum of a whole file, given its size and the hashes of its blocks as listed in [State.Sums]. The result depends
-// only on the content, and is never 0.
-func FileSum(size int64, blocks []uint64) uint64 {
-	sum := newFileSum(size)
-	for i, one := range blocks {
-		sum.add(int64(i), one)
-	}
-	return sum.value()
-}
-
-// fileSum computes a [FileSum] incrementally. It skips blocks of zeros, so that holes cost nothing.
+// fileSum computes the checksum of a whole file from the hashes of its blocks. The result depends only on the content, and is never 0.
+// It skips blocks of zeros, so that holes cost nothing.
 type fileSum struct {
 	hash xxhash.Digest
 	size int64

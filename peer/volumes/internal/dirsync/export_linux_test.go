@@ -45,3 +45,25 @@ func ahead(t testing.TB, clock *func() time.Duration, d time.Duration) {
 	*clock = func() time.Duration { return before() + d }
 	t.Cleanup(func() { *clock = before })
 }
+
+// FileSum returns the checksum of a whole file, given its size and the hashes of its blocks as listed in [State.Sums]. The result depends
+// only on the content, and is never 0.
+func FileSum(size int64, blocks []uint64) uint64 {
+	sum := newFileSum(size)
+	for i, one := range blocks {
+		sum.add(int64(i), one)
+	}
+	return sum.value()
+}
+
+// Scan reads a tree to which nobody writes, and returns its state, with all files in Sums.
+func Scan(root *os.Root) (State, error) {
+	state, err := ScanSparse(root)
+	return state.Dense(), err
+}
+
+// State reads all files of the target and returns what it has, as [Scan] does.
+func (t *Target) State() (State, error) {
+	state, err := t.SparseState()
+	return state.Dense(), err
+}

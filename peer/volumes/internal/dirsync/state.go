@@ -18,13 +18,7 @@ type State struct {
 	Sparse map[uint64]map[int64][]uint64
 }
 
-// Scan reads a tree to which nobody writes, and returns its state, with all files in Sums.
-func Scan(root *os.Root) (State, error) {
-	state, err := ScanSparse(root)
-	return state.Dense(), err
-}
-
-// ScanSparse is like [Scan], but lists files with large holes in Sparse.
+// ScanSparse reads a tree to which nobody writes, and returns its state. Files with large holes are in Sparse.
 func ScanSparse(root *os.Root) (State, error) {
 	s := NewStoreSource(root, State{})
 	if _, err := s.Round(true, func(Step) error { return nil }); err != nil {
@@ -62,7 +56,7 @@ func (s State) Dense() State {
 	return out
 }
 
-// FileSum returns the [FileSum] of the regular file at the path name, or 0 if Entries has no such file.
+// FileSum returns the checksum of the regular file at the path name, or 0 if Entries has no such file.
 func (s State) FileSum(name string) uint64 {
 	e := s.Entries[name]
 	if e.ID == 0 {

@@ -39,13 +39,7 @@ func OpenTarget(root *os.Root) (*Target, error) {
 	return &Target{root: root}, nil
 }
 
-// State reads all files of the target and returns what it has, as [Scan] does.
-func (t *Target) State() (State, error) {
-	state, err := t.SparseState()
-	return state.Dense(), err
-}
-
-// SparseState is like [Target.State], but lists files with large holes in [State.Sparse].
+// SparseState reads all files of the target and returns what it has, as [ScanSparse] does.
 func (t *Target) SparseState() (State, error) {
 	root, err := t.root.OpenRoot(Dir)
 	if err != nil {
