@@ -1,6 +1,10 @@
 package api
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
 
 // This file has the methods about the progress of a batch job, and about the change that keeps its run.
 
@@ -24,4 +28,41 @@ func (s Status) Progress() string {
 func (j Job) ChangesOnlyPriority(next Job) bool {
 	next.Priority = j.Priority
 	return len(j.Differs(next)) == 0
+}
+
+// validateSchedule checks whether the job can have a schedule. The node that takes the job reads the schedule itself.
+func (j Job) validateSchedule(bad *fieldErrors) {
+	switch {
+	case j.Schedule == "" && j.TimeZone != "":
+		bad.add("time_zone", "only a job with a schedule has a time zone")
+	case j.Schedule == "":
+	case j.Type != BatchJob:
+		bad.add("type", "only a batch job has a schedule: its tasks run to their end")
+	case j.Attended:
+		bad.add("schedule", "a program in your terminal has no schedule")
+	}
+}
+
+func (j Job) validateTimeLimit(bad *fieldErrors) {
+	switch {
+	case j.TimeLimit == 0:
+	case j.Type != BatchJob:
+		bad.add("time_limit", "only a batch job has a time limit: a service is kept running")
+	default:
+		checkRange(bad, "time_limit", time.Duration(j.TimeLimit), time.Second, 365*day)
+	}
+}
+
+// keepTimeLimit gives j the time limit of old, if j has none and is a batch job.
+func keepTimeLimit(j *Job, old Job) {
+	if j.Type == BatchJob {
+		j.TimeLimit = cmp.Or(j.TimeLimit, old.TimeLimit)
+	}
+}
+
+// keepSchedule gives j the schedule and the time zone of old, if j has no schedule and is of the same type.
+func keepSchedule(j *Job, old Job) {
+	if old.Schedule != "" && j.Schedule == "" && j.Type == old.Type {
+		j.Schedule, j.TimeZone = old.Schedule, old.TimeZone
+	}
 }

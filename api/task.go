@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"strconv"
 	"strings"
 	"time"
@@ -207,3 +208,20 @@ func parseIndex(s string) (index int, ok bool) {
 	index, err := strconv.Atoi(s)
 	return index, err == nil && index >= 0 && strconv.Itoa(index) == s
 }
+
+// A TaskRestarter restarts a task with other settings than those of its job. The [Service] of a node and that of package rest are
+// TaskRestarters.
+type TaskRestarter interface {
+	// RestartTaskWith is like RestartTask of [Service], with options.
+	RestartTaskWith(ctx context.Context, id string, o TaskRestart) (Task, error)
+}
+
+// TaskRestart has the options for one restart of a task.
+type TaskRestart struct {
+	// StopTimeout replaces the stop timeout of the job, unless it is nil. A node that does not know it refuses the request with BadQuery
+	// if it answers the request, and ignores the field if it only runs the task.
+	StopTimeout *Duration
+}
+
+// Validate returns an Invalid error if the stop timeout cannot be used.
+func (o TaskRestart) Validate() error { return WriteOptions{StopTimeout: o.StopTimeout}.Validate() }

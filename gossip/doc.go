@@ -114,6 +114,24 @@
 //   - The table takes no new keys above 262,144 records or 256 MiB. Existing records can still be
 //     changed and removed.
 //
+// # Packages
+//
+//	replica   stores the table of a running node, and exchanges its records
+//	members   the rules that decide which nodes are alive, without I/O
+//	presence  applies those rules with Serf, and joins a cluster
+//	discover  finds nodes by mDNS and DNS
+//	wire      frames and protocol versions
+//
+// The packages in transport connect nodes, and know nothing about records:
+//
+//	transport/p2p        libp2p hosts and streams
+//	transport/routes     which members can be dialled, and gossip with the others
+//	transport/relay      connections through a third node
+//	transport/tunnel     connections between tasks on different nodes
+//	transport/pathmtu    dials with segments that fit the path
+//	transport/fairlimit  divides a limit fairly among its users
+//	transport/memnet     a network in memory, for tests
+//
 // # Files
 //
 //   - record.go, table.go, table_digest.go: records, merging, and the hashes by which tables are

@@ -1,11 +1,32 @@
 package runtime
 
-import "context"
+// DiskDriver is a Driver that keeps images and volumes outside the node's data directory.
+type DiskDriver interface {
+	Driver
+	// Dirs returns a directory on each disk that the driver fills. Several may be on one disk. There is none until Check has succeeded,
+	// or if the engine may be on another machine.
+	Dirs() []string
+}
 
-// EngineRenamer is a VolumeDriver whose engine can get another ID. A cloned machine needs that, since it starts with the ID of the
-// original.
-type EngineRenamer interface {
-	VolumeDriver
-	// RenameEngine makes id the result of EngineID. What was stored in [EngineVolume] is lost, and other volumes stay.
-	RenameEngine(ctx context.Context, id string) error
+// LimitDriver is a Driver whose engine may start a task without the limits that it asks for.
+type LimitDriver interface {
+	Driver
+	// DropsMemoryLimits reports whether the engine ignores limits of memory, since its kernel gives it no cgroup for that. It is false
+	// until Check has succeeded.
+	DropsMemoryLimits() bool
+}
+
+// RemoteDriver is a Driver whose tasks may run on another machine than the agent, such as a virtual one.
+type RemoteDriver interface {
+	Driver
+	// IsRemote reports whether they do. It is false until Check has succeeded.
+	IsRemote() bool
+}
+
+// SnapDriver is a Driver whose engine may have been installed from snap. AppArmor lets such an engine run no program with
+// no-new-privileges, which tasks have, and the engine does not see the agent's data directory.
+type SnapDriver interface {
+	Driver
+	// FromSnap reports whether the engine was installed from snap. It is false until Check has succeeded.
+	FromSnap() bool
 }

@@ -6,6 +6,9 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // Image is an image that an engine has. Nodes of 0.5.0 and earlier send only the first four fields.
@@ -70,4 +73,44 @@ type ImageDriver interface {
 	// AdoptImage lets the driver remove the engine's image of that name once nothing needs it, as if the driver had pulled it. The image
 	// stays if it has other names too.
 	AdoptImage(ctx context.Context, name string) error
+}
+
+// ListedImage is an image in the list of an engine.
+type ListedImage struct {
+	ID      string    `json:"id"`
+	Tags    []string  `json:"tags,omitempty"`    // "nginx:1.27"
+	Digests []string  `json:"digests,omitempty"` // as in [Image]: "nginx@sha256:…"
+	Created time.Time `json:"created"`
+	Size    int64     `json:"size"`
+	Jobs    []string  `json:"jobs,omitempty"` // those whose tasks on this node run it now
+
+	Content    string   `json:"content,omitempty"`    // as in [Image]; may be empty for an image from a registry
+	OtherIDs   []string `json:"other_ids,omitempty"`  // as in [Image]
+	Unverified bool     `json:"unverified,omitempty"` // the engine may have made up the Digests
+}
+
+// CatalogDriver is a Driver that can say which images there are, in its engine and in registries.
+type CatalogDriver interface {
+	Driver
+	// ListImages lists the images of the engine.
+	ListImages(ctx context.Context) ([]ListedImage, error)
+	// TagDigest returns the digest that the registry has for the tag of an image, whatever the engine has under that name. It uses
+	// the logins of [RegistryDriver], and asks in a way that registries do not count as a pull, where it can.
+	TagDigest(ctx context.Context, image string) (string, error)
+}
+
+// ErrRefused is wrapped by the errors of drivers if a registry denies access to an image with the node's credentials. Many registries
+// answer the same for an image that does not exist.
+var ErrRefused = errors.New("the registry refuses the node")
+
+// RegistryDriver is a Driver that can ask registries about images.
+type RegistryDriver interface {
+	Driver
+	// Digest returns the digest of what the registry has under the name of an image, such as
+	// "sha256:…". It returns "" if the tag is to decide, since this node has an image of that name
+	// that came from no registry. If the registry refuses the node, the error is ErrRefused.
+	Digest(ctx context.Context, image string) (string, error)
+	// UseLogins sets the function that returns the cluster's login for a registry. The driver uses that login if this node has no
+	// credentials of its own, or if the registry refuses them.
+	UseLogins(login func(registry string) (api.Login, bool))
 }

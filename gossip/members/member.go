@@ -76,3 +76,40 @@ func compareBoots(a, b Member) int {
 	}
 	return cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.Boot, b.Boot))
 }
+
+// A Route says how this node reaches one member. It belongs to the pair: a server is dialable for a machine at home, and that machine
+// is not for the server. The zero value is a member that is reached at its address, or of which nothing is known yet.
+//
+// While there is no connection with the member, the route is that of the last one.
+type Route struct {
+	Undialable bool   // the member does not answer at its address, so gossip goes over the libp2p connection with it
+	Via        string // ID of the member that relays that connection; "" if it is direct
+	Broken     bool   // the member is relayed although it has been dialable at this address, so a link or a firewall is at fault
+	Narrow     bool   // the path to its address drops large packets, so segments are small, and gossip goes over the connection
+
+	SilentSince time.Time // since when the member is silent, see [Silences]; zero if it is not
+}
+
+// Standing says whether a boot (one run of an agent) is the real node or a clone. Cloned machines have the same
+// key, and so the same ID, but only one of them can be the node.
+type Standing string
+
+// Values of Standing. A boot gossips one of the first three; the last two are for releases that gossip none.
+const (
+	Original Standing = "o" // the boot counts as the node
+	Checking Standing = "w" // the boot has a new address, and does not know yet whether the node still runs elsewhere
+	Clone    Standing = "c" // the boot has found the original running elsewhere
+
+	Unreported Standing = ""  // the boot runs a release that gossips no standing
+	Rival      Standing = "r" // such a boot that was seen alive together with one at the address in the node's member record
+)
+
+// Excluded reports whether a boot with this standing is excluded from the cluster because it is or may be a clone.
+// Such a boot takes part in Serf's gossip, and in nothing else.
+func (s Standing) Excluded() bool { return s == Checking || s == Clone || s == Rival }
+
+// A Twin is another boot of this node that gossip takes for alive, on another machine.
+type Twin struct {
+	Member
+	Answers bool // it has just answered a ping, so it is not an earlier boot whose end has yet to be noticed
+}

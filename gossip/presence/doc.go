@@ -86,10 +86,12 @@
 //
 // # Files
 //
-//   - membership.go, view.go, roster.go: the parts put together, and what they say about the nodes
+//   - membership.go, config.go: the parts put together, and their settings
+//   - serf.go, refresh.go: setting up Serf, and reading the members from it
+//   - view.go, roster.go: what is known about the nodes
 //   - member.go, tags.go, versions.go: one member, its tags, and nodes with incompatible versions
 //   - clones.go: several living boots of one node
-//   - join.go, dnsseeds.go, peerbook.go: joining a cluster, and finding it again
+//   - join.go, redial.go, dnsseeds.go, peerbook.go: joining a cluster, and finding it again
 //   - forget.go: nodes that are not dialled any more
 //   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
 //   - pulse.go, silence.go: which nodes have stopped answering, before Serf declares them dead

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -14,38 +13,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
-	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
-	"github.com/exitae337/orchestergo/gossip/transport/pathmtu"
 	"github.com/exitae337/orchestergo/gossip/transport/relay"
 	"github.com/exitae337/orchestergo/gossip/transport/routes"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
-)
-
-// gossipLabel is the same for all clusters. The key separates them: with a wrong key a node can
-// report a wrong token, but with a wrong label it could not tell another cluster from another
-// program.
-const gossipLabel = "orch"
-
-// forgetAfter is how long Serf lists a boot that has failed or left. Every start of a node adds a
-// boot, so this limits the list.
-const forgetAfter = 30 * time.Minute
-
-// refreshInterval is how often the members are read from Serf even if there was no event.
-const refreshInterval = 10 * time.Second
-
-// After it has read the members, a node pauses for refreshShare times as long as that took, but maxRefreshPause at most.
-const (
-	refreshShare    = 50
-	maxRefreshPause = 250 * time.Millisecond
 )
 
 // Limits of the requests between members, which are small and have streams of their own.
@@ -58,64 +36,6 @@ const (
 var frameLimits = wire.Limits{Bytes: 4 << 10, Elements: 1 << 10}
 
 var errNotOpen = errors.New("membership is not open")
-
-// DialFunc opens a connection, like net.Dialer.DialContext.
-type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
-
-// Config configures a Membership.
-type Config struct {
-	ID      string    // libp2p peer ID of this node
-	Boot    string    // random, new with each start; lower-case letters and digits
-	Started time.Time // when this boot started
-
-	Bind          string     // IP address to listen on; "" for all
-	Advertise     netip.Addr // where the other nodes reach this one; default Bind, or loopback
-	Port          int        // gossip port, TCP and UDP; 0 for any free one
-	AdvertisePort int        // gossip port as the other nodes reach it; 0 for the same
-	PeerPort      int        // libp2p port (TCP) as the other nodes reach it
-
-	Key     []byte // 32 bytes, the same on all nodes of the cluster
-	Profile Profile
-	Tags    map[string]string // the first tags; see SetTags
-
-	BookPath string   // file of the peer book; "" for none
-	Seeds    []string // addresses to dial besides those in the peer book, as long as no living member is known there
-
-	// Outdated reports whether a node with these tags is of version 0.1.0, which is kept out of
-	// the cluster although it speaks the same version of the protocol. Nil for none.
-	Outdated func(tags map[string]string) bool
-
-	// HasLeft reports whether a node has really left, after Serf said so: in Serf, any member can
-	// say that another one has left. If HasLeft is nil, Serf is believed.
-	HasLeft func(id string) bool
-
-	// Standing says at first whether this boot is the real node or may be a clone; see SetStanding. The default is
-	// members.Original.
-	Standing members.Standing
-
-	// Recorded returns the gossip address in a node's member record, or "". It is used to detect clones, and may
-	// be nil.
-	Recorded func(id string) string
-
-	// OnTags is called in place of OnChange if nothing but the tags of one member has changed. It must not block, nor change the maps. The
-	// default calls OnChange.
-	OnTags func(before, after map[string]string)
-
-	// Pulse finds the pulses of the connections of Host. If it is nil, no member is ever silent. Otherwise KnowsSilence has to report
-	// whether a node with these tags runs a release that takes part.
-	Pulse        PulseFunc
-	KnowsSilence func(tags map[string]string) bool
-
-	OnChange  func()               // called after a change of Members or Dead; must not block
-	Transport memberlist.Transport // nil for real sockets
-	Dial      DialFunc             // nil for Paths, or else net.Dialer
-	Resolver  *net.Resolver        // for seeds that are names; nil for net.DefaultResolver
-	Host      host.Host            // the node's libp2p host; nil for gossip alone, without connections and fast detection
-	Circuits  *p2p.Circuits        // of Host; nil if all members have to be dialable, as with a Transport
-	Filter    *p2p.Filter          // of Host; nil for none
-	Paths     *pathmtu.Dialer      // of Host; nil if no path is to be probed
-	Log       logrus.FieldLogger
-}
 
 // Membership tracks which nodes belong to the cluster and which of them are alive. The package
 // documentation describes its parts.
@@ -236,34 +156,6 @@ func New(cfg Config) (*Membership, error) {
 	return m, nil
 }
 
-func checkConfig(cfg Config) error {
-	switch {
-	case !wire.ValidID(cfg.ID):
-		return fmt.Errorf("node ID %q: want 1 to 80 letters and digits", cfg.ID)
-	case !validBoot(cfg.Boot):
-		return fmt.Errorf("boot %q: want 1 to 32 lower-case letters and digits", cfg.Boot)
-	case cfg.Started.IsZero():
-		return errors.New("the time of the start is missing")
-	case len(cfg.Key) != 32:
-		return fmt.Errorf("the gossip key has %d bytes, want 32", len(cfg.Key))
-	case cfg.Log == nil:
-		return errors.New("the log is missing")
-	case cfg.Host != nil && cfg.Host.ID().String() != cfg.ID:
-		return fmt.Errorf("the libp2p host is %s, the node %s", cfg.Host.ID(), cfg.ID)
-	case cfg.Bind != "" && net.ParseIP(cfg.Bind) == nil:
-		return fmt.Errorf("bind address %q is not an IP address", cfg.Bind)
-	}
-	for what, port := range map[string]int{"gossip": cfg.Port, "advertised gossip": cfg.AdvertisePort, "peer": cfg.PeerPort} {
-		if port < 0 || port > 65535 {
-			return fmt.Errorf("%s port %d is out of range", what, port)
-		}
-	}
-	if err := checkTags(cfg.Tags); err != nil {
-		return err
-	}
-	return cfg.Profile.Check()
-}
-
 // Open binds the gossip port, but does not join a cluster yet. Run or Close release what it takes.
 func (m *Membership) Open(ctx context.Context) error {
 	book, movedTo, err := openBook(m.cfg.BookPath)
@@ -305,75 +197,6 @@ func (m *Membership) Open(ctx context.Context) error {
 		})
 	}
 	return nil
-}
-
-// listen returns cfg.Transport, or binds the gossip port if there is none.
-func (m *Membership) listen(ctx context.Context) (memberlist.Transport, error) {
-	if m.cfg.Transport != nil {
-		return m.cfg.Transport, nil
-	}
-	t, err := newTransport(m.cfg.Bind, m.cfg.Port, m.cfg.Key, serfName(m.cfg.ID, m.cfg.Boot))
-	if err != nil {
-		return nil, m.bindError(ctx, err)
-	}
-	m.transport = t
-	if m.cfg.Paths != nil {
-		t.dial = m.cfg.Paths.DialContext
-	}
-	if m.cfg.Circuits != nil {
-		m.openRoutes(t)
-	}
-	m.tasks.Go(t.forward)
-	m.cfg.Port = t.port()
-	return t, nil
-}
-
-func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
-	p := m.cfg.Profile
-	list := p.memberlist()
-	list.Transport = transport
-	list.Merge, list.Alive = versionFilter{m}, versionFilter{m}
-	list.BindPort = m.cfg.Port
-	list.AdvertisePort = cmp.Or(m.cfg.AdvertisePort, m.cfg.Port)
-	list.AdvertiseAddr = cmp.Or(m.cfg.Advertise.Unmap(), boundAddr(m.cfg.Bind), loopback).String()
-	list.SecretKey = m.cfg.Key
-	list.LogOutput = nil
-
-	conf := serf.DefaultConfig()
-	conf.MemberlistConfig = list
-	conf.NodeName = serfName(m.cfg.ID, m.cfg.Boot)
-	m.mu.Lock()
-	m.firstTags = m.ownTags()
-	m.mu.Unlock()
-	conf.Tags = padTags(m.firstTags, rand.IntN(maxPadding))
-	conf.BroadcastTimeout = p.broadcastTimeout()
-	conf.LeavePropagateDelay = p.broadcastTimeout() / 2
-	conf.ReconnectInterval = p.reconnectInterval()
-	conf.ReconnectTimeout = forgetAfter
-	conf.TombstoneTimeout = forgetAfter
-	conf.DisableCoordinates = true
-	conf.ValidateNodeNames = true
-	// Names are unique because they contain the boot. Serf's conflict resolution would only shut
-	// down nodes whose address has changed.
-	conf.EnableNameConflictResolution = false
-	return conf
-}
-
-// drainEvents receives Serf's events. Serf sends them with its own lock held, and stands still if
-// nobody receives them. New tags go to refreshLoop as they are, if it keeps up. Any other event makes it read all members from Serf.
-func (m *Membership) drainEvents(events <-chan serf.Event) {
-	for {
-		select {
-		case event := <-events:
-			if e, ok := event.(serf.MemberEvent); ok && e.Type == serf.EventMemberUpdate && len(m.serfUpdated) < cap(m.serfUpdated) {
-				m.serfUpdated <- e.Members // nobody else sends
-			} else {
-				wakeUp(m.serfChanged)
-			}
-		case <-m.serf.ShutdownCh():
-			return // the buffer of events has room for those still being sent
-		}
-	}
 }
 
 // Run does the work of the membership until ctx ends, and then calls Close. It returns an error if

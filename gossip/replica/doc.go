@@ -4,8 +4,9 @@
 //
 // # Files
 //
-//   - replica.go, write.go: the table of a running node
+//   - replica.go, config.go, write.go: the table of a running node
 //   - sync.go, streams.go: syncs over the network, and limits for incoming frames
+//   - sync_schedule.go: when to sync, and with which peers
 //   - push.go, outbox.go, frames.go: pushes, and writes that wait for the disks of other nodes
 //   - store.go, store_format.go, store_scrub.go: the data file
 //   - store_full.go: what the data file does on a full disk

@@ -33,12 +33,6 @@ func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[st
 
 var _ runtime.RemoteDriver = (*Driver)(nil)
 
-// IsRemote reports whether the engine runs on another machine than the agent, as that of Docker Desktop does.
-func (d *Driver) IsRemote() bool {
-	conn := d.engine.Current()
-	return conn != nil && !conn.OnThisMachine
-}
-
 func (d *Driver) stats(ctx context.Context, running []runtime.Container, files cgroup.Reader) (map[string]runtime.Stats, error) {
 	var mu sync.Mutex // guards out
 	out := map[string]runtime.Stats{}

@@ -11,7 +11,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -41,27 +40,6 @@ type Behaviour struct {
 	Kept    []string  // the VOLUME directories of its image
 	Listens []uint16  // the ports on which it listens
 	Output  []string  // the lines that it writes to stdout when it starts
-}
-
-// Event names what happened to a container.
-type Event string
-
-// The events. A container runs between Ran and Ended.
-const (
-	Starting Event = "starting" // Start was called
-	Ran      Event = "ran"
-	Stopping Event = "stopping" // Stop was called
-	Ended    Event = "ended"    // for whatever reason
-	Gone     Event = "gone"     // removed, vanished, replaced, or failed to start
-)
-
-// Entry is one line of a Driver's history. The Labels of Starting are those of the attempt that is to start, also if
-// that is in the container of an earlier one.
-type Entry struct {
-	At     time.Time
-	Event  Event
-	ID     string
-	Labels runtime.Labels
 }
 
 // Driver is a container engine in memory. If Script is set, that must be before the first
@@ -121,108 +99,11 @@ func (d *Driver) Check(context.Context) error {
 	return d.fault
 }
 
-// SetFault makes Check fail with err from now on. nil ends that.
-func (d *Driver) SetFault(err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.fault = err
-}
-
-// SetImage says whether image is present. A pull makes it present.
-func (d *Driver) SetImage(image string, present bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.absent[image] = !present
-}
-
-// HasImage returns true unless SetImage has said otherwise.
-func (d *Driver) HasImage(image string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return !d.absent[image]
-}
-
-// Share marks the data at path as reachable from other machines, so that Local returns false for it.
-func (d *Driver) Share(path string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.shared[path] = true
-}
-
 // Local returns true unless Share was called.
 func (d *Driver) Local(_ context.Context, path string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return !d.shared[path]
-}
-
-// SetListens has a container listen on those ports. It reports whether the container exists.
-func (d *Driver) SetListens(id string, ports ...uint16) bool {
-	defer d.watchers.Notify()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.containers[id]
-	if c != nil {
-		c.Listens = ports
-	}
-	return c != nil
-}
-
-// History returns all that has happened since New, oldest first.
-func (d *Driver) History() []Entry {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Clone(d.history)
-}
-
-// Kill ends a running container, as an operator or a crash would. It reports whether there
-// was one.
-func (d *Driver) Kill(id string, exitCode int) bool {
-	defer d.watchers.Notify()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.containers[id]
-	return c != nil && d.finish(c, exitCode)
-}
-
-// SetHealth sets what the health checks of a running container say. It reports whether there was one.
-func (d *Driver) SetHealth(id string, health runtime.Health, report string) bool {
-	defer d.watchers.Notify()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.containers[id]
-	if c == nil || c.State != runtime.Running {
-		return false
-	}
-	c.Health, c.HealthReport = health, report
-	return true
-}
-
-// Reboot ends all running containers with that exit code, as a restart of the engine would.
-func (d *Driver) Reboot(exitCode int) {
-	defer d.watchers.Notify()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(d.containers)) {
-		if c := d.containers[id]; c.State == runtime.Running && d.finish(c, exitCode) {
-			c.Interrupted = true
-		}
-	}
-}
-
-// Vanish removes a container, even if it runs, as when an engine loses its data. It reports
-// whether there was one.
-func (d *Driver) Vanish(id string) bool {
-	defer d.watchers.Notify()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.containers[id]
-	if c == nil {
-		return false
-	}
-	d.finish(c, -1)
-	d.forget(c)
-	return true
 }
 
 // List returns all containers, sorted by ID.
@@ -243,93 +124,6 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	defer d.watchers.Add(changed)()
 	d.watchers.Notify()
 	<-ctx.Done()
-	return nil
-}
-
-// note adds an entry to the history. The caller holds d.mu.
-func (d *Driver) note(e Event, c *container) {
-	d.history = append(d.history, Entry{At: time.Now(), Event: e, ID: c.ID, Labels: c.Labels})
-}
-
-// finish ends c with this code, unless it has ended before. The caller holds d.mu.
-func (d *Driver) finish(c *container, code int) bool {
-	if c.State == runtime.Exited {
-		return false
-	}
-	if c.timer != nil {
-		c.timer.Stop()
-	}
-	c.State = runtime.Exited
-	c.ExitCode = code
-	c.Reason = runtime.ExitReason(code)
-	c.FinishedAt = time.Now()
-	c.Health, c.HealthReport = "", ""
-	close(c.ended)
-	d.note(Ended, c)
-	return true
-}
-
-// end ends c with this exit code, unless it has ended before, and notifies the watchers. The caller must not hold d.mu.
-func (d *Driver) end(c *container, code int) {
-	defer d.watchers.Notify()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.finish(c, code)
-}
-
-// forget removes c from the list. The caller holds d.mu.
-func (d *Driver) forget(c *container) {
-	delete(d.containers, c.ID)
-	d.note(Gone, c)
-}
-
-// Remove deletes an exited container.
-func (d *Driver) Remove(_ context.Context, id string) error {
-	defer d.watchers.Notify()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.containers[id]
-	switch {
-	case c == nil:
-		return fmt.Errorf("remove %.80q: %w", id, runtime.ErrNotFound)
-	case c.State != runtime.Exited:
-		return fmt.Errorf("remove %s: it runs; stop it first", id)
-	}
-	d.forget(c)
-	return nil
-}
-
-// Stop ends a container after StopTakes, or kills it after grace.
-func (d *Driver) Stop(ctx context.Context, id string, grace time.Duration) error {
-	d.mu.Lock()
-	c := d.containers[id]
-	if c == nil {
-		d.mu.Unlock()
-		return fmt.Errorf("stop %.80q: %w", id, runtime.ErrNotFound)
-	}
-	over := c.State == runtime.Exited
-	if !over {
-		d.note(Stopping, c)
-	}
-	d.mu.Unlock()
-	if over {
-		return nil
-	}
-	takes, code := c.behaviour.StopTakes, 128+15
-	if takes > grace {
-		takes, code = grace, 128+9
-	}
-	var patience <-chan time.Time // never, if it hangs
-	if !c.behaviour.HangStop {
-		patience = time.After(takes)
-	}
-	select {
-	case <-c.ended:
-	case <-patience:
-		d.end(c, code)
-	case <-ctx.Done():
-		return fmt.Errorf("stop %s: %w", id, ctx.Err())
-	}
 	return nil
 }
 
@@ -367,4 +161,25 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+var _ runtime.ComposeDriver = (*Driver)(nil)
+
+// ComposeContainers returns d.Compose.
+func (d *Driver) ComposeContainers(ctx context.Context) ([]api.ComposeContainer, error) {
+	return d.Compose, ctx.Err()
+}
+
+// Stats says that each of the containers that still runs uses the memory of its [Behaviour], and nothing else.
+func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[string]runtime.Stats, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	out := map[string]runtime.Stats{}
+	for _, r := range running {
+		if c := d.containers[r.ID]; c != nil && c.State == runtime.Running {
+			busy := time.Duration(c.behaviour.CPUs.Cores() * float64(time.Since(c.StartedAt)))
+			out[r.ID] = runtime.Stats{At: time.Now(), CPU: busy, Memory: c.behaviour.Memory}
+		}
+	}
+	return out, ctx.Err()
 }

@@ -3,6 +3,7 @@ package fake
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -36,3 +37,18 @@ func (d *Driver) Digest(ctx context.Context, image string) (string, error) {
 
 // UseLogins does nothing: this registry needs no login.
 func (d *Driver) UseLogins(func(registry string) (api.Login, bool)) {}
+
+var _ runtime.CatalogDriver = (*Driver)(nil)
+
+// ListImages returns d.Registry.Pulled, or none without a registry.
+func (d *Driver) ListImages(context.Context) ([]runtime.ListedImage, error) {
+	if d.Registry == nil {
+		return nil, nil
+	}
+	return slices.Clone(d.Registry.Pulled), nil
+}
+
+// TagDigest is [Driver.Digest].
+func (d *Driver) TagDigest(ctx context.Context, image string) (string, error) {
+	return d.Digest(ctx, image)
+}

@@ -25,7 +25,7 @@
 //
 // # Files
 //
-//   - host.go, listen.go, log.go, connect.go: the libp2p host of a node
+//   - host.go, listen.go, log.go: the libp2p host of a node
 //   - circuit.go: connections through a relay
 //   - retire.go: connections that stay only for their open streams
 //   - filter.go: private addresses, to which a machine on the internet sends nothing

@@ -1,6 +1,7 @@
 package p2p
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -179,4 +180,19 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 		return err
 	}
 	return s.AddTransport(circuitTransport{circuits: cfg.Circuits, upgrader: sockets, limits: cfg.Limits, bulk: IsData(s.LocalPeer())})
+}
+
+// Redial opens a connection to a peer if there is none. It ignores libp2p's own backoff, which refuses to dial for 5 s after a failure:
+// the callers know better when a node is back. It does not use network.WithForceDirectDial, with which a dial in progress makes the process
+// panic while the host closes.
+func Redial(ctx context.Context, h host.Host, to peer.AddrInfo) error {
+	if s, ok := h.Network().(*swarm.Swarm); ok {
+		s.Backoff().Clear(to.ID)
+	}
+	return h.Connect(ctx, to)
+}
+
+// HasDirect reports whether h has a connection with a peer that is not relayed.
+func HasDirect(h host.Host, id peer.ID) bool {
+	return slices.ContainsFunc(h.Network().ConnsToPeer(id), func(c network.Conn) bool { return RelayOf(c) == "" && !c.IsClosed() })
 }

@@ -41,7 +41,7 @@
 // # Files
 //
 //   - tunnel.go: the two hosts of a node, and the limits
-//   - connect.go: the data connection, and which node is at its other end
+//   - connect.go, hello.go: the data connection, and which node is at its other end
 //   - retire.go: a data connection that stays only for its open streams
 //   - dial.go, refusal.go: a connection to a task of another node, or why there is none
 //   - session.go: datagrams to a task

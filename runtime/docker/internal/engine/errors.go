@@ -122,6 +122,12 @@ type kindError struct {
 	kind, err error
 }
 
+func (e kindError) Error() string { return e.err.Error() }
+
+func (e kindError) Unwrap() error { return e.err }
+
+func (e kindError) Is(target error) bool { return target == e.kind }
+
 // WithKind returns an error with the message of err that matches both err and kind in [errors.Is].
 func WithKind(kind, err error) error { return kindError{kind, err} }
 

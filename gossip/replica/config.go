@@ -1,0 +1,100 @@
+package replica
+
+import (
+	"cmp"
+	"path/filepath"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/tree"
+)
+
+// Config configures a Replica. Host, Boot and Path are required.
+type Config struct {
+	Host host.Host // the node's libp2p host; the Replica does not close it
+	Boot string    // random ID of this run of the agent
+	Path string    // data file
+	// QuarantineDir is the directory for files of quarantined records, see [Quarantine]. Default: "aside" next to
+	// Path.
+	QuarantineDir string
+	Rules         gossip.Rules
+	// Members returns the members of the cluster according to their records, with or without this node. Tombstones
+	// are kept until every member has them. Default: none.
+	Members func() []gossip.Member
+	// Alive returns the peers to talk to, with or without this node. Default: all that are
+	// connected.
+	Alive func() []peer.ID
+	// Forwards reports whether a peer passes records on along the tree, see package tree. Earlier releases would pass them on to all
+	// nodes. Default: all peers do.
+	Forwards func(peer.ID) bool
+	// Awaiting returns the peers that should get these records of this node at once, even if the others get them through the tree. It is
+	// called without a lock held, and the Replica owns the result. Default: none.
+	Awaiting func([]gossip.Record) []peer.ID
+	// Admits reports whether this node may sync with a peer. boot is "" until the peer has sent its hello.
+	// Default: all peers are admitted.
+	Admits func(id peer.ID, boot string) bool
+	// Name returns what the log calls a peer. It is called with a lock held, and must not call the
+	// Replica. Default: its ID.
+	Name func(peer.ID) string
+	// DiskCounts reports whether other nodes may count this node's disk towards a durable write. It must return
+	// false unless the node will use the same data file after a restart. Default: true.
+	DiskCounts func() bool
+	// Reserve is how many bytes the data file keeps allocated beyond those that it uses, so that it can
+	// grow when the disk is full. Default: none.
+	Reserve int64
+	// OnChange is called with every change, in order, and without a lock held. The dropped keys
+	// were deleted before the changed records were merged. It must not block, and may call the
+	// Replica.
+	OnChange func(changed []gossip.Record, dropped []string)
+	// OnQuarantine is called when records were moved to a quarantine file. It must not block.
+	OnQuarantine func(a Quarantine)
+	// OnSync is called after each sync that this node began, with its duration and its error. It
+	// must not block.
+	OnSync func(took time.Duration, err error)
+
+	// MaxRecords and MaxBytes limit the table. Default: DefaultMaxRecords and DefaultMaxBytes.
+	MaxRecords, MaxBytes int
+
+	Retention     time.Duration    // minimum age of a tombstone that is dropped; default DefaultRetention
+	SyncEvery     time.Duration    // mean time between syncs with a random peer; default 2 s
+	PushToAllUpTo int              // with at most this many live peers, each gets every push; default tree.MaxDirect
+	Now           func() time.Time // default time.Now
+	Log           logrus.FieldLogger
+}
+
+func (c *Config) defaults() {
+	c.QuarantineDir = cmp.Or(c.QuarantineDir, filepath.Join(filepath.Dir(c.Path), "aside"))
+	c.MaxRecords = cmp.Or(c.MaxRecords, gossip.DefaultMaxRecords)
+	c.MaxBytes = cmp.Or(c.MaxBytes, gossip.DefaultMaxBytes)
+	c.Retention = cmp.Or(c.Retention, gossip.DefaultRetention)
+	c.SyncEvery = cmp.Or(c.SyncEvery, 2*time.Second)
+	c.PushToAllUpTo = cmp.Or(c.PushToAllUpTo, tree.MaxDirect)
+	if c.Forwards == nil {
+		c.Forwards = func(peer.ID) bool { return true }
+	}
+	if c.Awaiting == nil {
+		c.Awaiting = func([]gossip.Record) []peer.ID { return nil }
+	}
+	if c.Members == nil {
+		c.Members = func() []gossip.Member { return nil }
+	}
+	if c.Alive == nil {
+		c.Alive = func() []peer.ID { return c.Host.Network().Peers() }
+	}
+	if c.DiskCounts == nil {
+		c.DiskCounts = func() bool { return true }
+	}
+	if c.Name == nil {
+		c.Name = peer.ID.String
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Log == nil {
+		c.Log = logrus.StandardLogger()
+	}
+}
