@@ -32,7 +32,8 @@
 // # Pushes and syncs
 //
 // A node pushes each change at once to all live peers. If there are more than 16, it pushes to those that wait for the change, and
-// to its neighbors in a spanning tree, which pass it on in batches (package gossip/tree). News of a task that starts may first wait up to 200 ms for the next news. A write that has to
+// to its neighbors in a spanning [Tree], which pass it on in batches.
+// News of a task that starts may first wait up to 200 ms for the next news. A write that has to
 // be safe asks two peers to put it on their disks at once, and more if these are slow. A push can get lost, so
 // each node also syncs with a random peer every two seconds on average (anti-entropy). A sync compares the two
 // tables by hashes of 256 parts, and exchanges only what differs. [Session] describes the messages. Changes do not
@@ -138,6 +139,7 @@
 //     compared
 //   - write.go: writes of this node itself
 //   - sync.go, sync_message.go: a sync as a state machine, and its messages
+//   - tree.go: the spanning tree of a large cluster, and the pace of its batches
 //   - tombstones.go: when tombstones are dropped, and what is known of other nodes
 //   - absence.go: what a sync does if one side has missed removals
 package gossip

@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/gossip/tree"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/peertest"
 )
@@ -137,7 +136,7 @@ func TestClusterTakesNoPushBeforeASync(t *testing.T) {
 
 // In a cluster that is too large for pushes to all, a record spreads along the tree without any sync.
 func TestClusterForwardsAlongTheTree(t *testing.T) {
-	peertest.Test(t, peertest.Options{Nodes: tree.MaxDirect + 2}, func(t *testing.T, c *peertest.Cluster) {
+	peertest.Test(t, peertest.Options{Nodes: gossip.MaxDirectPeers + 2}, func(t *testing.T, c *peertest.Cluster) {
 		endSyncs(c)
 		key := putRecord(c.Nodes[0], time.Now())
 		c.Within(5*time.Second, "the record spreads", hasRecords(true, key, c.Nodes...))

@@ -14,13 +14,13 @@ var (
 	pauses    = newLayer("pauses", "runtime/util/timing")
 	paths     = newLayer("paths", "api/urlpath")
 	types     = newLayer("types", "api", "runtime").on(pauses, paths)
-	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/tree", "gossip/wire").on(pauses)
+	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding").on(types, protocols)
 	core      = newLayer("core", "peer/core/...").on(auction)
 
 	// I/O that knows nothing of a node.
-	utilities = newLayer("utilities", "api/certs", "runtime/util/...", "runtime/oci", "peer/volumes/mounts")
-	streams   = newLayer("streams", "api/attach", "api/forward").on(types)
+	utilities = newLayer("utilities", "api/certs", "runtime/util/...", "runtime/oci")
+	streams   = newLayer("streams", "api/attach").on(types)
 	httpAPI   = newLayer("HTTP", "api/...").on(streams, utilities)
 	links     = newLayer("links", "gossip/...").on(protocols, utilities)
 	drivers   = newLayer("drivers", "runtime/...").on(types, utilities)

@@ -12,7 +12,6 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/forward"
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
@@ -76,12 +75,12 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 	socket, err := websocket.Accept(w, r, nil) // authenticate has checked the origin, and this checks it again
 	switch {
 	case err != nil && task != nil: // it has answered
-		forward.Reset(task)
+		resetConn(task)
 	case err != nil:
 	case dry:
 		_ = socket.Close(websocket.StatusNormalClosure, "") // if it fails, the client is gone
 	default:
-		err = forward.Join(ctx, socket, task.(forward.Conn))
+		err = relayConn(ctx, socket, task.(halfCloser))
 		s.cfg.Log.WithError(err).WithField("task", pathName(r)).Debug("a connection to a port has ended")
 	}
 	return nil
@@ -95,10 +94,10 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 func (c *Client) ForwardPort(ctx context.Context, name string, port uint16, conn *net.TCPConn) error {
 	socket, err := c.openForward(ctx, name, port, false)
 	if err != nil {
-		forward.Reset(conn)
+		resetConn(conn)
 		return err
 	}
-	return forward.Join(ctx, socket, conn)
+	return relayConn(ctx, socket, conn)
 }
 
 // CheckForward returns the error that [Client.ForwardPort] would return whatever the tasks listen on. It connects to no task, since

@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/forward"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
 )
@@ -109,14 +108,14 @@ func TestForwardHalfClose(t *testing.T) {
 
 func TestForwardResets(t *testing.T) {
 	client, task, result := forwarded(t.Context(), t)
-	forward.Reset(task)
+	rest.ResetConn(task)
 	isReset(t, "the client", client)
-	if err := <-result; !errors.Is(err, forward.ErrBroken) {
-		t.Errorf("after a reset by the task: %v, want %v", err, forward.ErrBroken)
+	if err := <-result; !errors.Is(err, rest.ErrRelayBroken) {
+		t.Errorf("after a reset by the task: %v, want %v", err, rest.ErrRelayBroken)
 	}
 
 	client, task, result = forwarded(t.Context(), t)
-	forward.Reset(client)
+	rest.ResetConn(client)
 	isReset(t, "the task", task)
 	equal(t, "the result after a reset by the client", <-result, nil)
 

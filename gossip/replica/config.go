@@ -10,7 +10,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/tree"
 )
 
 // Config configures a Replica. Host, Boot and Path are required.
@@ -28,7 +27,7 @@ type Config struct {
 	// Alive returns the peers to talk to, with or without this node. Default: all that are
 	// connected.
 	Alive func() []peer.ID
-	// Forwards reports whether a peer passes records on along the tree, see package tree. Earlier releases would pass them on to all
+	// Forwards reports whether a peer passes records on along the tree, see gossip.Tree. Earlier releases would pass them on to all
 	// nodes. Default: all peers do.
 	Forwards func(peer.ID) bool
 	// Awaiting returns the peers that should get these records of this node at once, even if the others get them through the tree. It is
@@ -61,7 +60,7 @@ type Config struct {
 
 	Retention     time.Duration    // minimum age of a tombstone that is dropped; default DefaultRetention
 	SyncEvery     time.Duration    // mean time between syncs with a random peer; default 2 s
-	PushToAllUpTo int              // with at most this many live peers, each gets every push; default tree.MaxDirect
+	PushToAllUpTo int              // with at most this many live peers, each gets every push; default gossip.MaxDirectPeers
 	Now           func() time.Time // default time.Now
 	Log           logrus.FieldLogger
 }
@@ -72,7 +71,7 @@ func (c *Config) defaults() {
 	c.MaxBytes = cmp.Or(c.MaxBytes, gossip.DefaultMaxBytes)
 	c.Retention = cmp.Or(c.Retention, gossip.DefaultRetention)
 	c.SyncEvery = cmp.Or(c.SyncEvery, 2*time.Second)
-	c.PushToAllUpTo = cmp.Or(c.PushToAllUpTo, tree.MaxDirect)
+	c.PushToAllUpTo = cmp.Or(c.PushToAllUpTo, gossip.MaxDirectPeers)
 	if c.Forwards == nil {
 		c.Forwards = func(peer.ID) bool { return true }
 	}

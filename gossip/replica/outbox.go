@@ -9,7 +9,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/tree"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -33,7 +32,7 @@ func (r *Replica) broadcast(recs []gossip.Record, except peer.ID, wait time.Dura
 	due, inTree := now.Add(wait), r.needsTree(peers)
 	if inTree {
 		forwards := func(id peer.ID) bool { return id == r.self || r.cfg.Forwards(id) }
-		peers = tree.New(append(peers, r.self), forwards).Targets(r.self, except, r.Synced)
+		peers = gossip.NewTree(append(peers, r.self), forwards).Targets(r.self, except, r.Synced)
 		if len(peers) == 0 {
 			return
 		}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
-	"github.com/exitae337/orchestergo/gossip/tree"
 )
 
 // Protocols that a Replica serves on its libp2p host.
@@ -46,7 +45,7 @@ type Replica struct {
 
 	peersMu    sync.Mutex // guards the fields up to tasks; may be locked while mu is held
 	peers      map[peer.ID]*replicaPeer
-	pacer      tree.Pacer
+	pacer      gossip.Pacer
 	everSynced bool            // a sync has completed in this boot
 	runCtx     context.Context // of Run; nil before Run
 	closing    bool

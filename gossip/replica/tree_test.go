@@ -14,14 +14,13 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/gossip/tree"
 )
 
 const (
 	// treeNodes is the size of a cluster whose tree has three levels. Nodes 0 to 3 have children.
 	treeNodes = 41
 	// spreadTime is enough for four hops, each of which waits for a batch.
-	spreadTime = 5 * tree.Interval
+	spreadTime = 5 * gossip.BatchInterval
 )
 
 // push is a request of the push protocol.

@@ -8,15 +8,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/exitae337/orchestergo/peer/volumes/mounts"
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // Forget takes the node out of its cluster, and overwrites the cluster's files on the disk. Only the node's key and the notes about
 // pulled images stay, and whatever somebody has mounted below the cluster's directories. The logs of tasks are removed without being
 // overwritten, since they may be long.
 func (d *Dir) Forget() error {
-	points, err := mounts.Below(d.Path)
+	points, err := mountinfo.PointsBelow(d.Path)
 	if err == nil {
 		err = d.forget(points)
 	}

@@ -26,12 +26,10 @@
 //	aside              moves data to a new volume instead of overwriting them
 //	erase              the only package that deletes data, and only for a stated reason
 //	paths              the directories and metadata files next to a volume, and its lock
-//	mounts             finds mount points in a volume
 //	volumetest         fake engines and connected nodes, for tests
 //	internal/dirsync   finds the blocks and names in which two trees differ, as rsync does
 //	internal/watch     lists changed files with fanotify, which spares dirsync a walk
-//	internal/timeline  the ancestry of a volume's data, which reveals diverged replicas
-//	internal/lineage   the moves that a volume's data has been through, which prove that old data is superseded
+//	internal/ancestry  the snapshots and moves from which a volume's data descends; reveals diverged replicas and superseded data
 //	internal/stream    gob messages to another node
 //	internal/dirtest   mutates and compares trees, for tests
 //

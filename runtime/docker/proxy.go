@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/cliconfig"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // maxNoProxy limits the total length, in bytes, of the service names that are added to NO_PROXY. The kernel takes no variable of more
@@ -15,7 +15,7 @@ const maxNoProxy = 64 << 10
 // useProxies adds the proxy variables of docker's configuration file to the environment of p, as docker run does. Variables that the job
 // sets stay as they are.
 func (d *Driver) useProxies(p *plan, spec runtime.Spec) {
-	c, err := cliconfig.Read()
+	c, err := engine.ReadCLIConfig()
 	if err != nil {
 		d.cfg.Log.WithError(err).Warn("docker's configuration cannot be read, so tasks get no proxies from it")
 		return
@@ -29,7 +29,7 @@ func (d *Driver) useProxies(p *plan, spec runtime.Spec) {
 
 // proxyVariables returns NAME=value for each proxy setting in x that spec does not set itself, in upper and lower case, since programs
 // differ in which one they read. If there is a proxy, the names of the task's services are added to NO_PROXY.
-func proxyVariables(x cliconfig.Proxy, spec runtime.Spec) []string {
+func proxyVariables(x engine.Proxy, spec runtime.Spec) []string {
 	if x.HTTP+x.HTTPS+x.FTP+x.All != "" {
 		x.No = withNames(x.No, spec.Services)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/tree"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
@@ -34,7 +33,7 @@ type agent struct {
 	detector    *members.Detector
 	doubts      members.OverloadMonitor
 	seq         bidding.Sequence
-	pacer       tree.Pacer
+	pacer       gossip.Pacer
 	auctions    map[string]*auction
 	links       map[api.NodeID]*link
 	members     map[api.NodeID]*members.Member // what this agent knows from gossip, also about itself

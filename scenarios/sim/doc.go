@@ -9,7 +9,7 @@
 // if the agent dies first. An engine can start a container late, fail or hang, and it outlives its
 // agent. A whole machine can be slow, so that its agent does, hears and answers everything late.
 // Hosts can be behind NAT, so that only they open connections, and meet through relays.
-// In a cluster that is large enough, records spread along the spanning tree of package tree.
+// In a cluster that is large enough, records spread along the spanning tree of package gossip.
 //
 // A run has three parts. First, steps that are drawn from the seed break parts of the cluster while
 // an operator submits, changes and removes jobs. Then the whole cluster is healed, or only some

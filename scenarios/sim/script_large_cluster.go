@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/tree"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
@@ -17,7 +16,7 @@ import (
 var _ = register(Script{
 	Name: "large-cluster",
 	write: func(p *Plan, rng *rand.Rand, _ time.Duration) {
-		p.Nodes = tree.MaxDirect + 4 + rng.IntN(3)
+		p.Nodes = gossip.MaxDirectPeers + 4 + rng.IntN(3)
 		at := time.Duration(p.Nodes+3) * time.Second
 		p.noise, p.promises = noise{}, promises{noCrashes: true, intactFrom: at, intactUntil: at + 9*time.Second}
 		for _, job := range []string{"web", "api", "roll", "batch"} {
@@ -52,7 +51,7 @@ var _ = register(Script{
 
 // spreadTime is how long a record may take to reach all nodes while nothing is broken. Two nodes of this script are at most four hops
 // apart. Each hop waits for a batch, collects for pushDelay, and takes up to 10 ms.
-const spreadTime = 4 * (tree.Interval + pushDelay + 10*time.Millisecond)
+const spreadTime = 4 * (gossip.BatchInterval + pushDelay + 10*time.Millisecond)
 
 // expectEverywhere checks that all nodes have these new records, or later ones, after spreadTime, if nothing is broken until then.
 func (s *Sim) expectEverywhere(recs []gossip.Record) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/tree"
 )
 
 // This file says to which nodes an agent pushes records, and when. It takes the place of package replica.
@@ -27,7 +26,7 @@ type outbox struct {
 
 // inTree reports whether the agent has too many live peers to push to each.
 func (a *agent) inTree() bool {
-	return len(a.members)-1 > tree.MaxDirect && len(a.core.Peers.Alive()) > tree.MaxDirect
+	return len(a.members)-1 > gossip.MaxDirectPeers && len(a.core.Peers.Alive()) > gossip.MaxDirectPeers
 }
 
 // spread pushes records to all live nodes, or in a large cluster to the neighbors in the tree, but not back to from. If from is "", the
@@ -37,7 +36,7 @@ func (a *agent) spread(recs []gossip.Record, from api.NodeID) {
 		return
 	}
 	peers := a.peers()
-	if len(peers) <= tree.MaxDirect {
+	if len(peers) <= gossip.MaxDirectPeers {
 		for _, id := range peers {
 			if id != from {
 				a.post(id, recs, false, 0)
@@ -54,7 +53,7 @@ func (a *agent) spread(recs []gossip.Record, from api.NodeID) {
 			}
 		}
 	}
-	targets := tree.New(append(peers, a.id), func(api.NodeID) bool { return true }).Targets(a.id, from, a.synced)
+	targets := gossip.NewTree(append(peers, a.id), func(api.NodeID) bool { return true }).Targets(a.id, from, a.synced)
 	if len(targets) == 0 {
 		return
 	}
@@ -108,7 +107,7 @@ func (a *agent) takePush(from api.NodeID, forward bool, recs ...gossip.Record) {
 // are need random peers, and then more and more until over returns true.
 func (a *agent) askDisks(need int, over func() bool, ask func(api.NodeID)) {
 	left := a.peers()
-	if len(left) <= tree.MaxDirect {
+	if len(left) <= gossip.MaxDirectPeers {
 		need = len(left)
 	} else {
 		a.sim.rng.Shuffle(len(left), func(i, j int) { left[i], left[j] = left[j], left[i] })

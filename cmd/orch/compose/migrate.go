@@ -14,7 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // copiesKey is the key with which a service or a volume asks for a number of replicas of its data.
@@ -59,7 +59,7 @@ func (m *maker) findMigratable() {
 // isMountPoint reports whether a file system is mounted at dir, or at where its symbolic links lead. If that cannot be told, the
 // node finds out when it copies the directory.
 func isMountPoint(dir string) bool {
-	points, _ := mounts.In(dir)
+	points, _ := mountinfo.PointsIn(dir)
 	return slices.Contains(points, ".")
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/tree"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -30,7 +29,7 @@ func peerIDs[ID ~string](e *rpc.Endpoint, ids []ID) []peer.ID {
 // forwards reports whether a node passes records on along the tree.
 func (s *State) forwards(id peer.ID) bool {
 	versions, _ := s.Membership.VersionsOf(string(s.RPC.NodeID(id)))
-	return versions.Max >= tree.MinVersion
+	return versions.Max >= gossip.MinTreeVersion
 }
 
 // awaiting returns the nodes that wait for records which this node has just put into the table.

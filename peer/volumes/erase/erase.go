@@ -11,7 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // A Reason says why data may be destroyed. The zero Reason allows nothing.
@@ -23,7 +23,7 @@ var (
 	Named = Reason{"a person named these data"}
 	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
 	Replicated = Reason{"the copy follows its home"}
-	// Superseded is for data that a move has left behind, once package lineage has proved that the data which replaces it is a later state.
+	// Superseded is for data that a move has left behind, once package ancestry has proved that the data which replaces it is a later state.
 	Superseded = Reason{"a later state of the same data replaces it"}
 	// Pruned is for old snapshots that the retention policy gives up.
 	Pruned = Reason{"the history thins"}
@@ -86,7 +86,7 @@ func Tree(why Reason, root *os.Root, name string) error {
 // system is mounted at or below dir.
 func Dir(why Reason, dir string, destroy func() error) error {
 	return Do(why, dir, func() error {
-		points, err := mounts.In(dir)
+		points, err := mountinfo.PointsIn(dir)
 		if err != nil {
 			return err
 		}

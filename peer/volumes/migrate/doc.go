@@ -8,7 +8,7 @@
 // of the new data. The data of an interrupted migration are kept for an hour, and a retry in that time sends only what is missing.
 //
 // A node accepts a volume only if it has none of that name, an empty one, or one that moved away from it and that nobody has changed
-// since. The old data are set aside, unless the incoming data include them all or provably descend from them, see package lineage. Other
+// since. The old data are set aside, unless the incoming data include them all or provably descend from them, see package ancestry. Other
 // data belong to somebody else, and stay.
 //
 // # Files

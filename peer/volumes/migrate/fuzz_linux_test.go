@@ -13,9 +13,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirtest"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 )
@@ -24,7 +24,7 @@ import (
 // a migration that has finished.
 func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
-		return message{Volume: volume, Life: 1, Jobs: []string{"web"}, Timeline: timeline.Timeline{{From: 1, To: 2}}, Sparse: true}
+		return message{Volume: volume, Life: 1, Jobs: []string{"web"}, Timeline: ancestry.Timeline{{From: 1, To: 2}}, Sparse: true}
 	}
 	create := message{Step: dirsync.Step{Do: dirsync.Create, Name: "file"}}
 	write := message{Step: dirsync.Step{Do: dirsync.Write, Name: "file", Data: []byte("new")}}

@@ -14,9 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/volumes/aside"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -140,7 +139,7 @@ type message struct {
 	Life     int64             // the incarnation with which the receiver's engine creates the volume if it is missing
 	Dir      string            // the host directory that the volume is bound to; "" if the engine chooses it
 	Jobs     []string          // the jobs whose tasks move with the volume
-	Timeline timeline.Timeline // the ancestry of the data, so that existing replicas accept the new primary
+	Timeline ancestry.Timeline // the ancestry of the data, so that existing replicas accept the new primary
 	Outdated bool              // the receiver's data are obsolete, see Volume.Outdated
 	Chosen   bool              // see Volume.Chosen
 	Sparse   bool              // the sender understands dirsync.State.Sparse; release 585abb0 does not
@@ -151,7 +150,7 @@ type message struct {
 	End  bool // ends a round, and asks for a reply
 	Last bool // with End: the round was the final one, so the receiver installs the data
 
-	Lineage lineage.Lineage // with Last: the moves that the data has been through, including this one; nil from earlier releases
+	Lineage ancestry.Lineage // with Last: the moves that the data has been through, including this one; nil from earlier releases
 }
 
 // reply is the receiver's response to the first message, and to each with End.

@@ -13,10 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/stream"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -71,7 +70,7 @@ type receiver struct {
 	target     *dirsync.Target
 	outdated   bool              // this node's data of the volume are obsolete, see Volume.Outdated
 	overwrites overwrites        // how often the migration has changed data that the volume had here
-	timeline   timeline.Timeline // the ancestry of the incoming data
+	timeline   ancestry.Timeline // the ancestry of the incoming data
 }
 
 // open prepares to receive the volume that the first message names, and creates it if necessary. It returns nil and no error if this node
@@ -189,7 +188,7 @@ func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) 
 
 // finish replaces the volume's data with the received tree, which has been through these moves. It fails if somebody has begun to use
 // the volume meanwhile.
-func (r *receiver) finish(moves lineage.Lineage) error {
+func (r *receiver) finish(moves ancestry.Lineage) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	now, err := r.cfg.Engine.VolumeFiles(ctx, r.name)
@@ -224,19 +223,19 @@ func (r *receiver) finish(moves lineage.Lineage) error {
 		return err
 	}
 	r.removeMarker(r.name)
-	return errors.Join(timeline.Save(r.parent, r.timeline), lineage.Save(r.parent, moves), r.parent.RemoveMeta(paths.PromotionFile),
+	return errors.Join(ancestry.SaveTimeline(r.parent, r.timeline), ancestry.SaveLineage(r.parent, moves), r.parent.RemoveMeta(paths.PromotionFile),
 		erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
 }
 
 // emptyVolume sets aside the data that the volume has. It deletes them instead if the migration has just shown that the incoming data
 // include them all, or if the moves of the incoming data prove that it is a later state.
-func (r *receiver) emptyVolume(ctx context.Context, moves lineage.Lineage) error {
+func (r *receiver) emptyVolume(ctx context.Context, moves ancestry.Lineage) error {
 	p := r.parent
 	if err := p.CheckReplaceable(); err != nil || p.IsEmpty(p.Data) {
 		return err
 	}
 	why := erase.Identical(r.overwrites.count)
-	if !why.Valid() && lineage.SupersededBy(p, moves) != 0 {
+	if !why.Valid() && ancestry.SupersededBy(p, moves) != 0 {
 		why = erase.Superseded
 	}
 	if !why.Valid() {

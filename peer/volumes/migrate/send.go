@@ -13,10 +13,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/stream"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -58,8 +57,8 @@ type Migration struct {
 	parent *paths.Parent
 	data   *os.Root
 	source *dirsync.Source
-	free   int64           // free bytes on the receiver's disk
-	moves  lineage.Lineage // nil until the final round
+	free   int64            // free bytes on the receiver's disk
+	moves  ancestry.Lineage // nil until the final round
 }
 
 // Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
@@ -89,12 +88,12 @@ func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v
 	if err != nil {
 		return err
 	}
-	ancestry, err := timeline.Load(s.parent)
+	timeline, err := ancestry.LoadTimeline(s.parent)
 	if err != nil {
 		return err
 	}
 	has, err := s.call(ctx, message{
-		Volume: cmp.Or(v.Unnamed.Name, v.Name), Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true,
+		Volume: cmp.Or(v.Unnamed.Name, v.Name), Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: timeline, Sparse: true,
 		Outdated: v.Outdated, Chosen: v.Chosen, Unnamed: v.Unnamed,
 	})
 	if err != nil {
@@ -157,7 +156,7 @@ func (s *Migration) Finish(ctx context.Context) error {
 	if len(here.Writers) > 0 {
 		return fmt.Errorf("container %s still writes to volume %s", strings.Join(here.Writers, ", "), s.name)
 	}
-	s.moves, err = lineage.AddMove(s.parent)
+	s.moves, err = ancestry.AddMove(s.parent)
 	if err != nil {
 		return err
 	}

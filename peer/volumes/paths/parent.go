@@ -16,7 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // The directories that orch keeps next to the data directory of a volume.
@@ -194,7 +194,7 @@ func (p *Parent) UnchangedSince(t time.Time) bool {
 // The error tells the user what to do.
 func (p *Parent) CheckReplaceable() error {
 	dir := filepath.Join(p.Name(), p.Data)
-	points, err := mounts.In(dir)
+	points, err := mountinfo.PointsIn(dir)
 	switch {
 	case err != nil || len(points) == 0:
 		return err

@@ -15,9 +15,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
@@ -35,7 +34,7 @@ var ErrNewer = errors.New("its copy has data that the home lacks")
 // It is encoded with gob, so the names and types of its fields must not change.
 type following struct {
 	Tenure   string            // the primary's Known.Tenure when the replica last followed it or refused to
-	Timeline timeline.Timeline // the ancestry of the replica's data; its last span implicitly extends to the current snapshot
+	Timeline ancestry.Timeline // the ancestry of the replica's data; its last span implicitly extends to the current snapshot
 	Unproven bool              // the replica is a demoted primary, and may have writes that no snapshot included
 	Cleared  time.Time         // the snapshot time for which diverged files have already been set aside
 	Refused  time.Time         // the snapshot time at which the replica refused to follow the primary of Tenure
@@ -43,9 +42,9 @@ type following struct {
 	Adopted  string            // the paths.Parent.Identity of the data directory that is being demoted
 	TakenAt  time.Time         // when the replica was promoted, by this node's wall clock
 
-	SentIn    lineage.Move    // the replica has exactly the data that this node sent in that move; zero once it has followed a primary
-	Lineage   lineage.Lineage // of the primary's data
-	LineageAt time.Time       // the first snapshot for which Lineage holds
+	SentIn    ancestry.Move    // the replica has exactly the data that this node sent in that move; zero once it has followed a primary
+	Lineage   ancestry.Lineage // of the primary's data
+	LineageAt time.Time        // the first snapshot for which Lineage holds
 }
 
 // updateReplicaState loads the persistent state of a volume's replica, calls change, and saves the result.
@@ -88,8 +87,8 @@ type admission struct {
 	snapshotTime time.Time
 	primary      peer.ID
 	hasTimeline  bool // the primary sends timelines and can compare files; release 585abb0 does neither
-	timeline     timeline.Timeline
-	lineage      lineage.Lineage
+	timeline     ancestry.Timeline
+	lineage      ancestry.Lineage
 }
 
 func (rep *Replicator) admitOne(ctx context.Context, a admission) error {
@@ -226,7 +225,7 @@ func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 }
 
 // timeline returns the timeline of volume i in a primary's first message, or nil if the primary has sent none.
-func (m message) timeline(i int) timeline.Timeline {
+func (m message) timeline(i int) ancestry.Timeline {
 	if i < len(m.Timelines) {
 		return m.Timelines[i]
 	}
@@ -234,7 +233,7 @@ func (m message) timeline(i int) timeline.Timeline {
 }
 
 // lineage returns the lineage of volume i in a primary's first message, or nil if the primary has sent none.
-func (m message) lineage(i int) lineage.Lineage {
+func (m message) lineage(i int) ancestry.Lineage {
 	if i < len(m.Lineages) {
 		return m.Lineages[i]
 	}

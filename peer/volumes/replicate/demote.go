@@ -13,9 +13,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 	"github.com/exitae337/orchestergo/runtime"
@@ -107,21 +106,21 @@ func (rep *Replicator) IsUnproven(ctx context.Context, volume string) (bool, err
 
 // An adoption is what a node knows of the data that becomes a replica.
 type adoption struct {
-	at     time.Time    // the snapshot time of the new replica
-	sent   bool         // the data is exactly what this node has sent as that snapshot
-	sentIn lineage.Move // the data is exactly what this node has sent in that move, and the primary's data descends from it; or zero
+	at     time.Time     // the snapshot time of the new replica
+	sent   bool          // the data is exactly what this node has sent as that snapshot
+	sentIn ancestry.Move // the data is exactly what this node has sent in that move, and the primary's data descends from it; or zero
 }
 
 // snapshotTime returns the time of the replica's first snapshot, which is no earlier than the timeline of the data.
-func (a adoption) snapshotTime(now time.Time, ancestry timeline.Timeline) time.Time {
+func (a adoption) snapshotTime(now time.Time, timeline ancestry.Timeline) time.Time {
 	at := a.at
 	if !a.sent && at.After(now) { // at comes from another node, whose clock is ahead
 		at = now
 	}
 
 	at = at.UTC().Truncate(time.Millisecond)
-	if at.Before(ancestry.Last()) {
-		return ancestry.Last()
+	if at.Before(timeline.Last()) {
+		return timeline.Last()
 	}
 	return at
 }
@@ -138,19 +137,19 @@ func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, 
 	} else if status == complete && p.IsEmpty(p.Data) { // an earlier call has already adopted the data
 		return rep.endAdoption(ctx, name, p, f)
 	}
-	ancestry, err := timeline.Load(p)
+	timeline, err := ancestry.LoadTimeline(p)
 	if err == nil {
 		err = rep.removeReplica(ctx, name, p)
 	}
 	switch superseded := data.sentIn != 0 && !data.at.IsZero(); {
-	case err != nil, len(ancestry) == 0 && p.IsEmpty(p.Data):
+	case err != nil, len(timeline) == 0 && p.IsEmpty(p.Data):
 		return err
-	case len(ancestry) == 0 && !superseded:
+	case len(timeline) == 0 && !superseded:
 		return rep.setLeftoverAside(ctx, name, p)
 	}
 
-	at := data.snapshotTime(rep.now(), ancestry)
-	f = following{Tenure: rep.known(name).Tenure, Timeline: ancestry.Resume(at), Unproven: !data.sent, SentIn: data.sentIn, Adopting: true}
+	at := data.snapshotTime(rep.now(), timeline)
+	f = following{Tenure: rep.known(name).Tenure, Timeline: timeline.Resume(at), Unproven: !data.sent, SentIn: data.sentIn, Adopting: true}
 	f.Adopted, err = p.Identity()
 	if err != nil {
 		return err

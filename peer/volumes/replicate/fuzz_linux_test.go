@@ -17,9 +17,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirtest"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 )
@@ -50,7 +50,7 @@ func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node
 // create no other volume than the one of which it accepts a replica.
 func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
-		return message{Volumes: []string{volume}, Dirs: []string{""}, Timelines: []timeline.Timeline{{{From: 1, To: 9}}}, Version: version}
+		return message{Volumes: []string{volume}, Dirs: []string{""}, Timelines: []ancestry.Timeline{{{From: 1, To: 9}}}, Version: version}
 	}
 	names := []map[string]dirsync.Entry{{".": {Mode: fs.ModeDir | 0o700}, "file": {ID: 1, Mode: 0o600, Size: 3}}}
 	fill := []message{

@@ -10,9 +10,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -49,8 +48,8 @@ type volume struct {
 	parent   *paths.Parent
 	data     *os.Root
 	dir      string // the host directory that the volume is bound to, or ""
-	timeline timeline.Timeline
-	lineage  lineage.Lineage
+	timeline ancestry.Timeline
+	lineage  ancestry.Lineage
 }
 
 func (v *volume) close() { _, _ = v.data.Close(), v.parent.Close() }
@@ -184,9 +183,9 @@ func (rep *Replicator) openVolume(ctx context.Context, name string, files runtim
 		return nil, err
 	}
 	v := &volume{parent: p, data: data, dir: files.BoundDir()}
-	v.timeline, err = timeline.Load(p)
+	v.timeline, err = ancestry.LoadTimeline(p)
 	if err == nil {
-		v.lineage, err = lineage.Load(p)
+		v.lineage, err = ancestry.LoadLineage(p)
 	}
 	if err == nil {
 		err = rep.removeReplica(ctx, name, p) // left over from when this node held a replica

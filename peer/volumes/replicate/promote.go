@@ -12,9 +12,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 	"github.com/exitae337/orchestergo/runtime"
@@ -252,15 +251,15 @@ func (rep *Replicator) initPrimary(ctx context.Context, p *paths.Parent, at time
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	ancestry := f.Timeline.Extend(at)
+	timeline := f.Timeline.Extend(at)
 	if damaged {
-		ancestry = timeline.Timeline(nil).Resume(at.Add(time.Millisecond))
+		timeline = ancestry.Timeline(nil).Resume(at.Add(time.Millisecond))
 	}
 	moves := f.Lineage
 	if damaged || at.Before(f.LineageAt) {
 		moves = nil
 	}
-	if err := errors.Join(timeline.Save(p, ancestry), lineage.Save(p, moves)); err != nil || !read {
+	if err := errors.Join(ancestry.SaveTimeline(p, timeline), ancestry.SaveLineage(p, moves)); err != nil || !read {
 		return errors.Join(err, p.RemoveMeta(paths.PromotionFile))
 	}
 	id, err := p.Identity()

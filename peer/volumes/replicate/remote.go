@@ -10,9 +10,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/stream"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 )
 
 // Catching up repeats rounds until one takes less than shortRound, at most maxRounds times. The next update sends the rest.
@@ -109,7 +109,7 @@ func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first mess
 	}
 	r.made, r.snapshotTime = has.Made, time.Unix(0, has.At)
 	if has.Version == 0 && has.At > 0 &&
-		slices.ContainsFunc(first.Timelines, func(t timeline.Timeline) bool { return !t.Has(r.snapshotTime) }) {
+		slices.ContainsFunc(first.Timelines, func(t ancestry.Timeline) bool { return !t.Has(r.snapshotTime) }) {
 		return fmt.Errorf("%w, and it runs an earlier release, which would replace them: upgrade it", ErrNewer)
 	}
 	empty := !slices.ContainsFunc(has.Has, func(s dirsync.State) bool { return sizeOf(s) > 0 })

@@ -15,11 +15,11 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
-	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // Known is what the cluster's table says about a volume on this node.
@@ -100,7 +100,7 @@ func statusOf(p *paths.Parent) (status replicaStatus, at time.Time, err error) {
 // returns the parent directory, which the caller must close, and the incarnation with which the engine has labelled the volume.
 // Moves is the lineage of the primary's data.
 func (rep *Replicator) prepareVolume(
-	ctx context.Context, v api.Volume, primary peer.ID, moves lineage.Lineage,
+	ctx context.Context, v api.Volume, primary peer.ID, moves ancestry.Lineage,
 ) (p *paths.Parent, made int64, err error) {
 	name := v.Source
 	if !api.ValidVolumeName(name) {
@@ -144,7 +144,7 @@ const promotionGrace = 10 * time.Minute
 
 // emptyVolume empties a volume that is to have a replica next to it. Data that orch or its tasks have left there become the replica. It
 // fails if the volume has somebody else's data, or was just promoted.
-func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Parent, moves lineage.Lineage) error {
+func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Parent, moves ancestry.Lineage) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Pa
 		left.IsZero() && rep.known(name).Restored != "": // the former cluster may have left these data
 		return foreignDataError(refusal, p)
 	}
-	return rep.adopt(ctx, name, p, adoption{at: left, sentIn: lineage.SupersededBy(p, moves)})
+	return rep.adopt(ctx, name, p, adoption{at: left, sentIn: ancestry.SupersededBy(p, moves)})
 }
 
 func foreignDataError(refusal error, p *paths.Parent) error {
@@ -300,7 +300,7 @@ func (rep *Replicator) Inspect(ctx context.Context, volumes []string) (lost []st
 		if err != nil {
 			return nil, nil, err
 		}
-		points, err := mounts.Below(files.Dir)
+		points, err := mountinfo.PointsBelow(files.Dir)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -16,9 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/volumes/aside"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/lineage"
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -96,8 +95,8 @@ type message struct {
 	Volumes   []string            // the volumes of the group, sorted
 	Dirs      []string            // for each volume, the host directory that it is bound to, or ""
 	Jobs      []string            // the jobs whose tasks would start on the receiver after a failover
-	Timelines []timeline.Timeline // the ancestry of each volume; nil from release 585abb0
-	Lineages  []lineage.Lineage   // the moves that each volume has been through; nil from earlier releases
+	Timelines []ancestry.Timeline // the ancestry of each volume; nil from release 585abb0
+	Lineages  []ancestry.Lineage  // the moves that each volume has been through; nil from earlier releases
 
 	Volume int // the index in Volumes of the volume that Step or Part belongs to
 	Step   dirsync.Step

@@ -3,7 +3,7 @@ package replicate
 import (
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/volumes/internal/timeline"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 )
 
 // clockSlack is how far two clocks may differ and still count as agreeing.
@@ -60,7 +60,7 @@ func (g *volumeGroup) recordInTimelines(at time.Time) {
 			v.timeline = v.timeline.Resume(at)
 		}
 		const what = "it cannot be noted what the copies have, so after a restart a person may have to confirm this node as their home"
-		err := timeline.Save(v.parent, v.timeline)
+		err := ancestry.SaveTimeline(v.parent, v.timeline)
 		g.reportAttempt(g.names[i], what, err)
 		if err != nil {
 			g.cfg.Log.WithError(err).WithField("volume", g.names[i]).Warn(what)

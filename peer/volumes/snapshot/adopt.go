@@ -14,7 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // Adopt creates a complete replica with the snapshot time at in the directory root, from the tree of a volume on the same file system.
@@ -45,7 +45,7 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) err
 		return err
 	}
 	a := &adoption{store: s, names: map[string]dirsync.Entry{}, ids: map[inode]uint64{}, taken: map[uint64]bool{0: true}}
-	a.mounted, err = mounts.Below(volume.Name())
+	a.mounted, err = mountinfo.PointsBelow(volume.Name())
 	if err != nil {
 		return err
 	}

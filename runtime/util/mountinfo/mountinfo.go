@@ -1,5 +1,5 @@
-// Package mountinfo reads the mount table of this process, /proc/self/mountinfo. It never touches the mounted file
-// systems, so it works even if one of them hangs.
+// Package mountinfo reads the mount table of this process, /proc/self/mountinfo. [Read] and [Table] never touch the mounted file
+// systems, so they work even if one of them hangs. [PointsIn] and [PointsBelow] resolve the symbolic links in their argument.
 package mountinfo
 
 import (

@@ -13,7 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sys/unix"
 
-	"github.com/exitae337/orchestergo/peer/volumes/mounts"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 // fileStat is the result of stat(2) for one name, in the form that this package needs.
@@ -63,7 +63,7 @@ func openTop(root *os.Root) (*directory, error) {
 	st, err := statAt(f, "", false)
 	d.rootDevice = st.device
 	if err == nil {
-		d.mounts, err = mounts.Below("/proc/self/fd/" + strconv.Itoa(int(f.Fd()))) // root may have been renamed
+		d.mounts, err = mountinfo.PointsBelow("/proc/self/fd/" + strconv.Itoa(int(f.Fd()))) // root may have been renamed
 	}
 	if err != nil && !st.mountKnown {
 		d.close()

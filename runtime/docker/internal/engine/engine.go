@@ -1,5 +1,5 @@
 // Package engine is the connection to one Docker engine. It connects on first use, gives each call a deadline, and turns the errors
-// of Docker's client into messages for users.
+// of Docker's client into messages for users. It also reads the client's config.json, for registry credentials and HTTP proxies.
 package engine
 
 import (

@@ -12,7 +12,8 @@ import (
 	"time"
 
 	registrytypes "github.com/docker/docker/api/types/registry"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/cliconfig"
+
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 const (
@@ -41,7 +42,7 @@ func askHelper(ctx context.Context, name, server string) (registrytypes.AuthConf
 	cmd.Stdout = &out
 	cmd.Stderr = &said
 	cmd.WaitDelay = time.Second // for processes that it has started
-	if home, err := cliconfig.HomeDir(); err == nil {
+	if home, err := engine.HomeDir(); err == nil {
 		cmd.Env = append(os.Environ(), "HOME="+home) // some have their own files there
 	}
 	err := cmd.Run()

@@ -17,7 +17,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/cliconfig"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
@@ -95,7 +94,7 @@ func ownCredentials(ctx context.Context, image string) (string, error) {
 	if err != nil {
 		return "", nil //nolint:nilerr // the engine reports that with a better message
 	}
-	c, err := cliconfig.Read()
+	c, err := engine.ReadCLIConfig()
 	if err != nil {
 		return "", err
 	}
@@ -116,7 +115,7 @@ func ownCredentials(ctx context.Context, image string) (string, error) {
 }
 
 // fromFile returns the credentials for a registry that are stored in docker's configuration file itself, or the zero value.
-func fromFile(c cliconfig.File, domain string) (registrytypes.AuthConfig, error) {
+func fromFile(c engine.CLIConfig, domain string) (registrytypes.AuthConfig, error) {
 	for key, a := range c.Auths {
 		if api.RegistryName(key) != domain {
 			continue
@@ -139,7 +138,7 @@ func fromFile(c cliconfig.File, domain string) (registrytypes.AuthConfig, error)
 }
 
 // helperFor returns the name of the credential helper that docker's configuration has for this particular registry, or "".
-func helperFor(c cliconfig.File, domain string) string {
+func helperFor(c engine.CLIConfig, domain string) string {
 	for key, name := range c.CredHelpers {
 		if api.RegistryName(key) == domain {
 			return name
@@ -150,7 +149,7 @@ func helperFor(c cliconfig.File, domain string) string {
 
 // askHelperFor gets the credentials for a registry from its credential helper, or else from the helper for all registries. It returns
 // the zero value if there is no helper, or if the helper knows no credentials.
-func askHelperFor(ctx context.Context, c cliconfig.File, domain string) (registrytypes.AuthConfig, error) {
+func askHelperFor(ctx context.Context, c engine.CLIConfig, domain string) (registrytypes.AuthConfig, error) {
 	name := cmp.Or(helperFor(c, domain), c.CredsStore)
 	if name == "" {
 		return registrytypes.AuthConfig{}, nil

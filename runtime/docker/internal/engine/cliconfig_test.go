@@ -1,4 +1,4 @@
-package cliconfig
+package engine
 
 import (
 	"os/user"

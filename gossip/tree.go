@@ -1,12 +1,4 @@
-// Package tree says to which peers a node of a large cluster sends new records.
-//
-// If each writer sent its records to all nodes, every node would get a message for every change. Instead all nodes arrange the live nodes
-// in the same spanning tree, and each passes what is new to it on to its neighbors. A record then reaches every node once, and one message
-// can carry the records of many writers.
-//
-// No message is needed to agree on the tree, since it follows from the IDs. While nodes disagree about who is alive, a record can miss
-// some of them. Anti-entropy repairs that, so the tree only has to be right most of the time.
-package tree
+package gossip
 
 import (
 	"cmp"
@@ -16,24 +8,31 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Degree is the greatest number of children that forward. With it, 111 nodes are at most four hops apart, and 1,111 at most six.
-const Degree = 10
+// TreeDegree is the greatest number of children that forward. With it, 111 nodes are at most four hops apart, and 1,111 at most six.
+const TreeDegree = 10
 
-// MaxDirect is the greatest number of peers to which a writer sends its records itself. So few need no tree.
-const MaxDirect = 16
+// MaxDirectPeers is the greatest number of peers to which a writer sends its records itself. So few need no tree.
+const MaxDirectPeers = 16
 
-// MinVersion is the first version of the protocol between nodes in which they forward along the tree. Older nodes would forward to all.
-const MinVersion = 2
+// MinTreeVersion is the first version of the protocol between nodes in which they forward along the tree. Older nodes would forward to all.
+const MinTreeVersion = 2
 
-// A Tree is the spanning tree of some nodes.
+// A Tree says to which peers a node of a large cluster sends new records.
+//
+// If each writer sent its records to all nodes, every node would get a message for every change. Instead all nodes arrange the live nodes
+// in the same spanning tree, and each passes what is new to it on to its neighbors. A record then reaches every node once, and one message
+// can carry the records of many writers.
+//
+// No message is needed to agree on the tree, since it follows from the IDs. While nodes disagree about who is alive, a record can miss
+// some of them. Anti-entropy repairs that, so the tree only has to be right most of the time.
 type Tree[ID cmp.Ordered] struct {
 	forwarders []ID // sorted, and laid out as a heap
 	leaves     []ID // sorted
 }
 
-// New returns the tree of the nodes. Only those for which forwards returns true pass records on; the others are leaves, and are divided
+// NewTree returns the tree of the nodes. Only those for which forwards returns true pass records on; the others are leaves, and are divided
 // evenly among them. The order of nodes does not matter.
-func New[ID cmp.Ordered](nodes []ID, forwards func(ID) bool) Tree[ID] {
+func NewTree[ID cmp.Ordered](nodes []ID, forwards func(ID) bool) Tree[ID] {
 	t := Tree[ID]{forwarders: make([]ID, 0, len(nodes))}
 	for _, id := range nodes {
 		if forwards(id) {
@@ -68,9 +67,9 @@ func (t Tree[ID]) neighbors(id ID) (out []ID) {
 	}
 	n := len(t.forwarders)
 	if at > 0 {
-		out = append(out, t.forwarders[(at-1)/Degree])
+		out = append(out, t.forwarders[(at-1)/TreeDegree])
 	}
-	out = append(out, t.forwarders[min(n, at*Degree+1):min(n, (at+1)*Degree+1)]...)
+	out = append(out, t.forwarders[min(n, at*TreeDegree+1):min(n, (at+1)*TreeDegree+1)]...)
 	for i := n - 1 - at; i < len(t.leaves); i += n { // the last forwarders have the fewest children
 		out = append(out, t.leaves[i])
 	}
@@ -79,10 +78,10 @@ func (t Tree[ID]) neighbors(id ID) (out []ID) {
 
 // The rate at which a node sends to its neighbors.
 const (
-	// Interval is the time between two batches while records keep coming.
-	Interval = 500 * time.Millisecond
-	// burst is how many batches go at once after a quiet time. It is enough for a job of a few tasks.
-	burst = 8
+	// BatchInterval is the time between two batches while records keep coming.
+	BatchInterval = 500 * time.Millisecond
+	// batchBurst is how many batches go at once after a quiet time. It is enough for a job of a few tasks.
+	batchBurst = 8
 )
 
 // A Pacer says when a node sends its next batch to its neighbors. The zero value is ready to use. It is not safe for concurrent use.
@@ -92,10 +91,10 @@ type Pacer struct {
 }
 
 // Due returns when a record that is new at now has to be sent: at once in a quiet cluster, and otherwise with the next batch, at most
-// Interval later. So more changes make the messages larger, but not more frequent.
+// BatchInterval later. So more changes make the messages larger, but not more frequent.
 func (p *Pacer) Due(now time.Time) time.Time {
 	if p.batches == nil {
-		p.batches = rate.NewLimiter(rate.Every(Interval), burst)
+		p.batches = rate.NewLimiter(rate.Every(BatchInterval), batchBurst)
 	}
 	if !p.due.After(now) {
 		p.due = now.Add(p.batches.ReserveN(now, 1).DelayFrom(now))

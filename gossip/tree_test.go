@@ -1,4 +1,4 @@
-package tree_test
+package gossip_test
 
 import (
 	"math/rand/v2"
@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip/tree"
+	"github.com/exitae337/orchestergo/gossip"
 )
 
 // none is the ID of no node.
@@ -14,7 +14,7 @@ const none = -1
 
 // cluster is a tree with what it was made from.
 type cluster struct {
-	tree.Tree[int]
+	gossip.Tree[int]
 	nodes  []int
 	leaves map[int]bool // the nodes that do not forward
 }
@@ -25,7 +25,7 @@ func newCluster(rng *rand.Rand, n, leaves int) cluster {
 	for _, id := range rng.Perm(n)[:leaves] {
 		c.leaves[id] = true
 	}
-	c.Tree = tree.New(c.nodes, func(id int) bool { return !c.leaves[id] })
+	c.Tree = gossip.NewTree(c.nodes, func(id int) bool { return !c.leaves[id] })
 	return c
 }
 
@@ -105,7 +105,7 @@ func TestDegreeIsBounded(t *testing.T) {
 	eachCluster(func(c cluster, _ *rand.Rand) {
 		forwarders := len(c.nodes) - len(c.leaves)
 		for _, id := range c.nodes {
-			want := 1 + tree.Degree + (len(c.leaves)+forwarders-1)/forwarders
+			want := 1 + gossip.TreeDegree + (len(c.leaves)+forwarders-1)/forwarders
 			if c.leaves[id] {
 				want = 0
 			}
@@ -131,7 +131,7 @@ func TestHops(t *testing.T) {
 
 func TestOrderOfNodesDoesNotMatter(t *testing.T) {
 	eachCluster(func(c cluster, _ *rand.Rand) {
-		sorted := tree.New(slices.Sorted(slices.Values(c.nodes)), func(id int) bool { return !c.leaves[id] })
+		sorted := gossip.NewTree(slices.Sorted(slices.Values(c.nodes)), func(id int) bool { return !c.leaves[id] })
 		all := func(int) bool { return true }
 		for _, id := range c.nodes {
 			if got, want := c.Targets(id, none, all), sorted.Targets(id, none, all); !slices.Equal(got, want) {
@@ -145,10 +145,10 @@ var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // The few records of a small job go at once, each time that the cluster has been quiet.
 func TestPacerSendsAtOnceWhenQuiet(t *testing.T) {
-	var p tree.Pacer
+	var p gossip.Pacer
 	for job := range 3 {
 		for i := range 7 {
-			now := start.Add(time.Duration(job)*10*tree.Interval + time.Duration(i)*time.Millisecond)
+			now := start.Add(time.Duration(job)*10*gossip.BatchInterval + time.Duration(i)*time.Millisecond)
 			if got := p.Due(now).Sub(now); got != 0 {
 				t.Errorf("record %d of job %d waits %v, want 0", i, job, got)
 			}
@@ -160,17 +160,17 @@ func TestPacerSendsAtOnceWhenQuiet(t *testing.T) {
 func TestPacerLimitsBatches(t *testing.T) {
 	const lasts, burst = time.Minute, 8
 	rng := rand.New(rand.NewPCG(1, 2))
-	for _, gap := range []time.Duration{time.Millisecond, 20 * time.Millisecond, tree.Interval} {
-		var p tree.Pacer
+	for _, gap := range []time.Duration{time.Millisecond, 20 * time.Millisecond, gossip.BatchInterval} {
+		var p gossip.Pacer
 		batches := map[time.Time]bool{}
 		for now := start; now.Sub(start) < lasts; now = now.Add(time.Duration(rng.Int64N(int64(gap)))) {
 			due := p.Due(now)
-			if got := due.Sub(now); got < 0 || got > tree.Interval {
-				t.Fatalf("gaps of up to %v: a record waits %v, want 0 to %v", gap, got, tree.Interval)
+			if got := due.Sub(now); got < 0 || got > gossip.BatchInterval {
+				t.Fatalf("gaps of up to %v: a record waits %v, want 0 to %v", gap, got, gossip.BatchInterval)
 			}
 			batches[due] = true
 		}
-		if got, want := len(batches), int(lasts/tree.Interval); got < want || got > want+burst+1 {
+		if got, want := len(batches), int(lasts/gossip.BatchInterval); got < want || got > want+burst+1 {
 			t.Errorf("gaps of up to %v: got %d batches, want %d to %d", gap, got, want, want+burst+1)
 		}
 	}

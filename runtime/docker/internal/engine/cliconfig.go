@@ -1,6 +1,4 @@
-// Package cliconfig reads config.json, the configuration file of the docker command line. The driver takes registry credentials
-// and the HTTP proxies of containers from it.
-package cliconfig
+package engine
 
 import (
 	"encoding/json"
@@ -16,8 +14,8 @@ import (
 // maxConfig bounds how much of docker's configuration file is read, in bytes.
 const maxConfig = 1 << 20
 
-// File is the part of docker's config.json that the driver uses. docker login writes the credentials in it.
-type File struct {
+// CLIConfig is the part of docker's config.json that the driver uses. docker login writes the credentials in it.
+type CLIConfig struct {
 	Auths map[string]struct {
 		Auth          string `json:"auth"` // base64 of user:password
 		Username      string `json:"username"`
@@ -29,8 +27,8 @@ type File struct {
 	Proxies     map[string]Proxy  `json:"proxies"` // by the address of an engine, or "default"
 }
 
-// Read reads docker's configuration file. A missing file counts as empty.
-func Read() (c File, err error) {
+// ReadCLIConfig reads docker's configuration file. A missing file counts as empty.
+func ReadCLIConfig() (c CLIConfig, err error) {
 	path, err := configPath()
 	if err != nil {
 		return c, err

@@ -1,10 +1,8 @@
-package mounts
+package mountinfo
 
 import (
 	"slices"
 	"testing"
-
-	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
 func TestPointsIn(t *testing.T) {
@@ -20,7 +18,7 @@ func TestPointsIn(t *testing.T) {
 		"/srv/data/new": nil,
 		"/srv":          {"data", "data/old photos", "data/tab\t", "database"},
 	} {
-		if got := pointsIn(mountinfo.Parse(table), dir); !slices.Equal(got, want) {
+		if got := pointsIn(Parse(table), dir); !slices.Equal(got, want) {
 			t.Errorf("mount points in %s: got %q, want %q", dir, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package timeline
+package ancestry
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 // FuzzLoad checks that a volume gets no timeline from the metadata file of another directory, and at most one span from the file of
 // release 585abb0. Damaged files are no error.
 func FuzzLoad(f *testing.F) {
-	types, other := testkit.Gob(f, stored{"another directory", Timeline{{1, 2}, {4, 8}}})
+	types, other := testkit.Gob(f, storedTimeline{"another directory", Timeline{{1, 2}, {4, 8}}})
 	f.Add(other, []byte(`{"At":"2026-11-22T21:00:00Z"}`))
 	f.Add(other[:len(other)-1], []byte(`{"At":"2026-11-22T21:00:00Z"}`))
 	f.Add([]byte{}, []byte(`{"At":"9999-01-01T00:00:00Z"}`))
@@ -29,8 +29,8 @@ func FuzzLoad(f *testing.F) {
 	f.Fuzz(func(t *testing.T, note, sent []byte) {
 		testkit.Must(t, p.WriteFile(p.Sibling(string(paths.TimelineFile)), slices.Concat(types, note), 0o600))
 		testkit.Must(t, p.WriteFile(p.Sibling(string(paths.LegacySentFile)), sent, 0o600))
-		if got, err := Load(p); err != nil || len(got) > 1 || len(got) == 1 && (got[0].From != 0 || !bytes.Contains(sent, []byte("T"))) {
-			t.Errorf("Load = %v, %v, want nothing, or all moments until the one that was sent", got, err)
+		if got, err := LoadTimeline(p); err != nil || len(got) > 1 || len(got) == 1 && (got[0].From != 0 || !bytes.Contains(sent, []byte("T"))) {
+			t.Errorf("LoadTimeline = %v, %v, want nothing, or all moments until the one that was sent", got, err)
 		}
 	})
 }

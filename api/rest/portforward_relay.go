@@ -1,12 +1,4 @@
-// Package forward carries one TCP connection over a WebSocket. Both ends do the same:
-//
-//   - A binary message has bytes of the connection.
-//   - An empty binary message says that its sender has no more. The other direction goes on.
-//   - A text message means nothing. It keeps proxies from closing a connection that is idle.
-//
-// The WebSocket is closed when both directions have ended. If it ends earlier, the connection is reset, so that nobody takes a part of
-// the bytes for all.
-package forward
+package rest
 
 import (
 	"context"
@@ -20,43 +12,50 @@ import (
 )
 
 const (
-	bufferSize = 32 << 10         // bytes in one message
-	pulse      = 15 * time.Second // the time between keep-alive messages
+	relayBufferSize = 32 << 10         // bytes in one message
+	relayKeepAlive  = 15 * time.Second // the time between keep-alive messages
 )
 
-// ErrBroken is wrapped by the error of Join if the WebSocket has ended before both directions did.
-var ErrBroken = errors.New("the connection was reset at the other end, or broke on the way")
+// errRelayBroken is wrapped by the error of relayConn if the WebSocket has ended before both directions did.
+var errRelayBroken = errors.New("the connection was reset at the other end, or broke on the way")
 
-// errLocal is the cause of a relay whose own connection has broken.
-var errLocal = errors.New("the connection broke at this end")
+// errLocalBroken is the cause of a relay whose own connection has broken.
+var errLocalBroken = errors.New("the connection broke at this end")
 
-// A Conn is a connection whose directions end one by one. A *net.TCPConn is one.
-type Conn interface {
+// A halfCloser is a connection whose directions end one by one. A *net.TCPConn is one.
+type halfCloser interface {
 	io.ReadWriteCloser
 	CloseWrite() error
 }
 
-// A relay copies between a WebSocket and a connection.
+// A relay carries one TCP connection over a WebSocket. Both ends do the same:
+//
+//   - A binary message has bytes of the connection.
+//   - An empty binary message says that its sender has no more. The other direction goes on.
+//   - A text message means nothing. It keeps proxies from closing a connection that is idle.
+//
+// The WebSocket is closed when both directions have ended. If it ends earlier, the connection is reset, so that nobody takes a part of
+// the bytes for all.
 type relay struct {
 	ctx    context.Context // ends if either breaks
 	abort  context.CancelCauseFunc
 	socket *websocket.Conn
-	conn   Conn
+	conn   halfCloser
 
 	mu    sync.Mutex // guards ended, and is held while a keep-alive message is sent
 	ended bool       // conn has no more to send; nothing may follow the message that says so
 }
 
-// Join copies between socket and conn until both directions have ended, and closes both. If one of them breaks or ctx ends, it resets
+// relayConn copies between socket and conn until both directions have ended, and closes both. If one of them breaks or ctx ends, it resets
 // both. It returns nil if conn is the one that broke, which its other end knows.
-func Join(ctx context.Context, socket *websocket.Conn, conn Conn) error {
+func relayConn(ctx context.Context, socket *websocket.Conn, conn halfCloser) error {
 	r := &relay{socket: socket, conn: conn}
 	r.ctx, r.abort = context.WithCancelCause(ctx)
 	defer r.abort(nil)
 	socket.SetReadLimit(-1) // messages are not kept
 	wasReset := make(chan struct{})
 	stop := context.AfterFunc(r.ctx, func() {
-		Reset(conn)
+		resetConn(conn)
 		_ = socket.CloseNow()
 		close(wasReset)
 	})
@@ -70,7 +69,7 @@ func Join(ctx context.Context, socket *websocket.Conn, conn Conn) error {
 		return nil
 	}
 	<-wasReset
-	if err := context.Cause(r.ctx); !errors.Is(err, errLocal) {
+	if err := context.Cause(r.ctx); !errors.Is(err, errLocalBroken) {
 		return err
 	}
 	return nil
@@ -78,7 +77,7 @@ func Join(ctx context.Context, socket *websocket.Conn, conn Conn) error {
 
 // send copies from the connection to the WebSocket, and then says that nothing more comes.
 func (r *relay) send() {
-	buf := make([]byte, bufferSize)
+	buf := make([]byte, relayBufferSize)
 	for {
 		n, err := r.conn.Read(buf)
 		if n > 0 && !r.write(websocket.MessageBinary, buf[:n]) {
@@ -92,7 +91,7 @@ func (r *relay) send() {
 			r.write(websocket.MessageBinary, nil)
 			return
 		case err != nil:
-			r.abort(errLocal)
+			r.abort(errLocalBroken)
 			return
 		}
 	}
@@ -102,14 +101,14 @@ func (r *relay) send() {
 func (r *relay) write(kind websocket.MessageType, message []byte) bool {
 	err := r.socket.Write(r.ctx, kind, message)
 	if err != nil {
-		r.abort(fmt.Errorf("%w: %w", ErrBroken, err))
+		r.abort(fmt.Errorf("%w: %w", errRelayBroken, err))
 	}
 	return err == nil
 }
 
 // receive copies from the WebSocket to the connection, until the other end says that nothing more comes.
 func (r *relay) receive() {
-	buf := make([]byte, bufferSize)
+	buf := make([]byte, relayBufferSize)
 	for {
 		kind, message, err := r.socket.Reader(r.ctx)
 		var n int64
@@ -122,11 +121,11 @@ func (r *relay) receive() {
 		}
 		switch {
 		case err != nil:
-			r.abort(fmt.Errorf("%w: %w", ErrBroken, err))
+			r.abort(fmt.Errorf("%w: %w", errRelayBroken, err))
 			return
 		case kind == websocket.MessageBinary && n == 0:
 			if r.conn.CloseWrite() != nil {
-				r.abort(errLocal)
+				r.abort(errLocalBroken)
 			}
 			go r.watch() // it ends with the WebSocket
 			return
@@ -140,7 +139,7 @@ type localWriter struct{ *relay }
 func (w localWriter) Write(b []byte) (int, error) {
 	n, err := w.conn.Write(b)
 	if err != nil {
-		w.abort(errLocal)
+		w.abort(errLocalBroken)
 	}
 	return n, err
 }
@@ -158,7 +157,7 @@ func (r *relay) watch() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if !r.ended {
-			r.abort(fmt.Errorf("%w: %w", ErrBroken, err))
+			r.abort(fmt.Errorf("%w: %w", errRelayBroken, err))
 		}
 		return
 	}
@@ -167,7 +166,7 @@ func (r *relay) watch() {
 // pulse sends keep-alive messages for as long as bytes may follow. One that arrived at a closed socket would cause a reset, in which
 // the last bytes of the other direction could be lost.
 func (r *relay) pulse() {
-	tick := time.NewTicker(pulse)
+	tick := time.NewTicker(relayKeepAlive)
 	defer tick.Stop()
 	for goOn := true; goOn; {
 		select {
@@ -181,8 +180,8 @@ func (r *relay) pulse() {
 	}
 }
 
-// Reset closes conn so that its other end sees a reset, and not an orderly end. It does not block.
-func Reset(conn io.Closer) {
+// resetConn closes conn so that its other end sees a reset, and not an orderly end. It does not block.
+func resetConn(conn io.Closer) {
 	switch c := conn.(type) {
 	case interface {
 		SetDeadline(time.Time) error

@@ -1,9 +1,4 @@
-// Package timeline records from which snapshots the data of a volume descend, in order to detect diverged replicas.
-//
-// A primary adds each snapshot time to its timeline before it sends the snapshot to a replica, and the timeline moves with the data. So a
-// replica whose snapshot is outside its primary's timeline has data that the primary never had or has lost: the primary's machine was
-// restored from a backup, its volume was recreated, or an older replica was promoted.
-package timeline
+package ancestry
 
 import (
 	"encoding/json"
@@ -75,19 +70,19 @@ func (t Timeline) before(at time.Time) Timeline {
 	return slices.DeleteFunc(slices.Clone(t), func(s Span) bool { return s.From > at.UnixNano() })
 }
 
-// stored is the content of [paths.TimelineFile]. It is encoded with gob, so its fields must not change.
-type stored struct {
+// storedTimeline is the content of [paths.TimelineFile]. It is encoded with gob, so its fields must not change.
+type storedTimeline struct {
 	Identity string // the paths.Parent.Identity of the data directory that the spans belong to
 	Spans    Timeline
 }
 
-// Load returns the timeline of a volume. It is empty if the volume never had replicas, or if its data directory has been replaced.
-func Load(p *paths.Parent) (Timeline, error) {
+// LoadTimeline returns the timeline of a volume. It is empty if the volume never had replicas, or if its data directory has been replaced.
+func LoadTimeline(p *paths.Parent) (Timeline, error) {
 	id, err := p.Identity()
 	if err != nil {
 		return nil, err
 	}
-	var s stored
+	var s storedTimeline
 	if ok, err := p.LoadMeta(paths.TimelineFile, &s); err != nil || ok && s.Identity != id {
 		return nil, err
 	} else if ok {
@@ -100,11 +95,11 @@ func Load(p *paths.Parent) (Timeline, error) {
 	return nil, nil
 }
 
-// Save stores the timeline of a volume durably, and removes the file that release 585abb0 kept in its place.
-func Save(p *paths.Parent, t Timeline) error {
+// SaveTimeline stores the timeline of a volume durably, and removes the file that release 585abb0 kept in its place.
+func SaveTimeline(p *paths.Parent, t Timeline) error {
 	id, err := p.Identity()
 	if err == nil {
-		err = p.SaveMeta(paths.TimelineFile, stored{id, t})
+		err = p.SaveMeta(paths.TimelineFile, storedTimeline{id, t})
 	}
 	if err != nil {
 		return err

@@ -1,12 +1,4 @@
-// Package lineage proves that the data which a move has left on a node is only an earlier state of other data.
-//
-// Each move gets a random ID. The sender stores it with a fingerprint of the volume, and the IDs of all moves so far travel with the data,
-// through later moves, replicas and promotions. If the fingerprint still matches, and arriving data has been through that move, then
-// every difference between the two was made by the tasks. The old data can then be replaced instead of being set aside.
-//
-// The proof fails, and never succeeds wrongly, if anything is missing: after a write, with a new data directory, or when the data has
-// passed through a node of an earlier release. Package timeline cannot give this proof, since unrelated data can cover the same times.
-package lineage
+package ancestry
 
 import (
 	"math/rand/v2"
@@ -27,36 +19,36 @@ type Lineage []Move
 // Has reports whether the data descends from what was sent in that move.
 func (l Lineage) Has(m Move) bool { return m != 0 && slices.Contains(l, m) }
 
-// stored is the content of [paths.LineageFile]. It is encoded with gob, so its fields must not change.
-type stored struct {
+// storedLineage is the content of [paths.LineageFile]. It is encoded with gob, so its fields must not change.
+type storedLineage struct {
 	Identity    string // the paths.Parent.Identity of the data directory
 	Moves       Lineage
 	Fingerprint string // of the data when this node sent it in the last of Moves; "" if it has not sent it
 }
 
-// load returns what is stored for the present data directory of a volume, or only its identity.
-func load(p *paths.Parent) (stored, error) {
+// loadLineage returns what is stored for the present data directory of a volume, or only its identity.
+func loadLineage(p *paths.Parent) (storedLineage, error) {
 	id, err := p.Identity()
 	if err != nil {
-		return stored{}, err
+		return storedLineage{}, err
 	}
 
-	var s stored
+	var s storedLineage
 	ok, err := p.LoadMeta(paths.LineageFile, &s)
 	if !ok || s.Identity != id {
-		return stored{Identity: id}, err
+		return storedLineage{Identity: id}, err
 	}
 	return s, nil
 }
 
-// Load returns the lineage of a volume's data. It is empty if the data was never moved, or its directory has been replaced.
-func Load(p *paths.Parent) (Lineage, error) {
-	s, err := load(p)
+// LoadLineage returns the lineage of a volume's data. It is empty if the data was never moved, or its directory has been replaced.
+func LoadLineage(p *paths.Parent) (Lineage, error) {
+	s, err := loadLineage(p)
 	return s.Moves, err
 }
 
-// Save stores the lineage of data that has just been installed in a volume.
-func Save(p *paths.Parent, l Lineage) error {
+// SaveLineage stores the lineage of data that has just been installed in a volume.
+func SaveLineage(p *paths.Parent, l Lineage) error {
 	if len(l) == 0 {
 		return p.RemoveMeta(paths.LineageFile)
 	}
@@ -65,13 +57,13 @@ func Save(p *paths.Parent, l Lineage) error {
 	if err != nil {
 		return err
 	}
-	return p.SaveMeta(paths.LineageFile, stored{Identity: id, Moves: l})
+	return p.SaveMeta(paths.LineageFile, storedLineage{Identity: id, Moves: l})
 }
 
 // AddMove records that the volume is about to be sent as it is now, and returns the lineage for the receiver. It has to precede the final
 // round, so that a write which that round misses changes the fingerprint.
 func AddMove(p *paths.Parent) (Lineage, error) {
-	s, err := load(p)
+	s, err := loadLineage(p)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +80,7 @@ func AddMove(p *paths.Parent) (Lineage, error) {
 // SupersededBy returns the move in which this node sent the data of a volume, if that data is unchanged since and the lineage of newer
 // data has the move. In any other case, also after an error, it returns zero. It may walk the whole tree.
 func SupersededBy(p *paths.Parent, newer Lineage) Move {
-	s, err := load(p)
+	s, err := loadLineage(p)
 	if err != nil || s.Fingerprint == "" || len(s.Moves) == 0 {
 		return 0
 	}
