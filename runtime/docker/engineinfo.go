@@ -42,6 +42,8 @@ func (d *Driver) FromSnap() bool {
 	return conn != nil && isSnap(conn.System)
 }
 
+var _ runtime.RemoteDriver = (*Driver)(nil)
+
 // IsRemote reports whether the engine runs on another machine than the agent, as that of Docker Desktop does.
 func (d *Driver) IsRemote() bool {
 	conn := d.engine.Current()

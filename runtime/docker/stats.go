@@ -31,8 +31,6 @@ func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[st
 	return d.stats(ctx, running, cgroup.NewReader("/", mountTable()))
 }
 
-var _ runtime.RemoteDriver = (*Driver)(nil)
-
 func (d *Driver) stats(ctx context.Context, running []runtime.Container, files cgroup.Reader) (map[string]runtime.Stats, error) {
 	var mu sync.Mutex // guards out
 	out := map[string]runtime.Stats{}

@@ -223,8 +223,8 @@ func (r *receiver) finish(moves ancestry.Lineage) error {
 		return err
 	}
 	r.removeMarker(r.name)
-	return errors.Join(ancestry.SaveTimeline(r.parent, r.timeline), ancestry.SaveLineage(r.parent, moves), r.parent.RemoveMeta(paths.PromotionFile),
-		erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
+	return errors.Join(ancestry.SaveTimeline(r.parent, r.timeline), ancestry.SaveLineage(r.parent, moves),
+		r.parent.RemoveMeta(paths.PromotionFile), erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
 }
 
 // emptyVolume sets aside the data that the volume has. It deletes them instead if the migration has just shown that the incoming data

@@ -20,8 +20,8 @@ import (
 // Adopt creates a complete replica with the snapshot time at in the directory root, from the tree of a volume on the same file system.
 // Nobody may write to the volume. Before each change to the disk Adopt calls alive, and stops if that returns an error.
 //
-// The replica's files are hard links to those of the volume, and get their checksums from the first [Store.SparseState]. Only files in another
-// btrfs subvolume are copied. Mounts below the volume are left out. The volume's tree stays as it is, and the caller removes it
+// The replica's files are hard links to those of the volume, and get their checksums from the first [Store.SparseState]. Only files in
+// another btrfs subvolume are copied. Mounts below the volume are left out. The volume's tree stays as it is, and the caller removes it
 // afterwards.
 //
 // root must be empty, or hold what an earlier Adopt has left. If that is a complete replica with the same time, Adopt does nothing, since

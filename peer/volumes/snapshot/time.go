@@ -14,8 +14,8 @@ func rootsOf(all []*Store) (roots []*os.Root) {
 	return roots
 }
 
-// TimeOfStores is like [Time] for open stores, but returns the zero time if an index is damaged. Call it after [Store.SparseState], which may
-// find that a replica is not complete.
+// TimeOfStores is like [Time] for open stores, but returns the zero time if an index is damaged. Call it after [Store.SparseState], which
+// may find that a replica is not complete.
 func TimeOfStores(all []*Store) (time.Time, error) {
 	at, err := Time(rootsOf(all))
 	if errors.Is(err, ErrDamaged) {

@@ -22,8 +22,8 @@ func Verified(root *os.Root) (at time.Time) {
 }
 
 // Verify reads a replica and its history against their checksums, and returns the sorted paths of the damaged files. It writes damage
-// notes as it goes: the Store that updates the replica then fails with ErrDamaged, and [Store.SparseState] makes the primary resend the blocks.
-// [List] leaves out snapshots whose undo records are damaged. Files without checksums are only tested for I/O errors.
+// notes as it goes: the Store that updates the replica then fails with ErrDamaged, and [Store.SparseState] makes the primary resend the
+// blocks. [List] leaves out snapshots whose undo records are damaged. Files without checksums are only tested for I/O errors.
 //
 // The replica may be updated meanwhile. progress, unless nil, is called after each MiB and each file. It may block, and its error ends
 // Verify. The error is ErrIncomplete if the replica is not complete, and ErrDamaged if its index cannot be read.
