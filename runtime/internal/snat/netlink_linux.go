@@ -2,7 +2,6 @@ package snat
 
 import (
 	"encoding/binary"
-	"errors"
 	"os"
 	"slices"
 
@@ -22,57 +21,70 @@ const (
 // netfilterHeader is the struct nfgenmsg that precedes the attributes of each message.
 var netfilterHeader = [4]byte{unix.AF_INET, unix.NFNETLINK_V0}
 
-// table is a netlink socket to conntrack, the kernel's table of connections.
-type table struct{ conn *netlink.Conn }
+// table is a netlink socket to conntrack, the kernel's table of connections. It is a plain socket, since the proxy opens one for each
+// connection, and a [netlink.Conn] would double the CPU time of [Dialer.Dial].
+type table int
 
 func openTable() (table, error) {
-	conn, err := netlink.Dial(unix.NETLINK_NETFILTER, nil)
-	return table{conn}, err
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_NETFILTER)
+	return table(fd), os.NewSyscallError("socket", err)
 }
 
-func (t table) close() { _ = t.conn.Close() }
+func (t table) close() { _ = unix.Close(int(t)) }
 
 // ask sends a request to conntrack, and waits for the response. For getEntry it returns the attributes of the entry.
 func (t table) ask(what request, about *netlink.AttributeEncoder) ([]byte, error) {
+	message, err := encodeRequest(what, about)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Sendto(int(t), message, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
+		return nil, os.NewSyscallError("sendto", err)
+	}
+
+	reply := make([]byte, 4096)
+	n, _, err := unix.Recvfrom(int(t), reply, 0)
+	if err != nil {
+		return nil, os.NewSyscallError("recvfrom", err)
+	}
+	return decodeReply(reply[:n])
+}
+
+// encodeRequest returns a message to which conntrack sends exactly one reply.
+func encodeRequest(what request, about *netlink.AttributeEncoder) ([]byte, error) {
 	attributes, err := about.Encode()
 	if err != nil {
 		return nil, err
 	}
+	body := slices.Concat(netfilterHeader[:], attributes)
 
-	header := netlink.Header{Type: unix.NFNL_SUBSYS_CTNETLINK<<8 | netlink.HeaderType(what), Flags: netlink.Request | netlink.Acknowledge}
+	header := netlink.Header{
+		Length: uint32(unix.SizeofNlMsghdr + len(body)),
+		Type:   unix.NFNL_SUBSYS_CTNETLINK<<8 | netlink.HeaderType(what),
+		Flags:  netlink.Request,
+	}
+	if what != getEntry { // getEntry has a reply of its own
+		header.Flags |= netlink.Acknowledge
+	}
 	if what == newEntry {
 		header.Flags |= netlink.Create | netlink.Excl
 	}
-	if _, err := t.conn.Send(netlink.Message{Header: header, Data: slices.Concat(netfilterHeader[:], attributes)}); err != nil {
-		return nil, err
-	}
-
-	entry, err := t.receive()
-	if errno, ok := errors.AsType[unix.Errno](err); ok {
-		return nil, os.NewSyscallError("conntrack", errno)
-	}
-	return entry, err
+	return netlink.Message{Header: header, Data: body}.MarshalBinary()
 }
 
-// receive reads up to the acknowledgement of a request, and returns the attributes of the entry before it, if any. Even getEntry needs an
-// acknowledgement: conntrack flags its reply as multipart, but sends no final part.
-func (t table) receive() (entry []byte, err error) {
-	for {
-		replies, err := t.conn.Receive()
-		if err != nil {
-			return nil, err
-		}
+// decodeReply returns the attributes of a reply, or the error that it reports.
+func decodeReply(b []byte) ([]byte, error) {
+	var reply netlink.Message
+	if err := reply.UnmarshalBinary(b); err != nil || len(reply.Data) < len(netfilterHeader) {
+		return nil, os.NewSyscallError("recvfrom", unix.EBADMSG)
+	}
 
-		for _, reply := range replies {
-			if reply.Header.Type == netlink.Error { // with the code 0, or Receive would have failed
-				return entry, nil
-			}
-			if len(reply.Data) < len(netfilterHeader) {
-				return nil, unix.EBADMSG
-			}
-			entry = reply.Data[len(netfilterHeader):]
+	if reply.Header.Type == netlink.Error {
+		if code := -int32(binary.NativeEndian.Uint32(reply.Data)); code != 0 {
+			return nil, os.NewSyscallError("conntrack", unix.Errno(code))
 		}
 	}
+	return reply.Data[len(netfilterHeader):], nil
 }
 
 // newAttributes returns an encoder for conntrack, whose numbers are in network byte order.
