@@ -49,6 +49,8 @@ var _ api.DomainServer = (*Peer)(nil) // likewise
 
 var _ api.RequestLogger = (*Peer)(nil) // likewise
 
+var _ api.NetworkServer = (*Peer)(nil) // likewise
+
 var _ api.Rebalancer = (*Peer)(nil) // likewise
 
 // Open checks cfg, opens the table, binds the ports, and builds the parts of a node. The caller has to call Run, which

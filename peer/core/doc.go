@@ -46,6 +46,7 @@
 //	loss            what would become of the tasks if one node died
 //	deploys         the releases of projects, and the lock of a deploy
 //	domains         which job gets a name, and when its certificate is ordered
+//	isolation       the networks of jobs, and which jobs may reach which
 //	addresses       which node holds a floating address
 //	status          what users are shown
 //	alerts          what needs attention

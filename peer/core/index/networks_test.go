@@ -1,44 +1,14 @@
 package index_test
 
 import (
-	"reflect"
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-func TestAttachments(t *testing.T) {
-	x := index.Index{Jobs: map[string]*record.Job{}}
-	add := func(name, networks, internal string) *record.Job {
-		j := &record.Job{Spec: api.NewJob()}
-		j.Spec.Labels = map[string]string{api.LabelNetworks: networks, api.LabelInternalNetworks: internal}
-		x.Jobs[name] = j
-		return j
-	}
-	add("db", "back", "back,front") // it is not on front
-	add("web", "front,back", "")
-	add("stopped", "front", "front").Stopped = true
-	add("process", "back", "").Spec.Driver = "process"
-	add("removed", "front", "front").Removed = true
-	for name, mode := range map[string]string{"side": "job:db", "chain": "job:side", "a": "job:b", "b": "job:a", "alone": "none"} {
-		add(name, "front", "").Spec.NetworkMode = mode
-	}
-	inside := api.Attachment{Networks: []string{"back"}, Internal: true}
-	want := map[string]api.Attachment{
-		"db": inside, "side": inside, "chain": inside, "a": {}, "b": {}, "alone": {},
-		"web":     {Networks: []string{"back", "front"}},
-		"stopped": {Networks: []string{"front"}, Internal: true},
-		"process": {Networks: []string{"back"}, Host: true},
-	}
-	if got := x.Attachments(); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
 
 // Two writes of the switch meet in either order, and the later one may be damaged.
 func FuzzIsolation(f *testing.F) {

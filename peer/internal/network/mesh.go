@@ -15,13 +15,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/network/enforcer"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (
-	networkWait  = 30 * time.Second      // how long a start waits for the network of the tasks
 	serviceWait  = 50 * time.Millisecond // between two updates of the services in the mesh
 	serviceShare = 20                    // the pause grows by this many times the update's duration
 )
@@ -77,7 +77,7 @@ func joinConns(ctx context.Context, a, b mesh.Conn, fromA, fromB func(error)) (t
 
 // joinContainer is Join for a container in the network of the tasks. In an isolated cluster it fails unless the filter is in force.
 func (n *Network) joinContainer(ctx context.Context, job api.Job, spec *runtime.Spec) error {
-	ctx, cancel := context.WithTimeout(ctx, networkWait)
+	ctx, cancel := context.WithTimeout(ctx, enforcer.NetworkWait)
 	defer cancel()
 	at, err := n.mesh.Prepare(ctx, job.Project())
 	if errors.Is(err, runtime.ErrNoNetwork) && !n.state.View().Index.Isolation.Isolated {
@@ -87,7 +87,7 @@ func (n *Network) joinContainer(ctx context.Context, job api.Job, spec *runtime.
 		return err
 	}
 	spec.DNS, spec.Services = at, n.mesh.Known(job.Project(), job.Networks())
-	_, err = n.enforce(ctx)
+	_, err = n.Enforce(ctx)
 	return err
 }
 

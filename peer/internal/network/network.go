@@ -3,7 +3,8 @@
 //
 // It follows the state of the node, and tells its parts what there is: mesh (DNS, and the proxy for TCP and UDP),
 // httpproxy (requests at domains) and certifier (their certificates). All of them reach a task in one way, see
-// dial.go. Package core/domains decides which sites there are, and who orders a certificate.
+// dial.go. Package core/domains decides which sites there are, and who orders a certificate. Package enforcer keeps
+// apart the jobs that share no network.
 package network
 
 import (
@@ -20,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/network/certifier"
+	"github.com/exitae337/orchestergo/peer/internal/network/enforcer"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/network/requestlog"
@@ -33,6 +35,8 @@ import (
 // A Network is the part of a node that carries connections. It implements most of [api.DomainServer], and the methods of
 // [api.Service] about services.
 type Network struct {
+	*enforcer.Enforcer // has the requests about networks
+
 	state *state.State
 	cfg   *state.Config      // that of state
 	log   logrus.FieldLogger // that of state
@@ -40,7 +44,6 @@ type Network struct {
 	certifier *certifier.Certifier
 	proxy     *httpproxy.Proxy
 	mesh      *mesh.Mesh
-	filter    filter
 	tunnel    *tunnel.Tunnel // nil in most tests in virtual time
 
 	requestLog *requestlog.Log
@@ -62,13 +65,8 @@ func New(s *state.State, host *p2p.Config) (*Network, error) {
 	n := &Network{state: s, cfg: &s.Config, log: s.Log, certifier: certificates, stopMesh: func() {}, tookOver: make(chan struct{})}
 	n.requestLog = requestlog.New(n.cfg.Dir.File(identity.Requests), n.log)
 	n.proxy = httpproxy.New(n.proxyConfig())
-	n.filter = filter{driver: state.DriverWith[runtime.NetworkDriver](s), stale: make(chan struct{}, 1), policy: n.loadPolicy()}
 	n.mesh = mesh.Open(n.meshConfig())
-	n.mesh.SetPolicy(n.filter.policy)
-	if old := n.cfg.Predecessor; old != nil {
-		n.mesh.InheritDenials(old.Denials, old.DenialsSince)
-	}
-	rpc.Isolation.HandleStream(s.RPC, n.serveIsolation)
+	n.Enforcer = enforcer.New(s, n.mesh)
 	rpc.ClosedPorts.Handle(s.RPC, n.serveClosedPorts)
 	if host == nil {
 		return n, nil
@@ -108,8 +106,11 @@ func (n *Network) meshConfig() mesh.Config {
 		Domains:     n.ServeDomains,
 		Log:         n.log,
 	}
-	if d := n.filter.driver; d != nil {
-		cfg.OpenGateway = n.openGateway
+	if d := state.DriverWith[runtime.NetworkDriver](n.state); d != nil {
+		cfg.OpenGateway = func(ctx context.Context) (runtime.Gateway, error) {
+			defer n.TasksChanged()
+			return d.OpenNetwork(ctx)
+		}
 		cfg.Resolvers = d.Resolvers
 	}
 	return cfg
@@ -140,13 +141,13 @@ func (n *Network) runMesh(ctx context.Context) error {
 	if err := n.takeOver(ctx); err != nil {
 		return err
 	}
-	_, _ = n.enforce(ctx) // before the mesh accepts anything; FilterFault has the error
+	_, _ = n.Enforce(ctx) // before the mesh accepts anything; FilterFault has the error
 	var following sync.WaitGroup
-	following.Go(func() { n.followTasks(ctx) })
+	following.Go(func() { n.FollowTasks(ctx) })
 	n.followServices(ctx)
 	following.Wait()
 	if n.lingers.Load() {
-		ended.Go(func() { n.followSuccessor(running) })
+		ended.Go(func() { n.FollowSuccessor(running) })
 		return nil
 	}
 	n.mesh.StopAccepting()

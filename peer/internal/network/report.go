@@ -15,7 +15,7 @@ func (n *Network) Conditions() []alerts.Condition {
 			out = append(out, alerts.Condition{Fact: alerts.ClosedPort{Job: job, Port: port, Why: why}})
 		}
 	}
-	if jobs := n.unfilteredJobs(); len(jobs) > 0 && n.IsIsolated() {
+	if jobs := n.UnfilteredJobs(); len(jobs) > 0 && n.IsIsolated() {
 		out = append(out, alerts.Condition{Fact: alerts.UnfilteredJobs{Jobs: reason.List(jobs).String()}})
 	}
 	return out

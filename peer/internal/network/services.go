@@ -54,7 +54,7 @@ const refusalTold = 10 * time.Minute
 // addFaults adds to services the ingress ports that any node cannot open, and the other ports that this one cannot. It also adds the last
 // connection that this node has refused to proxy to them, unless it has since proxied one to the same port.
 func (n *Network) addFaults(ctx context.Context, services []api.NamedService) {
-	n.addDenials(ctx, services)
+	n.AddDenials(ctx, services)
 	closed := n.closedPorts(ctx, services)
 	stats := n.mesh.Stats()
 	for i := range services {

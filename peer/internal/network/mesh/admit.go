@@ -44,16 +44,16 @@ func (m *Mesh) awaitTask(ctx context.Context, at netip.Addr) (Task, bool) {
 // by cut when it becomes forbidden.
 func (m *Mesh) admit(ctx context.Context, from netip.Addr, job string, cut context.CancelFunc) bool {
 	if t, known := m.liveTask(from); known {
-		return m.enforcer.admit(ctx, pair{t.Job, job}, cut)
+		return m.admission.admit(ctx, pair{t.Job, job}, cut)
 	}
-	if m.enforcer.policy.Load().Isolated {
+	if m.admission.policy.Load().Isolated {
 		t, _ := m.awaitTask(ctx, from)
-		return m.enforcer.admit(ctx, pair{t.Job, job}, cut)
+		return m.admission.admit(ctx, pair{t.Job, job}, cut)
 	}
 	// An open cluster makes nobody wait. Yet the first connection of a task has to be counted, since it may be the only one.
 	m.serving.Go(func() {
 		t, _ := m.awaitTask(m.ctx, from)
-		if !m.enforcer.admit(ctx, pair{t.Job, job}, cut) {
+		if !m.admission.admit(ctx, pair{t.Job, job}, cut) {
 			cut()
 		}
 	})
@@ -62,27 +62,27 @@ func (m *Mesh) admit(ctx context.Context, from netip.Addr, job string, cut conte
 
 // asker returns the task that has sent a query for name to the DNS server of a project. An isolated cluster answers only known tasks.
 func (m *Mesh) asker(ctx context.Context, project string, from netip.Addr, name string) (t Task, ok bool) {
-	if !m.enforcer.policy.Load().Isolated {
+	if !m.admission.policy.Load().Isolated {
 		return m.identify(ctx, project, from, name), true
 	}
 	t, ok = m.awaitTask(ctx, from)
 	t.Project = project // the record of a removed job has neither project nor networks
-	t.Networks = m.enforcer.policy.Load().Jobs[t.Job].Networks
+	t.Networks = m.admission.policy.Load().Jobs[t.Job].Networks
 	return t, ok
 }
 
 // resolve is [directory.lookUp] among the services that the asker may reach. It reports denied if only others have the name.
 func (m *Mesh) resolve(d directory, asker Task, ask dns.Question) (s *api.NamedService, each, denied bool) {
 	name := strings.TrimSuffix(ask.Name, ".")
-	policy := m.enforcer.policy.Load()
+	policy := m.admission.policy.Load()
 	s, each = d.lookUp(asker, name)
-	if s == nil || policy.connects(pair{asker.Job, s.Job}) {
+	if s == nil || policy.Connects(asker.Job, s.Job) {
 		return s, each, false
 	}
-	d.hides = func(job string) bool { return !policy.connects(pair{asker.Job, job}) }
+	d.hides = func(job string) bool { return !policy.Connects(asker.Job, job) }
 	other, eachOther := d.lookUp(asker, name)
 	if other == nil && ask.Qtype == dns.TypeA { // clients ask for AAAA at the same time
-		m.enforcer.count(pair{asker.Job, s.Job})
+		m.admission.count(pair{asker.Job, s.Job})
 	}
 	if !policy.Isolated {
 		return s, each, false
@@ -92,7 +92,7 @@ func (m *Mesh) resolve(d directory, asker Task, ask dns.Question) (s *api.NamedS
 
 // forwardFor returns the answer of the DNS servers outside the cluster, or NXDOMAIN if the asker has no egress.
 func (m *Mesh) forwardFor(ctx context.Context, asker Task, g *gateway, q *dns.Msg, network string) *dns.Msg {
-	if p := m.enforcer.policy.Load(); p.Isolated && p.Jobs[asker.Job].Internal {
+	if p := m.admission.policy.Load(); p.Isolated && p.Jobs[asker.Job].Internal {
 		return reply(q, dns.RcodeNameError)
 	}
 	return m.forward(ctx, g, q, network)

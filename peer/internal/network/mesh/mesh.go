@@ -78,7 +78,7 @@ type Mesh struct {
 	serving     sync.WaitGroup        // goroutines that serve listeners and connections
 	traffic     traffic
 	backends    backends
-	enforcer    *enforcer
+	admission   *admission
 	strangers   *fairlimit.Limit                   // connections and queries that wait until their task is known
 	connections *fairlimit.Limit                   // connections to services, with those that wait for a task to answer
 	sessions    *fairlimit.Limit                   // UDP sessions
@@ -123,7 +123,7 @@ func Open(cfg Config) *Mesh {
 	m.sessions = fairlimit.NewRolling(maxSessions(fileLimit()))
 	m.sockets = make(chan struct{}, 16)
 	m.queries, m.clients = fairlimit.New(maxQueries(fileLimit())), fairlimit.New(maxQueries(fileLimit()))
-	m.enforcer = newEnforcer()
+	m.admission = newAdmission()
 	m.strangers = fairlimit.New(maxStrangers)
 	m.forwardTimeout = forwardTimeout
 	m.ctx, m.stop = context.WithCancel(context.Background())

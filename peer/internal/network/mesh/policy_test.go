@@ -19,6 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/core/isolation"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 )
 
@@ -55,8 +56,8 @@ func (e *enforcing) become(job string, pid int) {
 }
 
 // webOn returns an isolated policy with shop-web on a network. The network back is internal.
-func webOn(network string) mesh.Policy {
-	return mesh.Policy{Isolated: true, Jobs: map[string]api.Attachment{
+func webOn(network string) isolation.Policy {
+	return isolation.Policy{Isolated: true, Jobs: map[string]api.Attachment{
 		"shop-web": {Networks: []string{network}, Internal: network == "back"},
 		"shop-db":  {Networks: []string{"back"}, Internal: true},
 		"pool-db":  {Networks: []string{"shared"}},
@@ -207,7 +208,7 @@ func TestAddressOfDeadTaskGivesNoAccess(t *testing.T) {
 }
 
 func TestPooledConnectionCountsAfterAReload(t *testing.T) {
-	open := func(network string) mesh.Policy { return mesh.Policy{Jobs: webOn(network).Jobs} }
+	open := func(network string) isolation.Policy { return isolation.Policy{Jobs: webOn(network).Jobs} }
 	old := startEnforcing(t)
 	old.SetPolicy(open("back"))
 	old.hold()

@@ -1,4 +1,4 @@
-package network
+package enforcer
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/isolation"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -25,20 +25,20 @@ const (
 )
 
 // Networks lists the networks of the jobs, see api.NetworkServer.
-func (n *Network) Networks(context.Context) (api.NetworkList, error) {
-	return status.Networks(n.state.View()), n.state.Ready()
+func (e *Enforcer) Networks(context.Context) (api.NetworkList, error) {
+	return isolation.Networks(e.state.View()), e.state.Ready()
 }
 
 // IsolationReport says what isolation cuts, see api.NetworkServer.
-func (n *Network) IsolationReport(ctx context.Context) (api.IsolationReport, error) {
-	if err := n.state.Ready(); err != nil {
+func (e *Enforcer) IsolationReport(ctx context.Context) (api.IsolationReport, error) {
+	if err := e.state.Ready(); err != nil {
 		return api.IsolationReport{}, err
 	}
-	w := n.state.View()
+	w := e.state.View()
 	report := api.IsolationReport{Isolated: w.Index.Isolation.Isolated, Internal: []string{}, Obstacles: []string{}}
 	var counted []api.Denial
 	var watched []api.Duration
-	for _, a := range n.askMembers(ctx, w, rpc.IsolationRequest{Probe: true}) {
+	for _, a := range e.askMembers(ctx, w, rpc.IsolationRequest{Probe: true}) {
 		if why := a.obstacle(); why != "" {
 			report.Obstacles = append(report.Obstacles, why)
 		}
@@ -50,8 +50,8 @@ func (n *Network) IsolationReport(ctx context.Context) (api.IsolationReport, err
 	if len(watched) > 0 {
 		report.Watched = slices.Min(watched)
 	}
-	jobs := w.Index.Attachments()
-	report.Denials = status.Denials(jobs, counted)
+	jobs := isolation.Attachments(w.Index.Jobs)
+	report.Denials = isolation.Denials(jobs, counted)
 	for name, attachment := range jobs {
 		if attachment.Internal {
 			report.Internal = append(report.Internal, name)
@@ -62,13 +62,13 @@ func (n *Network) IsolationReport(ctx context.Context) (api.IsolationReport, err
 }
 
 // SetIsolation isolates or opens the cluster, see api.NetworkServer.
-func (n *Network) SetIsolation(ctx context.Context, i api.Isolation) (api.Isolation, error) {
+func (e *Enforcer) SetIsolation(ctx context.Context, i api.Isolation) (api.Isolation, error) {
 	if err := i.Validate(); err != nil {
 		return i, err
 	}
 	isolated := *i.Isolated
 	if isolated {
-		report, err := n.IsolationReport(ctx)
+		report, err := e.IsolationReport(ctx)
 		if err != nil {
 			return i, err
 		}
@@ -76,23 +76,23 @@ func (n *Network) SetIsolation(ctx context.Context, i api.Isolation) (api.Isolat
 			return i, api.Errorf(api.NotSupported, "%s", strings.Join(report.Obstacles, "; "))
 		}
 	}
-	_, err := n.state.WriteRecord(ctx, "the isolation of networks", func(c *core.Core, now time.Time) (*gossip.Record, error) {
+	_, err := e.state.WriteRecord(ctx, "the isolation of networks", func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		return c.Editor().SetIsolation(isolated, now)
 	})
 	if err != nil {
 		return i, err
 	}
-	n.state.Membership.RequireIsolation(isolated) // the next tick would come after the answer
-	n.log.WithField("isolated", isolated).Info("the isolation of networks was set")
-	return i, n.awaitSwitch(ctx, isolated)
+	e.state.Membership.RequireIsolation(isolated) // the next tick would come after the answer
+	e.log.WithField("isolated", isolated).Info("the isolation of networks was set")
+	return i, e.awaitSwitch(ctx, isolated)
 }
 
 // awaitSwitch waits until all members enforce the networks, or none that answers does. A member that is away must not keep a user from
 // opening the cluster.
-func (n *Network) awaitSwitch(ctx context.Context, isolated bool) error {
+func (e *Enforcer) awaitSwitch(ctx context.Context, isolated bool) error {
 	deadline := time.Now().Add(switchWait)
 	for {
-		answers := n.askMembers(ctx, n.state.View(), rpc.IsolationRequest{})
+		answers := e.askMembers(ctx, e.state.View(), rpc.IsolationRequest{})
 		late := slices.IndexFunc(answers, func(a *memberAnswer) bool { return a.Isolated != isolated })
 		if late < 0 {
 			return ctx.Err()
@@ -125,10 +125,10 @@ func (a *memberAnswer) obstacle() string {
 }
 
 // askMembers sends req to all members at the same time, and returns their answers sorted by name.
-func (n *Network) askMembers(ctx context.Context, w *world.World, req rpc.IsolationRequest) (answers []*memberAnswer) {
+func (e *Enforcer) askMembers(ctx context.Context, w *world.World, req rpc.IsolationRequest) (answers []*memberAnswer) {
 	op := rpc.Isolation
 	if req.Probe {
-		op = op.Allow(networkWait)
+		op = op.Allow(NetworkWait)
 	}
 	var calls sync.WaitGroup
 	for id, node := range w.Nodes {
@@ -142,7 +142,7 @@ func (n *Network) askMembers(ctx context.Context, w *world.World, req rpc.Isolat
 			continue
 		}
 		calls.Go(func() {
-			a.err = op.Stream(ctx, n.state.RPC, id, req, func(resp rpc.IsolationResponse) error {
+			a.err = op.Stream(ctx, e.state.RPC, id, req, func(resp rpc.IsolationResponse) error {
 				resp.Denials = append(resp.Denials, a.Denials...)
 				a.IsolationResponse = resp
 				return nil
@@ -155,39 +155,39 @@ func (n *Network) askMembers(ctx context.Context, w *world.World, req rpc.Isolat
 }
 
 // serveIsolation is the handler of rpc.Isolation.
-func (n *Network) serveIsolation(
+func (e *Enforcer) serveIsolation(
 	ctx context.Context, req rpc.IsolationRequest, send func(rpc.IsolationResponse) error,
 ) (last rpc.IsolationResponse, _ error) {
 	if req.Probe {
-		if err := n.CanFilter(ctx); err != nil {
+		if err := e.canFilter(ctx); err != nil {
 			last.Fault = err.Error()
 		}
 	}
-	denials, since := n.Denials()
+	denials, since := e.Denials()
 	for some := range slices.Chunk(denials, denialsPerResponse) {
 		if err := send(rpc.IsolationResponse{Denials: some}); err != nil {
 			return last, err
 		}
 	}
 	last.Watched = api.Duration(time.Since(since).Truncate(time.Second))
-	last.Isolated = n.Enforces()
+	last.Isolated = e.Enforces()
 	return last, nil
 }
 
 // refused returns what the live nodes have refused for want of a shared network. In an open cluster it asks nobody.
-func (n *Network) refused(ctx context.Context) []api.Denial {
-	w := n.state.View()
+func (e *Enforcer) refused(ctx context.Context) []api.Denial {
+	w := e.state.View()
 	if !w.Index.Isolation.Isolated {
 		return nil
 	}
 	list := func(resp rpc.IsolationResponse) []api.Denial { return resp.Denials }
-	return status.Denials(w.Index.Attachments(), state.ListFromAll(ctx, n.state, rpc.Isolation, rpc.IsolationRequest{}, list))
+	return isolation.Denials(isolation.Attachments(w.Index.Jobs), state.ListFromAll(ctx, e.state, rpc.Isolation, rpc.IsolationRequest{}, list))
 }
 
-// addDenials adds to services the clients that were refused.
-func (n *Network) addDenials(ctx context.Context, services []api.NamedService) {
+// AddDenials adds to services the clients that were refused.
+func (e *Enforcer) AddDenials(ctx context.Context, services []api.NamedService) {
 	byService := map[string][]api.Denial{}
-	for _, d := range n.refused(ctx) {
+	for _, d := range e.refused(ctx) {
 		byService[d.To] = append(byService[d.To], d)
 	}
 	for i := range services {
@@ -195,17 +195,17 @@ func (n *Network) addDenials(ctx context.Context, services []api.NamedService) {
 	}
 }
 
-// ExplainIsolation adds to e what an isolated cluster keeps from its job.
-func (n *Network) ExplainIsolation(ctx context.Context, e *api.Explanation) {
-	if !n.IsIsolated() {
+// ExplainIsolation adds to explanation what an isolated cluster keeps from its job.
+func (e *Enforcer) ExplainIsolation(ctx context.Context, explanation *api.Explanation) {
+	if !e.IsIsolated() {
 		return
 	}
-	job := e.Job.Name
-	e.Denials = slices.DeleteFunc(n.refused(ctx), func(d api.Denial) bool { return d.From != job })
-	if list := status.Networks(n.state.View()); list.Jobs[job].Internal {
-		e.Internal = slices.DeleteFunc(list.Networks, func(network api.Network) bool { return !slices.Contains(network.Jobs, job) })
+	job := explanation.Job.Name
+	explanation.Denials = slices.DeleteFunc(e.refused(ctx), func(d api.Denial) bool { return d.From != job })
+	if list := isolation.Networks(e.state.View()); list.Jobs[job].Internal {
+		explanation.Internal = slices.DeleteFunc(list.Networks, func(network api.Network) bool { return !slices.Contains(network.Jobs, job) })
 	}
 }
 
 // IsIsolated reports whether this node's table says that the cluster is isolated.
-func (n *Network) IsIsolated() bool { return n.state.View().Index.Isolation.Isolated }
+func (e *Enforcer) IsIsolated() bool { return e.state.View().Index.Isolation.Isolated }

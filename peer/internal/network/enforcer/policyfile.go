@@ -1,4 +1,4 @@
-package network
+package enforcer
 
 import (
 	"context"
@@ -7,8 +7,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+	"github.com/exitae337/orchestergo/peer/core/isolation"
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -17,30 +16,30 @@ import (
 // networks of removed jobs there.
 
 // loadPolicy returns the stored policy, or that of an open cluster if none can be read.
-func (n *Network) loadPolicy() (p mesh.Policy) {
-	b, err := os.ReadFile(n.cfg.Dir.File(identity.Networks))
+func (e *Enforcer) loadPolicy() (p isolation.Policy) {
+	b, err := os.ReadFile(e.file)
 	if err != nil || json.Unmarshal(b, &p) != nil {
-		return mesh.Policy{}
+		return isolation.Policy{}
 	}
 	return p
 }
 
 // storePolicy replaces the stored policy with next, and returns the one that is stored then.
-func (n *Network) storePolicy(stored, next mesh.Policy) mesh.Policy {
+func (e *Enforcer) storePolicy(stored, next isolation.Policy) isolation.Policy {
 	if !next.Isolated {
-		next = mesh.Policy{}
+		next = isolation.Policy{}
 	}
 	if reflect.DeepEqual(stored, next) {
 		return stored
 	}
-	if err := writePolicy(n.cfg.Dir.File(identity.Networks), next); err != nil {
-		n.log.WithError(err).Warn("the networks of jobs cannot be stored: old agents may keep connections that are forbidden now")
+	if err := writePolicy(e.file, next); err != nil {
+		e.log.WithError(err).Warn("the networks of jobs cannot be stored: old agents may keep connections that are forbidden now")
 		return stored
 	}
 	return next
 }
 
-func writePolicy(file string, p mesh.Policy) error {
+func writePolicy(file string, p isolation.Policy) error {
 	if !p.Isolated {
 		return os.RemoveAll(file)
 	}
@@ -51,11 +50,11 @@ func writePolicy(file string, p mesh.Policy) error {
 	return atomicfile.Replace(file, b)
 }
 
-// followSuccessor ends those connections of an old agent that the policy of the present one forbids, until ctx ends.
-func (n *Network) followSuccessor(ctx context.Context) {
+// FollowSuccessor ends those connections of an old agent that the policy of the present one forbids, until ctx ends.
+func (e *Enforcer) FollowSuccessor(ctx context.Context) {
 	for timing.Sleep(ctx, time.Second) {
-		if p := n.loadPolicy(); p.Isolated {
-			n.mesh.SetPolicy(p)
+		if p := e.loadPolicy(); p.Isolated {
+			e.mesh.SetPolicy(p)
 		}
 	}
 }

@@ -1,0 +1,69 @@
+// Package isolation decides which jobs may reach which.
+//
+// Each job is attached to some networks, see [Attachments]. In an isolated cluster, two jobs reach each other only if they share one,
+// and a job that is only on internal networks has no egress. An open cluster allows everything, and only counts the [Denials] that
+// isolation would cause.
+//
+// A [Policy] is that decision for all jobs at one time. Package peer/internal/network/enforcer puts it into force on a node.
+package isolation
+
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// A Policy says which jobs may reach which. An agent reads that of its successor, so the fields keep their spelling.
+type Policy struct {
+	Isolated bool                      `json:"isolated"` // otherwise all is allowed, and denials are only counted
+	Jobs     map[string]api.Attachment `json:"jobs"`
+}
+
+// Permits reports whether the containers of one job may connect to another.
+func (p *Policy) Permits(from, to string) bool { return !p.Isolated || p.Connects(from, to) }
+
+// Connects reports whether two jobs share a network.
+func (p *Policy) Connects(from, to string) bool { return p.Jobs[from].Reaches(p.Jobs[to]) }
+
+// Separates reports whether both jobs exist, and share no network. So the connections of a removed job last until its tasks stop.
+func (p *Policy) Separates(from, to string) bool {
+	client, hasClient := p.Jobs[from]
+	service, hasService := p.Jobs[to]
+	return hasClient && hasService && !client.Reaches(service)
+}
+
+// NextPolicy returns the policy of w. A job that w lacks keeps its networks of the last policy while it may have containers here.
+func NextPolicy(last Policy, w *world.World, running []action.Container, listed bool) Policy {
+	next := Policy{Isolated: w.Index.Isolation.Isolated, Jobs: Attachments(w.Index.Jobs)}
+	if last.Isolated && w.NotReady != nil { // the node may have lost its table
+		next.Isolated = true
+	}
+
+	runs := map[string]bool{}
+	for _, h := range running {
+		runs[h.Labels.Job] = true
+	}
+	for job, attachment := range last.Jobs {
+		if _, exists := next.Jobs[job]; !exists && (runs[job] || !listed) {
+			next.Jobs[job] = attachment
+		}
+	}
+	return next
+}
+
+// Filter returns the packet filter that applies p to the running containers of a node.
+func (p *Policy) Filter(running []action.Container) runtime.Filter {
+	if !p.Isolated {
+		return runtime.Filter{}
+	}
+
+	f := runtime.Filter{Isolated: true}
+	for _, attachment := range p.Jobs {
+		f.HasInternal = f.HasInternal || attachment.Internal
+	}
+	for _, h := range running {
+		f.Members = append(f.Members, runtime.FilterMember{Container: h.Container, Attachment: p.Jobs[h.Labels.Job]})
+	}
+	return f
+}
