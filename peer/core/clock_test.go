@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -94,7 +93,7 @@ func (s timed) hasLast() bool {
 
 // The run that a wrong clock makes has the record that the third release writes, so this also is the upgrade from that.
 func TestRunsGoOnAfterAClockWasAhead(t *testing.T) {
-	for _, ahead := range []time.Duration{10 * time.Hour, coretest.Year, 50 * coretest.Year} {
+	for _, ahead := range []time.Duration{10 * time.Hour, nodetest.Year, 50 * nodetest.Year} {
 		s := newTimed(t, "*/10 * * * *", 0, 0)
 		s.want("by a right clock", 10*time.Minute, "00:10")
 		s.want("by the wrong clock", ahead, s.Now.Add(ahead).Format("15:04"))
@@ -123,7 +122,7 @@ func TestRunThatWasMadeEarlyIsMadeAtItsTime(t *testing.T) {
 }
 
 func TestClockThatWasBehindRepeatsNoRun(t *testing.T) {
-	for _, behind := range []time.Duration{10 * time.Hour, 50 * coretest.Year} {
+	for _, behind := range []time.Duration{10 * time.Hour, 50 * nodetest.Year} {
 		s := newTimed(t, "0 3 * * *", 0, 0)
 		s.want("by a right clock", 10*time.Hour, "03:00")
 		s.want("by the wrong clock", -behind)
@@ -168,8 +167,8 @@ func TestTimesInTheFutureDoNotCount(t *testing.T) {
 		for mend, mending := range mends {
 			t.Run(wrong+", then "+mend, func(t *testing.T) {
 				s := newTimed(t, "*/10 * * * *", 0, 0)
-				for _, ch := range wrongly(timed{&nodetest.Node{Core: s.Core, Now: s.Now.Add(coretest.Year)}, s.spec}) {
-					nodetest.Put(t, s.Core, s.Replica, ch, s.Now.Add(coretest.Year))
+				for _, ch := range wrongly(timed{&nodetest.Node{Core: s.Core, Now: s.Now.Add(nodetest.Year)}, s.spec}) {
+					nodetest.Put(t, s.Core, s.Replica, ch, s.Now.Add(nodetest.Year))
 				}
 				for _, ch := range mending(s) {
 					nodetest.Put(t, s.Core, s.Replica, ch, s.Now)
@@ -198,7 +197,7 @@ func TestWhoseClockBeginsRuns(t *testing.T) {
 		{"the other one of two", 1, 1, []time.Duration{h}, -1},
 		{"a majority agrees", 2, 0, []time.Duration{0, h}, 0},
 		{"ahead of a majority", 2, 0, []time.Duration{-h, -h}, -1},
-		{"behind a majority", 2, 0, []time.Duration{coretest.Year, coretest.Year}, -1},
+		{"behind a majority", 2, 0, []time.Duration{nodetest.Year, nodetest.Year}, -1},
 		{"two halves", 3, 0, []time.Duration{0, h, h}, 0},
 		{"nobody answers", 2, 0, nil, 30 * time.Second},
 		{"one of two others answers", 2, 0, []time.Duration{h}, 30 * time.Second},
@@ -250,7 +249,7 @@ func TestWrongClockForgetsNoHome(t *testing.T) {
 		r, _ := s.Replica.Get(home.Key)
 		return r.Removed
 	}
-	if goneAfter(time.Hour, 0) || goneAfter(coretest.Year, -coretest.Year) {
+	if goneAfter(time.Hour, 0) || goneAfter(nodetest.Year, -nodetest.Year) {
 		t.Error("the home of a job that was removed an hour ago is gone")
 	}
 	if !goneAfter(time.Hour, 0) {

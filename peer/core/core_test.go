@@ -14,7 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -49,7 +48,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 		c.Table.Apply(at, table.Load(at, r).Changed, nil)
 	}
 	for i := range jobs {
-		j := coretest.Job(fmt.Sprintf("job-%d", i), random.IntN(5))
+		j := nodetest.Job(fmt.Sprintf("job-%d", i), random.IntN(5))
 		j.Stamp.Major, j.UpdatedAt = uint64(now.Add(-time.Hour).UnixMilli()), now.Add(-time.Hour).UTC()
 		j.Spec.Env, j.Spec.Ports = map[string]string{"SEED": "1"}, []api.Port{{Target: 80, Published: 8080, Protocol: "tcp", Mode: "host"}}
 		if oneIn(4) {

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -20,7 +19,7 @@ import (
 // Nodes with one engine id: the first has joined before this one, and the third is away.
 const (
 	firstOfID api.NodeID = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
-	ownOfID   api.NodeID = coretest.Somebody
+	ownOfID   api.NodeID = nodetest.Somebody
 	thirdOfID api.NodeID = "12D3KooWBXaYXePE9k3wqNy2PBDVLjxYWzreuT5geiFA58nh6vu4"
 	sharedID             = "TEMPLATE"
 )

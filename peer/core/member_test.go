@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -15,22 +14,22 @@ import (
 // failed, and a user can have it forgotten.
 func TestRemoveANodeWithoutARecord(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	others := []members.Member{{ID: coretest.Somebody, Boot: "b1", Status: members.Failed, Since: now}}
+	others := []members.Member{{ID: nodetest.Somebody, Boot: "b1", Status: members.Failed, Since: now}}
 	c, table, _ := nodetest.NewCore(t, now, &others)
 	now = now.Add(time.Minute)
 	nodetest.Tick(c, now)
-	if n := c.World(now).Nodes[coretest.Somebody]; n == nil || status.OfNode(c.World(now), n) != api.NodeFailed {
+	if n := c.World(now).Nodes[nodetest.Somebody]; n == nil || status.OfNode(c.World(now), n) != api.NodeFailed {
 		t.Fatalf("the dead node is %+v, want failed", n)
 	}
-	r, err := c.Membership.Removal(coretest.Somebody, now)
+	r, err := c.Membership.Removal(nodetest.Somebody, now)
 	if err != nil || r == nil {
 		t.Fatalf("Removal: %v, %v; want a record", r, err)
 	}
 	c.Table.Apply(now, table.Load(now, *r).Changed, nil)
-	if n := c.World(now).Nodes[coretest.Somebody]; n != nil && !n.Left {
+	if n := c.World(now).Nodes[nodetest.Somebody]; n != nil && !n.Left {
 		t.Errorf("after its removal the node is %s, want left", status.OfNode(c.World(now), n))
 	}
-	for _, id := range []api.NodeID{coretest.Somebody, "nobody"} {
+	for _, id := range []api.NodeID{nodetest.Somebody, "nobody"} {
 		if r, err := c.Membership.Removal(id, now); err != nil || r != nil {
 			t.Errorf("Removal of %s: %v, %v; want no record", id, r, err)
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -140,7 +139,7 @@ func TestAbsenceCountsFromTheFirstSign(t *testing.T) {
 
 // A node remembers what its turns have seen of another one. Whoever looks in between changes nothing.
 func TestLooksChangeNothing(t *testing.T) {
-	now := coretest.Now
+	now := nodetest.Now
 	others := []members.Member{{ID: "a", Boot: "b1"}}
 	c, _, _ := nodetest.NewCore(t, now, &others)
 	others = append(others, members.Member{ID: "b", Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "d": "fake"}})

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -23,7 +22,7 @@ type besideOld struct{ nodetest.Cluster }
 func (besideOld) EverSynced() bool { return true }
 
 func (besideOld) Apart() []members.VersionConflict {
-	return []members.VersionConflict{{Node: members.Member{ID: coretest.Somebody, Tags: map[string]string{"n": "n2"}},
+	return []members.VersionConflict{{Node: members.Member{ID: nodetest.Somebody, Tags: map[string]string{"n": "n2"}},
 		With: members.Member{ID: "a"}}}
 }
 
@@ -33,7 +32,7 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 	rec := func(id, value string) gossip.Record {
 		return gossip.Record{Key: "m/" + id, Value: []byte(value), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: id + ".b1"}}
 	}
-	removed := rec(coretest.Somebody, "")
+	removed := rec(nodetest.Somebody, "")
 	removed.Removed = true
 	acts := func(reads string) []members.Member {
 		return []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "r": reads}}}
@@ -44,9 +43,9 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		others []members.Member
 		ready  bool
 	}{
-		{"it is a member", []gossip.Record{rec(coretest.Somebody, `{"name":"n2"}`)}, nil, false},
-		{"it is a member, beside one of the second release", []gossip.Record{rec(coretest.Somebody, `{"name":"n2"}`)}, acts("2"), false},
-		{"it came to a cluster of this release", []gossip.Record{rec(coretest.Somebody, `{"name":"n2"}`)}, acts("3"), true},
+		{"it is a member", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, nil, false},
+		{"it is a member, beside one of the second release", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, acts("2"), false},
+		{"it came to a cluster of this release", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, acts("3"), true},
 		{"it is not a member", []gossip.Record{rec("12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW", `{"name":"n3"}`)}, nil, true},
 		{"it was removed", []gossip.Record{removed}, nil, true},
 		{"this node joins its cluster", nil, nil, false},

@@ -15,7 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -25,7 +24,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 	if err := m.state.Ready(); err != nil {
 		return api.Task{}, err
 	}
-	t, err := lookup.Task(ctx, m.state, id)
+	t, err := m.state.Task(ctx, id)
 	if err != nil {
 		return api.Task{}, err
 	}
@@ -49,7 +48,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 	}
 	if mv.follows && !mv.dryRun {
 		t.Home = status.HomeAfterMove(m.state.View(), t, to.ID)
-	} else if moved, err := lookup.Task(ctx, m.state, id); err == nil {
+	} else if moved, err := m.state.Task(ctx, id); err == nil {
 		t = moved
 	} else { // the move is stored all the same: a slot that its job does not want is found only while it has data
 		t.Home = to.ID

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -29,8 +29,8 @@ func checkError(t *testing.T, err error) {
 }
 
 func FuzzDecodeMember(f *testing.F) {
-	good := coretest.Encode(f, (*record.Member).Record, &record.Member{ID: coretest.Somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainBy: coretest.Now, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
-	id, err := p2ppeer.Decode(coretest.Somebody)
+	good := nodetest.Encode(f, (*record.Member).Record, &record.Member{ID: nodetest.Somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainBy: nodetest.Now, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
+	id, err := p2ppeer.Decode(nodetest.Somebody)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func FuzzDecodeMember(f *testing.F) {
 		if id, err := p2ppeer.Decode(string(m.ID)); err != nil || key != record.MemberKey(api.NodeID(id.String())) {
 			t.Errorf("%q was read as the record of %s", key, id)
 		}
-		again, err := record.DecodeMember(coretest.Encode(t, (*record.Member).Record, m))
+		again, err := record.DecodeMember(nodetest.Encode(t, (*record.Member).Record, m))
 		if err != nil || !(*record.Member).Same(again, m) || again.ID != m.ID || again.Stamp != m.Stamp {
 			t.Errorf("got %+v, %v, want %+v", again, err, m)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -37,14 +37,14 @@ func TestJobStamps(t *testing.T) {
 		if next.Compare(removal) <= 0 {
 			t.Fatalf("new life %+v does not win over removal %+v of the old one", next, removal)
 		}
-		j := coretest.Job("web", 1)
+		j := nodetest.Job("web", 1)
 		j.Stamp = next
-		gone := coretest.Job("web", 2)
+		gone := nodetest.Job("web", 2)
 		gone.Stamp, gone.Removed = removal, true
-		live := coretest.Job("web", 3)
+		live := nodetest.Job("web", 3)
 		live.Stamp = update
-		all := []gossip.Record{coretest.Encode(t, (*record.Job).Record, j),
-			coretest.Encode(t, (*record.Job).Record, gone), coretest.Encode(t, (*record.Job).Record, live)}
+		all := []gossip.Record{nodetest.Encode(t, (*record.Job).Record, j),
+			nodetest.Encode(t, (*record.Job).Record, gone), nodetest.Encode(t, (*record.Job).Record, live)}
 		x := newIndex(testkit.Quiet())
 		for _, r := range rapid.Permutation(all).Draw(t, "order") {
 			apply(x, r)
@@ -64,19 +64,19 @@ func TestJobStamps(t *testing.T) {
 
 func TestIndex(t *testing.T) {
 	x := newIndex(testkit.Quiet())
-	j := coretest.Job("web", 2)
+	j := nodetest.Job("web", 2)
 	k := j.Slot(1)
 	slot := func(epoch, n uint64, owner string) gossip.Record {
-		return coretest.Encode(t, (*record.Assignment).Record,
+		return nodetest.Encode(t, (*record.Assignment).Record,
 			&record.Assignment{State: api.Running, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: owner, Minor: n, Writer: owner + ".b"}})
 	}
-	member := coretest.Encode(t, (*record.Member).Record,
-		&record.Member{ID: coretest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
+	member := nodetest.Encode(t, (*record.Member).Record,
+		&record.Member{ID: nodetest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
 	for i, step := range []struct {
 		r    gossip.Record
 		want bool
 	}{
-		{coretest.Encode(t, (*record.Job).Record, j), true}, {coretest.Encode(t, (*record.Job).Record, j), false},
+		{nodetest.Encode(t, (*record.Job).Record, j), true}, {nodetest.Encode(t, (*record.Job).Record, j), false},
 		{slot(2, 1, "n1"), true}, {slot(2, 1, "n1"), false}, {slot(1, 9, "n9"), false},
 		{slot(2, 2, "n1"), true}, {slot(2, 1, "n2"), true}, {slot(3, 1, "n1"), true},
 		{member, true}, {member, false}, {gossip.Record{Key: "z/later"}, false},
@@ -89,7 +89,7 @@ func TestIndex(t *testing.T) {
 	if got := x.Slot(k); got == nil || got.Epoch() != 3 || got.Owner() != "n1" {
 		t.Errorf("got slot %+v, want epoch 3 on node n1", got)
 	}
-	if x.Job("web") == nil || x.Members[coretest.Somebody] == nil {
+	if x.Job("web") == nil || x.Members[nodetest.Somebody] == nil {
 		t.Error("the job or the member is missing: an unreadable record must not replace a good one")
 	}
 	for _, key := range []string{"a/web/07/1", "a/web/7/0", "j/db", "m/n2", "z/later", ""} {
@@ -98,7 +98,7 @@ func TestIndex(t *testing.T) {
 	if jobs, slots, members := len(x.Jobs), len(x.Slots), len(x.Members); jobs != 1 || slots != 1 || members != 1 {
 		t.Errorf("after dropping other keys: got %d jobs, %d jobs with slots, %d members, want 1 of each", jobs, slots, members)
 	}
-	for _, key := range []string{"a/web/7/1", "j/web", "m/" + coretest.Somebody} {
+	for _, key := range []string{"a/web/7/1", "j/web", "m/" + nodetest.Somebody} {
 		x.Drop(key)
 	}
 	if jobs, slots, members := len(x.Jobs), len(x.Slots), len(x.Members); jobs+slots+members != 0 {
@@ -114,8 +114,8 @@ func planAround(x *index.Index, now time.Time) {
 		Nodes:  map[api.NodeID]*world.Node{"n": {ID: "n", Alive: true, State: world.StateReady}},
 		Memory: map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
 	}
-	coretest.Observe(&w)
-	_ = coretest.Strings(plan.Plan(&w))
+	nodetest.Observe(&w)
+	_ = nodetest.Strings(plan.Plan(&w))
 	l := reconcile.State{
 		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{},
 		Busy: map[record.SlotKey]bool{}, IncarnationsKnown: true,
@@ -129,11 +129,11 @@ func planAround(x *index.Index, now time.Time) {
 			}
 		}
 	}
-	_ = coretest.Strings(reconcile.Reconcile(&l))
+	_ = nodetest.Strings(reconcile.Reconcile(&l))
 }
 
 func FuzzDecodeJob(f *testing.F) {
-	good, err := json.Marshal(coretest.Job("web", 2))
+	good, err := json.Marshal(nodetest.Job("web", 2))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func FuzzDecodeJob(f *testing.F) {
 		}
 		x := newIndex(testkit.Quiet())
 		apply(x, r)
-		apply(x, coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running,
+		apply(x, nodetest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running,
 			Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}}))
 		for _, j := range x.SortedJobs() {
 			if key != record.JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) ||
@@ -157,7 +157,7 @@ func FuzzDecodeJob(f *testing.F) {
 				t.Errorf("%q was read as %+v", key, j)
 			}
 		}
-		planAround(x, coretest.Now)
+		planAround(x, nodetest.Now)
 	})
 }
 
@@ -174,12 +174,12 @@ func FuzzDecodeAssignment(f *testing.F) {
 			return
 		}
 		x := newIndex(testkit.Quiet())
-		apply(x, coretest.Encode(t, (*record.Job).Record, coretest.Job("web", 2)))
+		apply(x, nodetest.Encode(t, (*record.Job).Record, nodetest.Job("web", 2)))
 		news := apply(x, r)
 		if k, err := record.ParseSlotKey(key); err == nil && news && record.SlotKey.Record(k) != key {
 			t.Errorf("%q was read as the record of %s", key, record.SlotKey.Record(k))
 		}
-		planAround(x, coretest.Now)
+		planAround(x, nodetest.Now)
 	})
 }
 
@@ -188,7 +188,7 @@ func FuzzDecodeAssignment(f *testing.F) {
 func TestUnreadableRecords(t *testing.T) {
 	x := newIndex(testkit.Quiet())
 	stamp := func(minor uint64) gossip.Stamp { return gossip.Stamp{Major: 7, Minor: minor, Writer: "n1.b"} }
-	first := coretest.Encode(t, (*record.Job).Record, coretest.Job("web", 2))
+	first := nodetest.Encode(t, (*record.Job).Record, nodetest.Job("web", 2))
 	first.Stamp = stamp(1)
 	apply(x, first)
 	future := gossip.Record{Key: "j/web", Value: []byte(`{"format":99}`), Stamp: stamp(2)}
@@ -231,8 +231,8 @@ func TestUnreadableRecords(t *testing.T) {
 	if a := x.Slot(k); a == nil || !a.Unreadable || a.Epoch() != 5 || a.Owner() != "n2" || !a.State.Live() {
 		t.Errorf("unreadable record of a slot: got %+v, want its epoch, its owner and a live state", a)
 	}
-	apply(x, gossip.Record{Key: record.MemberKey(coretest.Somebody), Value: []byte(`[]`), Stamp: stamp(1)})
-	if m := x.Members[coretest.Somebody]; m == nil || m.Removed {
+	apply(x, gossip.Record{Key: record.MemberKey(nodetest.Somebody), Value: []byte(`[]`), Stamp: stamp(1)})
+	if m := x.Members[nodetest.Somebody]; m == nil || m.Removed {
 		t.Errorf("unreadable record of a member: got %+v, want a member", m)
 	}
 }

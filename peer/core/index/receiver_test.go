@@ -6,7 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -43,9 +43,9 @@ func FuzzDecodeReceiver(f *testing.F) {
 // The removal of a receiver wins over a concurrent write, in whichever order they arrive.
 func TestReceiverWritesMeet(t *testing.T) {
 	first := record.Writer("a").First(7)
-	off := coretest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Off: true, Stamp: record.Writer("z").Next(first)})
+	off := nodetest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Off: true, Stamp: record.Writer("z").Next(first)})
 	removal := record.Writer("a").Removal(first)
-	gone := coretest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Removed: true, Stamp: removal})
+	gone := nodetest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Removed: true, Stamp: removal})
 	for _, order := range [][2]gossip.Record{{off, gone}, {gone, off}} {
 		x := newIndex(testkit.Quiet())
 		apply(x, order[0])

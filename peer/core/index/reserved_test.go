@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -19,13 +19,13 @@ func TestReservedFollowsTheRecords(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := newIndex(testkit.Quiet())
 		for step := range uint64(rapid.IntRange(1, 40).Draw(t, "steps")) {
-			j := coretest.Job(rapid.SampledFrom([]string{"web", "db"}).Draw(t, "job"), 2)
+			j := nodetest.Job(rapid.SampledFrom([]string{"web", "db"}).Draw(t, "job"), 2)
 			j.Stamp.Major, j.Stamp.Minor = rapid.Uint64Range(1, 2).Draw(t, "incarnation"), step+1
 			j.Spec.Resources.CPUs = api.CPUs(rapid.IntRange(10, 500).Draw(t, "cpus"))
-			r := coretest.Encode(t, (*record.Job).Record, j)
+			r := nodetest.Encode(t, (*record.Job).Record, j)
 			if rapid.Bool().Draw(t, "slot") {
 				owner := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "owner")
-				r = coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{
+				r = nodetest.Encode(t, (*record.Assignment).Record, &record.Assignment{
 					Key: j.Slot(rapid.IntRange(0, 1).Draw(t, "index")), Hash: j.Hash,
 					Stamp: gossip.Stamp{Major: step + 1, Mid: owner, Minor: 1, Writer: owner + ".b1"},
 					State: rapid.SampledFrom([]api.TaskState{api.Accepted, api.Running, api.Stopped}).Draw(t, "state"),

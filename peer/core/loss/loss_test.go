@@ -14,7 +14,7 @@ import (
 	_ "github.com/exitae337/orchestergo/api/testkit" // gives property tests their seed
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/loss"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -34,9 +34,9 @@ func nodeID(i int) api.NodeID { return api.NodeID(fmt.Sprint("n", i)) }
 
 // worldOf returns a world with the jobs, whose nodes n0, n1 and so on have 4 CPUs and 4 GiB.
 func worldOf(t interface{ Fatal(...any) }, nodes int, jobs ...job) *world.World {
-	x := index.New("n0", coretest.Now, time.LoadLocation, logrus.New())
+	x := index.New("n0", nodetest.Now, time.LoadLocation, logrus.New())
 	w := &world.World{
-		Self: "n0", Now: coretest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, Slots: x.Slot, Pins: x.Pin,
+		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, Slots: x.Slot, Pins: x.Pin,
 		Volumes: x.VolumesNamed, Job: x.Job, Sidecars: x.SidecarsOf, Changed: x.ChangedAt,
 	}
 	for i := range nodes {
@@ -47,18 +47,18 @@ func worldOf(t interface{ Fatal(...any) }, nodes int, jobs ...job) *world.World 
 		}
 	}
 	for _, one := range jobs {
-		j := coretest.Job(one.name, len(one.on))
+		j := nodetest.Job(one.name, len(one.on))
 		j.Spec.Resources = api.Resources{CPUs: max(one.cores*api.Core, 10), Memory: 16 << 20}
 		j.Spec.Priority = one.priority
 		if one.change != nil {
 			one.change(&j.Spec)
 		}
 		j.SetFormat()
-		x.Apply(coretest.Encode(t, (*record.Job).Record, j), w.Now)
+		x.Apply(nodetest.Encode(t, (*record.Job).Record, j), w.Now)
 		for slot, n := range one.on {
 			stamp := gossip.Stamp{Major: 1, Mid: string(nodeID(n)), Minor: 1, Writer: "w"}
 			a := &record.Assignment{Key: j.Slot(slot), State: api.Running, Hash: x.Job(one.name).Hash, Stamp: stamp, WorkingSet: one.uses}
-			x.Apply(coretest.Encode(t, (*record.Assignment).Record, a), w.Now)
+			x.Apply(nodetest.Encode(t, (*record.Assignment).Record, a), w.Now)
 		}
 	}
 	return w

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -98,7 +98,7 @@ func TestPlanOnce(t *testing.T) {
 					m.Vacancy.RetryAt = time.Time{}
 				}
 			}
-			if got := coretest.Strings(w.plan()); !slices.Equal(got, test.want) {
+			if got := nodetest.Strings(w.plan()); !slices.Equal(got, test.want) {
 				t.Errorf("\n got %q\nwant %q", got, test.want)
 			}
 		})

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -16,7 +16,7 @@ func TestPlanOfWhatHasEnded(t *testing.T) {
 		a := w.put(w.job, 0, 2, w.owner[0], state)
 		a.Over = true
 		w.changed[a.Key] = w.Now.Add(-time.Hour)
-		if got := coretest.Strings(w.plan()); len(got) > 0 {
+		if got := nodetest.Strings(w.plan()); len(got) > 0 {
 			t.Errorf("%s: got %q, want that it stays so", state, got)
 		}
 		w.die(0)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -14,7 +14,7 @@ import (
 // A global job wants a task on each node that may run it.
 func TestGlobalJobWants(t *testing.T) {
 	const id = api.NodeID("12D3KooW8Qm3vT4kabc")
-	dies := func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", coretest.Now.Add(-time.Minute) }
+	dies := func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", nodetest.Now.Add(-time.Minute) }
 	cordon := func(n *world.Node) { n.Record = &record.Member{Cordoned: true} }
 	for _, tt := range []struct {
 		name   string
@@ -25,7 +25,7 @@ func TestGlobalJobWants(t *testing.T) {
 		{"a new node", func(*world.Node) {}, "", true},
 		{"it runs there", func(*world.Node) {}, api.Running, true},
 		{"the node is dead", dies, api.Running, false},
-		{"the node may come back", func(n *world.Node) { dies(n); n.UnknownUntil = coretest.Now.Add(time.Second) }, api.Running, true},
+		{"the node may come back", func(n *world.Node) { dies(n); n.UnknownUntil = nodetest.Now.Add(time.Second) }, api.Running, true},
 		{"the node drains", func(n *world.Node) { n.State = world.StateDraining }, api.Running, false},
 		{"the node leaves", func(n *world.Node) { n.State = world.StateLeaving }, api.Running, false},
 		{"the node was drained, and is back", func(*world.Node) {}, api.Stopped, true},

@@ -7,7 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -57,7 +57,7 @@ func TestGuests(t *testing.T) {
 		}, "move app[1]: b runs web.0, whose network it uses", ""},
 	} {
 		t.Run(tt.what, func(t *testing.T) {
-			w := world{newPlanWorld(), coretest.Job("app", 1), map[record.PinKey]*record.Pin{}}
+			w := world{newPlanWorld(), nodetest.Job("app", 1), map[record.PinKey]*record.Pin{}}
 			w.job.Spec.Replicas, w.app.Spec.NetworkMode = 1, "job:web"
 			for _, id := range []api.NodeID{"a", "b", "c", "d"} {
 				w.Nodes[id].Name, w.Nodes[id].ReadsFormat = string(id), api.FormatThree
@@ -79,7 +79,7 @@ func TestGuests(t *testing.T) {
 			for _, j := range []*record.Job{w.job, w.app} {
 				w.Self = w.Coordinator(j)
 				clear(w.Memory)
-				plan = append(plan, slices.DeleteFunc(coretest.Strings(w.plan()),
+				plan = append(plan, slices.DeleteFunc(nodetest.Strings(w.plan()),
 					func(s string) bool { return !strings.Contains(s, " "+j.Spec.Name+"[") })...)
 			}
 			if got := strings.Join(plan, "; "); got != tt.plan {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -47,7 +47,7 @@ func TestPlanMovesMisplacedTasks(t *testing.T) {
 	} {
 		w := newPlanWorld()
 		tt.change(w)
-		if got := coretest.Strings(w.plan()); !slices.Equal(got, tt.want) {
+		if got := nodetest.Strings(w.plan()); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: the plan is %q, want %q", tt.name, got, tt.want)
 		}
 	}

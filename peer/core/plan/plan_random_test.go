@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -21,7 +21,7 @@ import (
 // drawWorld draws a world of two jobs and four nodes in any state.
 func drawWorld(t *rapid.T) *planWorld {
 	w := newPlanWorld()
-	w.Jobs = []*record.Job{coretest.Job("db", 2), coretest.Job("web", 3)}
+	w.Jobs = []*record.Job{nodetest.Job("db", 2), nodetest.Job("web", 3)}
 	w.job = w.Jobs[1]
 	clear(w.slots)
 	ids := []api.NodeID{"a", "b", "c", "d"}
@@ -34,7 +34,7 @@ func drawWorld(t *rapid.T) *planWorld {
 			n.New = rapid.IntRange(0, 3).Draw(t, "new") == 0
 		} else {
 			n.Left = rapid.IntRange(0, 3).Draw(t, "left") == 0
-			n.AbsentSince = w.Now.Add(-coretest.DrawAge(t, "absent"))
+			n.AbsentSince = w.Now.Add(-nodetest.DrawAge(t, "absent"))
 			if rapid.Bool().Draw(t, "announced") {
 				n.UnknownUntil = n.AbsentSince.Add(time.Minute)
 			}
@@ -74,12 +74,12 @@ func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) 
 		if rapid.IntRange(0, 2).Draw(t, "old") == 0 {
 			a.Hash = "old"
 		}
-		w.changed[k] = w.Now.Add(-coretest.DrawAge(t, "changed"))
+		w.changed[k] = w.Now.Add(-nodetest.DrawAge(t, "changed"))
 	}
 	if rapid.IntRange(0, 2).Draw(t, "remembered") == 0 {
 		w.Memory[k] = vacant(world.Vacancy{
-			Since: w.Now.Add(-coretest.DrawAge(t, "since")), Patience: plan.PatienceMin,
-			StepIn: rapid.Bool().Draw(t, "take over"), StepInSince: w.Now.Add(-coretest.DrawAge(t, "silent")),
+			Since: w.Now.Add(-nodetest.DrawAge(t, "since")), Patience: plan.PatienceMin,
+			StepIn: rapid.Bool().Draw(t, "take over"), StepInSince: w.Now.Add(-nodetest.DrawAge(t, "silent")),
 			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))),
 			AskAt:   w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
 		})
@@ -94,7 +94,7 @@ func TestPlanProperties(t *testing.T) {
 		w := drawWorld(t)
 		actions := w.plan()
 		if again := w.plan(); !reflect.DeepEqual(actions, again) {
-			t.Fatalf("Plan returned %q, then %q for the same world", coretest.Strings(actions), coretest.Strings(again))
+			t.Fatalf("Plan returned %q, then %q for the same world", nodetest.Strings(actions), nodetest.Strings(again))
 		}
 		inAction := map[record.SlotKey]int{}
 		for _, act := range actions {
@@ -125,7 +125,7 @@ func TestPlanProperties(t *testing.T) {
 		}
 		for k, n := range inAction {
 			if n > 1 {
-				t.Fatalf("%d actions are about %s: %q", n, k, coretest.Strings(actions))
+				t.Fatalf("%d actions are about %s: %q", n, k, nodetest.Strings(actions))
 			}
 		}
 		checkNoneMissed(t, w, inAction)

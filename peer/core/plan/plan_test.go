@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -31,9 +31,9 @@ type planWorld struct {
 // newPlanWorld returns a world of four nodes. Job web has three slots, each running on its own
 // node. The fourth node is the coordinator, and the one that plans.
 func newPlanWorld() *planWorld {
-	w := &planWorld{job: coretest.Job("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
+	w := &planWorld{job: nodetest.Job("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
 	w.World = world.World{
-		Now: coretest.Now, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
+		Now: nodetest.Now, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
 		Slots:   func(k record.SlotKey) *record.Assignment { return w.slots[k] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
 		Memory:  map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
@@ -97,7 +97,7 @@ func (w *planWorld) die(i int) {
 }
 
 func (w *planWorld) plan() []action.Action {
-	coretest.Observe(&w.World)
+	nodetest.Observe(&w.World)
 	return plan.Plan(&w.World)
 }
 
@@ -312,12 +312,12 @@ func TestPlan(t *testing.T) {
 		}, nil},
 		{"the driver stopped working on its node a minute ago", func(w *planWorld) {
 			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
-		}, []string{"move web[1]: driver " + coretest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
+		}, []string{"move web[1]: driver " + nodetest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
 		{"the driver stopped working on its node a minute ago, while the task was starting", func(w *planWorld) {
 			w.slot(0).State = api.Starting
 			w.recent(0)
 			w.node(0, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
-		}, []string{"move web[0]: driver " + coretest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
+		}, []string{"move web[0]: driver " + nodetest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
 		{"another driver stopped working on its node", func(w *planWorld) {
 			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{"other": w.Now.Add(-time.Hour)} })
 		}, nil},
@@ -429,7 +429,7 @@ func TestPlan(t *testing.T) {
 				slices.Sort(sorted)
 				test.want[0] = head + ": " + strings.Join(sorted, "; ")
 			}
-			if got := coretest.Strings(w.plan()); !slices.Equal(got, test.want) {
+			if got := nodetest.Strings(w.plan()); !slices.Equal(got, test.want) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
@@ -457,7 +457,7 @@ func TestPlanOfOthers(t *testing.T) {
 	higher := world.Ranks("web", api.FormatOne, w.Nodes)[:2] // the dead node has no rank
 	expect := func(what string, want ...string) {
 		t.Helper()
-		if got := coretest.Strings(w.plan()); !slices.Equal(got, want) {
+		if got := nodetest.Strings(w.plan()); !slices.Equal(got, want) {
 			t.Fatalf("%s: got %q, want %q", what, got, want)
 		}
 	}
@@ -511,7 +511,7 @@ func TestMovesOfSilentCoordinators(t *testing.T) {
 		if silent > 0 {
 			w.Nodes[ranks[silent-1]].GossipOnly = true
 		}
-		if got := coretest.Strings(w.plan()); !slices.Equal(got, want) {
+		if got := nodetest.Strings(w.plan()); !slices.Equal(got, want) {
 			t.Errorf("only gossip reaches %d of the 2 higher ranks: got %q, want %q", silent, got, want)
 		}
 	}
@@ -519,25 +519,25 @@ func TestMovesOfSilentCoordinators(t *testing.T) {
 
 func TestObserve(t *testing.T) {
 	w := newPlanWorld()
-	stopped := coretest.Job("stopped", 2)
+	stopped := nodetest.Job("stopped", 2)
 	stopped.Stopped = true
 	w.Jobs = append(w.Jobs, stopped)
 	gone := record.SlotKey{Job: "gone", Incarnation: 1, Slot: 0}
 	w.Memory[gone] = vacant(world.Vacancy{})
 	w.die(0)
-	coretest.Observe(&w.World)
+	nodetest.Observe(&w.World)
 	k := w.job.Slot(0)
 	if got := w.vacancies(); !slices.Equal(got, []record.SlotKey{k}) {
 		t.Fatalf("got unserved slots %v, want only %v", got, k)
 	}
 	first := *w.Memory[k].Vacancy
 	w.Now = w.Now.Add(time.Minute)
-	coretest.Observe(&w.World)
+	nodetest.Observe(&w.World)
 	if got := *w.Memory[k].Vacancy; got != first {
 		t.Errorf("a second look changed what is remembered: got %+v, want %+v", got, first)
 	}
 	w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(1) })
-	coretest.Observe(&w.World)
+	nodetest.Observe(&w.World)
 	if len(w.vacancies()) != 0 {
 		t.Errorf("the slot is remembered as unserved, although its owner may come back")
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -54,7 +54,7 @@ func TestPlanOfAnUpdate(t *testing.T) {
 	} {
 		w := newPlanWorld()
 		tt.change(w)
-		got := slices.DeleteFunc(coretest.Strings(w.plan()), func(s string) bool {
+		got := slices.DeleteFunc(nodetest.Strings(w.plan()), func(s string) bool {
 			return s != "roll back web" && !slices.Contains(tt.want, s)
 		})
 		if !slices.Equal(got, tt.want) {
@@ -84,7 +84,7 @@ func TestPlanOfAGlobalUpdate(t *testing.T) {
 			w.changed[a.Key] = w.Now // it is tried again later
 		}
 		w.Self = world.Ranks("web", api.FormatOne, w.Nodes)[0]
-		if got := coretest.Strings(w.plan()); len(got) != 1 || !strings.HasPrefix(got[0], want) {
+		if got := nodetest.Strings(w.plan()); len(got) != 1 || !strings.HasPrefix(got[0], want) {
 			t.Errorf("%d nodes cannot start their tasks: got %q, want %s", broken, got, want)
 		}
 	}

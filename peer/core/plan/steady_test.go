@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -41,9 +41,9 @@ func TestWhatEndsASteadyJob(t *testing.T) {
 			w.Memory[w.job.Slot(0)] = &world.Memory{Rebalancing: world.Rebalancing{Epoch: 1, Until: w.Now.Add(time.Minute)}}
 			s.Forget("web")
 		}, true},
-		"the job is scaled up": {func(w *planWorld, _ *plan.Steady) { w.Jobs = []*record.Job{coretest.Job("web", 4)} }, true},
+		"the job is scaled up": {func(w *planWorld, _ *plan.Steady) { w.Jobs = []*record.Job{nodetest.Job("web", 4)} }, true},
 		"the job gets a sidecar": {func(w *planWorld, _ *plan.Steady) {
-			w.Sidecars = func(string) []*record.Job { return []*record.Job{coretest.Job("log", 3)} }
+			w.Sidecars = func(string) []*record.Job { return []*record.Job{nodetest.Job("log", 3)} }
 		}, true},
 	} {
 		w, steady := newPlanWorld(), new(plan.Steady)
@@ -70,11 +70,11 @@ func TestLowRanksAskLater(t *testing.T) {
 		w.Self = world.Ranks("web", api.FormatOne, w.Nodes)[rank]
 		w.plan()
 		w.Now = w.Now.Add(w.Memory[w.job.Slot(0)].Vacancy.Patience + want - 1)
-		if got := coretest.Strings(w.plan()); len(got) != 0 {
+		if got := nodetest.Strings(w.plan()); len(got) != 0 {
 			t.Errorf("rank %d, just before its time: got %q, want nothing", rank, got)
 		}
 		w.Now = w.Now.Add(1)
-		if got, want := coretest.Strings(w.plan()), fmt.Sprintf("ask %d higher ranks about web[0]", rank); !slices.Equal(got, []string{want}) {
+		if got, want := nodetest.Strings(w.plan()), fmt.Sprintf("ask %d higher ranks about web[0]", rank); !slices.Equal(got, []string{want}) {
 			t.Errorf("rank %d: got %q, want %q", rank, got, want)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -29,7 +29,7 @@ func TestPlanOfNewVolumes(t *testing.T) {
 		w.changed[w.job.Slot(0)] = w.Now.Add(-time.Minute)
 		delete(w.slots, w.job.Slot(1))
 		delete(w.slots, w.job.Slot(2))
-		if got := coretest.Strings(w.plan()); !slices.Equal(got, tt.want) {
+		if got := nodetest.Strings(w.plan()); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}

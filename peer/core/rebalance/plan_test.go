@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/rebalance"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -30,9 +30,9 @@ func nodeID(i int) api.NodeID { return api.NodeID(fmt.Sprint("n", i)) }
 
 // newCluster returns a world without jobs, whose nodes n0, n1 and so on have 4 CPUs and 4 GiB.
 func newCluster(t interface{ Fatal(...any) }, nodes int) cluster {
-	x := index.New("n0", coretest.Now, time.LoadLocation, logrus.New())
+	x := index.New("n0", nodetest.Now, time.LoadLocation, logrus.New())
 	w := &world.World{
-		Self: "n0", Now: coretest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, Slots: x.Slot, Pins: x.Pin,
+		Self: "n0", Now: nodetest.Now, Nodes: map[api.NodeID]*world.Node{}, Index: x, Slots: x.Slot, Pins: x.Pin,
 		Volumes: x.VolumesNamed, Job: x.Job, Sidecars: x.SidecarsOf, Changed: x.ChangedAt,
 	}
 	for i := range nodes {
@@ -48,12 +48,12 @@ func newCluster(t interface{ Fatal(...any) }, nodes int) cluster {
 
 // run adds a job with a task on each of the nodes. Change may be nil.
 func (c cluster) run(name string, change func(*api.Job), nodes ...int) *record.Job {
-	j := coretest.Job(name, len(nodes))
+	j := nodetest.Job(name, len(nodes))
 	if change != nil {
 		change(&j.Spec)
 	}
 	j.SetFormat()
-	c.Index.Apply(coretest.Encode(c.t, (*record.Job).Record, j), c.Now)
+	c.Index.Apply(nodetest.Encode(c.t, (*record.Job).Record, j), c.Now)
 	if c.Job(name) == nil {
 		c.t.Fatal("the table does not take job", name)
 	}
@@ -67,7 +67,7 @@ func (c cluster) run(name string, change func(*api.Job), nodes ...int) *record.J
 func (c cluster) assign(k record.SlotKey, epoch uint64, on api.NodeID) *record.Assignment {
 	stamp := gossip.Stamp{Major: epoch, Mid: string(on), Minor: 1, Writer: "w"}
 	a := &record.Assignment{Key: k, State: api.Running, Hash: c.Job(k.Job).Hash, Stamp: stamp}
-	c.Index.Apply(coretest.Encode(c.t, (*record.Assignment).Record, a), c.Now)
+	c.Index.Apply(nodetest.Encode(c.t, (*record.Assignment).Record, a), c.Now)
 	return c.Slots(k)
 }
 

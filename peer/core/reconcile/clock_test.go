@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -14,7 +14,7 @@ func TestWrongClockDeletesNoLogs(t *testing.T) {
 	w.record(2, me, api.Failed)
 	w.held("c1", 1, runtime.Exited)
 	w.held("c2", 2, runtime.Exited)
-	w.Now = w.Now.Add(coretest.Year)
+	w.Now = w.Now.Add(nodetest.Year)
 	for doubt, want := range map[bool]int{true: 0, false: 2} {
 		w.ClockInDoubt = doubt
 		if got := reconcile.Reconcile(&w.State); len(got) != want {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -24,13 +24,13 @@ func TestReconcileServes(t *testing.T) {
 			w.held("c2", 2, state).Labels.TemplateHash = "old"
 		}
 	}
-	mine, others := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: coretest.Now},
+	mine, others := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: nodetest.Now},
 		&record.Earlier{Epoch: 1, Node: "third", ContainerID: "c1"}
 	known := func(w *localWorld, runs bool, restarts int) *record.Earlier { // its specification is known
 		e := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
 		w.EarlierRestarts[w.job.Slot(0)] = reconcile.Restarts{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
 		if runs {
-			e.StartedAt = coretest.Now
+			e.StartedAt = nodetest.Now
 		}
 		return e
 	}
@@ -50,7 +50,7 @@ func TestReconcileServes(t *testing.T) {
 		}, []string{"serve web.0@3 by web.0@2"}},
 		{"the copy is not healthy any more", func(w *localWorld) {
 			healthy := *mine
-			healthy.HealthyAt = coretest.Now
+			healthy.HealthyAt = nodetest.Now
 			with(runtime.Running, failed("other", &healthy))(w)
 			w.Containers[0].Health, w.Containers[0].HealthReport = runtime.Unhealthy, "no answer"
 		}, []string{"stop web.0@2: unhealthy: no answer [c2] (grace 4s)"}},

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -48,19 +48,19 @@ func TestContainersOfAnUnreadableJob(t *testing.T) {
 	ended := held
 	ended.ID, ended.State = "d", runtime.Exited
 	unread := false
-	l := &reconcile.State{Self: "me", Now: coretest.Now, Jobs: map[string]*record.Job{},
+	l := &reconcile.State{Self: "me", Now: nodetest.Now, Jobs: map[string]*record.Job{},
 		Slots: map[record.SlotKey]*record.Assignment{}, Containers: []action.Container{held, ended},
 		Unreadable: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true },
-		IncarnationsKnown: true, Changed: func(record.SlotKey) time.Time { return coretest.Now }}
-	if got := coretest.Strings(reconcile.Reconcile(l)); len(got) != 2 {
+		IncarnationsKnown: true, Changed: func(record.SlotKey) time.Time { return nodetest.Now }}
+	if got := nodetest.Strings(reconcile.Reconcile(l)); len(got) != 2 {
 		t.Errorf("job that nobody knows: got %q, want one container stopped and the other removed", got)
 	}
 	unread = true
-	if got := coretest.Strings(reconcile.Reconcile(l)); len(got) != 0 {
+	if got := nodetest.Strings(reconcile.Reconcile(l)); len(got) != 0 {
 		t.Errorf("job that cannot be read: got %q, want nothing", got)
 	}
 	l.Unreadable = func(string) (int64, bool) { return 8, true }
-	if got := coretest.Strings(reconcile.Reconcile(l)); len(got) != 2 {
+	if got := nodetest.Strings(reconcile.Reconcile(l)); len(got) != 2 {
 		t.Errorf("earlier life of a job that cannot be read: got %q, want one container stopped and the other removed", got)
 	}
 }

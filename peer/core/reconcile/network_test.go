@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -15,7 +15,7 @@ import (
 
 // TestReconcileGuest has web.0 use the network of vpn.0.
 func TestReconcileGuest(t *testing.T) {
-	vpn := coretest.Job("vpn", 1)
+	vpn := nodetest.Job("vpn", 1)
 	owner := func(w *localWorld, id string, state runtime.State, network string) {
 		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now,
 			Network: network, Labels: runtime.Labels{Job: "vpn", Incarnation: 7, Epoch: 1, TemplateHash: vpn.Hash}}}

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -68,16 +68,16 @@ func drawRecord(t *rapid.T, w *localWorld, k record.SlotKey) {
 	}
 	if state == api.Running {
 		a.ContainerID = rapid.SampledFrom([]string{"", fmt.Sprintf("c%d.1", k.Slot), fmt.Sprintf("c%d.2", k.Slot)}).Draw(t, "container")
-		a.StartedAt, a.PID = w.Now.Add(-coretest.DrawAge(t, "started")), 5
+		a.StartedAt, a.PID = w.Now.Add(-nodetest.DrawAge(t, "started")), 5
 		a.Health, a.Replaces = drawHealth(t), rapid.SampledFrom([]string{"", "", "older"}).Draw(t, "replaces")
 	}
 	if state == api.Starting && rapid.Bool().Draw(t, "waits") {
-		a.StartedAt, a.FinishedAt = w.Now.Add(-coretest.DrawAge(t, "started")), w.Now.Add(-coretest.DrawAge(t, "finished"))
+		a.StartedAt, a.FinishedAt = w.Now.Add(-nodetest.DrawAge(t, "started")), w.Now.Add(-nodetest.DrawAge(t, "finished"))
 	}
 	if state == api.Complete {
 		a.RanEpoch, a.Stamp.Major = a.Stamp.Major, bidding.MaxEpoch
 	}
-	w.Slots[k], w.changed[k] = a, w.Now.Add(-coretest.DrawAge(t, "changed"))
+	w.Slots[k], w.changed[k] = a, w.Now.Add(-nodetest.DrawAge(t, "changed"))
 }
 
 func drawHealth(t *rapid.T) runtime.Health {
@@ -99,7 +99,7 @@ func drawHeld(t *rapid.T, w *localWorld, k record.SlotKey, epoch uint64) {
 		h.Health = drawHealth(t)
 	}
 	if state == runtime.Exited {
-		h.FinishedAt = w.Now.Add(-coretest.DrawAge(t, "finished"))
+		h.FinishedAt = w.Now.Add(-nodetest.DrawAge(t, "finished"))
 		h.ExitCode = rapid.IntRange(0, 1).Draw(t, "exit code")
 	}
 }
@@ -109,7 +109,7 @@ func TestReconcileProperties(t *testing.T) {
 		w := drawLocal(t)
 		actions := reconcile.Reconcile(&w.State)
 		if again := reconcile.Reconcile(&w.State); !reflect.DeepEqual(actions, again) {
-			t.Fatalf("Reconcile returned %q, then %q for the same state", coretest.Strings(actions), coretest.Strings(again))
+			t.Fatalf("Reconcile returned %q, then %q for the same state", nodetest.Strings(actions), nodetest.Strings(again))
 		}
 		starts, reports, about := map[record.SlotKey]int{}, map[record.SlotKey]int{}, map[string]int{}
 		for _, act := range actions {
@@ -168,12 +168,12 @@ func TestReconcileProperties(t *testing.T) {
 		}
 		for k := range w.Slots {
 			if starts[k] > 1 || reports[k] > 1 {
-				t.Fatalf("%s: %d starts, %d reports: %q", k, starts[k], reports[k], coretest.Strings(actions))
+				t.Fatalf("%s: %d starts, %d reports: %q", k, starts[k], reports[k], nodetest.Strings(actions))
 			}
 		}
 		for id, n := range about {
 			if n > 1 {
-				t.Fatalf("%d actions about container %s: %q", n, id, coretest.Strings(actions))
+				t.Fatalf("%d actions about container %s: %q", n, id, nodetest.Strings(actions))
 			}
 		}
 	})
@@ -319,7 +319,7 @@ func TestReconcileComesToRest(t *testing.T) {
 			w.Now = w.Now.Add(time.Second)
 		}
 		if len(last) > 0 {
-			t.Fatalf("after 40 seconds the node still has to do %q", coretest.Strings(last))
+			t.Fatalf("after 40 seconds the node still has to do %q", nodetest.Strings(last))
 		}
 		for i := range 3 {
 			checkRest(t, w, record.SlotKey{Job: "web", Incarnation: 7, Slot: i})

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -30,10 +30,10 @@ type localWorld struct {
 }
 
 func newLocalWorld() *localWorld {
-	w := &localWorld{job: coretest.Job("web", 2), changed: map[record.SlotKey]time.Time{},
+	w := &localWorld{job: nodetest.Job("web", 2), changed: map[record.SlotKey]time.Time{},
 		alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
 	w.State = reconcile.State{
-		Self: me, Boot: "boot", Now: coretest.Now, Jobs: map[string]*record.Job{"web": w.job},
+		Self: me, Boot: "boot", Now: nodetest.Now, Jobs: map[string]*record.Job{"web": w.job},
 		Slots: map[record.SlotKey]*record.Assignment{},
 		Busy:  map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, IncarnationsKnown: true,
 		Trusted: func(id api.NodeID) bool { return w.alive[id] },

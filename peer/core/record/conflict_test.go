@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/change"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -15,7 +14,7 @@ import (
 // partition. Users are told, since one of the changes is lost.
 func TestConflicting(t *testing.T) {
 	at := func(life, version uint64, writer string) *record.Job {
-		j := coretest.Job("web", 1)
+		j := nodetest.Job("web", 1)
 		j.Stamp.Major, j.Stamp.Minor, j.Stamp.Writer, j.ETag = life, version, writer, writer
 		return j
 	}

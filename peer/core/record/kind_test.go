@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -28,15 +28,15 @@ func TestReseal(t *testing.T) {
 		}
 		old := build([]byte("old"), w.First(7), false)
 		next := build([]byte(sealName), w.Next(w.First(7)), false)
-		want, err := next.Record(coretest.Now)
+		want, err := next.Record(nodetest.Now)
 		testkit.Must(t, err)
 		for range 2 { // old must stay as it is
-			if got, err := w.Reseal(want.Key, old, seal, coretest.Now); err != nil || !reflect.DeepEqual(got, &want) {
+			if got, err := w.Reseal(want.Key, old, seal, nodetest.Now); err != nil || !reflect.DeepEqual(got, &want) {
 				t.Errorf("Reseal(%+v) = %+v, %v, want %+v", old, got, err, want)
 			}
 		}
 		for _, v := range []record.Value{nil, next, build([]byte("old"), w.First(7), true)} {
-			if got, err := w.Reseal(want.Key, v, seal, coretest.Now); got != nil || err != nil {
+			if got, err := w.Reseal(want.Key, v, seal, nodetest.Now); got != nil || err != nil {
 				t.Errorf("Reseal(%+v) = %+v, %v, want nothing", v, got, err)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -57,16 +57,16 @@ func TestHostileSlotKeys(t *testing.T) {
 }
 
 func TestRecordRoundTrips(t *testing.T) {
-	j := coretest.Job("web", 3)
+	j := nodetest.Job("web", 3)
 	prev := api.NewJob()
 	prev.Name = "web"
-	j.Stopped, j.RestartSeq, j.UpdatedAt, j.Previous = true, 4, coretest.Now.UTC(), &prev
+	j.Stopped, j.RestartSeq, j.UpdatedAt, j.Previous = true, 4, nodetest.Now.UTC(), &prev
 	j.Hash = j.Spec.TemplateHash(4)
 	j.Spec = j.Spec.Spec()
 	j.Keys, j.Forced = []record.UsedKey{{Key: "a", Request: "b"}}, true
-	r := coretest.Encode(t, (*record.Job).Record, j)
+	r := nodetest.Encode(t, (*record.Job).Record, j)
 	j.ETag = record.ETagOf(r)
-	if r.Key != "j/web" || r.Stamp != j.Stamp || r.Removed || r.Time != coretest.Now.UnixMilli() {
+	if r.Key != "j/web" || r.Stamp != j.Stamp || r.Removed || r.Time != nodetest.Now.UnixMilli() {
 		t.Errorf("got record %+v, want key j/web and the stamp and time of the job", r)
 	}
 	if got, err := record.DecodeJob(r, time.LoadLocation); err != nil || !reflect.DeepEqual(got, j) {
@@ -77,30 +77,30 @@ func TestRecordRoundTrips(t *testing.T) {
 	a := &record.Assignment{
 		State: api.Failed, Hash: "h", Failures: 2, StopFirst: true, RanEpoch: 1,
 		Auction: "x", Auctioneer: "n", Reason: "why", ContainerID: "c", PID: 9,
-		ExitCode: &code, Restarts: 3, AcceptedAt: coretest.Now.UTC(), StartedAt: coretest.Now.UTC(), FinishedAt: coretest.Now.UTC(),
+		ExitCode: &code, Restarts: 3, AcceptedAt: nodetest.Now.UTC(), StartedAt: nodetest.Now.UTC(), FinishedAt: nodetest.Now.UTC(),
 		Key: j.Slot(2), Stamp: gossip.Stamp{Major: 5, Mid: "n", Minor: 2, Writer: "n.boot"},
 	}
-	if got, err := record.DecodeAssignment(coretest.Encode(t, (*record.Assignment).Record, a)); err != nil || !reflect.DeepEqual(got, a) {
+	if got, err := record.DecodeAssignment(nodetest.Encode(t, (*record.Assignment).Record, a)); err != nil || !reflect.DeepEqual(got, a) {
 		t.Errorf("got %+v, %v, want %+v", got, err, a)
 	}
 	if a.Epoch() != 5 || a.Ran() != 1 || a.Owner() != "n" {
 		t.Errorf("got epoch %d, ran %d, owner %s, want 5, 1 and n", a.Epoch(), a.Ran(), a.Owner())
 	}
 
-	m := &record.Member{ID: coretest.Somebody, Name: "one", Address: "127.0.0.1:7071",
+	m := &record.Member{ID: nodetest.Somebody, Name: "one", Address: "127.0.0.1:7071",
 		Labels: map[string]string{"zone": "a"}, OS: "linux", Arch: "arm64",
 		Draining: true, Cordoned: true, Given: map[string]string{"zone": "a"},
 		Stamp: gossip.Stamp{Major: 8, Mid: record.RemovedMid, Minor: 2, Writer: "n1.b"}, Removed: true}
-	if got, err := record.DecodeMember(coretest.Encode(t, (*record.Member).Record, m)); err != nil || !reflect.DeepEqual(got, m) {
+	if got, err := record.DecodeMember(nodetest.Encode(t, (*record.Member).Record, m)); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("got %+v, %v, want %+v", got, err, m)
 	}
 }
 
 func TestDecodeMemberRefuses(t *testing.T) {
-	for _, key := range []string{"m/n1", "m/", "m/../x", "m/" + coretest.Somebody + "x",
-		coretest.Somebody, "j/" + coretest.Somebody, "m/" + strings.Repeat("1", 1<<10)} {
-		r := coretest.Encode(t, (*record.Member).Record,
-			&record.Member{ID: coretest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
+	for _, key := range []string{"m/n1", "m/", "m/../x", "m/" + nodetest.Somebody + "x",
+		nodetest.Somebody, "j/" + nodetest.Somebody, "m/" + strings.Repeat("1", 1<<10)} {
+		r := nodetest.Encode(t, (*record.Member).Record,
+			&record.Member{ID: nodetest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
 		r.Key = key
 		if m, err := record.DecodeMember(r); err == nil || len(err.Error()) > 300 {
 			t.Errorf("%.80q: got %+v, %v, want a short error", key, m, err)
@@ -109,8 +109,8 @@ func TestDecodeMemberRefuses(t *testing.T) {
 }
 
 func TestDecodeRefuses(t *testing.T) {
-	job := coretest.Encode(t, (*record.Job).Record, coretest.Job("web", 1))
-	slot := coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running,
+	job := nodetest.Encode(t, (*record.Job).Record, nodetest.Job("web", 1))
+	slot := nodetest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running,
 		Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}})
 	for what, change := range map[string]func(*gossip.Record){
 		"no value":                    func(r *gossip.Record) { r.Value = nil },
@@ -164,8 +164,8 @@ func TestDecodeRefuses(t *testing.T) {
 
 func TestRules(t *testing.T) {
 	rules := record.Rules()
-	j := coretest.Job("web", 2)
-	job := coretest.Encode(t, (*record.Job).Record, j)
+	j := nodetest.Job("web", 2)
+	job := nodetest.Encode(t, (*record.Job).Record, j)
 	removed := job
 	removed.Removed, removed.Stamp.Mid = true, record.RemovedMid
 	newer := job
@@ -218,7 +218,7 @@ func TestRules(t *testing.T) {
 }
 
 func TestWants(t *testing.T) {
-	j := coretest.Job("web", 2)
+	j := nodetest.Job("web", 2)
 	stopped, removed := *j, *j
 	stopped.Stopped, removed.Removed = true, true
 	for what, test := range map[string]struct {
@@ -247,7 +247,7 @@ func TestKeys(t *testing.T) {
 
 // An ETag consists of the version of a job and a hash, and no two writes have the same one.
 func TestETags(t *testing.T) {
-	base := coretest.Job("web", 3)
+	base := nodetest.Job("web", 3)
 	seen := map[string]string{}
 	for what, change := range map[string]func(*record.Job){
 		"unchanged":        func(*record.Job) {},
@@ -261,7 +261,7 @@ func TestETags(t *testing.T) {
 	} {
 		j := *base
 		change(&j)
-		got := record.ETagOf(coretest.Encode(t, (*record.Job).Record, &j))
+		got := record.ETagOf(nodetest.Encode(t, (*record.Job).Record, &j))
 		if other := seen[got]; other != "" {
 			t.Errorf("%s, and %s: both have ETag %s", what, other, got)
 		}
@@ -276,7 +276,7 @@ func TestETags(t *testing.T) {
 // them would differ, and the node would replace all tasks of the job. So the node takes the hash
 // that the writer has stored.
 func TestStoredHashIsUsed(t *testing.T) {
-	r := coretest.Encode(t, (*record.Job).Record, coretest.Job("web", 2))
+	r := nodetest.Encode(t, (*record.Job).Record, nodetest.Job("web", 2))
 	r.Value = []byte(
 		`{"spec":{"name":"web","driver":"process","command":["sleep"],"gpu":1},"template_hash":"of-the-future","colour":"red"}`)
 	j, err := record.DecodeJob(r, time.LoadLocation)
@@ -310,7 +310,7 @@ func TestSameMember(t *testing.T) {
 		case int, api.Bytes, api.CPUs:
 			field.SetInt(1)
 		case time.Time:
-			field.Set(reflect.ValueOf(coretest.Now))
+			field.Set(reflect.ValueOf(nodetest.Now))
 		case map[string]string:
 			field.Set(reflect.ValueOf(map[string]string{"a": "b"}))
 		default:

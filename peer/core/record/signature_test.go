@@ -5,15 +5,15 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // TestSign wants a record to name the token of its own version only, and to stay readable.
 func TestSign(t *testing.T) {
-	m := &record.Member{ID: coretest.Somebody, Name: "vps1", Labels: map[string]string{},
+	m := &record.Member{ID: nodetest.Somebody, Name: "vps1", Labels: map[string]string{},
 		Given: map[string]string{"zone": "eu"}, Stamp: gossip.Stamp{Major: 1}}
-	plain, err := m.Record(coretest.Now)
+	plain, err := m.Record(nodetest.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestSign(t *testing.T) {
 		if err != nil || got.By != by || got.Given["zone"] != "eu" {
 			t.Fatalf("signed by %q: %+v, %v", by, got, err)
 		}
-		if next, err := got.Record(coretest.Now); err != nil || !bytes.Equal(next.Value, plain.Value) {
+		if next, err := got.Record(nodetest.Now); err != nil || !bytes.Equal(next.Value, plain.Value) {
 			t.Errorf("the next version after one of %q is %s, %v, want it without a name", by, next.Value, err)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -29,7 +28,7 @@ func running(b *testing.B, jobs int) *core.Core {
 	}
 	c, table, _ := nodetest.NewCore(b, now, &others)
 	for i := range jobs {
-		j := coretest.Job(fmt.Sprintf("job-%d", i), 3)
+		j := nodetest.Job(fmt.Sprintf("job-%d", i), 3)
 		r, err := (*record.Job).Record(j, now)
 		recs := []gossip.Record{r}
 		for slot := range j.Spec.Replicas {

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 func TestPresence(t *testing.T) {
-	now := coretest.Now
+	now := nodetest.Now
 	for what, test := range map[string]struct {
 		node     world.Node
 		failover time.Duration

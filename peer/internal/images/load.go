@@ -7,13 +7,13 @@ import (
 	"io"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/internal/spool"
+	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Load gives the engine an image that a client sends, see api.ImageLoader. The image is removed once no job needs it.
 func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
-	file, err := spool.Create(i.cfg.Dir, "the image")
+	file, err := identity.CreateSpool(i.cfg.Dir, "the image")
 	if err != nil {
 		return err
 	}

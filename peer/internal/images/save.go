@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/internal/spool"
+	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime/oci"
 )
 
@@ -22,7 +22,7 @@ type outgoingArchive struct {
 // Saving takes most of the time of a small transfer, so all receivers share the file.
 type savedArchive struct {
 	ready chan struct{} // closed when the next three fields are set
-	file  *spool.File
+	file  *identity.Spool
 	table *oci.Archive
 	err   error
 	users int // guarded by Images.mu
@@ -109,7 +109,7 @@ func (i *Images) save(ctx context.Context, id string, to *savedArchive) error {
 	}
 	defer archive.Close()
 
-	file, err := spool.Create(i.cfg.Dir, "the image")
+	file, err := identity.CreateSpool(i.cfg.Dir, "the image")
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/internal/images"
-	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 	"github.com/exitae337/orchestergo/peer/internal/network"
 	"github.com/exitae337/orchestergo/peer/internal/quarantine"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -37,7 +36,7 @@ type Monitor struct {
 	images     *imageSearch
 
 	meter    meter                               // measures what this machine uses
-	tasks    *stats.Meter                        // measures what the tasks of this node use
+	tasks    *Meter                              // measures what the tasks of this node use
 	exported atomic.Pointer[prometheus.Gatherer] // see ExportMetrics
 
 	reports  *reports
@@ -56,7 +55,7 @@ func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *ima
 		reports: newReports(s), informed: make(chan struct{}),
 	}
 	m.Notifier = notifications.New(s, m.Alerts)
-	m.tasks = stats.NewMeter(m.measureTasks)
+	m.tasks = NewMeter(m.measureTasks)
 	_, _ = m.meter.read(time.Now()) // the first mean begins here; where it fails, so do later ones
 	rpc.Report.Handle(s.RPC, m.serveReport)
 	rpc.Usage.Handle(s.RPC, m.serveUsage)

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -74,8 +73,8 @@ func (m *Monitor) sample(ctx context.Context) time.Duration {
 	engine := state.DriverWith[runtime.RemoteDriver](m.state)
 	isRemote := engine != nil && engine.IsRemote()
 	if fault == nil && m.cfg.Proc != nil && !isRemote {
-		memory.Total, memory.Available = stats.MachineMemory(m.cfg.Proc)
-		cpu.Cores, cpu.Idle = stats.MachineCPU(m.cfg.Proc)
+		memory.Total, memory.Available = MachineMemory(m.cfg.Proc)
+		cpu.Cores, cpu.Idle = MachineCPU(m.cfg.Proc)
 	}
 
 	took := time.Since(began)

@@ -14,7 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -233,7 +232,7 @@ func (m *Monitor) serveStats(
 }
 
 // showStats returns the tasks in a sample of this node as users see them.
-func showStats(w *world.World, sample stats.Sample) (out []api.TaskStats) {
+func showStats(w *world.World, sample Sample) (out []api.TaskStats) {
 	for _, t := range sample.Tasks {
 		l := t.Container.Labels
 		id, project := l.Task(), ""
@@ -261,7 +260,7 @@ func clone[T any](v *T) *T {
 }
 
 // measureTasks has the drivers measure the containers that ran at the last tick. With an error it returns those that it has.
-func (m *Monitor) measureTasks(ctx context.Context) (tasks []stats.Task, fault error) {
+func (m *Monitor) measureTasks(ctx context.Context) (tasks []MeasuredTask, fault error) {
 	listing := m.state.Listing()
 	if listing.At.IsZero() {
 		return nil, errors.New("it has just started")
@@ -293,7 +292,7 @@ func (m *Monitor) measureTasks(ctx context.Context) (tasks []stats.Task, fault e
 		fault = cmp.Or(fault, err)
 		for _, c := range running[name] {
 			if s, ok := measured[c.ID]; ok {
-				tasks = append(tasks, stats.Task{Container: c, Stats: s})
+				tasks = append(tasks, MeasuredTask{Container: c, Stats: s})
 			}
 		}
 	}

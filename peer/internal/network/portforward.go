@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -88,7 +88,7 @@ func (n *Network) forwardTargets(ctx context.Context, name string) (targets []fo
 	case len(tasks) == 0:
 		return nil, false, api.Errorf(api.NotRunning, "no task of job %s runs", name).WithHint("orch ps %s says how they stand", name)
 	case len(targets) == 0:
-		return nil, soon, lookup.NotRunning(tasks[0], epoch)
+		return nil, soon, state.TaskNotRunning(tasks[0], epoch)
 	}
 	if who, w := api.CallerOf(ctx), n.state.View(); who.Role != api.AdminRole {
 		targets = slices.DeleteFunc(targets, func(t forwardTarget) bool {
@@ -114,10 +114,10 @@ func (n *Network) forwardTargets(ctx context.Context, name string) (targets []fo
 // tasksNamed returns the tasks of a job, or the one task that name means, with the epoch of the attempt if it names one.
 func (n *Network) tasksNamed(ctx context.Context, name string) ([]api.Task, uint64, error) {
 	if api.ValidJobName(name) {
-		tasks, err := lookup.Tasks(ctx, n.state, api.TaskFilter{Job: name})
+		tasks, err := n.state.Tasks(ctx, api.TaskFilter{Job: name})
 		return tasks, 0, err
 	}
-	t, epoch, err := lookup.TaskToEnter(ctx, n.state, name)
+	t, epoch, err := n.state.TaskToEnter(ctx, name)
 	return []api.Task{t}, epoch, err
 }
 

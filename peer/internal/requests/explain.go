@@ -15,7 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
-	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -52,9 +51,9 @@ func (rq *Requests) Explain(ctx context.Context, name string) (api.Explanation, 
 	e.Service = rq.parts.Network.ServiceOf(ctx, id.Job)
 	rq.parts.Network.ExplainIsolation(ctx, &e)
 	slices.SortStableFunc(tasks, func(a, b api.Task) int {
-		if lookup.Waits(a) == lookup.Waits(b) {
+		if state.TaskWaits(a) == state.TaskWaits(b) {
 			return 0
-		} else if lookup.Waits(a) {
+		} else if state.TaskWaits(a) {
 			return -1
 		}
 		return 1
@@ -79,7 +78,7 @@ func taskStory(w *world.World, tracker *events.Tracker, t api.Task, sheet *api.S
 	s := api.TaskStory{Task: t, History: tracker.Attempts(w, k, t.State == api.Lost)}
 	a, j := w.Slots(k), w.Job(t.Job)
 	switch {
-	case lookup.Waits(t) && j != nil && w.Condition(j, k) != world.Spent:
+	case state.TaskWaits(t) && j != nil && w.Condition(j, k) != world.Spent:
 		s.Because = w.WhyUnserved(j, a).String()
 	case a != nil:
 		s.Because = a.AuctionReason
@@ -131,7 +130,7 @@ func refusalGroups(tasks []api.Task, sheets map[string]*api.Sheet) []api.Refusal
 	waiting := map[string][]int{} // by auction
 	var order []string
 	for _, t := range tasks {
-		if lookup.Waits(t) && sheets[t.Auction] != nil {
+		if state.TaskWaits(t) && sheets[t.Auction] != nil {
 			if waiting[t.Auction] == nil {
 				order = append(order, t.Auction)
 			}

@@ -14,7 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
-	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -377,7 +376,7 @@ func sendLines[Req any](
 // localLogs reads the logs of one of this node's own containers.
 func (rq *Requests) localLogs(ctx context.Context, req rpc.LogsRequest, each func(api.LogLine) error) error {
 	id := api.TaskID{Job: req.Job, Index: req.Slot, Epoch: req.Epoch}
-	driver, container := lookup.Container(rq.state, record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
+	driver, container := rq.state.Container(record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
 	if rq.state.Drivers[driver] == nil {
 		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -19,7 +18,7 @@ func (rq *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
 	for _, j := range w.CurrentJobs() {
 		out = append(out, status.Job(w, j))
 	}
-	lookup.ExplainJobs(ctx, rq.state, out)
+	rq.state.ExplainJobs(ctx, out)
 	return out, nil
 }
 
@@ -31,18 +30,18 @@ func (rq *Requests) Job(ctx context.Context, name string) (api.Job, error) {
 		return api.Job{}, err
 	}
 	one := []api.Job{status.Job(w, j)}
-	lookup.ExplainJobs(ctx, rq.state, one)
+	rq.state.ExplainJobs(ctx, one)
 	return one[0], nil
 }
 
 // Tasks lists tasks, see api.Service.
 func (rq *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
-	return lookup.Tasks(ctx, rq.state, f)
+	return rq.state.Tasks(ctx, f)
 }
 
 // Task returns one task, see api.Service.
 func (rq *Requests) Task(ctx context.Context, id string) (api.Task, error) {
-	return lookup.Task(ctx, rq.state, id)
+	return rq.state.Task(ctx, id)
 }
 
 // History lists the versions of a job, see api.Service.

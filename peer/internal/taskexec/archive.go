@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/internal/spool"
+	"github.com/exitae337/orchestergo/peer/identity"
 )
 
 // An execFunc is the method Exec of a driver.
@@ -15,7 +15,7 @@ type execFunc func(ctx context.Context, container string, e api.Exec, c api.Exec
 // locks a container while it copies, so a slow client would keep the node from watching, pausing or stopping the task.
 func (x *Executor) spooled(run execFunc) execFunc {
 	return func(ctx context.Context, container string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
-		file, err := spool.Create(x.state.Config.Dir.Path, "the archive")
+		file, err := identity.CreateSpool(x.state.Config.Dir.Path, "the archive")
 		if err != nil {
 			return api.ExecEnd{}, err
 		}

@@ -16,7 +16,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -66,7 +65,7 @@ func (x *Executor) Exec(ctx context.Context, name string, e api.Exec, c api.Exec
 	if err := e.Validate(); err != nil {
 		return api.ExecEnd{}, err
 	}
-	t, epoch, err := lookup.TaskToEnter(ctx, x.state, name)
+	t, epoch, err := x.state.TaskToEnter(ctx, name)
 	if err != nil {
 		return api.ExecEnd{}, err
 	}
@@ -82,7 +81,7 @@ func (x *Executor) Exec(ctx context.Context, name string, e api.Exec, c api.Exec
 		}
 		node, q.Epoch = serves.Node, id.Epoch
 	default:
-		return api.ExecEnd{}, lookup.NotRunning(t, epoch)
+		return api.ExecEnd{}, state.TaskNotRunning(t, epoch)
 	}
 	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
 		if err := x.state.View().MayExec(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
@@ -118,7 +117,7 @@ func (x *Executor) checkRelease(node api.NodeID, e api.Exec) error {
 // execHere runs a command in a task of this node.
 func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
 	k := record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}
-	driver, container := lookup.Container(x.state, k, q.Epoch)
+	driver, container := x.state.Container(k, q.Epoch)
 	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), x.state.Config.Name).
 		WithHint("orch ps %s says how it stands", q.Job)
 	if x.state.Drivers[driver] == nil {

@@ -1,5 +1,4 @@
-// Package coretest has the values and steps that the tests of several packages of the core share.
-package coretest
+package nodetest
 
 import (
 	"time"

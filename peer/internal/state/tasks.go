@@ -1,6 +1,4 @@
-// Package lookup finds the tasks that a user has named, for all parts of a node that serve the API. It adds to what
-// package status knows the reasons that only the coordinator of a job has, for which it asks that node.
-package lookup
+package state
 
 import (
 	"cmp"
@@ -13,8 +11,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/peer/internal/state"
 )
+
+// This file finds the tasks that a user has named, for all parts of a node that serve the API. It adds to what
+// package status knows the reasons that only the coordinator of a job has, for which it asks that node.
 
 // maxCoordinators is how many nodes one list asks at most, so that it comes in time even if
 // hundreds of jobs wait.
@@ -22,7 +22,7 @@ const maxCoordinators = 64
 
 // ExplainJobs adds the reasons why jobs are not as wanted. If this node does not know them, it asks
 // the coordinators of the jobs.
-func ExplainJobs(ctx context.Context, s *state.State, jobs []api.Job) {
+func (s *State) ExplainJobs(ctx context.Context, jobs []api.Job) {
 	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout)
 	defer cancel()
 	asked := 0
@@ -47,7 +47,7 @@ func ExplainJobs(ctx context.Context, s *state.State, jobs []api.Job) {
 }
 
 // Tasks lists tasks, see api.Service.
-func Tasks(ctx context.Context, s *state.State, f api.TaskFilter) ([]api.Task, error) {
+func (s *State) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
 	w := s.View()
 	jobs, err := jobsFor(w, f)
 	if err != nil {
@@ -67,7 +67,7 @@ func Tasks(ctx context.Context, s *state.State, f api.TaskFilter) ([]api.Task, e
 				continue // it has the id of the task that runs now
 			}
 			shouldGo[t.ID] = status.ShouldReplace(w, j, k)
-			if shouldGo[t.ID] || Waits(t) {
+			if shouldGo[t.ID] || TaskWaits(t) {
 				coordinators[j.Spec.Name] = ""
 			}
 		}
@@ -75,7 +75,7 @@ func Tasks(ctx context.Context, s *state.State, f api.TaskFilter) ([]api.Task, e
 			coordinators[j.Spec.Name] = w.Coordinator(j)
 		}
 	}
-	explainTasks(ctx, s, tasks, shouldGo, coordinators)
+	s.explainTasks(ctx, tasks, shouldGo, coordinators)
 	return tasks, nil
 }
 
@@ -89,7 +89,7 @@ func jobsFor(w *world.World, f api.TaskFilter) ([]*record.Job, error) {
 }
 
 // Task returns one task, see api.Service.
-func Task(ctx context.Context, s *state.State, id string) (api.Task, error) {
+func (s *State) Task(ctx context.Context, id string) (api.Task, error) {
 	tid, err := api.ParseTaskID(id)
 	if err != nil {
 		return api.Task{}, err
@@ -105,21 +105,21 @@ func Task(ctx context.Context, s *state.State, id string) (api.Task, error) {
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
 		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
 	}
-	explainTasks(ctx, s, one, shouldGo, coordinators)
+	s.explainTasks(ctx, one, shouldGo, coordinators)
 	return one[0], nil
 }
 
-// Waits reports whether a task should have a node, and has none.
-func Waits(t api.Task) bool {
+// TaskWaits reports whether a task should have a node, and has none.
+func TaskWaits(t api.Task) bool {
 	return t.Desired != "stopped" && (t.State == api.Pending || t.State == api.Lost || t.State == api.Failed)
 }
 
 // explainTasks adds the reasons why tasks wait, or stay where they should not. Only the
 // coordinators of their jobs know them. If one does not answer in time, its reasons are missing.
-func explainTasks(ctx context.Context, s *state.State, tasks []api.Task, shouldGo map[string]bool, coordinators map[string]api.NodeID) {
+func (s *State) explainTasks(ctx context.Context, tasks []api.Task, shouldGo map[string]bool, coordinators map[string]api.NodeID) {
 	open := map[rpc.JobRequest][]*api.Task{}
 	for i := range tasks {
-		if t := &tasks[i]; Waits(*t) || shouldGo[t.ID] {
+		if t := &tasks[i]; TaskWaits(*t) || shouldGo[t.ID] {
 			j := rpc.JobRequest{Job: t.Job, Incarnation: t.Life}
 			open[j] = append(open[j], t)
 		}
@@ -141,14 +141,14 @@ func explainTasks(ctx context.Context, s *state.State, tasks []api.Task, shouldG
 			known, ok := resp.Slots[t.Index]
 			saidAlready := known.Stale && !s.View().IsCurrent() // this node has said for whom it waits itself
 			if ok && !saidAlready {
-				explain(t, known)
+				explainTask(t, known)
 			}
 		}
 	}
 }
 
-// explain adds to a task what its job's coordinator says about why it waits, or stays on its node.
-func explain(t *api.Task, known status.Pending) {
+// explainTask adds to a task what its job's coordinator says about why it waits, or stays on its node.
+func explainTask(t *api.Task, known status.Pending) {
 	switch {
 	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another attempt
 	case known.Epoch != 0:

@@ -1,4 +1,4 @@
-package lookup
+package state
 
 import (
 	"context"
@@ -7,21 +7,20 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // TaskToEnter returns the task that name means, and the epoch of the attempt if it names one. A job
 // stands for the only one of its tasks that runs, or for the only one that it has.
-func TaskToEnter(ctx context.Context, s *state.State, name string) (api.Task, uint64, error) {
+func (s *State) TaskToEnter(ctx context.Context, name string) (api.Task, uint64, error) {
 	if !api.ValidJobName(name) {
 		id, err := api.ParseTaskID(name)
 		if err != nil {
 			return api.Task{}, 0, err
 		}
-		t, err := Task(ctx, s, id.Slot())
+		t, err := s.Task(ctx, id.Slot())
 		return t, id.Epoch, err
 	}
-	tasks, err := Tasks(ctx, s, api.TaskFilter{Job: name})
+	tasks, err := s.Tasks(ctx, api.TaskFilter{Job: name})
 	if err != nil {
 		return api.Task{}, 0, err
 	}
@@ -42,8 +41,8 @@ func TaskToEnter(ctx context.Context, s *state.State, name string) (api.Task, ui
 	return tasks[one], 0, nil
 }
 
-// NotRunning says how a task stands in which no command can run, and what to do.
-func NotRunning(t api.Task, epoch uint64) error {
+// TaskNotRunning says how a task stands in which no command can run, and what to do.
+func TaskNotRunning(t api.Task, epoch uint64) error {
 	why := ""
 	if t.Reason != "" {
 		why = ": " + t.Reason
@@ -64,7 +63,7 @@ func NotRunning(t api.Task, epoch uint64) error {
 
 // Container returns the container of an attempt on this node and its driver, or two empty strings. The record of the slot names it
 // or, if another attempt has followed, the labels of the container do.
-func Container(s *state.State, k record.SlotKey, epoch uint64) (driver, container string) {
+func (s *State) Container(k record.SlotKey, epoch uint64) (driver, container string) {
 	s.Read(func(c *core.Core) {
 		if a, j := c.Table.Slot(k), c.Table.Job(k.Job); a != nil && j != nil {
 			if e := a.Earlier; a.Owner() == s.ID && a.Ran() == epoch {

@@ -1,6 +1,4 @@
-// Package stats measures what the tasks of a node use. It does so only when it is asked, and those who ask at about the same time
-// share one measurement.
-package stats
+package monitor
 
 import (
 	"context"
@@ -10,14 +8,17 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
+// This file measures what the tasks of a node use. That happens only on request, and those who ask at about the same time share one
+// measurement.
+
 // The use of CPUs is the mean between two measurements, which are at least minWindow and at most maxWindow apart.
 const (
 	minWindow = 500 * time.Millisecond
 	maxWindow = 10 * time.Second
 )
 
-// A Task is one running container, and what it uses.
-type Task struct {
+// A MeasuredTask is one running container, and what it uses.
+type MeasuredTask struct {
 	Container runtime.Container
 	runtime.Stats
 	CPUPercent float64 // 100 is one core
@@ -25,7 +26,7 @@ type Task struct {
 
 // A Sample is one measurement of all running containers.
 type Sample struct {
-	Tasks []Task
+	Tasks []MeasuredTask
 	Fault error // why some or all containers are missing
 
 	at    time.Time // when the measurement ended
@@ -34,20 +35,20 @@ type Sample struct {
 
 // A Meter keeps the last Sample of a node. It is safe for concurrent use, and starts no goroutine.
 type Meter struct {
-	measure func(context.Context) ([]Task, error)
+	measure func(context.Context) ([]MeasuredTask, error)
 	lock    chan struct{} // of capacity 1; guards last, and is held while measuring
 	last    Sample
 }
 
 // NewMeter returns a Meter that gets the containers and their totals from measure. With an error, that returns those that it has.
-func NewMeter(measure func(context.Context) ([]Task, error)) *Meter {
+func NewMeter(measure func(context.Context) ([]MeasuredTask, error)) *Meter {
 	return &Meter{measure: measure, lock: make(chan struct{}, 1)}
 }
 
 // Totals returns a recent Sample, in which CPUPercent may be missing. The Sample must not be changed. Totals fails only if ctx ends.
 func (m *Meter) Totals(ctx context.Context) (Sample, error) { return m.read(ctx, false) }
 
-// Rates is like Totals, but the Sample has CPUPercent. Without a recent Sample to compare with, it measures twice.
+// Rates is like Totals, but the Sample has CPUPercent. Without a recent Sample to computeRates with, it measures twice.
 func (m *Meter) Rates(ctx context.Context) (Sample, error) { return m.read(ctx, true) }
 
 func (m *Meter) read(ctx context.Context, rated bool) (Sample, error) {
@@ -72,14 +73,14 @@ func (m *Meter) read(ctx context.Context, rated bool) (Sample, error) {
 			return Sample{}, ctx.Err()
 		}
 		recent := !m.last.at.IsZero() && begun.Sub(m.last.at) <= maxWindow
-		compare(m.last.Tasks, tasks)
+		computeRates(m.last.Tasks, tasks)
 		m.last = Sample{Tasks: tasks, Fault: fault, at: time.Now(), rated: recent}
 	}
 }
 
-// compare sets CPUPercent in now to the mean since before or, for a container that is not in before, since its start.
-func compare(before, now []Task) {
-	earlier := make(map[string]*Task, len(before))
+// computeRates sets CPUPercent in now to the mean since before or, for a container that is not in before, since its start.
+func computeRates(before, now []MeasuredTask) {
+	earlier := make(map[string]*MeasuredTask, len(before))
 	for i := range before {
 		earlier[before[i].Container.ID] = &before[i]
 	}

@@ -1,4 +1,4 @@
-package stats_test
+package monitor_test
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
+	"github.com/exitae337/orchestergo/peer/internal/monitor"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -19,10 +19,10 @@ type machine struct {
 	measured int
 }
 
-func (m *machine) measure(context.Context) ([]stats.Task, error) {
+func (m *machine) measure(context.Context) ([]monitor.MeasuredTask, error) {
 	m.measured++
 	c := runtime.Container{ID: "c", StartedAt: m.started}
-	return []stats.Task{{Container: c, Stats: runtime.Stats{At: time.Now(), CPU: m.cpu()}}}, nil
+	return []monitor.MeasuredTask{{Container: c, Stats: runtime.Stats{At: time.Now(), CPU: m.cpu()}}}, nil
 }
 
 // use has the container use so many cores from now on.
@@ -38,7 +38,7 @@ func newMachine() *machine {
 func TestRates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMachine()
-		meter := stats.NewMeter(m.measure)
+		meter := monitor.NewMeter(m.measure)
 		for _, step := range []struct {
 			what     string
 			do       func()
@@ -70,7 +70,7 @@ func TestRates(t *testing.T) {
 func TestCallersShareMeasurements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, begun := newMachine(), time.Now()
-		meter := stats.NewMeter(m.measure)
+		meter := monitor.NewMeter(m.measure)
 		if _, err := meter.Totals(t.Context()); err != nil || m.measured != 1 || time.Since(begun) != 0 {
 			t.Errorf("Totals: %v after %s and %d measurements, want one at once", err, time.Since(begun), m.measured)
 		}

@@ -1,4 +1,4 @@
-package stats
+package monitor
 
 import (
 	"io/fs"

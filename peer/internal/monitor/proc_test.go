@@ -1,4 +1,4 @@
-package stats_test
+package monitor_test
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
+	"github.com/exitae337/orchestergo/peer/internal/monitor"
 )
 
 func TestMachineMemory(t *testing.T) {
@@ -17,7 +17,7 @@ func TestMachineMemory(t *testing.T) {
 		"8GiB 1GiB": {"meminfo": meminfo},
 		"8GiB 4GiB": {"meminfo": meminfo, "spl/kstat/zfs/arcstats": arc},
 	} {
-		if got := fmt.Sprint(stats.MachineMemory(proc)); got != want {
+		if got := fmt.Sprint(monitor.MachineMemory(proc)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
@@ -27,7 +27,7 @@ func TestMachineCPU(t *testing.T) {
 	const text = "cpu  30 0 20 700 50 0 0\ncpu0 10 0 10 300 50 0 0\ncpu1 20 0 10 400 0 0 0\nintr 1 2 3 4 5 6\n"
 	for namespace, want := range map[string]string{"pid:[4026531836]": "2 7.5s", "pid:[4026532201]": "0 0s"} {
 		proc := fstest.MapFS{"stat": {Data: []byte(text)}, "self/ns/pid": {Data: []byte(namespace), Mode: fs.ModeSymlink}}
-		if got := fmt.Sprint(stats.MachineCPU(proc)); got != want {
+		if got := fmt.Sprint(monitor.MachineCPU(proc)); got != want {
 			t.Errorf("in %s: got the cores and idle time %q, want %q", namespace, got, want)
 		}
 	}
