@@ -70,3 +70,6 @@ func (a *Agent) Visit(url string) int {
 	defer response.Body.Close()
 	return response.StatusCode
 }
+
+// ServeReleasedAPI is like [Agent.ServeAPI] without the optional interfaces, so that commands act as with a node of an earlier release.
+func (a *Agent) ServeReleasedAPI() rest.DialFunc { return a.serve(struct{ api.Service }{a.Peer}) }

@@ -1,9 +1,14 @@
 package alerts
 
 import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -53,4 +58,25 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 	a := ofJob(api.AlertUpdateStuck, j, progress, reason.New(reason.UpdateStands, j.Spec.Name, old.Key), reason.RunExplain)
 	a.Task = old.Key.String()
 	return []api.Alert{a}
+}
+
+// aboutProjects returns an alert for each project that was left between two releases.
+func aboutProjects(w *world.World) (out []api.Alert) {
+	for _, p := range deploys.All(w) {
+		split := p.Split()
+		if split == nil {
+			continue
+		}
+		var parts []string
+		for _, number := range slices.Sorted(maps.Keys(split.Services)) {
+			parts = append(parts, reason.New(reason.ReleaseHas, number, strings.Join(split.Services[number], ", ")).String())
+		}
+		out = append(out, api.Alert{
+			ID: ID(api.AlertBetweenReleases, p.Name), Kind: api.AlertBetweenReleases, About: "project " + p.Name, Project: p.Name,
+			Since:   split.Since,
+			Message: reason.New(reason.BetweenReleases, p.Name, strings.Join(parts, "; "), split.Good).String(),
+			Command: fmt.Sprintf(reason.RunProjectRollback, p.Name, split.Good),
+		})
+	}
+	return out
 }

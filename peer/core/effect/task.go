@@ -57,3 +57,11 @@ type EndAll struct{ Containers []action.Container }
 
 // List asks the drivers for this node's containers, and passes them to [core.Machine.SetContainers].
 type List struct{}
+
+// RunHooks runs commands in a container, one after the other. It fails with the first that does not exit with 0, or when Within has
+// passed. The error names the command, and has the end of its output.
+type RunHooks struct {
+	Container action.Container
+	Hooks     []api.Hook
+	Within    time.Duration
+}

@@ -3,7 +3,6 @@ package index
 import (
 	"iter"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -26,17 +25,6 @@ func (x *Index) ChangedAt(k record.SlotKey) time.Time {
 		return a.SeenAt
 	}
 	return x.started
-}
-
-// OwnSlots lists the slots of existing jobs that this node owns, sorted by key.
-func (x *Index) OwnSlots() (out []record.SlotKey) {
-	for k, a := range x.Mine {
-		if j := x.Jobs[k.Job]; a.Owner() == x.self && j != nil && !j.Removed && j.Incarnation() == k.Incarnation {
-			out = append(out, k)
-		}
-	}
-	slices.SortFunc(out, record.SlotKey.Compare)
-	return out
 }
 
 // PossibleSlots yields the index of every slot that j may have: its numbered slots or, for a global job, one for each known

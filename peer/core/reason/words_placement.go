@@ -100,3 +100,106 @@ const (
 	OnSilentNode   Code = "its node is silent"
 	MachineSilent  Code = "silent: its machine does not respond, but has not been declared dead"
 )
+
+// What becomes of the two sides of a preemption.
+const (
+	Preempted       Code = "preempted on %s for %s, which has priority %d"
+	AwaitsRoom      Code = "starts %s"
+	WonByPreempting Code = "%s, since no node had room"
+	RoomNotMade     Code = "the room for it has not become free"
+)
+
+// The kinds of [Preempted] and [AwaitsRoom].
+const (
+	KindPreempted  Kind = "preempted"
+	KindAwaitsRoom      = Kind(api.ReasonAwaitsRoom)
+)
+
+// Why a node keeps room for a task.
+const (
+	KeptByPriority Code = "which has priority %d"
+	KeptForService Code = "whose service has no running task"
+	KeptForGlobal  Code = "which can run on no other node"
+	KeptByOrder    Code = "which is ahead in the queue"
+)
+
+// InQueue is why a batch task waits for which no auction was held, since the table shows no capacity for it.
+const InQueue Code = "waiting in the queue for free capacity"
+
+// The alerts about the queue and about preemptions.
+const (
+	QueueStuck     Code = "%d batch jobs cannot start. The oldest: %s"
+	OftenPreempted Code = "%s has been preempted %d times, last for %s: raise its priority, or add capacity"
+)
+
+// What a node does for a task that no node has taken yet. Users get both with [KindAwaitsRoom].
+const (
+	RoomIsKept     Code = "awaits room on %s, which keeps it free as other tasks end, for %d minutes at a time"
+	RoomAfterFetch Code = "awaits room on %s, which %s"
+)
+
+// UpdateStopsNone says how an update gets the room of tasks with a lower priority. The facts are the node, and twice the job.
+const UpdateStopsNone Code = "an update does not preempt: scale down a job of a lower priority on %s, " +
+	"or accept a pause and let it preempt with orch stop %s, then orch restart %s"
+
+// BehindReservation replaces [InQueue] while a node reserves its capacity for another task.
+const BehindReservation Code = "waiting in the queue: %s keeps its room for %s"
+
+// Rebalanced is the reason for the auction of a slot that a rebalance moves. The facts are the score on the new node and that on the
+// old one, each with the name of the node.
+const Rebalanced Code = "rebalance: %s, %s"
+
+// KindRebalanced is the kind of [Rebalanced]. The node that accepts the slot knows by it that the new instance has to prove itself.
+const KindRebalanced Kind = "rebalanced"
+
+// Why a rebalance leaves a task where it is.
+const (
+	StaysBatch       Code = "a batch task would begin its work again"
+	StaysGlobal      Code = "a global job has one task on each node"
+	TiedByData       Code = "it has data on its node"
+	StaysStopFirst   Code = "its old instance has to stop before a new one starts"
+	NeverTwice       Code = "it must never run twice (on_partition is freeze)"
+	StaysSidecar     Code = "it uses the network of job %s"
+	StaysWithSidecar Code = "job %s uses its network"
+	StaysAtAddress   Code = "clients reach it at the address of its node"
+	StaysPacked      Code = "its job packs its tasks onto few nodes"
+	StaysPaused      Code = "it is paused"
+	StaysCordoned    Code = "node %s is cordoned, and keeps its tasks"
+	StaysUnreadable  Code = "a newer release of orch has written its job"
+	StaysUnsettled   Code = "%s is being placed, replaced or checked: try again when it runs well"
+)
+
+// Why the move of a task has failed.
+const (
+	NotChosen     Code = "the rebalance has chosen %s"
+	MoveOvertaken Code = "the task or its job has changed meanwhile"
+	MoveNotBegun  Code = "node %s, which coordinates the job, has not begun the move: try again"
+	MoveLostNode  Code = "node %s has gone before the new instance was good"
+	MoveEnded     Code = "the new instance on %s has ended: %s"
+)
+
+// What would become of a task if a node died.
+const (
+	LossMoves       Code = "another node has room"
+	LossPreempts    Code = "tasks of a lower priority make room, if there is none"
+	LossFailsOver   Code = "%s; it goes on with the last copy of its data"
+	LossLeavesData  Code = "%s; it starts without its data in %s"
+	LossLikelyRuns  Code = "it is likely to find room for %s, unless other tasks take that first"
+	LossLikelyWaits Code = "other tasks are likely to have the room that it needs: %s"
+	LossPreempted   Code = "likely to be stopped on %s for %s"
+	LossNoRoom      Code = "no node that may run it has %s free"
+	LossNoNode      Code = "no other node may run it"
+	LossNoPlace     Code = "each other node that may run it has its port taken, or as many of its tasks as allowed"
+	LossFrozen      Code = "it is not replaced before orch node rm %s, because of --on-partition freeze"
+	LossNoCopy      Code = "%s, and no live node has a copy that could take over"
+	LossNoVotes     Code = "too few nodes would be left to agree on a failover; orch move %s NODE goes on with a copy"
+	LossNoLease     Code = "%s would stop it, since too few nodes would be left to confirm that it alone writes to %s"
+	LossNoImage     Code = "no other node has the image %s, and no registry gives it"
+	LossNoOwner     Code = "it needs the network of %s"
+	LossGlobal      Code = "each node has its own task of a global job"
+	LossOnce        Code = "it runs at most once"
+	LossReplaced    Code = "it is being replaced, and its earlier instance runs on %s"
+	LossCopyFails   Code = "the copies of %s may be of no use: %s"
+	LossNeedsLocal  Code = "it needs %s, which another machine may lack"
+	LossImageUnseen Code = "there is room, but %s runs no containers and cannot look for its image: ask another node"
+)

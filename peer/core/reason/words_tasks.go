@@ -95,3 +95,45 @@ const (
 	RunsAwarderAway Code = "its tasks run at most once, and only node %s may begin the next run, which is away; " +
 		"orch node rm forgets a node that is gone for good"
 )
+
+// How an update with canaries stands. The first fact is the job.
+const (
+	CanariesWait      Code = "only its canaries get this version: orch promote %s goes on, and orch rollback %[1]s goes back"
+	CanariesForgotten Code = "the update of %s still waits at its canaries: orch promote %[1]s goes on, and orch rollback %[1]s goes back"
+)
+
+// The commands for a job with canaries. They are plain format strings, whose verb is for the job.
+const (
+	RunStats   = "orch stats --no-stream %s"
+	TryPromote = "first orch promote %s, or orch rollback %[1]s"
+)
+
+// How the hooks of a task stand.
+const (
+	RunsPostStart   Code = "runs post_start"
+	PostStartFailed Code = "post_start has failed: %s"
+)
+
+// Why a service is down. The facts are its job, and that of the last step of its pre_start.
+const (
+	AwaitsPreStart     Code = "%s is stopped for its pre_start, which has not ended: orch logs %s shows how far that is"
+	StoppedForPreStart Code = "%s was stopped for its pre_start (%s), and the deploy has not gone on; " +
+		"orch restart %[1]s starts the version that it has, on the data as they are now"
+)
+
+// Why a run of a batch job has failed, or waits.
+const (
+	PastTimeLimit    Code = "it ran for longer than its time limit of %s"
+	RunTooLong       Code = "the run of %s that began at %s was stopped at its time limit"
+	RunAwaitsAwarder Code = "the run of %s that was due at %s waits for node %s, which is away and alone may begin it, " +
+		"since it runs at most once: start that node, or if it is gone for good, orch node rm %[3]s lets another one go on"
+)
+
+// What is wrong with a project.
+const (
+	BetweenReleases Code = "%s was left between releases (%s); the last good one is %d"
+	ReleaseHas      Code = "release %d: %s"
+)
+
+// RunProjectRollback is the command that takes a project back to a release.
+const RunProjectRollback = "orch rollback -p %s %d"

@@ -89,3 +89,13 @@ func prefer(nodes []*world.Node, wanted func(*world.Node) bool) []*world.Node {
 func IsAway(s api.NodeStatus) bool {
 	return s == api.NodeFailed || s == api.NodeLeft || s == api.NodeRestarting
 }
+
+// ReceiverNotFound returns the error that there is no receiver of that name. It repeats only a valid name, since what was given
+// in its place may be the URL.
+func ReceiverNotFound(name string) error {
+	e := api.Errorf(api.ReceiverNotFound, "that is not the name of a receiver")
+	if api.ValidReceiverName(name) {
+		e = api.Errorf(api.ReceiverNotFound, "no receiver is named %q", name)
+	}
+	return e.WithHint("orch notify ls lists them")
+}

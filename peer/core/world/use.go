@@ -36,11 +36,6 @@ func (n *Node) Use() bidding.Use {
 	return use
 }
 
-// MemoryInUse returns the sizes of the node's tasks, plus what other programs take of its capacity. It may exceed the capacity.
-func (n *Node) MemoryInUse() api.Bytes {
-	return n.Capacity.Memory - n.Free.Memory + n.Excess + n.OtherMemory()
-}
-
 // OtherMemory returns roughly how much of the node's capacity programs outside orch take.
 func (n *Node) OtherMemory() api.Bytes {
 	if n.Record == nil {

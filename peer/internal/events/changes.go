@@ -148,3 +148,39 @@ func tokenEvent(before, after *record.Token) (e api.Event) {
 	e.UID = UID(e.Type, after.Name, after.Stamp)
 	return e
 }
+
+// addressEvent returns the event that a floating address was added or removed.
+func addressEvent(before, after *record.Address) (e api.Event) {
+	what := "floating address " + after.IP.String()
+	switch {
+	case after.Removed && (before == nil || !before.Removed):
+		e.Type, e.Message = api.EventAddressRemoved, what+" removed"
+	case after.Removed, after.Off:
+		return e
+	default:
+		e.Type, e.Message = api.EventAddressAdded, what+" added"
+	}
+	e.UID = UID(e.Type, after.IP.String(), after.Stamp)
+	return e
+}
+
+// receiverEvent returns the event that a receiver of notifications was added, turned on or off, or removed.
+func receiverEvent(before, after *record.Receiver) (e api.Event) {
+	what := "receiver " + after.Name
+	switch {
+	case after.Removed && (before == nil || !before.Removed):
+		e.Type, e.Message = api.EventReceiverRemoved, what+" removed"
+	case after.Removed:
+		return e
+	case before == nil || before.Stamp.Major != after.Stamp.Major:
+		e.Type, e.Message = api.EventReceiverSet, what+" added"
+	case after.Off && !before.Off:
+		e.Type, e.Message = api.EventReceiverSet, what+" turned off"
+	case before.Off && !after.Off:
+		e.Type, e.Message = api.EventReceiverSet, what+" turned on"
+	default:
+		return e
+	}
+	e.UID = UID(e.Type, after.Name, after.Stamp)
+	return e
+}

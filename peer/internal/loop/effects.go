@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -194,4 +195,14 @@ func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
 		return err
 	}
 	return d.Prepare(ctx, e.Spec, tell)
+}
+
+// fetchImages gets the images that a task needs which is about to start.
+func (l *Loop) fetchImages(
+	ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string),
+) error {
+	if _, ok := d.(runtime.ImageDriver); !ok || l.images == nil {
+		return nil
+	}
+	return l.images.Fetch(ctx, job, spec, progress)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/internal/images"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -110,3 +111,13 @@ func (l *Loop) Finish() {
 
 // StopAuctions stops answering the calls for bids and the awards of other nodes.
 func (l *Loop) StopAuctions() { l.auctions.Close() }
+
+// registerHandlers has the loop serve the operations that nodes call for their own work, and those that need its flows.
+func (l *Loop) registerHandlers() {
+	e := l.state.RPC
+	rpc.Time.Handle(e, serveTime)
+	rpc.Goodbye.Handle(e, l.serveGoodbye)
+	rpc.Release.Handle(e, l.serveRelease)
+	rpc.Coordinates.Handle(e, l.serveCoordinates)
+	rpc.RestartTask.Handle(e, l.serveRestart)
+}

@@ -81,3 +81,30 @@ func (m *Monitor) Run(ctx context.Context, held func() []alerts.Condition) error
 	m.images.run(ctx, m.state.View)
 	return work.Wait()
 }
+
+// Domains lists the names that jobs have as domains, see api.DomainServer.
+func (m *Monitor) Domains(ctx context.Context) ([]api.DomainStatus, error) {
+	all, err := m.network.DomainStatuses(ctx)
+	if err != nil || len(all) == 0 {
+		return all, err
+	}
+	list, _ := m.Alerts(ctx) // if it fails, no requests are known to fail
+	for i := range all {
+		alerts.MarkFailing(&all[i], list)
+	}
+	return all, nil
+}
+
+// Events tells what happens, see api.Service.
+func (m *Monitor) Events(ctx context.Context, f api.EventFilter, each func(api.Event) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(m.state.Ctx, func() {
+		cancel(api.Errorf(api.NotReady, "node %s is stopping", m.cfg.Name))
+	})()
+	err := m.state.EventLog.Follow(ctx, f, each)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}

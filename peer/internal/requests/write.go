@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,6 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Submit creates a job, see api.Service.
@@ -124,4 +127,48 @@ func (rq *Requests) checkCertificates(ctx context.Context, spec api.Job, o api.W
 	}
 	_, err := rq.Plan(ctx, spec, false, o) // its errors come first, since the refusal tells of a secret that may be another project's
 	return cmp.Or(err, refusal)
+}
+
+// withFound adds to ch, which stores spec, those of the job's volumes that engines have although the table does not know them. They
+// matter only for API tokens that do not allow mounts of the nodes' files.
+func (rq *Requests) withFound(ctx context.Context, ch change.Change, spec api.Job) change.Change {
+	who := api.CallerOf(ctx)
+	if who.Role == api.AdminRole || slices.Contains(who.Allow, api.AllowHostMounts) || !who.Has(spec) || rq.Ready(ctx) != nil {
+		return ch
+	}
+	if names := rq.state.View().UnknownVolumes(spec); len(names) > 0 {
+		volumesIn := func(resp rpc.VolumesResponse) []api.VolumeCopy { return resp.Volumes }
+		for _, v := range state.ListFromAll(ctx, rq.state, rpc.FindVolumes, rpc.VolumesRequest{Volumes: names}, volumesIn) {
+			ch.Found = append(ch.Found, v.Name)
+		}
+	}
+	return ch
+}
+
+// RestartTask asks the owner of a task to stop it and start it again, see api.Service. It returns
+// the task as its owner then shows it.
+func (rq *Requests) RestartTask(ctx context.Context, id string) (api.Task, error) {
+	return rq.RestartTaskWith(ctx, id, api.TaskRestart{})
+}
+
+// RestartTaskWith is like RestartTask, with options, see api.TaskRestarter.
+func (rq *Requests) RestartTaskWith(ctx context.Context, id string, o api.TaskRestart) (api.Task, error) {
+	if err := o.Validate(); err != nil {
+		return api.Task{}, err
+	}
+	if err := rq.Ready(ctx); err != nil {
+		return api.Task{}, err
+	}
+	t, err := rq.Task(ctx, id)
+	switch {
+	case err != nil:
+		return api.Task{}, err
+	case t.State == api.Lost:
+		return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s, which had %s, is not alive", t.NodeName, t.Attempt)
+	case t.Node == "":
+		return api.Task{}, api.Errorf(api.NotRunning, "task %s is %s: there is nothing to restart", id, t.State)
+	}
+	req := rpc.AttemptRequest{Job: t.Job, Incarnation: t.Life, Slot: t.Index, Epoch: t.Epoch, StopTimeout: o.StopTimeout}
+	resp, err := rpc.RestartTask.Call(ctx, rq.state.RPC, t.Node, req)
+	return orZero(resp.Task), err
 }

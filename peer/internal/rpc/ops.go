@@ -1,6 +1,10 @@
 package rpc
 
-import "github.com/exitae337/orchestergo/peer/core/alerts"
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/runtime"
+)
 
 // Operations on tasks and nodes, which nodes call for their own work.
 var (
@@ -112,3 +116,38 @@ var (
 	// in a request for Logs and send all lines. They refuse this operation.
 	GrepLogs = Op[LogsRequest, LogsResponse]{name: "grep logs", protocol: logsProtocol, lasts: LogsRequest.follows}
 )
+
+// Images lists the images of a node's engine.
+var Images = Op[Empty, ImagesResponse]{name: "images", protocol: readProtocol}
+
+// ImagesResponse has some of the images that [Images] asks for.
+type ImagesResponse struct {
+	Images []runtime.ListedImage `json:"images,omitempty"`
+}
+
+// PreparePath has a node look at one of its paths, see [api.PathPreparer].
+var PreparePath = Op[PathRequest, api.NodePath]{name: "prepare path", protocol: dataProtocol}
+
+// PathRequest is the request of PreparePath.
+type PathRequest struct {
+	Path   string `json:"path"`
+	Create bool   `json:"create,omitempty"`
+}
+
+// Rebalance asks the coordinator of a job to move one task. The response comes when its auction has ended.
+var Rebalance = Op[RebalanceRequest, RebalanceResponse]{name: "rebalance", protocol: dataProtocol}
+
+// RebalanceRequest is the request of Rebalance.
+type RebalanceRequest struct {
+	Job         string     `json:"job"`
+	Incarnation int64      `json:"life"`
+	Slot        int        `json:"slot"`
+	Epoch       uint64     `json:"epoch"` // the attempt that is to move
+	To          api.NodeID `json:"to"`
+	Why         string     `json:"why"` // the reason for the auction, for users
+}
+
+// RebalanceResponse is the response to Rebalance.
+type RebalanceResponse struct {
+	Refusal string `json:"refusal,omitempty"` // why the slot has no later attempt
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
 // maxTries is how often a write is tried at most, if other writes get in first.
@@ -124,4 +125,13 @@ func (s *State) FindJob(name string) (api.Job, bool) {
 		return api.Job{}, false
 	}
 	return s.core.ShowJob(j, time.Now()), true
+}
+
+// May applies a check of package rights to the caller and a name, unless the caller is an admin.
+func (s *State) May(ctx context.Context, check func(*rights.Cluster, api.Token, string) error, name string) error {
+	who := api.CallerOf(ctx)
+	if who.Role == api.AdminRole {
+		return nil
+	}
+	return check(s.View().Rights(), who, name)
 }

@@ -88,3 +88,12 @@ func (s *State) resealed(name string, v record.SealedValue) (record.SealedValue,
 	next.Version = v.Version
 	return next, true
 }
+
+// ReceiverURL decrypts the URL of a receiver.
+func (s *State) ReceiverURL(r *record.Receiver) (string, error) {
+	url, err := s.Unseal(record.ReceiverSeal(r.Name), r.SealedURL())
+	if err != nil {
+		return "", errors.New("its URL cannot be read: remove the receiver, and add it again")
+	}
+	return string(url), nil
+}

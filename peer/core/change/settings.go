@@ -1,0 +1,36 @@
+package change
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// SetIsolation returns the record that isolates or opens the cluster. There is one even if nothing seems to change, since it has to
+// win against an earlier write that this node has not seen.
+func (e *Editor) SetIsolation(isolated bool, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
+		return nil, err
+	}
+	next := record.Isolation{Isolated: isolated}
+	next.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), &e.Index.Isolation))
+	rec, err := next.Record(now)
+	return &rec, err
+}
+
+// RequestLog returns the record that replaces the settings of the request log with s.
+func RequestLog(w *world.World, s api.RequestLogSettings, by record.Writer) *record.RequestLog {
+	return &record.RequestLog{RequestLogSettings: s, Stamp: by.First(record.NextIncarnation(w.Now.UnixMilli(), w.Index.RequestLog))}
+}
+
+// Dismiss returns the record that ends the alert about one past event.
+func (e *Editor) Dismiss(k record.DismissalKey, event int64, now time.Time) (gossip.Record, error) {
+	if err := e.NotReady; err != nil {
+		return gossip.Record{}, err
+	}
+	d := &record.Dismissal{Key: k, Event: event, Stamp: e.Writer.First(record.NextIncarnation(max(event, 0), e.Index.Dismissals[k]))}
+	return d.Record(now)
+}
