@@ -1,12 +1,12 @@
 // Package peer is one node of the cluster.
 //
-// Package peer/core and those below it decide, and do no I/O. The parts in peer/internal connect them with the
+// Package peer/core and those below it decide, and do no I/O. The other packages below peer connect them with the
 // network, the disk and the container engine. [Open] builds the parts in this order, each from those before it:
 //
 //	state     the core and its lock, the table, and gossip about the other nodes
 //	network   connections to tasks: services, ingress ports, domains
 //	monitor   alerts, notifications, events and metrics
-//	storage   volumes
+//	volumes   the data of tasks: their migration, replicas and snapshots
 //	loop      ticks, holds auctions, and executes what the core decides
 //	requests  what users ask about jobs, nodes, secrets and tokens
 //

@@ -122,7 +122,7 @@ const headStart = time.Second
 
 // doubtsReplacement reports whether a, an attempt of this node, replaces a task that may still run. Agents that are killed together
 // accept each other's slots in their last moments. What they have not started by then is work for another node, so it waits for a
-// current view. Tasks with data have their own guards.
+// current view. Tasks with data have their own checks.
 func (t *Tasks) doubtsReplacement(w *world.World, a *record.Assignment) bool {
 	if !a.StartedAt.IsZero() || !a.AcceptedAt.Before(t.cfg.Started) || w.Holders(w.Job(a.Key.Job), a.Key) != nil {
 		return false

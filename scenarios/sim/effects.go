@@ -101,12 +101,12 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 	case *effect.DryAuction:
 		w.dryAuction(e, done)
 	default:
-		w.doStorage(e, done)
+		w.doVolumes(e, done)
 	}
 }
 
-// doStorage is do for the effects about mounts, volumes and leases.
-func (w *worker) doStorage(e effect.Effect, done func(error)) {
+// doVolumes is do for the effects about mounts, volumes and leases.
+func (w *worker) doVolumes(e effect.Effect, done func(error)) {
 	engine := &w.host.engine
 	switch e := e.(type) {
 	case *effect.FindMounts:

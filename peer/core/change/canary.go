@@ -110,7 +110,7 @@ func checkCanaries(j *record.Job, now time.Time) error {
 	if spec.Type != stable.Type || spec.Driver != stable.Driver || spec.NetworkOf() != stable.NetworkOf() {
 		return refuse("the update changes its type, its driver or whose network it uses")
 	}
-	if !slices.Equal(dataOf(spec), dataOf(stable)) { // only the data of the current version are guarded, copied and moved
+	if !slices.Equal(dataOf(spec), dataOf(stable)) { // only the data of the current version are leased, copied and moved
 		return refuse("the update changes where it keeps data")
 	}
 	r, err := record.Encode(record.JobKey(spec.Name), j, j.Stamp, false, now)

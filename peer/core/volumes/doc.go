@@ -15,7 +15,7 @@
 // starts, updates, moves, failovers, restores and one-off commands all pass it: this package only writes the records that it reads.
 // A task that it holds has no node, and gets an alert. fill.go records how far a backup has filled a volume.
 //
-// A task that has passed may still wait on its node, for its lease or its disk. And guards.go keeps tasks, like all else, from
+// A task that has passed may still wait on its node, for its lease or its disk. And prechecks.go keeps tasks, like all else, from
 // the data of other clusters.
 //
 // # Creation
@@ -106,7 +106,7 @@
 // # Other clusters
 //
 // The names of volumes and directories are common to all clusters on an engine, such as the former one, from whose
-// backup this one was restored. A node leaves their data alone: see guards.go and others.go.
+// backup this one was restored. A node leaves their data alone: see prechecks.go and others.go.
 //
 // # Removal
 //

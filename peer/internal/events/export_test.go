@@ -10,8 +10,8 @@ func (l *Log) Size() (events, bytes int) {
 	return len(l.kept), l.bytes
 }
 
-// Pulse gives tests access to a notifier.
-type Pulse struct{ p notifier }
+// Pulse gives tests access to a waker.
+type Pulse struct{ p waker }
 
 // Beat says that something has changed.
 func (p *Pulse) Beat() { p.p.notify() }

@@ -30,7 +30,7 @@ type Log struct {
 	boot    string
 	started time.Time
 	journal *Journal // nil if there is none
-	news    notifier
+	news    waker
 
 	mu    sync.Mutex  // guards the fields below
 	kept  []api.Event // oldest first

@@ -142,7 +142,7 @@ func TestSlowReaderIsCut(t *testing.T) {
 	}
 }
 
-// A notifier wakes its waiters at most twenty times a second while there are always changes, but often at first and
+// A waker wakes its waiters at most twenty times a second while there are always changes, but often at first and
 // always after the last change.
 func TestPulse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -10,18 +10,18 @@ import (
 // methods may be called at any time.
 type Revisions struct {
 	boot string
-	news notifier // of any change
+	news waker // of any change
 
 	mu      sync.Mutex // guards the fields below
 	last    uint64
-	all     uint64               // of the last change that may concern any job
-	jobs    map[string]uint64    // of the last change of one job and its tasks
-	waiting map[string]*notifier // for such changes, by job; there is one if somebody waits, or did so lately
+	all     uint64            // of the last change that may concern any job
+	jobs    map[string]uint64 // of the last change of one job and its tasks
+	waiting map[string]*waker // for such changes, by job; there is one if somebody waits, or did so lately
 }
 
 // NewRevisions returns the revisions of one run of a node.
 func NewRevisions(boot string) *Revisions {
-	return &Revisions{boot: boot, jobs: map[string]uint64{}, waiting: map[string]*notifier{}}
+	return &Revisions{boot: boot, jobs: map[string]uint64{}, waiting: map[string]*waker{}}
 }
 
 // Bump says that a job or its tasks have changed or, for "", that anything may have.
@@ -55,7 +55,7 @@ func (r *Revisions) newsOf(job string) <-chan struct{} {
 	defer r.mu.Unlock()
 	p := r.waiting[job]
 	if p == nil {
-		p = &notifier{}
+		p = &waker{}
 		r.waiting[job] = p
 	}
 	return p.wait()

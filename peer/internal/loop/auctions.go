@@ -167,7 +167,7 @@ func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid
 	d := l.state.Drivers[call.Job.Driver]
 	// These facts may come from the engine, so they are found before the core is locked.
 	lacks := func(image string) bool { return !d.HasImage(image) }
-	here := l.storage.BidFacts(ctx, call)
+	here := l.volumes.BidFacts(ctx, call)
 	here.Image = d != nil && !slices.ContainsFunc(call.Job.Images(), lacks)
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
@@ -182,7 +182,7 @@ func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (an
 	job, refusal := l.mergeAward(from, aw)
 	name := strings.TrimPrefix(job.Key, record.JobPrefix)
 	if refusal == nil {
-		refusal = l.storage.RefuseAward(ctx, name, aw)
+		refusal = l.volumes.RefuseAward(ctx, name, aw)
 	}
 	refusals := core.RefuseAll(aw, refusal)
 	if refusal == nil {
@@ -190,7 +190,7 @@ func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (an
 		if l.hasPorts(name) {
 			l.lookUpAddresses()
 		}
-		lost := l.storage.LostVolumes(ctx, name, awardedSlots(aw))
+		lost := l.volumes.LostVolumes(ctx, name, awardedSlots(aw))
 		var recs []gossip.Record
 		l.update(func(c *core.Core) { recs, refusals = c.Bidder.Accept(from, aw, job, lost, time.Now()) })
 		l.storeAccepted(ctx, recs)

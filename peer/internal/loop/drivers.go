@@ -163,8 +163,8 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 	for name, d := range l.state.Drivers {
 		cctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 		err := d.Check(cctx)
-		if volumes, ok := d.(runtime.VolumeDriver); ok && err == nil {
-			if err := l.storage.NoteEngine(cctx, volumes); err != nil && cctx.Err() == nil {
+		if volumeDriver, ok := d.(runtime.VolumeDriver); ok && err == nil {
+			if err := l.volumes.NoteEngine(cctx, volumeDriver); err != nil && cctx.Err() == nil {
 				l.log.WithError(err).Debug("the engine does not say its id")
 			}
 		}

@@ -37,7 +37,7 @@ func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Co
 	return func(loop context.Context) {
 		defer cancel()
 		w := &worker{Loop: l, flow: f}
-		execute, end := l.storage.BeginFlow(w.progress)
+		execute, end := l.volumes.BeginFlow(w.progress)
 		w.executeData = execute
 		defer w.releaseStartSlot()
 		defer end()
@@ -160,14 +160,14 @@ func (w *worker) progress() func(api.TaskState, string) {
 // run fetches the images of a task and starts its container.
 func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	defer w.releaseStartSlot()
-	if err := w.storage.MayStart(ctx, e.Spec); err != nil {
+	if err := w.volumes.MayStart(ctx, e.Spec); err != nil {
 		return err
 	}
 	d, tell := w.state.Drivers[e.Driver], w.progress()
 	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {
 		return err
 	}
-	over, err := w.storage.Attach(ctx, &e.Spec) // only after the fetch, which can take minutes
+	over, err := w.volumes.Attach(ctx, &e.Spec) // only after the fetch, which can take minutes
 	if err != nil {
 		return err
 	}

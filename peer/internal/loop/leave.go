@@ -57,7 +57,7 @@ func (w *worker) withdraw(ctx context.Context) error {
 	}
 	ctx, cancel = context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
-	w.storage.DropViews(ctx)
+	w.volumes.DropViews(ctx)
 	if d := state.DriverWith[runtime.NetworkDriver](w.state); d != nil {
 		if left := d.RemoveNetwork(ctx); left != nil {
 			err = errors.Join(err, fmt.Errorf("the network of the tasks is left behind: %w", left))

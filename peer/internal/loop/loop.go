@@ -50,7 +50,7 @@ type Loop struct {
 	cfg   *state.Config      // that of state
 	log   logrus.FieldLogger // that of state
 
-	storage  Storage        // looks after the data of tasks
+	volumes  Volumes        // looks after the data of tasks
 	network  Network        // connects tasks with services
 	images   *images.Images // nil if the node transfers no images
 	auctions *p2p.Server    // answers the auctioneers of other nodes
@@ -75,9 +75,9 @@ type Loop struct {
 }
 
 // New returns the loop of a node, registers its RPC handlers, and begins to answer auctions.
-func New(s *state.State, storage Storage, network Network, transfers *images.Images) *Loop {
+func New(s *state.State, volumes Volumes, network Network, transfers *images.Images) *Loop {
 	l := &Loop{
-		state: s, cfg: &s.Config, log: s.Log, storage: storage, network: network, images: transfers,
+		state: s, cfg: &s.Config, log: s.Log, volumes: volumes, network: network, images: transfers,
 		Left: make(chan struct{}, 1), relist: make(chan struct{}, 1), recheck: make(chan struct{}, 1),
 		startSlots: make(chan struct{}, state.MaxStarts()), listing: make(chan struct{}, 1),
 	}

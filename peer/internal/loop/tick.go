@@ -120,7 +120,7 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 
 // storeMembership makes the data directory belong to the cluster, if this node may join it.
 func (l *Loop) storeMembership(ctx context.Context) error {
-	if err := l.storage.MayJoin(ctx); err != nil {
+	if err := l.volumes.MayJoin(ctx); err != nil {
 		return err
 	}
 	return l.state.StoreMembership()
@@ -195,7 +195,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 // update is [state.State.Update] for code that ticks, decides an award, or takes a step of a flow, also the first. The core decides
 // these by which disks are mounted, and does no I/O. So update asks the kernel before it locks the core, and tells the core first.
 func (l *Loop) update(f func(*core.Core)) {
-	unmounted := l.storage.Unmounted()
+	unmounted := l.volumes.Unmounted()
 	l.state.Update(func(c *core.Core) {
 		c.Mounts.SetUnmounted(unmounted)
 		f(c)

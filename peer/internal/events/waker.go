@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// The least time between two wake-ups of a notifier. It doubles with each wake-up, from notifyFirst to notifyEvery, and starts over when
+// The least time between two wake-ups of a waker. It doubles with each wake-up, from notifyFirst to notifyEvery, and starts over when
 // nothing has changed for notifyEvery.
 const (
 	notifyFirst = time.Millisecond
 	notifyEvery = 50 * time.Millisecond
 )
 
-// A notifier wakes any number of waiters when something has changed: at once if little happens, and otherwise once
+// A waker wakes any number of waiters when something has changed: at once if little happens, and otherwise once
 // for all that has changed within notifyEvery. So a thousand waiters cost no more than twenty rounds a second,
 // however much happens.
-type notifier struct {
+type waker struct {
 	mu    sync.Mutex    // guards the fields below
 	next  chan struct{} // closed at the next wake-up; nil while nobody waits
 	last  time.Time     // of the last wake-up
@@ -24,7 +24,7 @@ type notifier struct {
 }
 
 // wait returns a channel that is closed after the next change. Ask for it before looking at what may change.
-func (n *notifier) wait() <-chan struct{} {
+func (n *waker) wait() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.next == nil {
@@ -34,7 +34,7 @@ func (n *notifier) wait() <-chan struct{} {
 }
 
 // notify wakes the waiters, now or after a short pause. It reports whether anybody waits.
-func (n *notifier) notify() bool {
+func (n *waker) notify() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.next == nil || n.due {
@@ -54,7 +54,7 @@ func (n *notifier) notify() bool {
 }
 
 // fire wakes the waiters now. The caller holds mu.
-func (n *notifier) fire() {
+func (n *waker) fire() {
 	if n.next != nil {
 		close(n.next)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Storage is what the loop needs of the part of the node that looks after the data of tasks.
-type Storage interface {
+// Volumes is what the loop needs of the part of the node that looks after the data of tasks.
+type Volumes interface {
 	// MayJoin returns an error while this node must not become a member.
 	MayJoin(ctx context.Context) error
 	// NoteEngine tells the core the id of a driver's container engine.
