@@ -28,6 +28,8 @@ type Config = state.Config
 // Peer is one node. It implements [api.Service], and the optional interfaces beside it, through the embedded parts.
 type Peer struct {
 	*requests.Requests
+	*requests.LogServer
+	*requests.ImageLister
 	*volumes.Manager
 	*network.Network
 	*monitor.Monitor
@@ -43,15 +45,15 @@ type Peer struct {
 	old        atomic.Pointer[Old] // set by Linger
 }
 
-var _ api.VolumeVerifier = (*Peer)(nil) // the server of the API looks for it
-
-var _ api.DomainServer = (*Peer)(nil) // likewise
-
-var _ api.RequestLogger = (*Peer)(nil) // likewise
-
-var _ api.NetworkServer = (*Peer)(nil) // likewise
-
-var _ api.Rebalancer = (*Peer)(nil) // likewise
+// The server of the API looks for these.
+var (
+	_ api.VolumeVerifier = (*Peer)(nil)
+	_ api.DomainServer   = (*Peer)(nil)
+	_ api.RequestLogger  = (*Peer)(nil)
+	_ api.NetworkServer  = (*Peer)(nil)
+	_ api.ImageLister    = (*Peer)(nil)
+	_ api.Rebalancer     = (*Peer)(nil)
+)
 
 // Open checks cfg, opens the table, binds the ports, and builds the parts of a node. The caller has to call Run, which
 // closes all that. The context must not end before Run returns.
@@ -95,6 +97,8 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	p.loop.BeforeReady = p.Monitor.SampleBeforeBidding
 	p.Executor = taskexec.New(s)
 	p.Keeper = addresses.New(s, p.Network.ClosedPorts)
+	p.LogServer = requests.NewLogServer(s, p.Network)
+	p.ImageLister = requests.NewImageLister(s)
 	p.Requests = requests.New(s, requests.Parts{
 		Auctioneer: p.loop.Auctioneer, Images: transfers, Monitor: p.Monitor, Network: p.Network, Quarantine: p.quarantine,
 	})

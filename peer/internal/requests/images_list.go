@@ -22,17 +22,23 @@ const (
 	imagesPerFrame = 100             // how many one response lists, so that it fits into a frame
 )
 
-var _ api.ImageLister = (*Requests)(nil) // the server of the API looks for it
+// An ImageLister says which images the nodes have, and which jobs are outdated. It owns the cached answers of nodes and registries.
+type ImageLister struct {
+	state   *state.State
+	checker *catalog.Checker
+}
 
-// openCatalog lets this node ask others about their images, and answer them.
-func (rq *Requests) openCatalog() {
-	rq.checker = catalog.NewChecker(rq.state.Ctx, catalog.Sources{Nodes: rq.askForImages, Registry: rq.askRegistry})
-	rpc.Images.HandleStream(rq.state.RPC, rq.serveImages)
+// NewImageLister returns the ImageLister of a node, and registers its RPC handler.
+func NewImageLister(s *state.State) *ImageLister {
+	il := &ImageLister{state: s}
+	il.checker = catalog.NewChecker(s.Ctx, catalog.Sources{Nodes: il.askForImages, Registry: il.askRegistry})
+	rpc.Images.HandleStream(s.RPC, il.serveImages)
+	return il
 }
 
 // ListImages lists the images of the nodes, see api.ImageLister.
-func (rq *Requests) ListImages(ctx context.Context) (api.ImageList, error) {
-	w := rq.state.View()
+func (il *ImageLister) ListImages(ctx context.Context) (api.ImageList, error) {
+	w := il.state.View()
 	if err := w.Ready(); err != nil {
 		return api.ImageList{}, err
 	}
@@ -40,12 +46,12 @@ func (rq *Requests) ListImages(ctx context.Context) (api.ImageList, error) {
 	for _, j := range w.CurrentJobs() {
 		jobs = append(jobs, j.Spec)
 	}
-	return rq.askForImages(ctx).List(jobs), ctx.Err()
+	return il.askForImages(ctx).List(jobs), ctx.Err()
 }
 
 // OutdatedImages says which jobs are outdated, see api.ImageLister.
-func (rq *Requests) OutdatedImages(ctx context.Context, refresh bool) (api.ImageReport, error) {
-	w := rq.state.View()
+func (il *ImageLister) OutdatedImages(ctx context.Context, refresh bool) (api.ImageReport, error) {
+	w := il.state.View()
 	if err := w.Ready(); err != nil {
 		return api.ImageReport{}, err
 	}
@@ -56,9 +62,9 @@ func (rq *Requests) OutdatedImages(ctx context.Context, refresh bool) (api.Image
 		}
 	}
 	if refresh {
-		return rq.checker.Refresh(ctx, jobs)
+		return il.checker.Refresh(ctx, jobs)
 	}
-	return rq.checker.Remembered(jobs), nil
+	return il.checker.Remembered(jobs), nil
 }
 
 // hasOldTasks reports whether a task of j may still run another version.
@@ -72,17 +78,17 @@ func hasOldTasks(w *world.World, j *record.Job) bool {
 }
 
 // askRegistry returns the digest that the registry has for the tag of an image.
-func (rq *Requests) askRegistry(ctx context.Context, image string) (string, error) {
-	d := state.DriverWith[runtime.CatalogDriver](rq.state)
+func (il *ImageLister) askRegistry(ctx context.Context, image string) (string, error) {
+	d := state.DriverWith[runtime.CatalogDriver](il.state)
 	if d == nil {
-		return "", fmt.Errorf("node %s runs no containers, so ask one that does", rq.cfg.Name)
+		return "", fmt.Errorf("node %s runs no containers, so ask one that does", il.state.Config.Name)
 	}
 	return d.TagDigest(ctx, image)
 }
 
 // askForImages asks all members at once which images they have.
-func (rq *Requests) askForImages(ctx context.Context) (stock catalog.Stock) {
-	w := rq.state.View()
+func (il *ImageLister) askForImages(ctx context.Context) (stock catalog.Stock) {
+	w := il.state.View()
 	var mu sync.Mutex // guards stock
 	var calls sync.WaitGroup
 	for _, n := range w.Nodes {
@@ -91,7 +97,7 @@ func (rq *Requests) askForImages(ctx context.Context) (stock catalog.Stock) {
 		}
 		name := w.NameOf(n.ID)
 		calls.Go(func() {
-			images, silence := rq.imagesOf(ctx, n, name)
+			images, silence := il.imagesOf(ctx, n, name)
 			mu.Lock()
 			defer mu.Unlock()
 			stock.Images = append(stock.Images, images...)
@@ -107,11 +113,11 @@ func (rq *Requests) askForImages(ctx context.Context) (stock catalog.Stock) {
 }
 
 // imagesOf returns the images of the node n with that name, or else a sentence that says why not.
-func (rq *Requests) imagesOf(ctx context.Context, n *world.Node, name string) (images []catalog.Held, silence string) {
-	if !n.Alive && n.ID != rq.state.ID {
+func (il *ImageLister) imagesOf(ctx context.Context, n *world.Node, name string) (images []catalog.Held, silence string) {
+	if !n.Alive && n.ID != il.state.ID {
 		return nil, fmt.Sprintf("node %s is away", name)
 	}
-	err := rpc.Images.Allow(imagesWait).Stream(ctx, rq.state.RPC, n.ID, rpc.Empty{}, func(resp rpc.ImagesResponse) error {
+	err := rpc.Images.Allow(imagesWait).Stream(ctx, il.state.RPC, n.ID, rpc.Empty{}, func(resp rpc.ImagesResponse) error {
 		for _, image := range resp.Images {
 			images = append(images, catalog.Held{Node: name, ListedImage: image})
 		}
@@ -127,8 +133,8 @@ func (rq *Requests) imagesOf(ctx context.Context, n *world.Node, name string) (i
 }
 
 // serveImages sends the images of this node's engine. A node that runs only processes has none.
-func (rq *Requests) serveImages(ctx context.Context, _ rpc.Empty, send func(rpc.ImagesResponse) error) (last rpc.ImagesResponse, _ error) {
-	d := state.DriverWith[runtime.CatalogDriver](rq.state)
+func (il *ImageLister) serveImages(ctx context.Context, _ rpc.Empty, send func(rpc.ImagesResponse) error) (last rpc.ImagesResponse, _ error) {
+	d := state.DriverWith[runtime.CatalogDriver](il.state)
 	if d == nil {
 		return last, nil
 	}

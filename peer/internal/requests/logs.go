@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/network"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Timing and limits of logs.
@@ -78,22 +80,38 @@ type logEvent struct {
 	err    error // of an end
 }
 
+// A LogServer serves the logs of tasks and of requests at domains. It merges those of all nodes for a user, and reads this node's for
+// the others.
+type LogServer struct {
+	state   *state.State
+	network *network.Network // has the request log
+}
+
+// NewLogServer returns the LogServer of a node, and registers its RPC handlers.
+func NewLogServer(s *state.State, n *network.Network) *LogServer {
+	ls := &LogServer{state: s, network: n}
+	rpc.Logs.HandleStream(s.RPC, ls.serveLogs)
+	rpc.GrepLogs.HandleStream(s.RPC, ls.serveLogs)
+	rpc.RequestLog.HandleStream(s.RPC, ls.serveRequestLog)
+	return ls
+}
+
 // Logs streams what tasks wrote, see api.Service.
-func (rq *Requests) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
+func (ls *LogServer) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
 	ids, err := parseLogNames(names)
 	if err != nil {
 		return err
 	}
-	return rq.newLogReader(&taskLogs{requests: rq, project: o.Project, names: ids, options: o}, o, each).read(ctx)
+	return ls.newLogReader(&taskLogs{server: ls, project: o.Project, names: ids, options: o}, o, each).read(ctx)
 }
 
-func (rq *Requests) newLogReader(catalog logCatalog, o api.LogOptions, each func(api.LogLine) error) *logReader {
+func (ls *LogServer) newLogReader(catalog logCatalog, o api.LogOptions, each func(api.LogLine) error) *logReader {
 	o.Project = ""                                       // the catalog has it
 	if !o.Until.IsZero() && o.Until.Before(time.Now()) { // there is nothing to follow, and the deadline would cut the old lines short
 		o.Follow = false
 	}
 	return &logReader{
-		catalog: catalog, node: rq.cfg.Name, options: o, each: each,
+		catalog: catalog, node: ls.state.Config.Name, options: o, each: each,
 		events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{},
 		attempts: map[attemptKey]*logSource{}, began: time.Now(),
 	}

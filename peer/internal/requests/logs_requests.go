@@ -25,16 +25,16 @@ type requestLogs struct {
 }
 
 // RequestLog streams the requests that all nodes have served, see api.RequestLogger.
-func (rq *Requests) RequestLog(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
+func (ls *LogServer) RequestLog(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
 	ids, err := parseLogNames(names)
 	if err != nil {
 		return err
 	}
-	logs, err := newRequestLogs(rq.state, ids, o.Project)
+	logs, err := newRequestLogs(ls.state, ids, o.Project)
 	if err != nil {
 		return err
 	}
-	return rq.newLogReader(logs, o, each).read(ctx)
+	return ls.newLogReader(logs, o, each).read(ctx)
 }
 
 // newRequestLogs fails if a job or the project does not exist.
@@ -108,8 +108,8 @@ func (l *requestLogs) read(ctx context.Context, t logTask, o api.LogOptions, eac
 }
 
 // serveRequestLog sends the requests that this node has served.
-func (rq *Requests) serveRequestLog(
+func (ls *LogServer) serveRequestLog(
 	ctx context.Context, req rpc.RequestLogRequest, send func(rpc.LogsResponse) error,
 ) (rpc.LogsResponse, error) {
-	return sendLines(ctx, req, rq.parts.Network.ReadRequestLog, send)
+	return sendLines(ctx, req, ls.network.ReadRequestLog, send)
 }

@@ -10,10 +10,10 @@ import (
 
 // readLogOf calls each with the lines of one attempt that a node has, and with nil for each heartbeat. The node searches for o.Grep
 // itself. If it does not know how, this node asks for all lines and searches them.
-func (rq *Requests) readLogOf(ctx context.Context, node api.NodeID, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
+func (ls *LogServer) readLogOf(ctx context.Context, node api.NodeID, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
 	read := func(op rpc.Op[rpc.LogsRequest, rpc.LogsResponse], o api.LogOptions, each func(*api.LogLine) error) error {
 		req := rpc.LogsRequest{Job: t.id.Job, Incarnation: t.incarnation, Slot: t.id.Index, Epoch: t.id.Epoch, Options: o}
-		return op.Stream(ctx, rq.state.RPC, node, req, func(resp rpc.LogsResponse) error {
+		return op.Stream(ctx, ls.state.RPC, node, req, func(resp rpc.LogsResponse) error {
 			if resp.Line == nil && resp.Last {
 				return nil
 			}

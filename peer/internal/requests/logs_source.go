@@ -41,25 +41,25 @@ type logTask struct {
 
 // taskLogs is the logCatalog of the output of some jobs and tasks, or of a project.
 type taskLogs struct {
-	requests *Requests
-	project  string       // names are its jobs as of the last list, unless it is ""
-	names    []api.TaskID // Index -1 is a whole job
-	options  api.LogOptions
+	server  *LogServer
+	project string       // names are its jobs as of the last list, unless it is ""
+	names   []api.TaskID // Index -1 is a whole job
+	options api.LogOptions
 }
 
 func (l *taskLogs) revision() string {
 	if l.project != "" {
-		return l.requests.state.Revisions.Of("") // jobs may be added
+		return l.server.state.Revisions.Of("") // jobs may be added
 	}
 	var b strings.Builder
 	for _, id := range l.names {
-		b.WriteString(l.requests.state.Revisions.Of(id.Job))
+		b.WriteString(l.server.state.Revisions.Of(id.Job))
 	}
 	return b.String()
 }
 
 func (l *taskLogs) read(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
-	return l.requests.readLog(ctx, t, o, each)
+	return l.server.readLog(ctx, t, o, each)
 }
 
 // follows is true unless the caller has named the attempt t by its epoch.
@@ -72,7 +72,7 @@ func (*taskLogs) tooMany(n int) *api.Error {
 }
 
 func (l *taskLogs) list(strict bool) (tasks []logTask, more bool, err error) {
-	s := l.requests.state
+	s := l.server.state
 	s.Read(func(c *core.Core) { tasks, more, err = l.listIn(c.World(time.Now()), s.Tracker(c), strict) })
 	return tasks, more, err
 }
@@ -313,10 +313,10 @@ func whoHad(w *world.World, tracker *events.Tracker, k record.SlotKey, epoch uin
 // readLog calls each with the lines of one attempt, from the first of its nodes that has them. It
 // calls each with nil if that node answers before it has a line, and while it searches what there is:
 // then the lines of other nodes should wait, as they may be later ones.
-func (rq *Requests) readLog(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
+func (ls *LogServer) readLog(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
 	for _, node := range t.nodes {
 		begun, silent := false, 0
-		err := rq.readLogOf(ctx, node, t, o, func(l *api.LogLine) error {
+		err := ls.readLogOf(ctx, node, t, o, func(l *api.LogLine) error {
 			silent++
 			if l != nil {
 				silent = 0
@@ -334,8 +334,8 @@ func (rq *Requests) readLog(ctx context.Context, t logTask, o api.LogOptions, ea
 }
 
 // serveLogs sends the log of one of this node's own attempts.
-func (rq *Requests) serveLogs(ctx context.Context, req rpc.LogsRequest, send func(rpc.LogsResponse) error) (rpc.LogsResponse, error) {
-	return sendLines(ctx, req, rq.localLogs, send)
+func (ls *LogServer) serveLogs(ctx context.Context, req rpc.LogsRequest, send func(rpc.LogsResponse) error) (rpc.LogsResponse, error) {
+	return sendLines(ctx, req, ls.localLogs, send)
 }
 
 // sendLines sends the lines that read finds for req, with a heartbeat every logHeartbeat.
@@ -374,20 +374,20 @@ func sendLines[Req any](
 }
 
 // localLogs reads the logs of one of this node's own containers.
-func (rq *Requests) localLogs(ctx context.Context, req rpc.LogsRequest, each func(api.LogLine) error) error {
+func (ls *LogServer) localLogs(ctx context.Context, req rpc.LogsRequest, each func(api.LogLine) error) error {
 	id := api.TaskID{Job: req.Job, Index: req.Slot, Epoch: req.Epoch}
-	driver, container := rq.state.Container(record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
-	if rq.state.Drivers[driver] == nil {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
+	driver, container := ls.state.Container(record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
+	if ls.state.Drivers[driver] == nil {
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", ls.state.Config.Name, id)
 	}
-	err := rq.state.Drivers[driver].Logs(ctx, container, req.Options, func(l api.LogLine) error {
+	err := ls.state.Drivers[driver].Logs(ctx, container, req.Options, func(l api.LogLine) error {
 		l.Task = id.Slot()
 		l.Epoch = id.Epoch
-		l.Node = rq.cfg.Name
+		l.Node = ls.state.Config.Name
 		return each(l)
 	})
 	if errors.Is(err, runtime.ErrNotFound) {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", ls.state.Config.Name, id)
 	}
 	return err
 }

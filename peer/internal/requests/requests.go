@@ -2,6 +2,8 @@
 //
 // Most requests read or change the state of this node. What only another node has, such as logs, they ask that node
 // for, through package rpc. The handlers in this package serve them there.
+//
+// [LogServer] has the logs, [ImageLister] the lists of images, and [Requests] the rest.
 package requests
 
 import (
@@ -12,7 +14,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding/auctions"
-	"github.com/exitae337/orchestergo/peer/internal/catalog"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/monitor"
 	"github.com/exitae337/orchestergo/peer/internal/network"
@@ -37,15 +38,12 @@ type Requests struct {
 	log   logrus.FieldLogger // that of state
 	parts Parts
 
-	checker *catalog.Checker
-
 	nextSecretMu sync.Mutex // held while the next secret of the cluster is read or written
 }
 
 // New returns the requests of the node with that state, and registers their RPC handlers.
 func New(s *state.State, parts Parts) *Requests {
 	rq := &Requests{state: s, cfg: &s.Config, log: s.Log, parts: parts}
-	rq.openCatalog()
 	rq.registerHandlers()
 	return rq
 }
@@ -69,9 +67,6 @@ func (rq *Requests) registerHandlers() {
 	rpc.Pending.Handle(e, rq.servePending)
 	rpc.AuctionRecord.Handle(e, rq.serveAuctionRecord)
 	rpc.Auctions.Handle(e, rq.serveAuctions)
-	rpc.Logs.HandleStream(e, rq.serveLogs)
-	rpc.GrepLogs.HandleStream(e, rq.serveLogs)
-	rpc.RequestLog.HandleStream(e, rq.serveRequestLog)
 }
 
 // asAdmin returns the context for a write that a node has asked for in the name of the API token by. That node has checked the rights of
