@@ -55,6 +55,8 @@ func (bd *Bidder) Accept(
 		}
 		v := bidding.Consider(aw, s, st, b)
 		refusals[i] = v.Refusal
+
+		// A declined slot is awarded again. That is safe only if no container shows that this attempt has started.
 		if v.Refusal != nil && st.LabelEpoch < s.Epoch {
 			if r, ok := bd.decline(k, s.Epoch, v.Refusal.Reason, now); ok {
 				out = append(out, r)
@@ -88,6 +90,7 @@ func (bd *Bidder) acceptedRecord(
 		WinReason: reason.Cut(s.Won, 100), AcceptedAt: w.Now, Key: k, Prepared: bd.prefetcher.isPrepared(j),
 		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
 	}
+
 	a.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
 	a.SetReason(reason.FromText(s.Reason))
 	if len(v.Victims) > 0 {
@@ -95,6 +98,7 @@ func (bd *Bidder) acceptedRecord(
 		a.SetReason(reason.New(reason.AwaitsRoom, p))
 		a.WinReason = reason.New(reason.WonByPreempting, p).String()
 	}
+
 	old := bd.index.Slot(k)
 	a.WorkingSet = capacity.Sizes(w).ExpectedWorkingSet(j, k.Slot)
 	a.Since = s.Epoch
@@ -104,6 +108,7 @@ func (bd *Bidder) acceptedRecord(
 	if old != nil && old.Hash == j.Hash && (old.State == api.Failed || w.Now.Sub(old.Crashes.Last) < record.SteadyAfter) {
 		a.Crashes = old.Crashes
 	}
+
 	if old != nil && old.Preemptions.Recent(w.Now) > 0 {
 		a.Preemptions = old.Preemptions
 	}
@@ -113,6 +118,7 @@ func (bd *Bidder) acceptedRecord(
 			a.Earlier = w.EarlierOf(old)
 		}
 	}
+
 	inheritPorts(w, j, a, old)
 	a.Replaces = replaces(j, old, a.RequiresPorts() && !a.PortsDeferred)
 	if a.AuctionKind == reason.KindRebalanced && w.Bug != planted.RebalancesUnproven {
@@ -141,11 +147,13 @@ func (bd *Bidder) slotView(w *world.World, k record.SlotKey, award gossip.Record
 	st := bidding.SlotView{Incarnation: k.Incarnation}
 	if j != nil {
 		st.Job = bd.machine.withAddresses(j.Spec)
+
 		// If the latest record cannot be read, j is an older version.
 		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && bd.index.CanRead(k.Job)
 		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
 		st.NotPrepared = bd.prefetcher.unprepared(j, w.Now)
 	}
+
 	a := bd.index.Slot(k)
 	if a != nil {
 		st.Known = true
@@ -160,6 +168,7 @@ func (bd *Bidder) slotView(w *world.World, k record.SlotKey, award gossip.Record
 			}
 		}
 	}
+
 	bd.viewContainers(&st, k)
 	if j.Lifecycle().AtMostOnce {
 		if a != nil && a.State == record.Awarded && a.Owner() == bd.cfg.ID {
@@ -175,17 +184,17 @@ func (bd *Bidder) slotView(w *world.World, k record.SlotKey, award gossip.Record
 // viewContainers adds to st what the containers of slot k on this node show.
 func (bd *Bidder) viewContainers(st *bidding.SlotView, k record.SlotKey) {
 	j, a := bd.table.jobFor(k), bd.index.Slot(k)
-	for _, h := range bd.machine.listing.Containers {
-		if h.Key() != k {
+	for _, container := range bd.machine.listing.Containers {
+		if container.Key() != k {
 			continue
 		}
-		st.LabelEpoch = max(st.LabelEpoch, h.Labels.Epoch)
-		if h.State != runtime.Exited {
+		st.LabelEpoch = max(st.LabelEpoch, container.Labels.Epoch)
+		if container.State != runtime.Exited {
 			st.RunsOldInstance = true
-			if a != nil && a.Owner() == bd.cfg.ID && endsFirst(st.Job, &h) {
+			if a != nil && a.Owner() == bd.cfg.ID && endsFirst(st.Job, &container) {
 				st.Job.Update.Order = api.StopFirst
 			}
-			st.CanKeep = st.CanKeep || h.State == runtime.Running && h.Labels.TemplateHash == hashOf(j)
+			st.CanKeep = st.CanKeep || container.State == runtime.Running && container.Labels.TemplateHash == hashOf(j)
 		}
 	}
 }
@@ -204,6 +213,7 @@ func (bd *Bidder) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Re
 	if r, ok := bd.cfg.Cluster.Get(job.Key); ok {
 		ans.Job = record.Marshal(r)
 	}
+
 	for i, s := range aw.Slots {
 		as := bidding.AnswerSlot{Slot: s.Slot, Refusal: refusals[i]}
 		if as.Refusal != nil {
@@ -256,12 +266,14 @@ func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.R
 	if err != nil {
 		return nil, malformed(err)
 	}
+
 	recs := []gossip.Record{job}
 	if j, err := record.DecodeJob(job, zones); err != nil {
 		return nil, malformed(err)
 	} else if j.Removed {
 		return recs, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed"}
 	}
+
 	for _, s := range aw.Slots {
 		for _, b := range [][]byte{s.Pin, s.Record} {
 			if len(b) == 0 {
@@ -329,6 +341,7 @@ func (bd *Bidder) decline(k record.SlotKey, epoch uint64, why string, now time.T
 	if a == nil || a.State != record.Awarded || a.Owner() != bd.cfg.ID || a.Epoch() != epoch {
 		return gossip.Record{}, false
 	}
+
 	no := *a
 	no.State = api.Stopped
 	no.Declined = true
@@ -339,6 +352,7 @@ func (bd *Bidder) decline(k record.SlotKey, epoch uint64, why string, now time.T
 	if err != nil {
 		return r, false
 	}
+
 	bd.table.applyRecord(r, now)
 	return r, true
 }

@@ -20,6 +20,7 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	if old == nil {
 		return
 	}
+
 	a.DomainPort = cmp.Or(a.DomainPort, old.DomainPort)
 	deferred := j.Spec.StopFirst() || a.OwnsNetwork
 	hash, listens, ok := servingInstance(old)
@@ -29,6 +30,7 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 		a.PortsDeferred = a.RequiresPorts() && (deferred || old.PortsDeferred)
 		return
 	}
+
 	requirePorts(w.Index, j, a, hash, listens)
 	if deferred {
 		deferPorts(w.Index, j, a, hash, listens)

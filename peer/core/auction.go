@@ -34,6 +34,7 @@ func (au *Auctioneer) BeginAuction(a action.Auction, now time.Time) (bidding.Lot
 	if j.HasCanaries() {
 		j = j.ForSlot(a.Slots[0]) // all slots of an auction want the same version
 	}
+
 	w := au.view(now)
 	lot := au.emptyLot(w, j, a)
 	lot.JobRecord = record.Marshal(job)
@@ -49,6 +50,7 @@ func (au *Auctioneer) BeginAuction(a action.Auction, now time.Time) (bidding.Lot
 		}
 		lot.Slots = append(lot.Slots, au.lotSlot(w, j, i, holders, why))
 	}
+
 	index.Own(au.index.Owned, &au.auctions)[a.Job] = true
 	return lot, true
 }
@@ -60,6 +62,7 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 		Wire: wire.MaxVersion, Auction: au.cfg.NewID(), Job: j.Spec, Incarnation: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
 		Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Size: capacity.Sizes(w).SizeInCall(j, a.Slots),
 	}
+
 	call.Job.Ports = j.Spec.HostPorts() // the others take nothing of a node
 	for i := range w.Wanted(j) {
 		s := au.index.Slot(j.Slot(i))
@@ -71,6 +74,7 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 			call.Zones[n.ZoneOf(j)]++
 		}
 	}
+
 	for _, n := range w.Nodes {
 		if n.Alive {
 			call.Zones[n.ZoneOf(j)] += 0 // so that all zones are there
@@ -79,6 +83,7 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 	if j.Spec.SpreadOver == "" {
 		delete(call.Zones, "")
 	}
+
 	all := candidates(w.Nodes, j.Format)
 	if a.Spare || w.Bug == planted.SkipsSilentBidders { // in any other auction, a silent node may be the one that has the data
 		all = slices.DeleteFunc(all, func(n bidding.Candidate) bool { return w.Node(n.ID).IsSilent() })
@@ -99,12 +104,14 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 		onlyChosen(w, a, able)
 		ask, notAsked, more = bidding.Shortlist(call, able, au.cfg.Random)
 	}
+
 	for some := range slices.Chunk(able, bidding.ShortlistBest) { // all are asked, since no other node can take what one has
 		if len(holders) > 0 {
 			yes, no, _ := bidding.Shortlist(call, some, au.cfg.Random)
 			ask, notAsked = append(ask, yes...), append(notAsked, no...)
 		}
 	}
+
 	lot := bidding.Lot{
 		ID: call.Auction, Call: call, Candidates: ask, NotAsked: append(notAsked, lacking...), More: more, Known: len(all),
 		Reason: a.Reason, Auctioneer: au.cfg.ID, AuctioneerName: au.cfg.Name, Boot: au.cfg.Boot, StopFirst: j.Spec.StopFirst(),
@@ -127,6 +134,7 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 		Reason: why.String(), ReasonCode: string(why.Kind()),
 		MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(j, k),
 	}
+
 	if r, ok := au.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Pin = record.Marshal(r)
 	}
@@ -136,6 +144,7 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < record.SteadyAfter {
 		s.Failures = a.Failures
 	}
+
 	if r, ok := au.cfg.Cluster.Get(k.Record()); ok {
 		s.Record = record.Marshal(r)
 	}
@@ -154,9 +163,11 @@ func (au *Auctioneer) dryLot(
 			nodes[id] = n
 		}
 	}
+
 	if len(nodes) == 0 {
 		return lot, false
 	}
+
 	w.Nodes = nodes
 	w.Sidecars = nil
 	w.Pins = nil
@@ -167,6 +178,7 @@ func (au *Auctioneer) dryLot(
 	if record.IsExclusive(j.Spec) || j.Lifecycle().AtMostOnce {
 		lot.Call.Incarnation-- // bidders refuse a slot of such a job that a node has had, so ask for one that none has
 	}
+
 	lot.Dry = true
 	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason, MayPreempt: true}}
 	return lot, true
@@ -189,6 +201,7 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 			Capacity: n.Capacity, Free: n.Free, Use: n.Use(), Tasks: n.Tasks, VersionTooOld: tooOld,
 		})
 	}
+
 	slices.SortFunc(out, func(a, b bidding.Candidate) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	return out
 }
@@ -245,6 +258,7 @@ func (au *Auctioneer) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.An
 	for _, s := range ans.Slots {
 		bySlot[s.Slot] = s
 	}
+
 	nodes := au.peers.nodes(now)
 	job, once := au.awardsOnce(aw)
 	out := make([]bidding.Outcome, 0, len(aw.Slots))

@@ -41,6 +41,7 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	for k, v := range plan.Observe(w, au.cfg.Random) {
 		au.memoryOf(k).Vacancy = v
 	}
+
 	w.Memory = au.memory
 
 	queue := au.noteQueue(w)
@@ -68,6 +69,7 @@ func (au *Auctioneer) memoryOf(k record.SlotKey) *world.Memory {
 		}
 		all[k] = &next
 	}
+
 	au.index.Owned[k] = true
 	return all[k]
 }

@@ -62,12 +62,14 @@ func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now t
 	if bd.endsAnyFirst(call) {
 		call.Job.Update.Order = api.StopFirst
 	}
+
 	bd.noteCall(from, call, now)
 	w := bd.view(now)
 	b := bd.stateFor(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
 	if held := bd.gateBid(w, call, here); held != nil && (b.Misfit == nil || held.Code == bidding.CodeDataFound) {
 		b.Misfit = held // a user has to hear of data that are in use, whatever else speaks against this node
 	}
+
 	for _, f := range here.Found {
 		f.Engine = cmp.Or(bd.machine.engine, string(bd.cfg.ID))
 		b.Found = append(b.Found, f)
@@ -75,6 +77,7 @@ func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now t
 	if bd.faults.Bug == planted.HidesFoundVolumes {
 		b.Found = nil
 	}
+
 	use := bd.usage.useInScores(now)
 	knowsUse := use.Excess+use.Other > 0 || use.CPUs > 0 || capacity.Sizes(w).KnowsUse()
 	if knowsUse {
@@ -83,6 +86,7 @@ func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now t
 	if !call.Dry && len(call.Slots) > 0 {
 		b.Kept = bd.keptFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
 	}
+
 	b.HasImage = here.Image
 	b.HasVolumes = here.Volumes
 	b.NewVolumes = len(bd.volumes.NewVolumes(call))
@@ -103,9 +107,11 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 		Starting: bd.ledger.cache.starting, Ledger: ledger,
 		OldInstances: map[int]uint64{}, Taken: map[int]uint64{}, Victims: func() []bidding.Victim { return bd.victims(w, &j) },
 	}
+
 	for _, name := range bd.cfg.Drivers {
 		b.Drivers[name] = bd.machine.driverFaults[name]
 	}
+
 	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
 	// can. It stops doing so when the deadline of its drain has passed.
 	only := !bd.phase.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(bd.index.Jobs[j.Name], slots), bd.cfg.ID)
@@ -117,6 +123,7 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 		b.Misfit = refuseMisplacedData(w, bd.index.Jobs[j.Name], slots)
 		b.MaxPerNode = 0
 	}
+
 	if b.Misfit == nil {
 		b.Misfit = cmp.Or(bd.failures.absentImage(j.PinnedImage(), w.Now), bd.ingressTaken(j))
 	}
@@ -126,6 +133,7 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 	if j.SpreadOver != "" {
 		b.Zone = bd.machine.ownLabels()[j.SpreadOver]
 	}
+
 	asked := map[int]bool{}
 	for _, i := range slots {
 		asked[i] = true
@@ -136,8 +144,9 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 			b.Taken[i] = a.Epoch()
 		}
 	}
-	for _, h := range bd.machine.listing.Containers {
-		if l := h.Labels; l.Job == j.Name && l.Incarnation == incarnation && asked[l.Slot] && h.State != runtime.Exited {
+
+	for _, container := range bd.machine.listing.Containers {
+		if l := container.Labels; l.Job == j.Name && l.Incarnation == incarnation && asked[l.Slot] && container.State != runtime.Exited {
 			b.OldInstances[l.Slot] = l.Epoch
 		}
 	}
@@ -216,6 +225,7 @@ func (bd *Bidder) ingressTaken(spec api.Job) *api.Refusal {
 	if len(own) == 0 {
 		return nil
 	}
+
 	ingress := record.IngressOwners(bd.index.SortedJobs())
 	for _, p := range own {
 		if j := bd.index.DomainPortOwner(p.Published); j != nil && p.Protocol != "udp" && !bd.cfg.NoDomains {
@@ -254,15 +264,15 @@ func (bd *Bidder) refuseIfFull() *api.Refusal {
 // endsAnyFirst reports whether this node has a container in one of the slots of a call for bids that has to stop before the next attempt
 // starts here.
 func (bd *Bidder) endsAnyFirst(call bidding.Call) bool {
-	return slices.ContainsFunc(bd.machine.listing.Containers, func(h action.Container) bool {
-		ofJob := h.Labels.Job == call.Job.Name && h.Labels.Incarnation == call.Incarnation
-		inCall := ofJob && slices.Contains(call.Slots, h.Labels.Slot)
-		return inCall && h.State != runtime.Exited && endsFirst(call.Job, &h)
+	return slices.ContainsFunc(bd.machine.listing.Containers, func(container action.Container) bool {
+		ofJob := container.Labels.Job == call.Job.Name && container.Labels.Incarnation == call.Incarnation
+		inCall := ofJob && slices.Contains(call.Slots, container.Labels.Slot)
+		return inCall && container.State != runtime.Exited && endsFirst(call.Job, &container)
 	})
 }
 
 // endsFirst reports whether a container of j has to stop before the next attempt starts on the same node, since that inherits its
 // anonymous volumes, or listens on the same ports in a network that both share.
-func endsFirst(j api.Job, h *action.Container) bool {
-	return len(h.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")
+func endsFirst(j api.Job, container *action.Container) bool {
+	return len(container.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")
 }

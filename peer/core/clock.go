@@ -64,11 +64,13 @@ func (c *Clock) comparedClock(nodes map[api.NodeID]*world.Node, now time.Time) w
 			others++
 		}
 	}
+
 	for _, ahead := range c.ahead {
 		if ahead.Abs() > record.ClockLimit {
 			differ++
 		}
 	}
+
 	valid := len(c.ahead) > 0 && c.comparedWithin(clocksValid, now)
 	switch {
 	case valid && c.Offset() <= record.ClockLimit:

@@ -136,10 +136,12 @@ func (c *CloneCheck) JudgeTwins(twins []members.Twin, called []string, now time.
 	if s.moved && s.is == members.Original && c.cfg.Cluster.EverSynced() && c.recordedAddress() == s.Address {
 		s.moved = false
 	}
+
 	twins = slices.DeleteFunc(slices.Clone(twins), func(t members.Twin) bool { return !t.Answers })
 	if len(twins) == 0 {
 		s.tied = time.Time{}
 	}
+
 	s.sameAddress = slices.ContainsFunc(twins, func(t members.Twin) bool {
 		return !t.Standing.Excluded() && t.GossipAddr().String() == s.Address
 	})
@@ -149,6 +151,7 @@ func (c *CloneCheck) JudgeTwins(twins []members.Twin, called []string, now time.
 			c.standAs(members.Clone)
 		}
 	}
+
 	waits := slices.ContainsFunc(twins, func(t members.Twin) bool { return t.Standing == members.Checking && c.startedAfter(t.Member) })
 	if s.is == members.Checking && !waits && slices.Equal(called, s.calls) && c.checked(now) {
 		c.standAs(members.Original)
@@ -292,9 +295,9 @@ func (c *CloneCheck) MustStop() (out []action.Container) {
 	if s := c.standing; s.is != members.Clone && (s.is != members.Checking || !s.Foreign) {
 		return nil
 	}
-	for _, h := range c.machine.listing.Containers {
-		if h.State != runtime.Exited {
-			out = append(out, h)
+	for _, container := range c.machine.listing.Containers {
+		if container.State != runtime.Exited {
+			out = append(out, container)
 		}
 	}
 	return out

@@ -175,16 +175,19 @@ func (c *Core) makeMemberParts() {
 		basis: c.basis, phase: c.Phase, peers: c.Peers,
 		catchUp: newCatchUp(booted, c.cfg.Started, catchUpPatience), off: map[api.NodeID]bool{},
 	}
+
 	c.CloneCheck = &CloneCheck{basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, peers: c.Peers}
 	c.EngineCheck = &EngineCheck{basis: c.basis, machine: c.Machine, cloneCheck: c.CloneCheck, view: c.view}
 	c.Membership = &Membership{
 		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, usage: c.Usage, peers: c.Peers,
 		cloneCheck: c.CloneCheck, engineCheck: c.EngineCheck,
 	}
+
 	c.Publisher = &Publisher{
 		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, ledger: c.Ledger, peers: c.Peers,
 		freshness: c.Freshness,
 	}
+
 	c.Departure = &Departure{
 		basis: c.basis, machine: c.Machine, phase: c.Phase, flows: c.flows, ledger: c.Ledger, membership: c.Membership,
 		volumes: c.Volumes,
@@ -196,20 +199,24 @@ func (c *Core) makeSchedulingParts() {
 		basis: c.basis, table: c.Table, phase: c.Phase, flows: c.flows, peers: c.Peers, view: c.view,
 		memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
 	}
+
 	c.Prefetcher = &Prefetcher{
 		basis: c.basis, table: c.Table, machine: c.Machine, flows: c.flows, failures: c.failures, mounts: c.Mounts, view: c.view,
 		preparing: map[preparationKey]*preparation{},
 	}
+
 	c.Bidder = &Bidder{
 		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, failures: c.failures, ledger: c.Ledger,
 		mounts: c.Mounts, usage: c.Usage, prefetcher: c.Prefetcher, volumes: c.Volumes, view: c.view,
 		waitingJobs: c.Auctioneer.waitingJobs, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 	}
+
 	c.Tasks = &Tasks{
 		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, clock: c.Clock, flows: c.flows, failures: c.failures,
 		ledger: c.Ledger, mounts: c.Mounts, volumes: c.Volumes, view: c.view,
 		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{},
 	}
+
 	c.runTimer = &runTimer{basis: c.basis, table: c.Table, phase: c.Phase, clock: c.Clock, due: map[record.SlotKey]dueFor{}}
 	c.housekeeper = &housekeeper{basis: c.basis, table: c.Table, clock: c.Clock, volumes: c.Volumes, pinsCheckedAt: c.cfg.Started}
 }

@@ -111,6 +111,7 @@ func (f *Freshness) noteSyncs(now time.Time) {
 	if u == nil || !f.phase.acts() {
 		return
 	}
+
 	nodes := f.peers.nodes(now)
 	hasWitness := false
 	for id, n := range nodes {
@@ -123,6 +124,7 @@ func (f *Freshness) noteSyncs(now time.Time) {
 		}
 		hasWitness = hasWitness || n.Coordinates() && (!n.Stale || f.faults.Bug == planted.TrustsAnyWitness)
 	}
+
 	if hasWitness || u.after == stalled && len(u.met) >= stallSyncs {
 		u.witnessAt = cmp.Or(u.witnessAt, now)
 	} else {
@@ -131,6 +133,7 @@ func (f *Freshness) noteSyncs(now time.Time) {
 	if len(f.awaited(u, nodes, now)) > 0 {
 		return
 	}
+
 	if !now.Before(u.until) {
 		f.log.Info("waits no longer for other members, and acts on what it knows")
 	}
@@ -153,6 +156,7 @@ func (f *Freshness) awaited(u *catchUp, nodes map[api.NodeID]*world.Node, now ti
 	case u.after == lagged && len(u.met) > 0:
 		return nil
 	}
+
 	expectsAll := u.after == slept && len(u.met) == 0 // a laptop may lose its network before it sleeps
 	for id, n := range nodes {
 		expected := expectsAll || n.Up() || !f.off[id]
@@ -187,6 +191,7 @@ func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
 		}
 		return reason.New(code, f.cfg.Name, whom, u.until.UTC().Format(time.RFC3339)), u.since
 	}
+
 	if relay := awaitedRelay(w.Nodes); relay != nil {
 		return reason.New(reason.StaleBehindRelay, f.cfg.Name, w.NameOf(relay.ID)), relay.Contact.GoodbyeAt
 	}
@@ -206,12 +211,14 @@ func (f *Freshness) DueSyncs(now time.Time) (ids []api.NodeID) {
 	if u == nil || u.after == booted || u.after == lagged || !u.witnessAt.IsZero() || now.Before(u.syncAt) {
 		return nil
 	}
+
 	u.syncAt = now.Add(syncPause)
 	for id := range f.peers.lastNodes {
 		if id != f.cfg.ID && !u.met[id] && f.cfg.Cluster.Synced(id) {
 			ids = append(ids, id)
 		}
 	}
+
 	self := string(f.cfg.ID) // each node asks other members first
 	slices.SortFunc(ids, func(a, b api.NodeID) int { return cmp.Compare(world.Rendezvous(self, a), world.Rendezvous(self, b)) })
 	return ids[:min(len(ids), stallSyncs)]
@@ -228,6 +235,7 @@ func (f *Freshness) noteOff(w *world.World) {
 	if !w.IsCurrent() {
 		return
 	}
+
 	for id, n := range w.Nodes {
 		if n.IsMember() && n.PresenceAt(w.Now, offAfter) == world.Gone && !f.off[id] {
 			f.off[id] = true

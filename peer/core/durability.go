@@ -23,6 +23,7 @@ func (p *Peers) DurableDisks(now time.Time) int {
 	if n >= durableDisks {
 		return durableDisks
 	}
+
 	for id, v := range p.nodes(now) {
 		if p.index.Members[id] == nil && v.Coordinates() {
 			n++
@@ -69,6 +70,7 @@ func (p *Peers) TombstoneWitnesses(heard map[string]int64, now time.Time) []goss
 		n := nodes[id]
 		return n != nil && !n.Alive && now.Sub(n.AbsentSince) > p.cfg.Forget/returnShare
 	}
+
 	out := make([]gossip.Member, 0, len(p.index.Members))
 	for id, m := range p.index.Members {
 		if m.Removed {

@@ -36,6 +36,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	if err != nil {
 		return api.Job{}, bidding.Lot{}, err
 	}
+
 	old, plan := c.index.Jobs[ch.Name], &api.Plan{Action: "update", Slots: []api.PlanSlot{}}
 	switch {
 	case next == nil:
@@ -45,6 +46,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	case next.Incarnation() != old.Incarnation():
 		plan.Action = "replace"
 	}
+
 	w := c.view(now)
 	var runs *api.Status
 	if next.Lifecycle().Scheduled {
@@ -54,6 +56,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 		first := *next
 		first.Timer.Waits, next = false, &first
 	}
+
 	plan.Slots = append(append(plan.Slots, status.SlotsToStop(w, next)...), status.PlannedSlots(w, next)...) // an empty list, not nil
 	plan.Data = volumes.Preview(w, next)
 	job := *next.AsRead()
@@ -63,6 +66,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	if old != nil && !old.Removed {
 		job.ETag = old.ETag
 	}
+
 	a := action.Auction{Job: ch.Name, Incarnation: next.Incarnation(), Reason: "dry run"}
 	for i, s := range plan.Slots {
 		if s.Action != "create" && s.Action != "move" {
@@ -75,6 +79,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 			a.Slots = append(a.Slots, id.Index)
 		}
 	}
+
 	lot := c.Auctioneer.emptyLot(w, next, a)
 	lot.Dry = true
 	holders := w.PreferredNodesOf(next, a.Slots)

@@ -85,6 +85,7 @@ func (e *EngineCheck) ToCompare(now time.Time) *Comparison {
 	if e.compared == nil || e.cloneCheck.isExcluded() || !e.anySharer() {
 		return nil
 	}
+
 	w := e.view(now)
 	self, all := w.Node(e.cfg.ID), e.sharers(w)
 	out := &Comparison{Engine: e.machine.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
@@ -94,9 +95,11 @@ func (e *EngineCheck) ToCompare(now time.Time) *Comparison {
 			out.older++
 		}
 	}
+
 	if out.older == 0 || e.compared[out.With[0]] == out.boots[0] {
 		return nil
 	}
+
 	for _, v := range e.volumesOf(e.machine.engine) {
 		out.Volumes = append(out.Volumes, v.Key.Name)
 	}
@@ -153,6 +156,7 @@ func (e *EngineCheck) EvaluateComparison(done *Comparison) (id string, keeper ap
 			keeper = cmp.Or(keeper, other)
 		}
 	}
+
 	_, answered := done.Answers[done.With[0]]
 	if first := done.Answers[done.With[0]]; answered && (keeper == "" || first.Same) {
 		e.compared[done.With[0]] = done.boots[0]
@@ -160,6 +164,7 @@ func (e *EngineCheck) EvaluateComparison(done *Comparison) (id string, keeper ap
 	if keeper == "" || sibling || done.Engine != e.machine.engine || e.readsReplicas() {
 		return "", ""
 	}
+
 	sum := sha256.Sum256([]byte(done.Engine + "/" + string(e.cfg.ID))) // the same again after a crash
 	return base32.StdEncoding.EncodeToString(sum[:])[:26], keeper
 }
@@ -167,9 +172,9 @@ func (e *EngineCheck) EvaluateComparison(done *Comparison) (id string, keeper ap
 // readsReplicas reports whether a task on this node reads a replica. The snapshot that it sees is stored under the id of the engine, so
 // that id must not change now.
 func (e *EngineCheck) readsReplicas() bool {
-	return slices.ContainsFunc(e.machine.listing.Containers, func(h action.Container) bool {
-		j := e.index.Jobs[h.Labels.Job]
-		return h.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(h.Labels.Slot)) > 0
+	return slices.ContainsFunc(e.machine.listing.Containers, func(container action.Container) bool {
+		j := e.index.Jobs[container.Labels.Job]
+		return container.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(container.Labels.Slot)) > 0
 	})
 }
 
@@ -186,6 +191,7 @@ type Split struct {
 func (e *EngineCheck) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
 	var before, after []*record.Volume
 	for _, v := range e.volumesOf(done.Engine) {
+		// The comparison did not ask about this volume, so it is not known which engine has it.
 		if !slices.Contains(done.Volumes, v.Key.Name) {
 			return s, api.Errorf(api.Stale, "volume %s was made meanwhile", v.Key.Name)
 		}
@@ -220,6 +226,7 @@ func (e *EngineCheck) SplitEngine(done *Comparison, id string, now time.Time) (s
 		after = append(after, left)
 		s.Names = append(s.Names, v.Key.Name)
 	}
+
 	s.Before, err = record.EncodeVolumes(before, now)
 	if err == nil {
 		s.After, err = record.EncodeVolumes(after, now)

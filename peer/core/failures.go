@@ -38,6 +38,7 @@ func (m *failureMemory) blame(a *record.Assignment, now time.Time) {
 			delete(m.failures, job)
 		}
 	}
+
 	f := m.failures[a.Key.Job]
 	if f == nil || f.hash != a.Hash {
 		f = &recentFailures{hash: a.Hash}
@@ -46,10 +47,12 @@ func (m *failureMemory) blame(a *record.Assignment, now time.Time) {
 	if !now.Before(f.until) {
 		f.count++
 	}
+
 	pause := 2 * bidding.Backoff(max(f.count, a.Failures), 1)
 	if a.StartedAt.IsZero() && !a.AcceptedAt.IsZero() {
 		pause = max(pause, min(now.Sub(a.AcceptedAt), bidding.BackoffMax))
 	}
+
 	f.at = now
 	f.until = now.Add(pause)
 	f.task = a.Key.String()

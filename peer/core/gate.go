@@ -25,10 +25,14 @@ func (bd *Bidder) gateBid(w *world.World, call bidding.Call, here LocalFacts) *a
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
+
 	seen := here.Seen
+
+	// A volume that the lost table had on another node must not be made anew, and empty, on this one.
 	if bd.unsureOfVolumes() && here.Volumes == 0 {
 		seen.Unknown = bd.volumes.NewVolumes(call)
 	}
+
 	j := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}} // its record may not have arrived
 	for _, i := range call.Slots {
 		verdicts := policy.Gate(w, j, j.Slot(i), bd.cfg.ID, seen)

@@ -81,16 +81,19 @@ func (f *taskFlow) postStart(h action.Container, hooks []api.Hook) error {
 			t.report(r.Because(reason.New(reason.RunsPostStart)), f.Now)
 		}
 	}
+
 	_ = f.Do(effect.List{}) // only containers that are listed reach services, and keep their leases
 	failure := t.runHooks(f.Flow, effect.RunHooks{Container: h, Hooks: hooks, Within: f.Timeout})
 	if failure == nil || f.unwanted || errors.Is(failure, runtime.ErrNoLease) {
 		return failure
 	}
+
 	_ = f.Do(effect.List{})
 	hasExited := func(o action.Container) bool { return o.ID == h.ID && o.State == runtime.Exited }
 	if slices.ContainsFunc(t.machine.listing.Containers, hasExited) {
 		return runtime.ErrBusy // the program has ended by itself, and the next tick says how
 	}
+
 	log := t.log.WithField("task", h.Labels.Task())
 	log.WithError(failure).Warn("post_start failed")
 	t.noteStopAsked(h.ID, f.Now)

@@ -35,21 +35,26 @@ type housekeeper struct {
 // the records of anonymous volumes that are gone. Only the node that ranks first for a job does so, and only if it trusts its table and its
 // clock.
 func (h *housekeeper) expirePins(w *world.World) {
+	// With a partial table or a wrong clock, the pin of a job that still needs its data could look expired.
 	if w.Now.Sub(h.pinsCheckedAt) < h.cfg.Forget/pinChecks || !h.table.incarnationsKnown(w) || !h.clock.trustsDates(w) {
 		return
 	}
+
 	h.pinsCheckedAt = w.Now
 	h.volumes.ForgetAnonymous(w)
 
 	var out []*record.Pin
 	for k, pin := range h.index.Pins {
 		next := pin.Expire(h.index.Jobs[k.Job], h.cfg.Forget, w.Now)
+
+		// A job that this release cannot read may still exist, and a fencing pin keeps a second writer from a volume.
 		if next == nil || !h.index.CanRead(k.Job) || w.MayBeFenced(pin) || !w.Duty(k.Job, api.FormatTwo).IsFirst() {
 			continue
 		}
 		next.Stamp = h.writer.Next(pin.Stamp)
 		out = append(out, next)
 	}
+
 	slices.SortFunc(out, func(a, b *record.Pin) int { return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), a.Key.Slot-b.Key.Slot) })
 	for _, pin := range out[:min(len(out), pinsAtOnce)] {
 		h.table.put(pin.Record, w.Now)
@@ -91,6 +96,7 @@ func (h *housekeeper) forgetRuns(w *world.World) {
 			gone = append(gone, r)
 		}
 	}
+
 	slices.SortFunc(gone, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
 	for _, r := range gone {
 		h.table.put((&record.Runs{Job: r.Job, Stamp: h.writer.Next(r.Stamp), Removed: true}).Record, w.Now)

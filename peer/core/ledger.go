@@ -75,17 +75,17 @@ func (l *Ledger) countLedger() *ledgerCache {
 			continue
 		}
 		claim := l.claimOf(j, a)
-		if h := action.ContainerOf(a, bySlot[k]); h != nil {
-			counted[k] = h.Labels.Epoch
-			claim.Resources = claim.Resources.Max(h.Labels.Resources)
-			claim.Ports = h.Labels.Ports
+		if container := action.ContainerOf(a, bySlot[k]); container != nil {
+			counted[k] = container.Labels.Epoch
+			claim.Resources = claim.Resources.Max(container.Labels.Resources)
+			claim.Ports = container.Labels.Ports
 		}
 		claims = append(claims, claim)
 	}
 
-	for _, h := range l.machine.listing.Containers {
-		labels := h.Labels
-		if h.State == runtime.Exited || counted[h.Key()] == labels.Epoch {
+	for _, container := range l.machine.listing.Containers {
+		labels := container.Labels
+		if container.State == runtime.Exited || counted[container.Key()] == labels.Epoch {
 			continue
 		}
 		claims = append(claims, bidding.Claim{

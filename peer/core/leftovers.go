@@ -38,11 +38,13 @@ func (c *Core) AnyLeftovers(now time.Time) bool {
 	if now.Sub(c.cfg.Started) < c.cfg.Leftover {
 		return false
 	}
+
 	for id, n := range c.Peers.nodes(now) {
 		if id != c.cfg.ID && !n.Alive && c.Peers.longDead(id, now) {
 			return true
 		}
 	}
+
 	for _, m := range c.index.Members {
 		if m.Removed {
 			return true

@@ -17,15 +17,18 @@ func (c *Core) TableIsBack(now time.Time) bool {
 	if c.Table.loss == nil || !c.Machine.listing.Complete() {
 		return false
 	}
+
 	before := c.cfg.Started.UnixMilli()
 	if !c.Table.loss.At.IsZero() {
 		before = c.Table.loss.At.UnixMilli()
 	}
-	for _, h := range c.Machine.listing.Containers {
-		if c.ofUnknownJob(h) {
-			before = min(before, max(h.Labels.Incarnation, h.StartedAt.UnixMilli()))
+
+	for _, container := range c.Machine.listing.Containers {
+		if c.ofUnknownJob(container) {
+			before = min(before, max(container.Labels.Incarnation, container.StartedAt.UnixMilli()))
 		}
 	}
+
 	for id, n := range c.Peers.nodes(now) {
 		witness := !n.TableLost && n.Record != nil && n.Joined <= before
 		compared := id != c.cfg.ID && n.Alive && !n.Unsynced
@@ -37,7 +40,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 }
 
 // ofUnknownJob reports whether the table lacks the job of a container, or has only an older incarnation of it.
-func (c *Core) ofUnknownJob(h action.Container) bool {
-	j := c.index.Jobs[h.Labels.Job]
-	return j == nil || j.Incarnation() < h.Labels.Incarnation
+func (c *Core) ofUnknownJob(container action.Container) bool {
+	j := c.index.Jobs[container.Labels.Job]
+	return j == nil || j.Incarnation() < container.Labels.Incarnation
 }

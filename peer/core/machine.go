@@ -51,13 +51,14 @@ func (m *Machine) RunningContainer(id api.TaskID) *action.Container {
 			kept = a.Earlier.ContainerID
 		}
 	}
+
 	for i := range m.listing.Containers {
-		h := &m.listing.Containers[i]
-		if j != nil && h.Labels.Incarnation != j.Incarnation() {
+		container := &m.listing.Containers[i]
+		if j != nil && container.Labels.Incarnation != j.Incarnation() {
 			continue // a removed job of the same name, which may be of another project, is still stopping
 		}
-		if h.State == runtime.Running && (h.Labels.Task() == id || h.ID == kept) {
-			return h
+		if container.State == runtime.Running && (container.Labels.Task() == id || container.ID == kept) {
+			return container
 		}
 	}
 	return nil
@@ -74,7 +75,7 @@ func (m *Machine) containerIn(k record.SlotKey, epoch uint64) string {
 
 // listedContainer returns this node's container with that id, or nil.
 func (m *Machine) listedContainer(id string) *runtime.Container {
-	i := slices.IndexFunc(m.listing.Containers, func(h action.Container) bool { return h.ID == id })
+	i := slices.IndexFunc(m.listing.Containers, func(container action.Container) bool { return container.ID == id })
 	if i < 0 {
 		return nil
 	}
@@ -155,8 +156,8 @@ func (m *Machine) ownLabels() map[string]string {
 
 // usingGPUs counts the tasks of this node that use its GPUs.
 func (m *Machine) usingGPUs() (count int) {
-	for _, h := range m.listing.Containers {
-		if j := m.index.Jobs[h.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && h.State != runtime.Exited {
+	for _, container := range m.listing.Containers {
+		if j := m.index.Jobs[container.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && container.State != runtime.Exited {
 			count++
 		}
 	}

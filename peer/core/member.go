@@ -91,10 +91,12 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 	if err := ms.phase.Ready(); err != nil {
 		return nil, false, err
 	}
+
 	old := ms.index.Members[ms.cfg.ID]
 	if old == nil || old.Removed {
 		return nil, false, api.Errorf(api.NotReady, "node %s is no member at the moment", ms.cfg.Name)
 	}
+
 	m := *old
 	if err := change(ms, &m, now); err != nil {
 		return nil, false, err
@@ -102,6 +104,7 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 	if m.Same(old) {
 		return old, false, nil
 	}
+
 	m.Stamp = ms.writer.Next(old.Stamp)
 	m.Stamp.Minor++ // so that it wins if a tick writes a new figure before the caller has stored it
 	return &m, true, nil
@@ -114,6 +117,7 @@ func (ms *Membership) enroll(now time.Time) (gossip.Record, bool) {
 		ID: ms.cfg.ID, Name: ms.cfg.Name, Address: ms.cfg.Cluster.Address(), Labels: ms.machine.labels(nil),
 		OS: ms.cfg.OS, Arch: ms.cfg.Arch, Engine: ms.machine.engine, GPUs: ms.cfg.GPUs,
 	}
+
 	old := ms.index.Members[ms.cfg.ID]
 	if old == nil || old.Removed {
 		m.Stamp.Major = record.NextIncarnation(now.UnixMilli(), old)
@@ -132,12 +136,14 @@ func (ms *Membership) enroll(now time.Time) (gossip.Record, bool) {
 		}
 		m.Stamp.Major, m.Stamp.Minor = old.Stamp.Major, old.Stamp.Minor+1
 	}
+
 	m.Stamp.Writer = string(ms.writer)
 	r, err := m.Record(now)
 	if err != nil {
 		ms.log.WithError(err).Error("cannot write the member record of this node")
 		return gossip.Record{}, false
 	}
+
 	ms.index.Apply(r, now)
 	return r, true
 }
@@ -154,6 +160,7 @@ func (ms *Membership) Removal(id api.NodeID, now time.Time) (*gossip.Record, err
 	if old == nil || old.Removed {
 		return nil, nil
 	}
+
 	next := *old
 	next.Removed, next.Stamp = true, ms.writer.Removal(old.Stamp)
 	r, err := next.Record(now)

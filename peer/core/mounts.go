@@ -63,6 +63,7 @@ func (m *Mounts) noteMounted(k record.SlotKey, at map[string]string) bool {
 	if pin != nil {
 		now.Moves = pin.Stamp.Major
 	}
+
 	for dir, point := range at {
 		if point == "" || m.isUnmounted(k, dir) {
 			point = was.At[dir] // the task has run since before it was unmounted
@@ -71,17 +72,21 @@ func (m *Mounts) noteMounted(k record.SlotKey, at map[string]string) bool {
 			now.At[dir] = point
 		}
 	}
+
 	if maps.Equal(was.At, now.At) && (was.Moves == now.Moves || len(now.At) == 0) {
 		return false
 	}
+
 	next := maps.Clone(m.noted)
 	if next == nil {
 		next = map[string]Mounted{}
 	}
+
 	next[key] = now
 	if len(now.At) == 0 {
 		delete(next, key)
 	}
+
 	m.noted = next
 	return true
 }

@@ -74,9 +74,11 @@ func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 		n.Member = !p.index.Forgotten[n.ID] // its record may be on its way
 		out[n.ID] = n
 	}
+
 	if len(p.tagCache) > 2*len(newest) {
 		clear(p.tagCache) // most of these nodes are gone
 	}
+
 	for id, r := range p.index.Members {
 		n := out[id]
 		if n == nil {
@@ -102,6 +104,7 @@ func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 			n.Left = true
 		}
 	}
+
 	p.awaitRelays(out, now)
 	if self := out[p.cfg.ID]; self != nil && !self.New && now.Sub(p.phase.actsSince) < 2*NewFor {
 		self.New = othersBegin(p.cfg.ID, out)
@@ -137,6 +140,7 @@ func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time
 	if known := p.contacts[id]; known != nil {
 		n.Contact = *known
 	}
+
 	if id == p.cfg.ID {
 		n.Alive = true
 		n.Left = false
@@ -150,6 +154,7 @@ func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time
 		n.NoteDrivers(now)
 		return
 	}
+
 	n.Reserve(p.index.Reserved[id])
 	route := p.cfg.Cluster.RouteTo(string(id))
 	n.Undialable = route.Undialable
@@ -166,6 +171,7 @@ func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time
 	} else {
 		n.Reason = "no answer to gossip"
 	}
+
 	if n.Alive {
 		n.SilentSince = route.SilentSince
 		p.completeAlive(n, m.Started, now)
@@ -185,15 +191,18 @@ func (p *Peers) completeAlive(n *world.Node, started int64, now time.Time) {
 	} else if known.BackAt.IsZero() && now.Before(known.GoodbyeUntil) {
 		known.BackAt = now
 	}
+
 	if n.Coordinates() && known.ActingBoot != n.Boot {
 		known.ActingBoot = n.Boot
 		known.ActingSince = now
 		known.MetAt = time.Time{}
 	}
+
 	n.Unsynced = !p.cfg.Cluster.Synced(n.ID)
 	if !n.Unsynced {
 		known.MetAt = now
 	}
+
 	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.MetAt) > gossipOnlyAfter
 	n.JustReturned = known.ActingBoot != n.Boot || now.Sub(known.ActingSince) < backFor
 	n.New = n.JustReturned && now.UnixMilli()-started < NewFor.Milliseconds() // after that it acts, however late this node saw it
@@ -209,7 +218,9 @@ func (p *Peers) completeAbsent(n *world.Node, now time.Time) {
 	if !known.AbsentSince.IsZero() && known.AbsentSince.Before(n.AbsentSince) {
 		n.AbsentSince = known.AbsentSince // gossip confirms a death seconds after it was found
 	}
+
 	known.AbsentSince = n.AbsentSince
+
 	// A member behind NAT has to call this node. Until it has, gossip about it is only what others remember.
 	if (!known.Seen || n.Undialable && known.MetAt.IsZero()) && !n.Left {
 		n.UnknownUntil = p.cfg.Started.Add(bootGrace)

@@ -54,6 +54,7 @@ func (au *Auctioneer) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) 
 	if !once {
 		return aw, nil, nil
 	}
+
 	slots := slices.Clone(aw.Slots)
 	keys := make([]string, len(aw.Slots))
 	for i, s := range slots {
@@ -78,6 +79,7 @@ func (au *Auctioneer) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) 
 		}
 		slots[i].Record, keys[i] = record.Marshal(r), k.Record()
 	}
+
 	aw.Slots = slots
 	return aw, keys, nil
 }

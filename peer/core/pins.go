@@ -38,6 +38,7 @@ func (t *Tasks) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
 // attempt starts.
 func (t *Tasks) pinRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	pin := &record.Pin{Node: t.cfg.ID, NodeName: t.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
+
 	// With the incarnation as its major part, the stamp is above those of all pins that have expired.
 	pin.Stamp = gossip.Stamp{Major: uint64(k.Incarnation), Mid: record.PinMid(k, epoch), Minor: 1, Writer: string(t.writer)}
 	if old := t.index.Pins[pin.Key]; old != nil {
@@ -125,7 +126,9 @@ func (t *Tasks) liftFences(l *reconcile.State, now time.Time) {
 	if len(l.Unlisted) > 0 {
 		return // an engine may have containers that it has not listed
 	}
+
 	for k, pin := range t.index.Pins {
+		// Only the node of a pin can know that its last writer has ended.
 		if pin.Node != t.cfg.ID || !slices.ContainsFunc(pin.Sources, func(s string) bool { return !record.IsPath(s) }) || t.runsAt(k, pin) {
 			continue
 		}

@@ -43,6 +43,7 @@ func (bd *Bidder) preempt(victims []bidding.Victim, j *record.Job, k record.Slot
 		a.Preemptions = a.Preemptions.With(k.Job, now)
 		a.SetReason(reason.New(reason.Preempted, bd.cfg.Name, k, j.Spec.Priority))
 	}
+
 	for _, v := range victims {
 		for _, t := range v.Tasks {
 			bd.table.updateSlot(record.SlotKey{Job: t.Job, Incarnation: t.Incarnation, Slot: t.Slot}, t.Epoch, now, mark)

@@ -145,9 +145,9 @@ func (pf *Prefetcher) stopsFor(w *world.World, j *record.Job, k record.SlotKey, 
 	if j.Spec.StopFirst() && runsElsewhere && w.Node(a.Owner()).Up() {
 		return true
 	}
-	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(pf.machine.listing.Containers, func(h action.Container) bool {
-		kept := h.State == runtime.Running && h.Labels.TemplateHash == j.Hash
-		return h.Key() == k && h.State != runtime.Exited && !kept
+	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(pf.machine.listing.Containers, func(container action.Container) bool {
+		kept := container.State == runtime.Running && container.Labels.TemplateHash == j.Hash
+		return container.Key() == k && container.State != runtime.Exited && !kept
 	})
 }
 
@@ -182,10 +182,12 @@ func (pf *Prefetcher) unprepared(j *record.Job, now time.Time) *api.Refusal {
 			Code: bidding.CodeNotPrepared, Retry: bidding.RetryAfter, After: api.Duration(prepareAgain), Reason: reason.Cut(p.failure, 300),
 		}
 	}
+
 	doing := "fetches " + j.Spec.Image + " first"
 	if p.progress != "" {
 		doing += " (" + p.progress + ")"
 	}
+
 	after := min(max(now.Sub(p.begun), time.Second), 10*time.Second)
 	return &api.Refusal{Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(after), Reason: reason.Cut(doing, 300)}
 }

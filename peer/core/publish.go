@@ -68,6 +68,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	if !world.OnlyFiguresDiffer(last.tags, tags) {
 		return true
 	}
+
 	var believed, truth world.Node
 	believed.ReadTags(last.tags)
 	truth.ReadTags(tags)
@@ -83,6 +84,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 			}
 		}
 	}
+
 	off := believed.Free.Sub(truth.Free)
 	off = off.Max(api.Resources{}.Sub(off))
 	switch {
@@ -91,6 +93,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	case off.CPUs*20 >= p.cfg.Capacity.CPUs || off.Memory*20 >= p.cfg.Capacity.Memory: // a twentieth of the capacity
 		return true
 	}
+
 	const rounding = 1 << 20 // tags have whole MiB
 	wrongLoad := off.CPUs > 0 || off.Memory > rounding || believed.Tasks != truth.Tasks
 	wrongDisk := believed.DiskFree != truth.DiskFree || believed.DiskSize != truth.DiskSize
@@ -127,6 +130,7 @@ func (p *Publisher) Tags() map[string]string {
 			drivers = append(drivers, name)
 		}
 	}
+
 	ledger, tasks := p.ledger.Committed()
 	tags := map[string]string{
 		world.TagName: p.cfg.Name, world.TagVersion: world.EncodeVersion(p.cfg.Version, p.cfg.Commit), world.TagState: p.phase.state(),
@@ -136,6 +140,7 @@ func (p *Publisher) Tags() map[string]string {
 		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "3", world.TagTableLost: "", world.TagStale: "",
 		world.TagDisk: world.EncodeDisk(p.machine.disk.Disk, p.machine.disk.shortage),
 	}
+
 	if p.table.loss != nil {
 		tags[world.TagTableLost] = "1"
 	}
@@ -145,6 +150,7 @@ func (p *Publisher) Tags() map[string]string {
 	if p.cfg.Snap {
 		tags[world.TagSnap] = "1"
 	}
+
 	room := tagRoom
 	for _, v := range tags {
 		room -= len(v)
@@ -153,6 +159,7 @@ func (p *Publisher) Tags() map[string]string {
 		tags[world.TagOldAgents] = strconv.Itoa(p.oldAgents)
 		room -= oldAgentsRoom
 	}
+
 	tags[world.TagFault] = reason.Shorten(strings.Join(faults, "; "), min(room, maxFault))
 	return tags
 }

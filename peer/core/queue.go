@@ -61,6 +61,7 @@ func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 			jobs[k.Job] = true
 		}
 	}
+
 	au.waiting.jobs = slices.Sorted(maps.Keys(jobs))
 	q := capacity.Queueing(w).Queue(au.waiting.jobs)
 
@@ -109,6 +110,7 @@ func noteSeat(v *world.Vacancy, t *capacity.Waiter, w *world.World) {
 	if !t.Seat.Ready {
 		return
 	}
+
 	v.ReadyOn = t.Seat.Node
 	if v.ReadyOn == wasReadyOn || !v.WaitsForRoom || w.Bug == planted.IgnoresFreedRoom {
 		return
@@ -145,6 +147,7 @@ func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []
 			others = append(others, a)
 		}
 	}
+
 	slices.SortFunc(auctions, func(a, b action.Auction) int {
 		return q.First(au.index.Jobs[a.Job]).Compare(q.First(au.index.Jobs[b.Job]))
 	})
@@ -198,6 +201,7 @@ func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedS
 	if j == nil || j.Removed || len(unplaced) == 0 {
 		return
 	}
+
 	w := au.view(now)
 	keepers := keepersOf(w, j, au.waiting.jobs)
 	for _, left := range unplaced {

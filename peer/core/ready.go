@@ -14,6 +14,7 @@ func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
 	if why != nil {
 		return why
 	}
+
 	tooFar := ms.tooFar()
 	switch {
 	case ms.cfg.Probation && !ms.joined:

@@ -33,6 +33,7 @@ func (au *Auctioneer) MoveAnswer(k record.SlotKey, epoch uint64, now time.Time) 
 	if m := au.memory[k]; m != nil {
 		r = m.Rebalancing
 	}
+
 	a := au.index.Slot(k)
 	switch {
 	case a != nil && a.Epoch() > epoch:

@@ -78,6 +78,7 @@ func (t *Tasks) reclaim(w *world.World, l *reconcile.State) {
 		}
 		return 0
 	}
+
 	for _, k := range slices.SortedFunc(maps.Keys(l.Displaced), func(a, b record.SlotKey) int {
 		return cmp.Or(sidecar(a)-sidecar(b), cmp.Compare(a.Record(), b.Record()))
 	}) {

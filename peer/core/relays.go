@@ -24,6 +24,7 @@ func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
 	if p.faults.Bug == planted.IgnoresRelayRestart {
 		return
 	}
+
 	for _, n := range nodes {
 		relay := nodes[n.Via]
 		if n.Left || relay == nil || relay.Left {
@@ -63,6 +64,7 @@ func awaitedUntil(n, relay *world.Node) time.Time {
 	if n.Alive {
 		return until
 	}
+
 	awaited := known.AwaitedUntil.After(said.GoodbyeAt) || known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(said.GoodbyeAt)
 	if n.AbsentSince.Before(said.GoodbyeAt) && !awaited { // it counted as dead before the relay went
 		return time.Time{}

@@ -101,10 +101,12 @@ func (t *Tasks) noteContainer(a *record.Assignment, h *runtime.Container, now ti
 			delete(t.stopAsked, h.ID) // that was about an earlier run
 		}
 	}
+
 	a.ReusedContainer = ""
 	if h.Labels.Epoch != a.Ran() {
 		a.ReusedContainer = h.ID
 	}
+
 	a.Listens = a.ListensOn(t.index.Jobs[a.Key.Job], h)
 	a.AnonymousVolumes = a.AnonymousVolumesOf(h)
 	a.ContainerID = h.ID
@@ -204,6 +206,7 @@ func (t *Tasks) serve(s action.Serve, now time.Time) {
 	if old == nil || old.Epoch() != s.Epoch || !old.State.Final() {
 		return
 	}
+
 	a := *old
 	a.Earlier = nil
 	if h := s.Container; h != nil {
@@ -218,6 +221,7 @@ func (t *Tasks) serve(s action.Serve, now time.Time) {
 		e := *old.Earlier
 		e.StartedAt, a.Earlier = time.Time{}, &e
 	}
+
 	a.Stamp = t.writer.Next(old.Stamp)
 	t.table.put(a.Record, now)
 }

@@ -35,12 +35,14 @@ func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Res
 		m := au.memoryOf(slot(u.Slot))
 		m.Unanswered, silent[u.Slot] = max(m.Unanswered, u.Epoch), true
 	}
+
 	for _, placed := range result.Placed { // the node that accepted may have failed since, and its record with it
 		if a := au.index.Slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
 			m := au.memoryOf(slot(placed.Slot))
 			m.Unanswered = max(m.Unanswered, placed.Epoch)
 		}
 	}
+
 	switch {
 	case a.To != "":
 		au.endRebalancing(a, result, now)
@@ -49,6 +51,7 @@ func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Res
 		au.pauseSpares(a, now)
 		return nil
 	}
+
 	for _, left := range result.Unplaced {
 		if j.Lifecycle().Global {
 			left = ofOwnNode(left)
@@ -64,10 +67,12 @@ func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Res
 			}
 		}
 	}
+
 	au.noteComingRoom(j, result.Unplaced, now)
 	if len(releases) == 0 {
 		return nil
 	}
+
 	return au.flows.add(func(f *flow.Flow) {
 		for _, r := range releases {
 			au.askRelease(f, r)
@@ -98,12 +103,14 @@ func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, 
 	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
 		v.RetryAt = now.Add(back)
 	}
+
 	if soon := now.Add(dataPause); awaitsFill(left) && soon.Before(v.RetryAt) {
 		v.RetryAt = soon
 	}
 	if soon := now.Add(preparedFor / 2); left.Refused(bidding.CodeNotPrepared) && soon.Before(v.RetryAt) {
 		v.RetryAt = soon // the node is fetching the image again, and it counts as present only for a while
 	}
+
 	v.WaitsForRoom = waitsForRoom(left)
 	v.RoomAt = time.Time{}
 	v.HeardAt = time.Time{}
@@ -171,6 +178,7 @@ func (au *Auctioneer) noteStay(k record.SlotKey, m *world.Memory, left bidding.U
 	if left.Refused(bidding.CodeAfterStop) {
 		m.Release = world.ReleaseRequest{Epoch: a.Epoch(), Until: m.MoveAt}
 	}
+
 	s := world.Stay{Epoch: a.Epoch(), Hash: j.Hash}
 	if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }); i >= 0 {
 		r := left.Refusals[i]

@@ -21,6 +21,7 @@ func (t *Tasks) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	if t.table.isEarlier(a, s.Epoch) {
 		hash = a.Earlier.Hash
 	}
+
 	spec := t.machine.withAddresses(*cmp.Or(j.SpecOf(hash), &j.Spec))
 	env := map[string]string{}
 	maps.Copy(env, spec.Env)
@@ -32,6 +33,7 @@ func (t *Tasks) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	if a.Prepared && a.Restarts == 0 && hash == a.Hash {
 		pull = PullAfterFetch(pull)
 	}
+
 	return runtime.Spec{
 		Labels: runtime.Labels{
 			Cluster: t.cfg.ClusterID, Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: s.Epoch,
@@ -53,6 +55,7 @@ func (t *Tasks) reusableContainer(j *record.Job, a *record.Assignment, s action.
 	if a.ReusedContainer != "" && a.Epoch() == s.Epoch {
 		return a.ReusedContainer
 	}
+
 	resumes := a.Epoch() == s.Epoch && a.Hash == j.Hash && a.Failures <= 0 && a.Since != 0
 	if !resumes || j.Lifecycle().Batch {
 		return ""
@@ -60,6 +63,7 @@ func (t *Tasks) reusableContainer(j *record.Job, a *record.Assignment, s action.
 	if len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || t.machine.containerIn(s.Key, s.Epoch) != "" {
 		return ""
 	}
+
 	var last *action.Container
 	for i := range t.machine.listing.Containers {
 		if h := &t.machine.listing.Containers[i]; h.Key() == s.Key && (last == nil || h.Labels.Epoch > last.Labels.Epoch) {
@@ -69,6 +73,7 @@ func (t *Tasks) reusableContainer(j *record.Job, a *record.Assignment, s action.
 	if last == nil || last.State != runtime.Exited || last.StartedAt.IsZero() {
 		return ""
 	}
+
 	sameSpec := last.Driver == j.Spec.Driver && j.SpecOf(last.Labels.TemplateHash) == &j.Spec
 	if last.Labels.Epoch < a.Since || !sameSpec {
 		return ""

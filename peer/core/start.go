@@ -47,29 +47,35 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
 		return
 	}
+
 	if f.Do(effect.Queue{}) != nil {
 		return
 	}
+
 	f.Deadline = f.Now.Add(f.Timeout)
 	f.slowAt = f.Now.Add(startQuick)
 	f.OnProgress = func(state api.TaskState, detail string) {
 		t.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.Now)
 	}
+
 	hooks, _ := t.hooksOf(spec.Labels)
 	if s.Restarts > 0 || job.Lifecycle().AtMostOnce || len(hooks) > 0 {
 		f.slowAt = time.Time{}
 		t.noteStarting(s, f.Now) // how often it was started must not be forgotten
 	}
+
 	mustRemember := job.Lifecycle().AtMostOnce || len(hooks) > 0 // the next agent has to know that the start had begun
 	if mustRemember && f.Do(effect.Sync{Key: s.Key.Record()}) != nil {
 		return
 	}
+
 	run := &effect.Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
 	err := f.provision(&job.Spec, spec)
 	if err == nil {
 		run.Spec = *spec
 		err = f.Do(run)
 	}
+
 	f.Deadline = time.Time{}
 	f.slowAt = time.Time{}
 	f.OnProgress = nil
@@ -91,6 +97,7 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := f.secureData(job, spec); err != nil {
 		return err
 	}
+
 	f.tasks.mountAnonymous(f.start, spec, f.Now)
 	f.noteMounts(job.Driver, f.start.Key)
 	err := f.Do(effect.Join{Job: *job, Spec: spec})
@@ -131,6 +138,7 @@ func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runt
 		t.notRestarted(f.start, err, f.Now)
 		return
 	}
+
 	spec.Pull = PullAfterFetch(spec.Pull)
 	t.noteStopAsked(old.ID, f.Now)
 	err := t.endContainer(f.Flow, old, grace)
@@ -149,18 +157,21 @@ func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
+
 	sealed, all := f.tasks.table.SecretsOf(f.job, files)
 	for until := f.Now.Add(secretWait); !all && f.Now.Before(until); sealed, all = f.tasks.table.SecretsOf(f.job, files) {
 		if err := f.Do(effect.Pause{For: secretPause}); err != nil {
 			return nil, err
 		}
 	}
+
 	// If some are missing still, the job has missed a change, and gets the present values.
 	for i, s := range sealed {
 		if s.Sealed == nil {
 			return nil, errors.New("secret " + files[i].Secret + " does not exist, or not with the value that the job names")
 		}
 	}
+
 	u := &effect.Unseal{Files: files, Sealed: sealed}
 	err := f.Do(u)
 	return u.Opened, err
@@ -173,6 +184,7 @@ func mayJoin(x *index.Index, j *record.Job) (err error) {
 	if who == nil || owner == nil {
 		return nil
 	}
+
 	for _, incarnation := range x.IncarnationsOf(owner) {
 		for _, version := range incarnation.Versions {
 			err = cmp.Or(err, who.MayUse(*version))
@@ -197,6 +209,7 @@ func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Dur
 	refuse := func(format string, args ...any) (*flow.Flow, error) {
 		return nil, api.Errorf(api.NotRunning, format, args...)
 	}
+
 	switch {
 	case !t.phase.acts():
 		return nil, t.phase.Ready()
@@ -211,10 +224,12 @@ func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Dur
 	case t.ledger.worksOn(k):
 		return refuse("task %s is being started or stopped already", id)
 	}
+
 	i := slices.IndexFunc(t.machine.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.ID == a.ContainerID })
 	if i < 0 || !t.machine.hasDriver(j.Spec.Driver) {
 		return refuse("task %s has just started, or just ended", id)
 	}
+
 	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
 	old := t.machine.listing.Containers[i]
 	grace := time.Duration(*cmp.Or(stopTimeout, &old.Labels.StopTimeout))

@@ -53,12 +53,14 @@ func (au *Auctioneer) askHigher(f *flow.Flow, a action.AskHigher) {
 		v.AskAt = f.Now.Add(timing.Backoff{Min: plan.PatienceMin, Max: askMax}.At(v.Asked))
 		v.Asking = true
 	}
+
 	for _, id := range a.Higher {
 		if left := until.Sub(f.Now); !cared && left > 0 {
 			e := &effect.AskCoordinates{Node: id, Job: a.Job, Incarnation: a.Incarnation, Within: left}
 			cared = f.Do(e) == nil && e.Coordinates
 		}
 	}
+
 	for _, i := range slots {
 		if v := au.vacancyOf(a, i); v != nil {
 			v.Asked++

@@ -41,19 +41,19 @@ func (f *taskFlow) remove(r action.Remove) {
 // EndReaders reports as failed the tasks of this node that read replicas of the volumes, such as backups, because these replicas are
 // being promoted. It returns their containers, which the caller has to stop before other tasks write to the volumes.
 func (t *Tasks) EndReaders(volumes []string, now time.Time) (ends []action.Container) {
-	for _, h := range t.machine.listing.Containers {
-		j := t.index.Jobs[h.Labels.Job]
-		if h.State == runtime.Exited || j == nil {
+	for _, container := range t.machine.listing.Containers {
+		j := t.index.Jobs[container.Labels.Job]
+		if container.State == runtime.Exited || j == nil {
 			continue
 		}
-		k := h.Key()
-		spec := cmp.Or(j.SpecOf(h.Labels.TemplateHash), &j.Spec)
+		k := container.Key()
+		spec := cmp.Or(j.SpecOf(container.Labels.TemplateHash), &j.Spec)
 		read := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
 		if len(read) == 0 {
 			continue
 		}
-		ends = append(ends, h)
-		if a := t.index.Slot(k); a != nil && a.Ran() == h.Labels.Epoch {
+		ends = append(ends, container)
+		if a := t.index.Slot(k); a != nil && a.Ran() == container.Labels.Epoch {
 			t.report(action.Report{
 				Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true,
 				Reason: reason.New(reason.ReplicaPromoted, t.cfg.Name, read[0]).String(),

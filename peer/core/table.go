@@ -157,11 +157,13 @@ func (t *Table) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change
 	if !t.ownsAttempt(old, epoch) || old.State.Final() {
 		return
 	}
+
 	a := *old
 	change(&a)
 	if old.Preempted() && a.State.Live() {
 		return // a start that was under way does not get the room back
 	}
+
 	t.settlePorts(old, &a)
 	if a.Good() || a.State == api.Complete {
 		a.Earlier = nil // the old instance is not needed any more, and is stopped
@@ -169,6 +171,7 @@ func (t *Table) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change
 	if a == *old {
 		return
 	}
+
 	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, string(t.writer) // change may have raised the epoch
 	t.put(a.Record, now)
 }
@@ -187,6 +190,7 @@ func (t *Table) incarnationsKnown(w *world.World) bool {
 	if w.Now.Sub(t.cfg.Started) < bootGrace || t.loss != nil && t.faults.Bug != planted.TrustsLostTable {
 		return false
 	}
+
 	others, synced := 0, 0
 	for id, n := range w.Nodes {
 		if id == t.cfg.ID || n.Left {

@@ -32,10 +32,12 @@ func (t *Table) LoadHistory(job string, b []byte) (needed bool, err error) {
 	if !t.index.CanRead(job) {
 		return true, nil // a later release wrote the job, and can read the file too
 	}
+
 	cur := t.index.Jobs[job]
 	if cur == nil || cur.Removed {
 		return cur == nil && t.loss != nil, nil // the file may be all that is left of the job
 	}
+
 	var f index.ReplacedFile
 	if err := wire.Unmarshal(b, &f); err != nil {
 		return false, err
@@ -43,6 +45,7 @@ func (t *Table) LoadHistory(job string, b []byte) (needed bool, err error) {
 	if f.Cluster != t.cfg.ClusterID {
 		return false, nil
 	}
+
 	for _, line := range f.Versions {
 		j, bad := record.ReadJob(line.Record)
 		if bad == nil && j.Spec.Name != job {
@@ -60,6 +63,7 @@ func (t *Table) LoadHistory(job string, b []byte) (needed bool, err error) {
 		j.ETag = line.ETag
 		t.index.Versions.Append(index.Version{Job: j, Void: line.Void})
 	}
+
 	delete(t.index.Versions.Changed, job)
 	return true, err
 }

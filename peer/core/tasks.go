@@ -89,14 +89,15 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 	}
 
 	for i := range t.machine.listing.Containers {
-		h := &t.machine.listing.Containers[i]
-		if a := t.index.Slots[h.Labels.Job][h.Key()]; a != nil {
+		container := &t.machine.listing.Containers[i]
+		if a := t.index.Slots[container.Labels.Job][container.Key()]; a != nil {
 			local.Slots[a.Key] = a
 		}
-		if at, ok := t.stopAsked[h.ID]; ok {
-			local.StopRequested[h.ID] = at
+		if at, ok := t.stopAsked[container.ID]; ok {
+			local.StopRequested[container.ID] = at
 		}
 	}
+
 	t.stopAsked = local.StopRequested // containers that are gone are forgotten
 	return local
 }
@@ -187,6 +188,7 @@ func (t *Tasks) flowOn(k record.SlotKey, body func(*taskFlow)) *taskFlow {
 		_ = f.Do(effect.List{}) // the next decision has to know what was done
 		t.ledger.endWork(k)
 	}
+
 	watch := func(local *reconcile.State) {
 		if f.job != nil && t.faults.Bug != planted.ForgetsStarts {
 			t.watchStart(f, local)

@@ -27,6 +27,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 		c.Table.slotsStale = false
 		c.forgetSlots()
 	}
+
 	c.runTimer.repeatWrites(now)
 
 	w := c.view(now)
@@ -91,6 +92,7 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 	if c.Freshness.noteStall(now) {
 		c.Volumes.NoteStall(now) // the grants of volume leases may have expired
 	}
+
 	c.Freshness.noteSyncs(now)
 
 	if !c.Phase.acts() {

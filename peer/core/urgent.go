@@ -81,6 +81,7 @@ func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 			}
 		}
 	}
+
 	slices.Sort(ids)
 	return slices.DeleteFunc(slices.Compact(ids), func(id api.NodeID) bool { return id == "" || id == c.cfg.ID })
 }

@@ -69,6 +69,7 @@ func (h *peakHold) follow(figure, measured, tolerance api.Bytes, now time.Time) 
 	default:
 		figure = max(h.peak, measured)
 	}
+
 	*h = peakHold{}
 	return figure
 }
@@ -79,6 +80,7 @@ func (u *Usage) NoteMemory(s world.MemorySample, now time.Time) {
 	if !u.phase.acts() {
 		return
 	}
+
 	holds := make(map[string]peakHold, len(s.Tasks))
 	for _, k := range slices.SortedFunc(maps.Keys(u.index.Mine), record.SlotKey.Compare) {
 		a := u.index.Mine[k]
@@ -119,15 +121,15 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 	sample := u.MemorySample(now)
 	use := bidding.Use{Excess: u.index.Reserved[u.cfg.ID].Excess, Other: sample.Other(u.cfg.Capacity.Memory)}
 	for i := range u.machine.listing.Containers {
-		h := &u.machine.listing.Containers[i]
-		if h.State == runtime.Exited {
+		container := &u.machine.listing.Containers[i]
+		if container.State == runtime.Exited {
 			continue
 		}
-		counted := h.Labels.Resources.Memory
-		if a := u.index.Mine[h.Key()]; a != nil && a.ContainerID == h.ID {
+		counted := container.Labels.Resources.Memory
+		if a := u.index.Mine[container.Key()]; a != nil && a.ContainerID == container.ID {
 			counted = max(counted, a.WorkingSet)
 		}
-		use.Excess += max(0, sample.Tasks[h.ID]-counted)
+		use.Excess += max(0, sample.Tasks[container.ID]-counted)
 	}
 	return use
 }

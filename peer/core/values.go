@@ -45,6 +45,7 @@ func (h *housekeeper) publishValues(w *world.World) {
 	if len(h.index.Deployed) == 0 || len(h.index.Unreadable) > 0 {
 		return
 	}
+
 	leading := map[string]valueUse{}
 	for _, j := range w.Jobs {
 		for _, f := range j.Spec.Secrets {
@@ -58,6 +59,7 @@ func (h *housekeeper) publishValues(w *world.World) {
 			}
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(leading)) {
 		use, s := leading[name], h.index.Secret(name)
 		if s != nil && s.Version() != use.value.Key.Version && use.good && w.JobDuty(use.job).IsFirst() {
@@ -107,11 +109,15 @@ func (h *housekeeper) collectValues(w *world.World) {
 	if len(h.index.Deployed) == 0 || pause < collectEvery {
 		return
 	}
+
 	h.unnamed = unnamedValues{searched: w.Now, since: map[*record.Deployed]time.Time{}}
 	stalled := pause > valueGrace/2
+
+	// A node that has slept or lacks records cannot tell that nothing has named a value all the time.
 	if stalled || !h.seesAllNames(w) || !w.Duty("deployed values", api.FormatFive).IsFirst() {
 		return
 	}
+
 	named := h.namedValues()
 	var gone []*record.Deployed
 	for k, d := range h.index.Deployed {
@@ -124,6 +130,7 @@ func (h *housekeeper) collectValues(w *world.World) {
 			gone = append(gone, d)
 		}
 	}
+
 	slices.SortFunc(gone, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
 	for _, d := range gone {
 		h.table.put(d.Tombstone(h.writer).Record, w.Now)
@@ -151,12 +158,14 @@ func (h *housekeeper) namedValues() map[record.DeployedKey]bool {
 			named[record.DeployedKeyOf(spec, f)] = true
 		}
 	}
+
 	for _, j := range h.index.SortedJobs() {
 		add(&j.Spec)
 		if j.Previous != nil {
 			add(j.Previous)
 		}
 	}
+
 	for _, j := range h.index.ReleasedJobs {
 		if !j.Removed {
 			add(&j.Spec)

@@ -10,8 +10,8 @@ import (
 // spoolReserve is how many bytes a [Spool] leaves free on its disk.
 const spoolReserve = 128 << 20
 
-// A Spool is a temporary file in the data directory, for a stream that a client and an engine take at different speeds. It has no name, so nothing is left if the process is killed. It is
-// written with WriteAt, and then read from its start.
+// A Spool is a temporary file in the data directory, for a stream that a client and an engine take at different speeds. It has no name, so
+// nothing is left if the process is killed. It is written with WriteAt, and then read from its start.
 type Spool struct {
 	*os.File
 	dir, what string

@@ -59,6 +59,7 @@ func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim 
 	if !r.outranksAny(spec) {
 		return nil
 	}
+
 	for _, j := range r.index.Jobs {
 		for k, a := range r.index.Slots[j.Spec.Name] {
 			if k.Incarnation == j.Incarnation() && !a.State.Final() && r.givesWay(j, a, spec) {
@@ -66,6 +67,7 @@ func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim 
 			}
 		}
 	}
+
 	slices.SortFunc(attempts, func(a, b *record.Assignment) int {
 		return cmp.Or(b.AcceptedAt.Compare(a.AcceptedAt), b.Key.Compare(a.Key))
 	})
@@ -81,6 +83,7 @@ func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim 
 			follows[s] = true
 		}
 	}
+
 	victims := map[api.NodeID][]bidding.Victim{}
 	for _, a := range attempts {
 		if groups[a] != nil && !follows[a] {

@@ -256,6 +256,7 @@ func (r QueueRules) shareBetweenProjects(waiters []*Waiter) bool {
 	if len(loads) < 2 {
 		return false
 	}
+
 	r.addBatchLoads(loads)
 
 	var total api.Resources

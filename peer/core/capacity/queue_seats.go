@@ -59,6 +59,7 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 			s.free[id] = n.Capacity.Sub(r.index.Reserved[id].Resources)
 		}
 	}
+
 	s.takeAwarded()
 	s.updateMost()
 
@@ -106,11 +107,13 @@ func (s *seating) seat(t *Waiter) bool {
 	if need.Fits(s.most) {
 		node = s.bestNode(t, nil)
 	}
+
 	fits := node != ""
 
 	if !fits && len(s.comingFor(t).preemptible) > 0 {
 		node = s.bestNode(t, s.comingFor(t).preemptible)
 	}
+
 	ready := node != ""
 
 	if !ready {

@@ -44,6 +44,7 @@ func NextPolicy(last Policy, w *world.World, running []action.Container, listed 
 	for _, h := range running {
 		runs[h.Labels.Job] = true
 	}
+
 	for job, attachment := range last.Jobs {
 		if _, exists := next.Jobs[job]; !exists && (runs[job] || !listed) {
 			next.Jobs[job] = attachment

@@ -133,7 +133,9 @@ func (il *ImageLister) imagesOf(ctx context.Context, n *world.Node, name string)
 }
 
 // serveImages sends the images of this node's engine. A node that runs only processes has none.
-func (il *ImageLister) serveImages(ctx context.Context, _ rpc.Empty, send func(rpc.ImagesResponse) error) (last rpc.ImagesResponse, _ error) {
+func (il *ImageLister) serveImages(
+	ctx context.Context, _ rpc.Empty, send func(rpc.ImagesResponse) error,
+) (last rpc.ImagesResponse, _ error) {
 	d := state.DriverWith[runtime.CatalogDriver](il.state)
 	if d == nil {
 		return last, nil

@@ -94,8 +94,8 @@ func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error)
 func (rq *Requests) View() api.View { return rq.state.Visible(rq.state.View()) }
 
 // Leave begins to leave the cluster. The node gives up its tasks, and Run returns ErrLeft once the
-// last has gone elsewhere. With force it stops them, and does not wait until they run elsewhere. Without force, the only relay of some members is
-// refused.
+// last has gone elsewhere. With force it stops them, and does not wait until they run elsewhere. Without force, the only relay of some
+// members is refused.
 func (rq *Requests) Leave(_ context.Context, force bool) (err error) {
 	if names := rq.parts.Monitor.OnlyRelayOf(rq.state.ID); len(names) > 0 && !force {
 		return api.Errorf(api.RelayInUse, "node %s is the only relay between %s, which would be partitioned for good, and run tasks twice",

@@ -1,7 +1,7 @@
 // Package nodetest has fixtures for the tests below peer/core that need a whole [core.Core]: single nodes in virtual
 // time, whose tables and members the test fills.
 //
-// It imports package core, so only external test packages can use it. What needs no Core is in package coretest.
+// It imports package core, so only external test packages can use it. What needs no Core is in records.go.
 package nodetest
 
 import (

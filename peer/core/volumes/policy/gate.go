@@ -100,6 +100,7 @@ func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen
 			all = append(all, Verdict{source, state, why})
 		}
 	}
+
 	judge(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
 	judge(g.volumes(), g.volumeVerdict)
 	judge(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
@@ -180,12 +181,16 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 	case g.facts.LacksPrimary(name):
 		return DataElsewhere, reason.New(reason.OnlyReplicas, name)
 	}
+
+	// Two primaries would diverge, so the lease of the old one has to end first.
 	if why := g.facts.WhyOldPrimaryWrites(name, g.slot); why != nil {
 		return DataInUse, why
 	}
 	if primary := g.facts.PrimaryFor(g.job, g.slot, name); primary != nil {
 		return g.primaryVerdict(primary)
 	}
+
+	// Without a primary, the task would silently go on with whatever this node has left of the volume.
 	if why := g.whyOld(func(o OldData) bool { return o.volume == name }); why != nil {
 		return DataOld, why
 	}
@@ -220,6 +225,7 @@ func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
 	if why := cmp.Or(g.whyDirectoryLeft(path, g.node), old); why != nil {
 		return DataOld, why
 	}
+
 	pin := g.facts.Pin(g.job, g.slot)
 	switch {
 	case !slices.Contains(pin.Holds(&g.job.Spec), path):

@@ -16,6 +16,7 @@ func (g gate) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *
 	if len(v.FillFor) == 0 {
 		return nil
 	}
+
 	cameLater := !slices.Contains(v.FillFor, k.Job)
 	switch {
 	case cameLater && g.facts.WasPlaced(j): // it has begun to use the volume before
@@ -25,6 +26,7 @@ func (g gate) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *
 	case cameLater && j.Lifecycle().HasOneRun(): // it only looks into the volume
 		return nil
 	}
+
 	abandoned := v.Filler != ""
 	for _, name := range g.index.JobsMounting(v.Key.Name) {
 		filler := g.index.Jobs[name]
@@ -36,6 +38,8 @@ func (g gate) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *
 			abandoned = false
 		}
 	}
+
+	// The job that began to fill the volume has not succeeded, so the files may be half of a backup.
 	if abandoned {
 		return reason.New(reason.HalfFilled, v.Key.Name, v.Filler, k, v.NodeName)
 	}

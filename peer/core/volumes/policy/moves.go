@@ -60,6 +60,7 @@ func (r MoveRules) GroupFrom(slots []record.SlotKey, engine string) record.Volum
 			}
 		}
 	}
+
 	names := map[string]bool{}
 	for i := 0; i < len(g.Slots); i++ { // the list grows
 		k := g.Slots[i]
@@ -84,6 +85,7 @@ func (r MoveRules) GroupFrom(slots []record.SlotKey, engine string) record.Volum
 			}
 		}
 	}
+
 	slices.SortFunc(g.Slots, record.SlotKey.Compare)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		switch {
@@ -114,6 +116,7 @@ func (r MoveRules) SlotsNeeding(v *record.Volume) []record.SlotKey {
 			}
 		}
 	}
+
 	if len(able) == 0 {
 		return apart
 	}
@@ -137,6 +140,7 @@ func (r MoveRules) WhyNotSendable(v *record.Volume) *reason.Reason {
 	if slices.ContainsFunc(mounts, func(m api.Volume) bool { return m.Source == v.Key.Name && !m.CanCopy() }) {
 		return reason.New(reason.MigratesOnlyLocal)
 	}
+
 	if with := r.facts.NodesWith(v); !slices.ContainsFunc(with, func(id api.NodeID) bool { return r.facts.Node(id).CanMigrate() }) {
 		return reason.New(reason.ReleaseCannotMigrate, r.facts.NameOf(with[0]))
 	}
@@ -167,9 +171,12 @@ func (r MoveRules) whySlotStays(j *record.Job, k record.SlotKey, volumes []strin
 	if r.IsInOnlyRun(j, k) {
 		return reason.New(reason.MigratesNoAtMostOnce)
 	}
+
+	// Directories are not sent, so the task would arrive without them.
 	if pin := r.facts.Pin(j, k); pin != nil && pin.Node != to {
 		return reason.New(reason.MigratesNoDirectories)
 	}
+
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if primary := r.facts.PrimaryOf(name); primary != nil && slices.Contains(volumes, name) {
 			if why := r.WhyNotSendable(primary); why != nil {
@@ -198,10 +205,12 @@ func (r MoveRules) NeededOn(id api.NodeID) (out []*record.Volume) {
 	if r.index == nil {
 		return out
 	}
+
 	engine := r.facts.Node(id).Engine()
 	counts := func(k record.SlotKey) bool {
 		return r.bug != planted.ForgetsIdleVolumes || r.facts.IsActiveOn(k, engine)
 	}
+
 	for name := range r.index.Volumes {
 		v := r.facts.PrimaryOf(name)
 		if v == nil || v.Key.Engine != engine || r.facts.LacksPrimary(name) {
@@ -213,6 +222,7 @@ func (r MoveRules) NeededOn(id api.NodeID) (out []*record.Volume) {
 			out = append(out, v)
 		}
 	}
+
 	slices.SortFunc(out, func(a, b *record.Volume) int { return cmp.Compare(a.Key.Name, b.Key.Name) })
 	return out
 }

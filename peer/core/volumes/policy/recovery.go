@@ -88,6 +88,7 @@ func (r RecoveryRules) AdviseReplica(k record.SlotKey) *reason.Reason {
 	if best == nil {
 		return nil
 	}
+
 	on, name := r.facts.NameOf(r.facts.NodeOfVolume(best)), best.Key.Name
 	switch {
 	case !r.facts.IsReachable(best):
@@ -109,6 +110,7 @@ func (r RecoveryRules) bestReplica(k record.SlotKey) (best *record.Volume) {
 	if replicas == nil {
 		return nil
 	}
+
 	rank := func(v *record.Volume) int {
 		n := r.facts.Node(r.facts.NodeOfVolume(v))
 		switch {
@@ -123,6 +125,7 @@ func (r RecoveryRules) bestReplica(k record.SlotKey) (best *record.Volume) {
 		}
 		return 4
 	}
+
 	for _, name := range replicas.Volumes {
 		for _, v := range r.volumeRecords(name) {
 			if v.Replica && (best == nil || cmp.Or(rank(v)-rank(best), v.SnapshotTime.Compare(best.SnapshotTime)) > 0) {
@@ -180,10 +183,12 @@ func (o OldData) String() string {
 	if o.replica {
 		return fmt.Sprintf("%s has a copy of its volume %s, of %s", o.nodeName, o.volume, o.until.UTC().Format(time.RFC3339))
 	}
+
 	what := "volume " + o.volume
 	if o.volume == "" {
 		what = "data (" + strings.Join(o.paths, ", ") + ")"
 	}
+
 	ago := strings.TrimSuffix(o.age.Round(time.Minute).String(), "0s")
 	if days := int(o.age.Hours() / 24); days > 1 {
 		ago = fmt.Sprint(days, " days")
@@ -199,6 +204,7 @@ func (r RecoveryRules) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData
 	if r.pinRecord == nil || r.volumeRecords == nil || j == nil || j.Lifecycle().Global {
 		return nil
 	}
+
 	add := func(node api.NodeID, volume string, paths []string, until time.Time, replica bool) {
 		out = append(out, OldData{node, r.facts.NameOf(node), volume, paths, until, replica, r.now.Sub(until)})
 	}
@@ -210,6 +216,7 @@ func (r RecoveryRules) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData
 			}
 		}
 	}
+
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := r.facts.PrimaryFor(j, k, name)
 		for _, v := range r.volumeRecords(name) {
@@ -226,6 +233,7 @@ func (r RecoveryRules) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData
 			}
 		}
 	}
+
 	slices.SortStableFunc(out, func(a, b OldData) int { return b.until.Compare(a.until) })
 	return out
 }

@@ -69,6 +69,7 @@ func (r RecoveryRules) Awaited(j *record.Job, k record.SlotKey) *Awaited {
 	if j == nil {
 		return nil
 	}
+
 	var a Awaited
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if primary := r.facts.PrimaryOf(name); primary.Awaited() {
@@ -77,6 +78,7 @@ func (r RecoveryRules) Awaited(j *record.Job, k record.SlotKey) *Awaited {
 			a.Rest = r.facts.NodeOfVolume(primary)
 		}
 	}
+
 	pin := r.facts.Pin(j, k)
 	if pin.Awaited() {
 		a.On, a.Anonymous = pin.NodeName, pin.AnonymousOf(&j.Spec)
@@ -94,16 +96,19 @@ func (r RecoveryRules) WhyAwaits(j *record.Job, k record.SlotKey) (why *reason.R
 	if a == nil {
 		return nil
 	}
+
 	add := func(next *reason.Reason) {
 		if why != nil && next != nil {
 			next = reason.New(reason.OneAndOther, why, next)
 		}
 		why = cmp.Or(next, why)
 	}
+
 	node := "NODE"
 	if a.Rest != "" {
 		node = r.facts.NameOf(a.Rest)
 	}
+
 	for _, v := range a.Volumes {
 		add(reason.New(reason.AwaitsVolume, v.Key.Name, v.NodeName))
 	}
@@ -113,9 +118,11 @@ func (r RecoveryRules) WhyAwaits(j *record.Job, k record.SlotKey) (why *reason.R
 	if len(a.Dirs) > 0 {
 		add(reason.New(reason.AwaitsDirectories, reason.List(a.Dirs), a.On, k, node))
 	}
+
 	if len(a.Anonymous) > 0 {
 		add(reason.New(reason.AwaitsAnonymous, reason.List(a.Anonymous), a.On, k.Job, a.Anonymous[0]))
 	}
+
 	add(reason.New(reason.StartsAfresh, k, node))
 	return why
 }

@@ -87,6 +87,7 @@ func (r ReplicaRules) ReplicationError(name string) string {
 	if r.Wanted(name) == 0 {
 		return ""
 	}
+
 	for _, job := range x.JobsMounting(name) {
 		for k, a := range x.Slots[job] {
 			if a.ReplicationError != "" && !a.State.Final() && primary != nil && slices.Contains(r.facts.NodesWith(primary), a.Owner()) &&
@@ -112,6 +113,7 @@ func (r ReplicaRules) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reas
 	if r.volumeRecords == nil || r.index == nil {
 		return nil
 	}
+
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
 		on, by := r.facts.ReplicaNodes(name), r.index.JobsMounting(name)
 		replicating := slices.IndexFunc(by, func(job string) bool { return r.index.Jobs[job].Spec.Copies > 0 })

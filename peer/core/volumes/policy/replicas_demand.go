@@ -27,12 +27,15 @@ func (r ReplicaRules) DemandOf(name string) (d record.ReplicaDemand, lowered boo
 
 	writers := slices.DeleteFunc(asking, func(j *record.Job) bool { return onlyReads(j, name) })
 	floor, _ := r.settleDemand(name, writers, r.withoutReaders(name, kept))
+
+	// A reader must not take away replicas that the volume's writers have asked for.
 	if d.Count < floor.Count {
 		d.Ask = floor.Ask
 	}
 	if floor.Count > 0 {
 		d.Every, d.MaxPause = floor.Every, floor.MaxPause
 	}
+
 	d.ForReaders = d.Count - floor.Count
 	return d, lowered && d.Count < kept.Count
 }
@@ -60,9 +63,12 @@ func (r ReplicaRules) settleDemand(name string, asking []*record.Job, kept recor
 		same := func(b record.Ask) bool { return a.Job == b.Job && a.Count == b.Count }
 		return namesNumber(r.index.Jobs[a.Job], name) && !slices.ContainsFunc(kept.AllAsks(), same)
 	})
+
+	// A job that is removed or rolled back must not take the replicas with it. Only a user lowers their number.
 	if kept.Count > d.Count && !lowered && !namedAnew && r.bug != planted.ForgetsDemand {
 		d.Ask = record.Ask{Count: max(d.Count, r.notRemoved(name, kept.Count))}
 	}
+
 	d.Every = cmp.Or(d.Every, kept.Every, replicaDefaults.CopyEvery)
 	d.MaxPause = cmp.Or(d.MaxPause, kept.MaxPause, replicaDefaults.MaxPause)
 	d.Group = kept.Group
@@ -144,6 +150,7 @@ func (r ReplicaRules) notRemoved(name string, count int) int {
 	if left >= count {
 		return count
 	}
+
 	for k, v := range r.index.VolumeRecords {
 		if k.Name == name && v.Removed && v.Replica && !v.Unfinished {
 			return left

@@ -15,10 +15,12 @@ func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 	if len(slots) == 0 {
 		return record.VolumeGroup{Volumes: r.idleGroupOf(name)}
 	}
+
 	g := r.facts.GroupOf(slots[0])
 	if !slices.Contains(g.Volumes, name) {
 		return record.VolumeGroup{Slots: slots, Volumes: []string{name}}
 	}
+
 	own := r.sourceOf(name)
 	g.Volumes = slices.DeleteFunc(g.Volumes, func(other string) bool { return r.sourceOf(other) != own })
 	names := slices.Concat(g.Volumes, g.Unmade)

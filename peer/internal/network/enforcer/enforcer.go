@@ -77,6 +77,7 @@ func (e *Enforcer) canFilter(ctx context.Context) error {
 	if e.driver == nil {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, NetworkWait)
 	defer cancel()
 	for {
@@ -102,9 +103,9 @@ func (e *Enforcer) checkAllFiltered() error {
 
 // UnfilteredJobs returns the sorted names of the jobs with containers outside the network that the filter covers.
 func (e *Enforcer) UnfilteredJobs() (jobs []string) {
-	for _, h := range e.state.Listing().Containers {
-		if h.OnDefaultBridge {
-			jobs = append(jobs, h.Labels.Job)
+	for _, container := range e.state.Listing().Containers {
+		if container.OnDefaultBridge {
+			jobs = append(jobs, container.Labels.Job)
 		}
 	}
 	slices.Sort(jobs)
@@ -163,6 +164,7 @@ func (e *Enforcer) Enforce(ctx context.Context) (isolation.Policy, error) {
 	if e.driver == nil {
 		return isolation.Policy{}, nil
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
@@ -195,9 +197,9 @@ func (e *Enforcer) runningContainers() (w *world.World, running []action.Contain
 	e.state.Read(func(c *core.Core) {
 		w = c.World(time.Now())
 		listed = !c.Machine.Listing().At.IsZero()
-		for _, h := range c.Machine.Listing().Containers {
-			if h.State == runtime.Running && h.Address.IsValid() {
-				running = append(running, h)
+		for _, container := range c.Machine.Listing().Containers {
+			if container.State == runtime.Running && container.Address.IsValid() {
+				running = append(running, container)
 			}
 		}
 	})

@@ -34,6 +34,7 @@ func (e *Enforcer) IsolationReport(ctx context.Context) (api.IsolationReport, er
 	if err := e.state.Ready(); err != nil {
 		return api.IsolationReport{}, err
 	}
+
 	w := e.state.View()
 	report := api.IsolationReport{Isolated: w.Index.Isolation.Isolated, Internal: []string{}, Obstacles: []string{}}
 	var counted []api.Denial
@@ -47,9 +48,11 @@ func (e *Enforcer) IsolationReport(ctx context.Context) (api.IsolationReport, er
 			watched = append(watched, a.Watched)
 		}
 	}
+
 	if len(watched) > 0 {
 		report.Watched = slices.Min(watched)
 	}
+
 	jobs := isolation.Attachments(w.Index.Jobs)
 	report.Denials = isolation.Denials(jobs, counted)
 	for name, attachment := range jobs {
@@ -57,6 +60,7 @@ func (e *Enforcer) IsolationReport(ctx context.Context) (api.IsolationReport, er
 			report.Internal = append(report.Internal, name)
 		}
 	}
+
 	slices.Sort(report.Internal)
 	return report, nil
 }
@@ -66,6 +70,7 @@ func (e *Enforcer) SetIsolation(ctx context.Context, i api.Isolation) (api.Isola
 	if err := i.Validate(); err != nil {
 		return i, err
 	}
+
 	isolated := *i.Isolated
 	if isolated {
 		report, err := e.IsolationReport(ctx)
@@ -76,12 +81,14 @@ func (e *Enforcer) SetIsolation(ctx context.Context, i api.Isolation) (api.Isola
 			return i, api.Errorf(api.NotSupported, "%s", strings.Join(report.Obstacles, "; "))
 		}
 	}
+
 	_, err := e.state.WriteRecord(ctx, "the isolation of networks", func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		return c.Editor().SetIsolation(isolated, now)
 	})
 	if err != nil {
 		return i, err
 	}
+
 	e.state.Membership.RequireIsolation(isolated) // the next tick would come after the answer
 	e.log.WithField("isolated", isolated).Info("the isolation of networks was set")
 	return i, e.awaitSwitch(ctx, isolated)
@@ -130,6 +137,7 @@ func (e *Enforcer) askMembers(ctx context.Context, w *world.World, req rpc.Isola
 	if req.Probe {
 		op = op.Allow(NetworkWait)
 	}
+
 	var calls sync.WaitGroup
 	for id, node := range w.Nodes {
 		if node.Left || !node.Member && !node.Alive {
@@ -149,6 +157,7 @@ func (e *Enforcer) askMembers(ctx context.Context, w *world.World, req rpc.Isola
 			})
 		})
 	}
+
 	calls.Wait()
 	slices.SortFunc(answers, func(a, b *memberAnswer) int { return strings.Compare(a.name, b.name) })
 	return answers
@@ -163,12 +172,14 @@ func (e *Enforcer) serveIsolation(
 			last.Fault = err.Error()
 		}
 	}
+
 	denials, since := e.Denials()
 	for some := range slices.Chunk(denials, denialsPerResponse) {
 		if err := send(rpc.IsolationResponse{Denials: some}); err != nil {
 			return last, err
 		}
 	}
+
 	last.Watched = api.Duration(time.Since(since).Truncate(time.Second))
 	last.Isolated = e.Enforces()
 	return last, nil
@@ -181,7 +192,8 @@ func (e *Enforcer) refused(ctx context.Context) []api.Denial {
 		return nil
 	}
 	list := func(resp rpc.IsolationResponse) []api.Denial { return resp.Denials }
-	return isolation.Denials(isolation.Attachments(w.Index.Jobs), state.ListFromAll(ctx, e.state, rpc.Isolation, rpc.IsolationRequest{}, list))
+	counted := state.ListFromAll(ctx, e.state, rpc.Isolation, rpc.IsolationRequest{}, list)
+	return isolation.Denials(isolation.Attachments(w.Index.Jobs), counted)
 }
 
 // AddDenials adds to services the clients that were refused.
@@ -203,7 +215,8 @@ func (e *Enforcer) ExplainIsolation(ctx context.Context, explanation *api.Explan
 	job := explanation.Job.Name
 	explanation.Denials = slices.DeleteFunc(e.refused(ctx), func(d api.Denial) bool { return d.From != job })
 	if list := isolation.Networks(e.state.View()); list.Jobs[job].Internal {
-		explanation.Internal = slices.DeleteFunc(list.Networks, func(network api.Network) bool { return !slices.Contains(network.Jobs, job) })
+		lacksJob := func(network api.Network) bool { return !slices.Contains(network.Jobs, job) }
+		explanation.Internal = slices.DeleteFunc(list.Networks, lacksJob)
 	}
 }
 

@@ -35,7 +35,7 @@
 //
 // # Isolation
 //
-// Under an isolated [Policy], a container finds and reaches only services with which it shares a network, and an internal one finds no
+// Under an isolated policy, a container finds and reaches only services with which it shares a network, and an internal one finds no
 // names outside the cluster. The mesh knows a container by its source address. Ports on the node itself are open to all.
 //
 // # Addresses
