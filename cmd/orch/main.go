@@ -15,7 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -27,7 +27,7 @@ func run() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
-	env := &cli.Env{
+	env := &console.Env{
 		Stdin:   os.Stdin,
 		Stdout:  os.Stdout,
 		Stderr:  os.Stderr,
@@ -49,7 +49,7 @@ func run() int {
 
 // statusForUnit returns the exit status of the process for the exit code of its command. The unit asks for a status of its own after a
 // wrong flag, since Go's runtime exits with 2 as well if it gets no memory or thread before main begins.
-func statusForUnit(env *cli.Env, code int) int {
+func statusForUnit(env *console.Env, code int) int {
 	if status, err := strconv.Atoi(env.Getenv("WRONG_FLAG_STATUS")); err == nil && code == exit.Usage {
 		return status
 	}

@@ -92,6 +92,30 @@ func TestDockerVariables(t *testing.T) {
 	})
 }
 
+// orch compose wait changes a cluster only with --down-project, and is checked before it does.
+func TestComposeWaitRemovesNothingFromAnotherCluster(t *testing.T) {
+	withReleases(t, 1, `{name: shop, services: {migrate: {image: "app:slow"}}}`, func(t *testing.T, r *releaseRig) {
+		r.do("deploy -d", exit.Done)
+		wait := "DOCKER_CONTEXT=staging HOME=" + homeWithContexts(t, "own") + " compose -p shop wait migrate"
+
+		r.do(wait, exit.Done)
+		r.do(wait+" --down-project", exit.Usage, "--context staging")
+		r.wantWords("jobs -q", "shop-migrate")
+
+		r.do(wait+" --down-project --context prod", exit.Done)
+		r.wantWords("jobs -q", "")
+	})
+}
+
+func TestComposeChangesTheClusterOfTheAPIFlag(t *testing.T) {
+	clitest.Shop(t, "services: {web: {image: v1}}")
+	f := clitest.ObedientCluster("")
+	clitest.Waited(t, f, "compose --api n1:7070 up -d").Want(t, exit.Done)
+	if got, want := strings.Join(f.Endpoints, ","), "n1:7070"; got != want {
+		t.Errorf("the deploy connected to %q, want %q", got, want)
+	}
+}
+
 func TestCommandsOfDockerAreRefusedForAnotherCluster(t *testing.T) {
 	variables := map[string]string{"HOME": homeWithContexts(t, "own"), "DOCKER_CONTEXT": "staging"}
 	clitest.Shop(t, "services: {web: {image: v1}}")

@@ -9,21 +9,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // report prints the error with which cmd has ended, if any, and returns the exit code for it.
-func report(ctx context.Context, env *cli.Env, cmd *cobra.Command, err error) int {
+func report(ctx context.Context, env *console.Env, cmd *cobra.Command, err error) int {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		if errors.Is(err, rest.ErrOutcomeUnknown) {
 			fmt.Fprintf(env.Stderr, "interrupted: %s\n", output.Clean(err.Error()))
 		}
 		return exit.Interrupted
 	}
-	all := cli.ErrorsIn(err)
+	all := console.ErrorsIn(err)
 	if len(all) == 0 {
 		return exit.Done
 	}
@@ -44,7 +44,7 @@ func report(ctx context.Context, env *cli.Env, cmd *cobra.Command, err error) in
 
 // printError prints err with its hint to stderr: as text or, if the command's output is JSON, as a problem document of the API (RFC
 // 9457).
-func printError(env *cli.Env, cmd *cobra.Command, err error) {
+func printError(env *console.Env, cmd *cobra.Command, err error) {
 	if wantsJSON(cmd) {
 		if b, failed := rest.ProblemJSON(exit.Problem(err)); failed == nil {
 			fmt.Fprintf(env.Stderr, "%s\n", b)

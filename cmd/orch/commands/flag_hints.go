@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploycmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 )
@@ -28,7 +28,7 @@ const (
 // Those of orch hold for all commands.
 var flagHints = map[string]map[string]string{
 	"orch":                {"H": hintAPI, "host": hintAPI},
-	"orch deploy":         deploy.ComposeFlagHints,
+	"orch deploy":         deploycmd.ComposeFlagHints,
 	"orch events":         {"format": "-o ndjson prints each event as a line of JSON"},
 	"orch exec":           {"detach-keys": hintDetachKeys},
 	"orch inspect":        {"f": hintFormat, "s": hintSize, "size": hintSize},

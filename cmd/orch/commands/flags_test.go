@@ -8,12 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // The flags that all commands have can stand before, between and after the words of any command.
 func TestFlagsOfAllCommandsInAnyPlace(t *testing.T) {
-	env := &cli.Env{Getenv: func(string) string { return "" }}
+	env := &console.Env{Getenv: func(string) string { return "" }}
 	var try func(want *cobra.Command)
 	try = func(want *cobra.Command) {
 		for _, below := range want.Commands() {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // allCommands returns cmd and all commands below it that help shows.
@@ -86,7 +86,7 @@ func TestCompletionWaitsForAnSSHLogin(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			env := clitest.NewEnv(map[string]string{"ORCH_API": address})
 			env.Stdout = &out
-			env.Connect = func([]string, string) (cli.Client, error) { return slowCluster{clitest.ExampleCluster()}, nil }
+			env.Connect = func([]string, string) (console.Client, error) { return slowCluster{clitest.ExampleCluster()}, nil }
 			commands.Execute(t.Context(), env, []string{cobra.ShellCompNoDescRequestCmd, "stop", "w"})
 		})
 

@@ -6,9 +6,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agentcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clustercmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/composecmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contextcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cpcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploycmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/inspect"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/install"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
@@ -22,7 +23,7 @@ import (
 )
 
 // newRoot makes the command orch. It has the table of commands, in which each has a line.
-func newRoot(env *cli.Env) *cobra.Command {
+func newRoot(env *console.Env) *cobra.Command {
 	root := &cobra.Command{
 		Use:               "orch",
 		Short:             "Run containers on your machines, with no master",
@@ -79,8 +80,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 	)
 	group("jobs", "JOBS: what is to run",
 		jobcmd.NewRunCommand(env),
-		deploy.NewCommand(env),
-		newComposeCommand(env),
+		deploycmd.NewCommand(env),
+		composecmd.NewCommand(env),
 		jobcmd.NewJobsCommand(env),
 		jobcmd.NewJobCommand(env),
 		jobcmd.NewUpdateCommand(env),
@@ -112,7 +113,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		jobcmd.NewHistoryCommand(env),
 		jobcmd.NewLogsCommand(env),
 		jobcmd.NewExecCommand(env),
-		cpcmd.NewCommand(env),
+		jobcmd.NewCopyCommand(env),
 		netcmd.NewPortForwardCommand(env),
 		monitorcmd.NewEventsCommand(env),
 		monitorcmd.NewStatsCommand(env),

@@ -1,7 +1,7 @@
 // Package commands has the table of the commands of orch, and runs command lines: [Execute] for the program, and [Run] for tests
 // of whole clusters.
 //
-// The commands are in packages by subject, such as internal/jobcmd and internal/deploy. What they share is in internal/cli.
+// The commands are in packages by subject, such as internal/jobcmd and internal/deploycmd. What they share is in internal/cli.
 package commands
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/composecmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // A Call is a command line, with what a process would give it.
@@ -34,7 +34,7 @@ type Call struct {
 // Files are real, and relative to the working directory of the process. So are the sockets and programs of commands whose job is
 // this machine, such as start, install, ui, port-forward, and a deploy that builds images.
 func Run(ctx context.Context, call Call) int {
-	env := cli.NewEnv(call.Environ)
+	env := console.NewEnv(call.Environ)
 	env.Stdin = cmp.Or(call.Stdin, env.Stdin)
 	env.Stdout = cmp.Or(call.Stdout, env.Stdout)
 	env.Stderr = cmp.Or(call.Stderr, env.Stderr)
@@ -44,7 +44,7 @@ func Run(ctx context.Context, call Call) int {
 }
 
 // connect returns a client that reaches all endpoints through call.Dial.
-func (call Call) connect(endpoints []string, token string) (cli.Client, error) {
+func (call Call) connect(endpoints []string, token string) (console.Client, error) {
 	if call.Dial == nil { // the client would dial a real socket
 		return nil, errors.New("the call has no Dial")
 	}
@@ -60,7 +60,7 @@ func (call Call) connect(endpoints []string, token string) (cli.Client, error) {
 }
 
 // Names lists all commands, such as "run", "node" and "node drain", with the hidden ones and without help.
-func Names() []string { return namesBelow(newRoot(cli.NewEnv(nil))) }
+func Names() []string { return namesBelow(newRoot(console.NewEnv(nil))) }
 
 func namesBelow(parent *cobra.Command) []string {
 	var names []string
@@ -74,7 +74,7 @@ func namesBelow(parent *cobra.Command) []string {
 }
 
 // Execute runs a command line and returns its exit code.
-func Execute(ctx context.Context, env *cli.Env, args []string) int {
+func Execute(ctx context.Context, env *console.Env, args []string) int {
 	defer env.Logout()
 	root := newRoot(env)
 	root.SetArgs(composecmd.SpellOut(root, joinFlagValues(append([]string{}, args...)))) // nil would mean os.Args

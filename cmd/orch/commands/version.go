@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -35,7 +36,7 @@ func addVersionFlag(root *cobra.Command, v api.Version) {
 	root.SetVersionTemplate("orch version {{.Version}}\n")
 }
 
-func newVersionCommand(env *cli.Env) *cobra.Command {
+func newVersionCommand(env *console.Env) *cobra.Command {
 	var f cli.FormatFlags
 	cmd := &cobra.Command{
 		Use:   "version",
@@ -45,7 +46,7 @@ func newVersionCommand(env *cli.Env) *cobra.Command {
   orch version --format '{{.Client.Version}}'`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+			err := cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
 				return printVersions(env, askServer(ctx, c), f.Options)
 			})
 			if errors.Is(err, cli.ErrContexts) { // scripts try the program with this command
@@ -63,7 +64,7 @@ type server struct {
 	err error
 }
 
-func askServer(ctx context.Context, c cli.Client) server {
+func askServer(ctx context.Context, c console.Client) server {
 	version, err := c.Version(ctx)
 	name := "server"
 	if view, ok := c.View(); ok {
@@ -74,7 +75,7 @@ func askServer(ctx context.Context, c cli.Client) server {
 
 // printVersions prints the versions of this binary and of the node. If no node can be reached, it prints only its own, and that is
 // no error.
-func printVersions(env *cli.Env, node server, o output.Options) error {
+func printVersions(env *console.Env, node server, o output.Options) error {
 	both := versions{Client: env.Version}
 	err := node.err
 	if err == nil {

@@ -17,8 +17,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
 	"github.com/exitae337/orchestergo/gossip/presence"
@@ -46,7 +47,7 @@ type agentFlags struct {
 	logLevel, logFormat      string
 }
 
-func (f *agentFlags) register(flags *pflag.FlagSet, env *cli.Env) {
+func (f *agentFlags) register(flags *pflag.FlagSet, env *console.Env) {
 	host, _ := os.Hostname() // without one, the node asks for --name
 	f.Hostname, _, _ = strings.Cut(host, ".")
 	flags.StringVar(&f.name, "name", f.Hostname, "name of this node, kept for later starts")
@@ -83,7 +84,7 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *cli.Env) {
 }
 
 // parse completes the configuration from the flags of cmd and the environment.
-func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
+func (f *agentFlags) parse(cmd *cobra.Command, env *console.Env) error {
 	if err := fromEnvironment(cmd, env); err != nil {
 		return err
 	}
@@ -108,7 +109,7 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
 		f.LAN = lan.This{}
 	}
 	f.Version = env.Version
-	f.RollBack = jobcmd.RollBackForAPI
+	f.RollBack = jobops.RollBackForAPI
 	f.Stdout = env.Stdout
 	f.Log.SetOutput(env.Stderr)
 	gologshim.SetDefaultHandler(p2p.SlogHandler(f.Log))
@@ -117,7 +118,7 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
 
 // fromEnvironment sets each flag that was not given from its environment variable, such as ORCH_DATA_DIR for --data-dir. The flags
 // for the token are left to package token.
-func fromEnvironment(cmd *cobra.Command, env *cli.Env) error {
+func fromEnvironment(cmd *cobra.Command, env *console.Env) error {
 	var bad error
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		name := cli.FlagVariable(f.Name)
@@ -137,7 +138,7 @@ func fromEnvironment(cmd *cobra.Command, env *cli.Env) error {
 }
 
 // warnUnknown warns of ORCH_* environment variables that orch does not read, since they are probably misspelt.
-func warnUnknown(env *cli.Env) {
+func warnUnknown(env *console.Env) {
 	known := map[string]bool{"ORCH_API": true, "ORCH_CONTEXT": true, "ORCH_TOKEN": true, "ORCH_TOKEN_FILE": true}
 	for _, cmd := range []*cobra.Command{NewStartCommand(env), NewJoinCommand(env)} {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { known[cli.FlagVariable(f.Name)] = true })
@@ -150,7 +151,7 @@ func warnUnknown(env *cli.Env) {
 }
 
 // parseAddresses derives the gossip port, the peer port and the API's address from --ports and --api, and checks them.
-func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *cli.Env) error {
+func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *console.Env) error {
 	changed := cmd.Flags().Changed
 	f.API, _ = cmd.Flags().GetString("api")
 	if f.ports != 0 {

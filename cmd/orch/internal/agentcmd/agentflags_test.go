@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // A stray comma in /etc/orch/env must not keep a machine out of its cluster.
@@ -50,10 +50,10 @@ func TestPortsAreTyped(t *testing.T) {
 }
 
 // envWith returns an Env with these environment variables.
-func envWith(variables map[string]string) *cli.Env {
+func envWith(variables map[string]string) *console.Env {
 	var environ []string
 	for key, value := range variables {
 		environ = append(environ, key+"="+value)
 	}
-	return cli.NewEnv(environ)
+	return console.NewEnv(environ)
 }

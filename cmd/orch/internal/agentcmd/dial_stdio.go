@@ -10,14 +10,15 @@ import (
 
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
 // NewDialStdioCommand returns the hidden command that a client with ORCH_API=ssh://HOST runs on that host. It connects the client
 // to the node that any other command would ask there.
-func NewDialStdioCommand(env *cli.Env) *cobra.Command {
+func NewDialStdioCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:    cli.DialCommand,
+		Use:    console.DialCommand,
 		Short:  "Serve the API of this machine's node on the standard streams",
 		Hidden: true,
 		Args:   cli.NoArguments,
@@ -27,8 +28,8 @@ func NewDialStdioCommand(env *cli.Env) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				node, err := cli.As[cli.APIDialer](c)
-				if err != nil || cli.OverSSH(c) {
+				node, err := console.As[console.APIDialer](c)
+				if err != nil || console.OverSSH(c) {
 					return nil, errors.New("ORCH_API on that machine names yet another one: ask that one")
 				}
 				conn, err := node.Dial(ctx)

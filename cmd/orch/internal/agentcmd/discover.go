@@ -7,14 +7,14 @@ import (
 	"io"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
 // findPeers finds the nodes of the join token's cluster on the local network by mDNS, prints them, and returns their addresses.
-func findPeers(ctx context.Context, env *cli.Env, f *agentFlags) ([]string, error) {
+func findPeers(ctx context.Context, env *console.Env, f *agentFlags) ([]string, error) {
 	token, err := f.Token(ctx)
 	if err != nil {
 		return nil, err

@@ -13,13 +13,14 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
 // NewJoinCommand returns the command orch join.
-func NewJoinCommand(env *cli.Env) *cobra.Command {
+func NewJoinCommand(env *console.Env) *cobra.Command {
 	var f agentFlags
 	cmd := &cobra.Command{
 		Use:   "join [PEER...]",
@@ -87,7 +88,7 @@ be the agent of --data-dir.`,
 
 // askToJoin asks the agent that already runs on this machine to join the cluster, and prints the result. It warns of flags that only
 // a new agent would use.
-func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Client) error {
+func askToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags, running console.Client) error {
 	for _, flag := range []string{"name", "bind", "advertise", "label", "cpus", "memory", "drivers", "allow", "discover"} {
 		if cmd.Flags().Changed(flag) {
 			fmt.Fprintf(env.Stderr,
@@ -111,9 +112,9 @@ func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Clie
 
 // sendJoin sends the join request to the running agent. If no join token was given and the agent is a member of a cluster, it first
 // lets the agent try its own secret. It prompts for a token only if that secret is the wrong one.
-func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Client) (api.Joined, error) {
+func sendJoin(ctx context.Context, env *console.Env, f *agentFlags, running console.Client) (api.Joined, error) {
 	send := func(token string) (api.Joined, error) {
-		ctx, cancel := context.WithTimeout(ctx, f.JoinTimeout+cli.RequestTimeout)
+		ctx, cancel := context.WithTimeout(ctx, f.JoinTimeout+console.RequestTimeout)
 		defer cancel()
 		return running.JoinCluster(ctx, api.Joining{Token: token, Peers: f.Seeds, Timeout: api.Duration(f.JoinTimeout)})
 	}
@@ -122,7 +123,7 @@ func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Clie
 		code := api.CodeOf(err)
 		switch {
 		case code == api.Invalid: // agents of earlier releases want the token
-		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !cli.HasTokenVariable(env):
+		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !console.HasTokenVariable(env):
 			fmt.Fprintln(env.Stderr, output.Clean(err.Error()))
 		default:
 			return joined, err
@@ -140,11 +141,11 @@ func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Clie
 
 // hasJoinToken reports whether a flag or the environment supplies a join token. A token in the environment may be an API token
 // instead, which does not count.
-func hasJoinToken(ctx context.Context, env *cli.Env, f *agentFlags) bool {
+func hasJoinToken(ctx context.Context, env *console.Env, f *agentFlags) bool {
 	if f.TokenGiven || env.Getenv("ORCH_TOKEN_FILE") == "-" { // do not look: standard input can be read only once
 		return true
 	}
-	if !cli.HasTokenVariable(env) {
+	if !console.HasTokenVariable(env) {
 		return false
 	}
 	token, err := f.Token(ctx)
@@ -152,8 +153,8 @@ func hasJoinToken(ctx context.Context, env *cli.Env, f *agentFlags) bool {
 }
 
 // knowsOthers reports whether the agent is a member of a cluster with other nodes, alive or not.
-func knowsOthers(ctx context.Context, running cli.Client) bool {
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+func knowsOthers(ctx context.Context, running console.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	c, err := running.Cluster(ctx)
 	return err == nil && c.Nodes.Known > 1
@@ -161,7 +162,7 @@ func knowsOthers(ctx context.Context, running cli.Client) bool {
 
 // socketToJoin returns the address of the Unix socket of the local agent that orch join is meant for. It returns "" if that agent
 // has no socket, or if the user has named the address of its API.
-func socketToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags) string {
+func socketToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags) string {
 	switch {
 	case cmd.Flags().Changed("api") || env.Getenv("ORCH_API") != "" || f.ports != 0:
 		return ""
@@ -174,11 +175,11 @@ func socketToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags) string {
 // findAgent returns a client of the agent that runs on this machine: through socket unless that is "", and otherwise at the API's
 // address. There it first tries without a token, since another program may be listening. The error wraps [rest.ErrUnreachable] if no
 // agent runs.
-func findAgent(ctx context.Context, env *cli.Env, f *agentFlags, socket string) (cli.Client, error) {
+func findAgent(ctx context.Context, env *console.Env, f *agentFlags, socket string) (console.Client, error) {
 	if socket != "" {
 		return env.NewClient([]string{socket}, "")
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	c, err := localClient(env, f, "")
 	if err != nil {
@@ -203,7 +204,7 @@ func findAgent(ctx context.Context, env *cli.Env, f *agentFlags, socket string) 
 
 // localClient returns a client for the local API address f.API. The client sends token only to a program of root or of this user, or
 // to one that proves to be the agent of f.DataDir.
-func localClient(env *cli.Env, f *agentFlags, token string) (cli.Client, error) {
+func localClient(env *console.Env, f *agentFlags, token string) (console.Client, error) {
 	c, err := env.NewClient([]string{f.API}, token)
 	if err != nil {
 		return nil, err

@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
@@ -53,7 +53,7 @@ func TestJoinWithoutToken(t *testing.T) {
 		var errs strings.Builder
 		tt.agent.Fake = clitest.NewCluster(nil)
 		env := clitest.NewEnv(map[string]string{"ORCH_TOKEN": tt.variable})
-		env.Stderr, env.Connect = &errs, func([]string, string) (cli.Client, error) { return &tt.agent, nil }
+		env.Stderr, env.Connect = &errs, func([]string, string) (console.Client, error) { return &tt.agent, nil }
 		code := commands.Execute(t.Context(), env, []string{"join", "n1", "--data-dir", t.TempDir()})
 		if code != tt.code || !slices.Equal(tt.agent.tokens, tt.tokens) {
 			t.Errorf("%s: got exit code %d after the tokens %q, want %d after %q\n%s",

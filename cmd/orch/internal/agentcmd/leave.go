@@ -11,11 +11,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewLeaveCommand returns the command orch leave.
-func NewLeaveCommand(env *cli.Env) *cobra.Command {
+func NewLeaveCommand(env *console.Env) *cobra.Command {
 	var timeout time.Duration
 	var force bool
 	cmd := &cobra.Command{
@@ -36,8 +37,8 @@ If ORCH_API has several addresses, only the first is asked.`,
   orch leave --force`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
-				limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
+				limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 				defer cancel()
 				node, err := c.Node(limited, "self")
 				stay := volumesOn(limited, c, node)
@@ -51,7 +52,7 @@ If ORCH_API has several addresses, only the first is asked.`,
 					fmt.Fprintf(env.Stderr, "no other node is ready to take the tasks of %s: remove their jobs, or run orch leave --force. "+
 						"orch node resume %[1]s calls the leave off\n", output.Clean(node.Name))
 				}
-				if err := cli.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil {
+				if err := console.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil {
 					return err
 				}
 				fmt.Fprintf(env.Stderr, "%s has left. It deletes its containers and their logs, the cluster's secret, and its copy of the jobs "+
@@ -69,7 +70,7 @@ If ORCH_API has several addresses, only the first is asked.`,
 }
 
 // volumesOn returns the names of the named volumes that a node has. It returns none on an error, as from a release without volumes.
-func volumesOn(ctx context.Context, c cli.Client, node api.Node) (names []string) {
+func volumesOn(ctx context.Context, c console.Client, node api.Node) (names []string) {
 	all, _ := c.Volumes(ctx)
 	for _, v := range all {
 		if v.Node == node.ID && !slices.Contains(names, v.Name) {
@@ -80,7 +81,7 @@ func volumesOn(ctx context.Context, c cli.Client, node api.Node) (names []string
 }
 
 // isLastNode reports whether no other node is ready. It reports false on an error.
-func isLastNode(ctx context.Context, c cli.Client, node api.Node) bool {
+func isLastNode(ctx context.Context, c console.Client, node api.Node) bool {
 	all, err := c.Nodes(ctx)
 	return err == nil && !slices.ContainsFunc(all, func(n api.Node) bool { return n.ID != node.ID && n.Status == api.NodeReady })
 }

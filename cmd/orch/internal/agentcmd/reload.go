@@ -9,12 +9,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/reload"
 )
 
 // NewReloadCommand returns the hidden command that systemctl reload runs. Its exit code is [exit.Refused] if only a restart helps.
-func NewReloadCommand(env *cli.Env) *cobra.Command {
+func NewReloadCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    "reload UNIT",
 		Short:  "Replace the agent of a systemd unit, and keep its connections",
@@ -33,7 +34,7 @@ func NewReloadCommand(env *cli.Env) *cobra.Command {
 }
 
 // dataDirIn returns the data directory of an agent with that command line. It reads no other flag, since those may be what is wrong.
-func dataDirIn(env *cli.Env, line []string) string {
+func dataDirIn(env *console.Env, line []string) string {
 	dir := cmp.Or(env.Getenv(cli.FlagVariable("data-dir")), cli.DefaultDataDir(env))
 	for i, arg := range line {
 		if value, ok := strings.CutPrefix(arg, "--data-dir="); ok {

@@ -5,11 +5,12 @@ import (
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // NewStartCommand returns the command orch start.
-func NewStartCommand(env *cli.Env) *cobra.Command {
+func NewStartCommand(env *console.Env) *cobra.Command {
 	var f agentFlags
 	cmd := &cobra.Command{
 		Use:   "start",

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -40,7 +41,7 @@ func enableCommand() string {
 }
 
 // NewSystemdCommand returns the command orch systemd.
-func NewSystemdCommand(env *cli.Env) *cobra.Command {
+func NewSystemdCommand(env *console.Env) *cobra.Command {
 	var binary string
 	cmd := &cobra.Command{
 		Use:   "systemd",

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -46,58 +47,18 @@ func JobNames(cmd *cobra.Command, names []string) error {
 	if len(names) == 0 {
 		return exit.Usagef("the name of a job is missing: %s JOB...", cmd.CommandPath())
 	}
-	return EachOnce(names, CheckJobName)
-}
-
-// EachOnce calls check for each name and returns the first error. A name that is given twice is a usage error.
-func EachOnce(names []string, check func(string) error) error {
-	seen := map[string]bool{}
-	for _, name := range names {
-		if err := check(name); err != nil {
-			return err
-		}
-		if seen[name] {
-			return exit.Usagef("%s is given twice", name)
-		}
-		seen[name] = true
-	}
-	return nil
-}
-
-// CheckJobName returns a usage error unless name is a valid job name. Commands check that early, since names become parts of URLs.
-func CheckJobName(name string) error {
-	if api.ValidJobName(name) {
-		return nil
-	}
-	if id, err := api.ParseTaskID(name); err == nil {
-		return exit.Usagef("%s is a task; its job is %s", name, id.Job)
-	}
-	return noCapitals(exit.Usagef("%.80q is not the name of a job", name), name)
-}
-
-// noCapitals returns err, with a hint if name would be a valid job name or task ID in lower case.
-func noCapitals(err *exit.UsageError, name string) error {
-	if small := strings.ToLower(name); small != name && (IsTask(small) || api.ValidJobName(small)) {
-		err.Hint = "names of jobs have no capitals: did you mean " + small + "?"
-	}
-	return err
-}
-
-// IsTask reports whether name has the form of a task ID, such as web.0 or web.0@2.
-func IsTask(name string) bool {
-	_, err := api.ParseTaskID(name)
-	return err == nil
+	return console.EachOnce(names, console.CheckJobName)
 }
 
 // TaskOrJob checks that name is a task ID or a job name, and returns it. The task of a global job may also be given as JOB.NODE,
 // such as agent.n1: TaskOrJob then asks the cluster for that node and returns the task's ID. Anything else is a usage error.
-func TaskOrJob(env *Env, cmd *cobra.Command, name string) (string, error) {
-	if IsTask(name) || api.ValidJobName(name) {
+func TaskOrJob(env *console.Env, cmd *cobra.Command, name string) (string, error) {
+	if console.IsTask(name) || api.ValidJobName(name) {
 		return name, nil
 	}
 	id := api.TaskID{}
 	if job, node, ok := strings.Cut(name, "."); ok && api.ValidJobName(job) && node != "" {
-		err := WithTimeout(env, cmd, func(ctx context.Context, c Client) error {
+		err := WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
 			n, err := c.Node(ctx, node)
 			id = api.TaskID{Job: job, Index: api.NodeIndex(n.ID)}
 			return err
@@ -106,7 +67,7 @@ func TaskOrJob(env *Env, cmd *cobra.Command, name string) (string, error) {
 			return id.String(), nil
 		}
 	}
-	return "", noCapitals(exit.Usagef("%.80q is neither a job nor a task (web is a job, web.0 a task of it)", name), name)
+	return "", console.HintAtCapitals(exit.Usagef("%.80q is neither a job nor a task (web is a job, web.0 a task of it)", name), name)
 }
 
 // NodeNames is a [cobra.PositionalArgs] that requires at least one argument, and that none is empty.

@@ -10,8 +10,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/taskcopy"
 )
 
 // completionTimeout is how long shell completion waits for names from the cluster.
@@ -75,7 +77,7 @@ var flagValues = map[string][]string{
 
 // RegisterCompletion sets up shell completion of arguments and flags for all commands below root. It keeps the completions that a
 // command has set itself.
-func RegisterCompletion(env *Env, root *cobra.Command) {
+func RegisterCompletion(env *console.Env, root *cobra.Command) {
 	if env.NoCompletion {
 		return
 	}
@@ -110,7 +112,7 @@ func CompleteFlag(cmd *cobra.Command, flag string, values ...string) {
 }
 
 // CompleteFlagNames has a shell offer the cluster's names of a kind for a flag of cmd.
-func CompleteFlagNames(env *Env, cmd *cobra.Command, flag string, kind NameKind) {
+func CompleteFlagNames(env *console.Env, cmd *cobra.Command, flag string, kind NameKind) {
 	if !env.NoCompletion {
 		_ = cmd.RegisterFlagCompletionFunc(flag, CompleteNames(env, kind)) // fails only if there is no such flag
 	}
@@ -134,7 +136,7 @@ func registerValues(cmd *cobra.Command, f *pflag.Flag) {
 
 // CompleteNames returns a completion function that offers the cluster's names of the given kinds. In the directory of a project,
 // and after --project, it offers the jobs and tasks of that under the names of their services.
-func CompleteNames(env *Env, kinds ...NameKind) cobra.CompletionFunc {
+func CompleteNames(env *console.Env, kinds ...NameKind) cobra.CompletionFunc {
 	how := cobra.ShellCompDirectiveNoFileComp
 	if slices.Contains(kinds, JobScale) {
 		how |= cobra.ShellCompDirectiveNoSpace
@@ -144,7 +146,7 @@ func CompleteNames(env *Env, kinds ...NameKind) cobra.CompletionFunc {
 		if NamesJobs(kinds) {
 			project, byFlag = projectOf(env, cmd)
 		}
-		list := func(ctx context.Context, c Client) (names []string) {
+		list := func(ctx context.Context, c console.Client) (names []string) {
 			for _, kind := range kinds {
 				names = append(names, namesOf(ctx, c, kind)...)
 			}
@@ -164,7 +166,7 @@ func NamesJobs(kinds []NameKind) bool {
 }
 
 // projectOf returns the project whose services the arguments of cmd can name: that of --project, or else that of this directory.
-func projectOf(env *Env, cmd *cobra.Command) (project string, byFlag bool) {
+func projectOf(env *console.Env, cmd *cobra.Command) (project string, byFlag bool) {
 	if f := cmd.Flags().Lookup("project"); f != nil && f.Changed {
 		return f.Value.String(), true
 	}
@@ -173,13 +175,14 @@ func projectOf(env *Env, cmd *cobra.Command) (project string, byFlag bool) {
 
 // CompleteFrom returns a completion function that offers those names from list which begin with what the user has typed and
 // are not on the command line yet. If no node can be reached, it offers none, since a shell cannot show errors.
-func CompleteFrom(env *Env, how cobra.ShellCompDirective, list func(context.Context, Client) []string) cobra.CompletionFunc {
+func CompleteFrom(env *console.Env, how cobra.ShellCompDirective,
+	list func(context.Context, console.Client) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		c, err := Dial(env, cmd)
 		if err != nil {
 			return nil, how
 		}
-		defer CloseClient(c)
+		defer console.CloseClient(c)
 
 		timeout := completionTimeout
 		target, _ := FindTarget(env, cmd) // Dial has succeeded with it
@@ -203,35 +206,35 @@ func offer(names, args []string, typed string) (offered []cobra.Completion) {
 }
 
 // namesOf returns the cluster's names of one kind. It ignores errors, which a shell could not show.
-func namesOf(ctx context.Context, c Client, kind NameKind) []string {
+func namesOf(ctx context.Context, c console.Client, kind NameKind) []string {
 	var names []string
 	switch kind {
 	case VolumeName:
 		volumes, _ := c.Volumes(ctx)
-		names = slices.Compact(Texts(volumes, func(v api.VolumeCopy) string { return v.Name }))
+		names = slices.Compact(output.Texts(volumes, func(v api.VolumeCopy) string { return v.Name }))
 	case ServiceName:
 		services, _ := c.Services(ctx)
-		names = Texts(services, api.NamedService.FullName)
+		names = output.Texts(services, api.NamedService.FullName)
 	case SecretName:
 		secrets, _ := c.Secrets(ctx)
-		names = Texts(secrets, func(s api.Secret) string { return s.Name })
+		names = output.Texts(secrets, func(s api.Secret) string { return s.Name })
 	case TokenName:
 		tokens, _ := c.Tokens(ctx)
-		names = Texts(tokens, func(t api.Token) string { return t.Name })
+		names = output.Texts(tokens, func(t api.Token) string { return t.Name })
 	case ProjectName:
 		jobs, _ := c.Jobs(ctx)
-		names = slices.DeleteFunc(Texts(jobs, api.Job.Project), func(name string) bool { return name == "" })
+		names = slices.DeleteFunc(output.Texts(jobs, api.Job.Project), func(name string) bool { return name == "" })
 		slices.Sort(names)
 		names = slices.Compact(names)
 	case JobName:
 		jobs, _ := c.Jobs(ctx)
-		names = Texts(jobs, func(j api.Job) string { return j.Name })
+		names = output.Texts(jobs, func(j api.Job) string { return j.Name })
 	case JobScale:
 		jobs, _ := c.Jobs(ctx)
-		names = Texts(jobs, func(j api.Job) string { return j.Name + "=" })
+		names = output.Texts(jobs, func(j api.Job) string { return j.Name + "=" })
 	case TaskName:
 		tasks, _ := c.Tasks(ctx, api.TaskFilter{})
-		names = Texts(tasks, func(t api.Task) string { return t.ID })
+		names = output.Texts(tasks, func(t api.Task) string { return t.ID })
 	case NodeName:
 		nodes, _ := c.Nodes(ctx)
 		for _, n := range nodes {
@@ -243,11 +246,26 @@ func namesOf(ctx context.Context, c Client, kind NameKind) []string {
 }
 
 // ReceiverNames lists the names of the receivers, or none if the node does not say, as one of an earlier release.
-func ReceiverNames(ctx context.Context, c Client) []string {
-	n, err := As[api.Notifier](c)
+func ReceiverNames(ctx context.Context, c console.Client) []string {
+	n, err := console.As[api.Notifier](c)
 	if err != nil {
 		return nil
 	}
 	all, _ := n.Receivers(ctx)
-	return Texts(all, func(r api.Receiver) string { return r.Name })
+	return output.Texts(all, func(r api.Receiver) string { return r.Name })
+}
+
+// CompletePlaces returns a completion that offers each of names with a colon. If none fits, or an argument has a name already, the shell
+// offers local files.
+func CompletePlaces(names cobra.CompletionFunc) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		var fitting []string
+		if len(args) == 0 || taskcopy.ParsePlace(args[0]).Name == "" {
+			fitting, _ = names(cmd, nil, typed)
+		}
+		if len(fitting) == 0 {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		return output.Texts(fitting, func(name string) string { return name + ":" }), cobra.ShellCompDirectiveNoSpace
+	}
 }

@@ -1,6 +1,5 @@
-// Package cli has what the commands of orch share: the [Env] through which a command reaches the outside, the [Client] of a
-// node's API, checks of arguments, the flags for output and filters, and shell completion.
+// Package cli has what the commands of orch share about their command lines: checks of arguments, common flags, shell completion, and
+// the choice of the cluster. Libraries do not import it. A command gives them values, and a session from [NewSession].
 //
-// A command writes its result to stdout, and progress, warnings and errors to stderr. It returns its error without printing it;
-// package commands prints it and turns it into an exit code.
+// A command returns its error without printing it; package commands prints it and turns it into an exit code.
 package cli

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
@@ -38,11 +39,16 @@ type dockerVariable struct {
 
 // CheckDockerVariables refuses cmd if it changes a cluster while DOCKER_CONTEXT or DOCKER_HOST names another saved one, unless a flag
 // chooses the cluster. For other values it warns. It never contacts the machine that a variable names.
-func CheckDockerVariables(env *Env, cmd *cobra.Command) error {
+func CheckDockerVariables(env *console.Env, cmd *cobra.Command) error {
 	_, command, _ := strings.Cut(cmd.CommandPath(), " ")
 	if !slices.Contains(changingCommands, command) {
 		return nil
 	}
+	return CheckBeforeChange(env, cmd)
+}
+
+// CheckBeforeChange is [CheckDockerVariables] for a command that only sometimes changes a cluster, and is about to.
+func CheckBeforeChange(env *console.Env, cmd *cobra.Command) error {
 	variables := dockerVariables(env)
 	if len(variables) == 0 {
 		return nil
@@ -64,12 +70,12 @@ func CheckDockerVariables(env *Env, cmd *cobra.Command) error {
 		}
 	}
 	for _, v := range variables {
-		env.SayOnce(fmt.Sprintf("warning: orch ignores %s when it chooses a cluster, and uses %s", v.key, t.describe()))
+		env.ReportOnce().Warnf("orch ignores %s when it chooses a cluster, and uses %s", v.key, t.Describe())
 	}
 	return nil
 }
 
-func otherClusterError(v dockerVariable, meant string, t Target) error {
+func otherClusterError(v dockerVariable, meant string, t console.Target) error {
 	hint := fmt.Sprintf("name the cluster: --context %s, or --context %s", meant, contexts.Default)
 	switch {
 	case t.Context != nil:
@@ -79,24 +85,13 @@ func otherClusterError(v dockerVariable, meant string, t Target) error {
 	}
 
 	return &exit.UsageError{
-		Text: fmt.Sprintf("%s refers to the cluster of context %q, but orch would use %s. Nothing was changed", v.key, meant, t.describe()),
+		Text: fmt.Sprintf("%s refers to the cluster of context %q, but orch would use %s. Nothing was changed", v.key, meant, t.Describe()),
 		Hint: hint,
 	}
 }
 
-// describe names t in a message.
-func (t Target) describe() string {
-	switch {
-	case t.Context != nil:
-		return fmt.Sprintf("context %q", t.Context.Name)
-	case t.From != "":
-		return "the address in " + t.From
-	}
-	return "the cluster of this machine"
-}
-
 // dockerVariables returns the variables that are set, except for a DOCKER_HOST that is a local socket.
-func dockerVariables(env *Env) (all []dockerVariable) {
+func dockerVariables(env *console.Env) (all []dockerVariable) {
 	if name := env.Getenv("DOCKER_CONTEXT"); name != "" {
 		all = append(all, dockerVariable{key: "DOCKER_CONTEXT", name: name, machines: machinesAt(name, dockerEndpoint(env, name))})
 	}
@@ -107,7 +102,7 @@ func dockerVariables(env *Env) (all []dockerVariable) {
 }
 
 // dockerEndpoint returns the address that the docker command has stored for its context of that name, or "".
-func dockerEndpoint(env *Env, name string) string {
+func dockerEndpoint(env *console.Env, name string) string {
 	dir := cmp.Or(env.Getenv("DOCKER_CONFIG"), filepath.Join(env.Getenv("HOME"), ".docker"))
 	content, err := os.ReadFile(filepath.Join(dir, "contexts", "meta", fmt.Sprintf("%x", sha256.Sum256([]byte(name))), "meta.json"))
 
@@ -132,7 +127,7 @@ func machinesAt(addresses ...string) (machines []*url.URL) {
 }
 
 // contextsIn returns the saved contexts that v names, by their name or by one of their machines. A machine of t names none.
-func (v dockerVariable) contextsIn(saved contexts.Set, t Target) (named []contexts.Context) {
+func (v dockerVariable) contextsIn(saved contexts.Set, t console.Target) (named []contexts.Context) {
 	if c, err := saved.Get(v.name); err == nil {
 		return []contexts.Context{*c}
 	}
@@ -165,7 +160,7 @@ func isSameMachine(a, b *url.URL) bool {
 
 // isOneOf reports whether t, the target of cmd, is the cluster of one of the contexts. A cluster can have several, and is also reached
 // without any on its own nodes, so the IDs decide. If t has no stored ID, its node is asked.
-func isOneOf(env *Env, cmd *cobra.Command, t Target, all []contexts.Context) bool {
+func isOneOf(env *console.Env, cmd *cobra.Command, t console.Target, all []contexts.Context) bool {
 	var ids []string
 	for _, c := range all {
 		if slices.ContainsFunc(c.Addresses, func(address string) bool { return slices.Contains(t.Addresses, address) }) {
@@ -187,9 +182,9 @@ func isOneOf(env *Env, cmd *cobra.Command, t Target, all []contexts.Context) boo
 	if err != nil {
 		return false
 	}
-	defer CloseClient(c)
+	defer console.CloseClient(c)
 
-	ctx, cancel := context.WithTimeout(cmd.Context(), RequestTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()
 	cluster, err := c.Cluster(ctx)
 	return err == nil && slices.Contains(ids, cluster.ID)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 
@@ -10,31 +9,6 @@ import (
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
-
-// An ErrorList holds the errors of a command that worked on several objects. Each is printed on its own, and the first decides the
-// exit code.
-type ErrorList []error
-
-func (l ErrorList) Error() string { return errors.Join(l...).Error() }
-
-func (l ErrorList) Unwrap() []error { return l }
-
-// ErrorsIn returns the [ErrorList] that err wraps, or else a list of only err. It returns nil if err is nil.
-func ErrorsIn(err error) ErrorList {
-	var l ErrorList
-	if err != nil && !errors.As(err, &l) {
-		l = ErrorList{err}
-	}
-	return l
-}
-
-// OrNil returns l as an error, or nil if l is empty.
-func (l ErrorList) OrNil() error {
-	if len(l) == 0 {
-		return nil
-	}
-	return l
-}
 
 // NoSuchCommand is a [cobra.PositionalArgs] for commands that have only subcommands. It returns a usage error for any argument, with
 // a hint to the command that the user may have meant.

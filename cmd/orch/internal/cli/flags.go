@@ -1,13 +1,18 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 // maxCell is the number of characters after which a table cell is cut on a terminal.
@@ -33,7 +38,7 @@ func (f *FormatFlags) Register(cmd *cobra.Command, usual string) {
 
 // WithFormat adds the flags -o and --format to cmd, which prints values of type T, and has them checked before cmd.RunE runs. Usual
 // is the default of -o. It returns cmd, whose RunE must be set already.
-func WithFormat[T any](env *Env, cmd *cobra.Command, f *FormatFlags, usual string) *cobra.Command {
+func WithFormat[T any](env *console.Env, cmd *cobra.Command, f *FormatFlags, usual string) *cobra.Command {
 	f.Register(cmd, usual)
 	return checkFirst(cmd, func() error { return CheckFormat[T](f, env, cmd) })
 }
@@ -62,14 +67,12 @@ func checkFirst(cmd *cobra.Command, check func() error) *cobra.Command {
 
 // CheckFormat returns a usage error if the flags in f are invalid or cannot print a T. Otherwise it fills in the options that depend
 // on the terminal, and sets f.Format according to --format.
-func CheckFormat[T any](f *FormatFlags, env *Env, cmd *cobra.Command) error {
+func CheckFormat[T any](f *FormatFlags, env *console.Env, cmd *cobra.Command) error {
 	if err := CheckChoice("-o", f.Format, f.Allowed...); err != nil {
 		return err
 	}
-	if !f.NoTrunc && env.IsTerminal(env.Stdout) {
-		f.MaxCell = maxCell
-	}
-	f.Colour = wantsColour(env, cmd)
+	f.fitToTerminal(env, cmd)
+
 	switch {
 	case !cmd.Flags().Changed("format"):
 		return nil
@@ -86,15 +89,30 @@ func CheckFormat[T any](f *FormatFlags, env *Env, cmd *cobra.Command) error {
 	return nil
 }
 
-// wantsColour reports whether output to stdout is to be coloured, according to --color, NO_COLOR and the terminal.
-func wantsColour(env *Env, cmd *cobra.Command) bool {
-	when, _ := cmd.Flags().GetString("color")
-	return when == "always" || when == "auto" && env.Getenv("NO_COLOR") == "" && CanRedraw(env, env.Stdout)
+// Destination returns stdout with the format in f, which [CheckFormat] has completed.
+func (f *FormatFlags) Destination(env *console.Env, cmd *cobra.Command) output.Destination {
+	return output.Destination{To: env.Stdout, Options: f.Options, Explicit: cmd.Flags().Changed("output") || f.Template != ""}
 }
 
-// CanRedraw reports whether stream is a terminal that can move the cursor.
-func CanRedraw(env *Env, stream any) bool {
-	return env.IsTerminal(stream) && env.Getenv("TERM") != "dumb"
+// FixedFormat returns the options with which a command prints to stdout in a format that the user cannot choose.
+func FixedFormat(env *console.Env, cmd *cobra.Command, format string) output.Options {
+	var f FormatFlags
+	f.Format = format
+	f.fitToTerminal(env, cmd)
+	return f.Options
+}
+
+func (f *FormatFlags) fitToTerminal(env *console.Env, cmd *cobra.Command) {
+	if !f.NoTrunc && env.IsTerminal(env.Stdout) {
+		f.MaxCell = maxCell
+	}
+	f.Colour = wantsColour(env, cmd)
+}
+
+// wantsColour reports whether output to stdout is to be coloured, according to --color, NO_COLOR and the terminal.
+func wantsColour(env *console.Env, cmd *cobra.Command) bool {
+	when, _ := cmd.Flags().GetString("color")
+	return when == "always" || when == "auto" && env.Getenv("NO_COLOR") == "" && console.CanRedraw(env, env.Stdout)
 }
 
 // CheckChoice returns a usage error that names flag unless value is one of allowed.
@@ -120,7 +138,7 @@ type FilterKey struct {
 
 // WithList is like [WithFormat] for a command that prints a list. It also adds --quiet, --no-trunc, --watch and, if there are keys,
 // --filter.
-func WithList[T any](env *Env, cmd *cobra.Command, l *ListFlags, keys ...FilterKey) *cobra.Command {
+func WithList[T any](env *console.Env, cmd *cobra.Command, l *ListFlags, keys ...FilterKey) *cobra.Command {
 	return WithAnyList(cmd, l, func() error { return CheckFormat[T](&l.FormatFlags, env, cmd) }, keys...)
 }
 
@@ -179,7 +197,7 @@ func ParseFilters(filters []string, keys []FilterKey) (map[string][]string, erro
 }
 
 func namesOfKeys(keys []FilterKey) []string {
-	return Texts(keys, func(k FilterKey) string { return k.Name })
+	return output.Texts(keys, func(k FilterKey) string { return k.Name })
 }
 
 // Matches reports whether got passes a filter with the given values: it is one of them, or there are none.
@@ -200,13 +218,38 @@ func HasLabels(labels map[string]string, wanted []string) bool {
 
 // Words converts values of a string type, such as the states of the API, to plain strings.
 func Words[T ~string](values ...T) []string {
-	return Texts(values, func(v T) string { return string(v) })
+	return output.Texts(values, func(v T) string { return string(v) })
 }
 
-// Texts returns the result of text for each of items, in order.
-func Texts[T any](items []T, text func(T) string) (all []string) {
-	for _, item := range items {
-		all = append(all, text(item))
-	}
-	return all
+// ProjectFlag adds the flag --project (-p) to cmd, with shell completion, and stores its value in to.
+func ProjectFlag(env *console.Env, cmd *cobra.Command, to *string) {
+	cmd.Flags().StringVarP(to, "project", "p", "", "all jobs of this `PROJECT` or, with names, its services of these names")
+	CompleteFlagNames(env, cmd, "project", ProjectName)
+}
+
+// AliasFlags has cmd take each key of aliases as another name of the flag that is its value. The help does not list them.
+func AliasFlags(cmd *cobra.Command, aliases map[string]string) {
+	cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(cmp.Or(aliases[name], name))
+	})
+}
+
+// DryRunFlag adds --dry-run to cmd.
+func DryRunFlag(cmd *cobra.Command, set *bool) {
+	cmd.Flags().BoolVar(set, "dry-run", false, "change nothing, and say what would become of the data")
+}
+
+// WithoutDataFlag adds --without-data to cmd.
+func WithoutDataFlag(cmd *cobra.Command, set *bool) {
+	cmd.Flags().BoolVar(set, "without-data", false, "let tasks start with what their node has, although another has newer data")
+}
+
+// WithImageFlag adds the flag --with-image to cmd, which applies together with the flag other.
+func WithImageFlag(cmd *cobra.Command, to *[]string, other string) {
+	cmd.Flags().StringSliceVar(to, "with-image", nil, "with "+other+": also take back the image of this `SERVICE`, although it has data")
+}
+
+// Timeout returns limit, the value of the flag --timeout of cmd, together with whether the user has given it.
+func Timeout(cmd *cobra.Command, limit time.Duration) progress.Timeout {
+	return progress.Timeout{Limit: limit, Explicit: cmd.Flags().Changed("timeout")}
 }

@@ -9,10 +9,11 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // LocalProject returns the name of the Compose project in this directory or above it, or "" if there is none.
-func LocalProject(ctx context.Context, env *Env) string {
+func LocalProject(ctx context.Context, env *console.Env) string {
 	return compose.Name(ctx, compose.Source{Environ: env.Environ()})
 }
 

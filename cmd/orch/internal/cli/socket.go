@@ -2,17 +2,21 @@ package cli
 
 import (
 	"cmp"
+	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // nearestAPI returns the comma-separated API addresses of the agent of this machine: its Unix socket if there is one, and
 // otherwise the default address.
-func nearestAPI(env *Env, cmd *cobra.Command) string {
+func nearestAPI(env *console.Env, cmd *cobra.Command) string {
 	socket := AgentSocket(env, env.Getenv(FlagVariable("data-dir")))
-	if socket != "" && cmd.Name() == "ui" && HasTokenVariable(env) { // TCP first: with a socket, orch ui must stay to proxy
+	if socket != "" && cmd.Name() == "ui" && console.HasTokenVariable(env) { // TCP first: with a socket, orch ui must stay to proxy
 		return DefaultAPI + "," + socket
 	}
 	return cmp.Or(socket, DefaultAPI)
@@ -20,7 +24,7 @@ func nearestAPI(env *Env, cmd *cobra.Command) string {
 
 // AgentSocket returns the unix:// address at which the agent with the given data directory serves its API to this user, or "" if
 // there is none. If dataDir is "", it looks for the agent of the default directory, and then for the only agent on this machine.
-func AgentSocket(env *Env, dataDir string) string {
+func AgentSocket(env *console.Env, dataDir string) string {
 	switch {
 	case env.Connect != nil: // a test's cluster has no socket
 		return ""
@@ -33,7 +37,22 @@ func AgentSocket(env *Env, dataDir string) string {
 	return agent.FindLocalAPI()
 }
 
-// HasTokenVariable reports whether ORCH_TOKEN or ORCH_TOKEN_FILE is set.
-func HasTokenVariable(env *Env) bool {
-	return env.Getenv("ORCH_TOKEN") != "" || env.Getenv("ORCH_TOKEN_FILE") != ""
+// FlagVariable returns the environment variable that stands for a flag of orch start: ORCH_DATA_DIR for "data-dir".
+func FlagVariable(flag string) string {
+	return "ORCH_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// systemDataDir is the data directory of an agent that root runs.
+const systemDataDir = "/var/lib/orch"
+
+// DefaultDataDir returns the agent's data directory if none is given: /var/lib/orch for root, and a directory below XDG_STATE_HOME
+// or the home directory for other users.
+func DefaultDataDir(env *console.Env) string {
+	if os.Geteuid() == 0 {
+		return systemDataDir
+	}
+	if state := env.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
+		return filepath.Join(state, "orch")
+	}
+	return filepath.Join(env.Getenv("HOME"), ".local", "state", "orch")
 }

@@ -10,24 +10,26 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // adviseOnName gives a JobNotFound error a better hint if an argument of cmd is a project, or is spelled like a job.
-func adviseOnName(env *Env, cmd *cobra.Command, c Client, err error) error {
-	all := ErrorsIn(err)
+func adviseOnName(env *console.Env, cmd *cobra.Command, c console.Client, err error) error {
+	all := console.ErrorsIn(err)
 	takesJobs := NamesJobs(ArgumentKinds(cmd)) && cmd.Flags().NArg() > 0 && !cmd.Flags().Changed("project")
 	if len(all) != 1 || api.CodeOf(all[0]) != api.JobNotFound || !takesJobs {
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(cmd.Context(), RequestTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()
 	jobs, _ := c.Jobs(ctx) // without them, the hint stays as it is
 
 	args := cmd.Flags().Args()
 	project := LocalProject(ctx, env)
-	names := withServiceNames(Texts(jobs, func(j api.Job) string { return j.Name }), jobs, project, false)
+	names := withServiceNames(output.Texts(jobs, func(j api.Job) string { return j.Name }), jobs, project, false)
 	if slices.Contains(names, args[0]) { // something else was not found, such as a version
 		return err
 	}

@@ -6,35 +6,25 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// A Target is the cluster that a command is for. The zero Target is the agent of this machine.
-type Target struct {
-	Addresses []string          // of the API, to be tried in turn
-	From      string            // what has decided: "--api", "ORCH_API" or "context NAME"
-	Context   *contexts.Context // nil unless a context has decided
-}
-
-// IsCluster reports whether the cluster with that ID can be t. Only a context that has reached its cluster knows the ID.
-func (t Target) IsCluster(id string) bool {
-	return t.Context == nil || t.Context.Cluster == "" || t.Context.Cluster == id
-}
-
-// Contexts returns the file with the user's contexts.
-func (env *Env) Contexts() contexts.File { return contexts.FileOf(env.Getenv) }
-
 // FindTarget returns the cluster that cmd asks: that of [ChosenTarget] or else, on a machine without an agent, that of the context
 // which orch install has made.
-func FindTarget(env *Env, cmd *cobra.Command) (Target, error) {
+func FindTarget(env *console.Env, cmd *cobra.Command) (console.Target, error) {
 	return findTarget(env, cmd, func(s contexts.Set) string {
 		if s.Chosen != "" || s.Fallback == "" || hasOwnAgent(env) {
 			return s.Chosen
@@ -45,7 +35,7 @@ func FindTarget(env *Env, cmd *cobra.Command) (Target, error) {
 
 // ChosenTarget returns the cluster that the user has chosen: by --api, ORCH_API, --context, ORCH_CONTEXT or orch context use, in
 // that order.
-func ChosenTarget(env *Env, cmd *cobra.Command) (Target, error) {
+func ChosenTarget(env *console.Env, cmd *cobra.Command) (console.Target, error) {
 	return findTarget(env, cmd, func(s contexts.Set) string { return s.Chosen })
 }
 
@@ -53,41 +43,41 @@ func ChosenTarget(env *Env, cmd *cobra.Command) (Target, error) {
 var ErrContexts = errors.New("cannot tell which cluster is meant")
 
 // findTarget returns the cluster that flags and variables name, or else the context whose name stored returns.
-func findTarget(env *Env, cmd *cobra.Command, stored func(contexts.Set) string) (Target, error) {
+func findTarget(env *console.Env, cmd *cobra.Command, stored func(contexts.Set) string) (console.Target, error) {
 	if addresses, from := NamedAPI(env, cmd); len(addresses) > 0 {
-		return Target{Addresses: addresses, From: from}, nil
+		return console.Target{Addresses: addresses, From: from}, nil
 	}
 	name := namedContext(env, cmd)
 	if name == contexts.Default || isForThisMachine(cmd) {
-		return Target{}, nil
+		return console.Target{}, nil
 	}
 	s, err := env.Contexts().Read()
 	if err != nil && name == "" {
-		return Target{}, &exit.Fault{Err: fmt.Errorf("%w: %w", ErrContexts, err), Code: exit.Error,
+		return console.Target{}, &exit.Fault{Err: fmt.Errorf("%w: %w", ErrContexts, err), Code: exit.Error,
 			Hint: "mend or remove that file; until then --api names a node, and --context default asks this machine"}
 	}
 	if err != nil {
-		return Target{}, err
+		return console.Target{}, err
 	}
 	name = cmp.Or(name, stored(s), contexts.Default)
 	if name == contexts.Default {
-		return Target{}, nil
+		return console.Target{}, nil
 	}
 	c, err := s.Get(name)
 	if err != nil {
-		return Target{}, err
+		return console.Target{}, err
 	}
-	return Target{Addresses: c.Addresses, From: "context " + name, Context: c}, nil
+	return console.Target{Addresses: c.Addresses, From: "context " + name, Context: c}, nil
 }
 
 // namedContext returns the name in --context or else in ORCH_CONTEXT.
-func namedContext(env *Env, cmd *cobra.Command) string {
+func namedContext(env *console.Env, cmd *cobra.Command) string {
 	flag, _ := cmd.Flags().GetString("context")
 	return cmp.Or(flag, env.Getenv("ORCH_CONTEXT"))
 }
 
 // hasOwnAgent reports whether this machine is a node, also one whose agent is stopped, or has a tunnel at the default address.
-func hasOwnAgent(env *Env) bool {
+func hasOwnAgent(env *console.Env) bool {
 	switch {
 	case env.Getenv(FlagVariable("data-dir")) != "":
 		return true
@@ -129,7 +119,7 @@ func isForThisMachine(cmd *cobra.Command) bool {
 }
 
 // CheckContextFlag returns a usage error if cmd has --context, and would not honour it.
-func CheckContextFlag(env *Env, cmd *cobra.Command) error {
+func CheckContextFlag(env *console.Env, cmd *cobra.Command) error {
 	if !cmd.Flags().Changed("context") {
 		return nil
 	}
@@ -152,7 +142,7 @@ func CheckContextFlag(env *Env, cmd *cobra.Command) error {
 
 // targetOf returns the cluster that [Dial] connects to. Any of its machines may answer for a context, so a command about the machine
 // that answers takes none. It is refused if the user has chosen one, and may mean that cluster.
-func targetOf(env *Env, cmd *cobra.Command) (Target, error) {
+func targetOf(env *console.Env, cmd *cobra.Command) (console.Target, error) {
 	isAboutSelf := cmd.HasParent() && cmd.Parent().Name() == "node" && slices.Contains(cmd.Flags().Args(), "self")
 	if cmd.Name() != "leave" && !isAboutSelf {
 		return FindTarget(env, cmd)
@@ -165,6 +155,63 @@ func targetOf(env *Env, cmd *cobra.Command) (Target, error) {
 	if isAboutSelf {
 		other = "for another one, give its name in place of self"
 	}
-	return Target{}, &exit.UsageError{Text: t.From + " is in use, so it is not clear which machine is meant",
+	return console.Target{}, &exit.UsageError{Text: t.From + " is in use, so it is not clear which machine is meant",
 		Hint: "for this machine, add --context default; " + other}
+}
+
+// NamedAPI returns the addresses in --api or else in ORCH_API, and which of the two has them. It returns none if both are empty.
+func NamedAPI(env *console.Env, cmd *cobra.Command) (addresses []string, from string) {
+	list, from := env.Getenv("ORCH_API"), "ORCH_API"
+	if given, _ := cmd.Flags().GetString("api"); given != "" {
+		list, from = given, "--api"
+	}
+	for one := range strings.SplitSeq(list, ",") {
+		if address := strings.TrimSpace(one); address != "" {
+			addresses = append(addresses, address)
+		}
+	}
+	if len(addresses) == 0 && list != "" { // "$A,$B" of unset variables does not mean this machine, and cannot be dialled
+		return []string{""}, from
+	}
+	return addresses, from
+}
+
+// ParseAPI parses an address of the API. One without a scheme gets https.
+func ParseAPI(address string) (*url.URL, error) {
+	if !strings.Contains(address, "://") {
+		address = "https://" + address
+	}
+	return url.Parse(address)
+}
+
+// SendsToken reports whether the requests of cmd have a token.
+func SendsToken(env *console.Env, cmd *cobra.Command) bool {
+	if t, _ := FindTarget(env, cmd); t.Context != nil {
+		return t.Context.Token != ""
+	}
+	return console.HasTokenVariable(env)
+}
+
+// adviseOnContext replaces the hint of an error that is about the address or the token, if those come from a context.
+func adviseOnContext(env *console.Env, cmd *cobra.Command, err error) error {
+	if list, ok := errors.AsType[console.ErrorList](err); ok { // each is printed with its own hint
+		for i, one := range list {
+			list[i] = adviseOnContext(env, cmd, one)
+		}
+		return err
+	}
+	isUnreachable := errors.Is(err, rest.ErrUnreachable)
+	if !isUnreachable && api.CodeOf(err) != api.Unauthorized {
+		return err
+	}
+	t, _ := targetOf(env, cmd)
+	if t.Context == nil {
+		return err
+	}
+	hint := fmt.Sprintf("orch context update %s --token-file FILE stores a token for it (orch api-token create makes one)", t.Context.Name)
+	if isUnreachable {
+		hint = fmt.Sprintf("these are the addresses of %s: orch context update %s ADDRESS... changes them; orch context ls lists others",
+			t.From, t.Context.Name)
+	}
+	return &exit.Fault{Err: err, Code: exit.Code(err), Hint: hint}
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // A Cluster is a [Fake], or a type that embeds one to add or replace methods.
 type Cluster interface {
-	cli.Client
+	console.Client
 	fake() *Fake
 }
 
@@ -44,12 +44,12 @@ type Setup struct {
 }
 
 // NewEnv returns an Env with the given environment variables, no terminal, a fixed clock, and discarded output.
-func NewEnv(variables map[string]string) *cli.Env {
+func NewEnv(variables map[string]string) *console.Env {
 	var environ []string
 	for key, value := range variables {
 		environ = append(environ, key+"="+value)
 	}
-	env := cli.NewEnv(environ)
+	env := console.NewEnv(environ)
 	env.Now = func() time.Time { return Base }
 	return env
 }
@@ -73,7 +73,7 @@ func Call(c Cluster, s Setup) Result {
 		f.outer = c
 		before = len(f.Calls)
 		env.AgentFile = f.AgentFile
-		env.Connect = func(endpoints []string, token string) (cli.Client, error) {
+		env.Connect = func(endpoints []string, token string) (console.Client, error) {
 			if _, err := rest.NewClient(endpoints, token); err != nil {
 				return nil, err
 			}

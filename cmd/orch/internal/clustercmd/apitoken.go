@@ -10,12 +10,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewAPITokenCommand returns the command orch api-token.
-func NewAPITokenCommand(env *cli.Env) *cobra.Command {
+func NewAPITokenCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "api-token",
 		Aliases: []string{"api-tokens"},
@@ -33,7 +34,7 @@ that machine is an admin there.`,
 	return cli.Parent(cmd, newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
 }
 
-func newAPITokenCreateCommand(env *cli.Env) *cobra.Command {
+func newAPITokenCreateCommand(env *console.Env) *cobra.Command {
 	var r api.TokenRequest
 	var role, expires, format string
 	cmd := &cobra.Command{
@@ -68,7 +69,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 			if err := r.Validate(); err != nil {
 				return err
 			}
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				made, err := c.CreateToken(ctx, r)
 				if err != nil {
 					return fmt.Errorf("cannot create token %s: %w", r.Name, err)
@@ -96,7 +97,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 	return cmd
 }
 
-func newAPITokenListCommand(env *cli.Env) *cobra.Command {
+func newAPITokenListCommand(env *console.Env) *cobra.Command {
 	return cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
@@ -107,7 +108,7 @@ func newAPITokenListCommand(env *cli.Env) *cobra.Command {
 
 func tokenName(t api.Token) string { return t.Name }
 
-func tokenPrinter(env *cli.Env) output.Printer[api.Token] {
+func tokenPrinter(env *console.Env) output.Printer[api.Token] {
 	return output.Printer[api.Token]{
 		Name: tokenName,
 		Columns: []output.Column[api.Token]{
@@ -125,7 +126,7 @@ func tokenPrinter(env *cli.Env) output.Printer[api.Token] {
 }
 
 // expiryText returns when an API token expires, for a table: "never", "expired" or "in 3d".
-func expiryText(env *cli.Env, t api.Token) string {
+func expiryText(env *console.Env, t api.Token) string {
 	switch {
 	case t.ExpiresAt == nil:
 		return "never"
@@ -135,7 +136,7 @@ func expiryText(env *cli.Env, t api.Token) string {
 	return "in " + output.Span(t.ExpiresAt.Sub(env.Now()))
 }
 
-func newAPITokenRemoveCommand(env *cli.Env) *cobra.Command {
+func newAPITokenRemoveCommand(env *console.Env) *cobra.Command {
 	return cli.RemoveCommand(env, &cobra.Command{
 		Use:     "rm TOKEN...",
 		Args:    cli.SomeNames,
@@ -144,5 +145,5 @@ func newAPITokenRemoveCommand(env *cli.Env) *cobra.Command {
 		Long: `Remove tokens. They stop working on all nodes within seconds, also for logs, events and
 commands that are open. A node that is cut off from the others hears of it when it is back.`,
 		Example: "  orch api-token rm ci",
-	}, tokenPrinter(env), cli.Client.RemoveToken)
+	}, tokenPrinter(env), console.Client.RemoveToken)
 }

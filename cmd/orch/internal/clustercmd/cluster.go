@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
@@ -20,7 +21,7 @@ import (
 )
 
 // NewClusterCommand returns the command orch cluster.
-func NewClusterCommand(env *cli.Env) *cobra.Command {
+func NewClusterCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "cluster", Short: "Back up the cluster, or make a new one from a backup"}
 	return cli.Parent(cmd, newBackupCommand(env), newRestoreCommand(env))
 }
@@ -29,7 +30,7 @@ func NewClusterCommand(env *cli.Env) *cobra.Command {
 // passes the cluster's secret.
 type backupFlags struct{ dataDir, passphraseFile string }
 
-func (f *backupFlags) register(env *cli.Env, cmd *cobra.Command, passphrase string) *cobra.Command {
+func (f *backupFlags) register(env *console.Env, cmd *cobra.Command, passphrase string) *cobra.Command {
 	cmd.Flags().StringVar(&f.dataDir, "data-dir", cmp.Or(env.Getenv(cli.FlagVariable("data-dir")), cli.DefaultDataDir(env)),
 		"the node's data directory")
 	cmd.Flags().StringVar(&f.passphraseFile, "passphrase-file", "", passphrase+" with the passphrase in `FILE`; - is standard input")
@@ -48,7 +49,7 @@ func (f *backupFlags) register(env *cli.Env, cmd *cobra.Command, passphrase stri
 }
 
 // passphrase returns the passphrase without the white space around it, or "" if none was given.
-func (f *backupFlags) passphrase(env *cli.Env) (saved string, err error) {
+func (f *backupFlags) passphrase(env *console.Env) (saved string, err error) {
 	switch f.passphraseFile {
 	case "":
 		return "", nil
@@ -67,7 +68,7 @@ func (f *backupFlags) passphrase(env *cli.Env) (saved string, err error) {
 	return saved, nil
 }
 
-func newBackupCommand(env *cli.Env) *cobra.Command {
+func newBackupCommand(env *console.Env) *cobra.Command {
 	var f backupFlags
 	var force bool
 	cmd := f.register(env, &cobra.Command{
@@ -118,7 +119,7 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 }
 
 // saveBackup writes b to the file at path, or to standard output for "-", and returns what it has read back.
-func saveBackup(env *cli.Env, path string, b *backup.Backup, passphrase string, force bool) (*backup.Backup, error) {
+func saveBackup(env *console.Env, path string, b *backup.Backup, passphrase string, force bool) (*backup.Backup, error) {
 	if path != "-" {
 		return backup.Save(path, b, passphrase, force)
 	}
@@ -132,7 +133,7 @@ func saveBackup(env *cli.Env, path string, b *backup.Backup, passphrase string, 
 	return b, err
 }
 
-func newRestoreCommand(env *cli.Env) *cobra.Command {
+func newRestoreCommand(env *console.Env) *cobra.Command {
 	var f backupFlags
 	return f.register(env, cli.ForThisMachine(&cobra.Command{
 		Use:   "restore FILE",

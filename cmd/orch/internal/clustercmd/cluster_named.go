@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api/certs"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -24,17 +25,17 @@ import (
 
 // meantCluster returns the cluster that the user means by a command that works on a data directory. As a flag, --data-dir overrides
 // all but other flags.
-func meantCluster(env *cli.Env, cmd *cobra.Command) (cli.Target, error) {
+func meantCluster(env *console.Env, cmd *cobra.Command) (console.Target, error) {
 	_, from := cli.NamedAPI(env, cmd)
 	if cmd.Flags().Changed("data-dir") && from != "--api" && !cmd.Flags().Changed("context") {
-		return cli.Target{}, nil
+		return console.Target{}, nil
 	}
 	return cli.FindTarget(env, cmd)
 }
 
 // tryInTurn calls try for each address of the cluster that the user means, until it succeeds. It passes over an address that cannot
 // be reached, and one that is of use only on a node.
-func tryInTurn(env *cli.Env, cmd *cobra.Command, try func(t cli.Target, address string) error) error {
+func tryInTurn(env *console.Env, cmd *cobra.Command, try func(t console.Target, address string) error) error {
 	t, err := meantCluster(env, cmd)
 	if err != nil {
 		return err
@@ -59,7 +60,7 @@ func isOnThisMachine(address string) bool {
 
 // mayServe reports whether address may be that of the agent of dataDir. Beside the default directory, another port than the default
 // is more likely that of a rehearsal or of a tunnel.
-func mayServe(env *cli.Env, address, dataDir string) bool {
+func mayServe(env *console.Env, address, dataDir string) bool {
 	listen, err := agent.ParseAddress(address)
 	if err != nil {
 		return false
@@ -72,7 +73,7 @@ var errNoNode = errors.New("the key of a cluster never passes its API, and this 
 
 // checkSameCluster returns an error unless the node at address is of the cluster in dataDir. The error has the advice, which says
 // how to do the same for the cluster at address.
-func checkSameCluster(ctx context.Context, env *cli.Env, t cli.Target, address, dataDir, advice string) error {
+func checkSameCluster(ctx context.Context, env *console.Env, t console.Target, address, dataDir, advice string) error {
 	advice += ", or give --data-dir in place of the address"
 	secret, isMember, err := readSecret(dataDir)
 	if err != nil {
@@ -120,14 +121,14 @@ func isStopped(dataDir string) bool {
 }
 
 // askCluster asks the node at address about its cluster, with the token of t if there is one.
-func askCluster(ctx context.Context, env *cli.Env, t cli.Target, address string) (api.Cluster, error) {
+func askCluster(ctx context.Context, env *console.Env, t console.Target, address string) (api.Cluster, error) {
 	given, _ := t.Token(env) // orch token may be about to write the file of ORCH_TOKEN_FILE
 	c, err := env.NewClient([]string{address}, given)
 	if err != nil {
 		return api.Cluster{}, err
 	}
-	defer cli.CloseClient(c)
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer console.CloseClient(c)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	return c.Cluster(ctx)
 }
@@ -143,7 +144,7 @@ func hasKeyOf(ctx context.Context, address string, secret identity.Secret) bool 
 	if err != nil {
 		return false
 	}
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: cli.RequestTimeout}, Config: &tls.Config{
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: console.RequestTimeout}, Config: &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{certs.ClusterProtocol, "http/1.1"},
 		InsecureSkipVerify: true, //nolint:gosec // the key is compared below, and nothing is sent
 	}}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/peer/backup"
 )
@@ -48,12 +47,12 @@ func describeVolume(v backup.Data) string {
 func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start []string) {
 	fmt.Fprintf(w, "Made the new cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
 		output.Timestamp(b.Time), output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"))
-	printSection(w, "Jobs that were bound to an old machine:", cli.Texts(r.Bound, func(b backup.Binding) string {
+	printSection(w, "Jobs that were bound to an old machine:", output.Texts(r.Bound, func(b backup.Binding) string {
 		return b.Job + ": " + b.What
 	}))
 	printSection(w, "Jobs that do not wait for their data, since they are global or use network storage:", r.Unheld)
 	printSection(w, "Images that no registry is known to have; orch deploy or orch image push brings them:", r.Images)
-	printSection(w, "API tokens work only with the old cluster. To make them again:", cli.Texts(r.Tokens, tokenCommand))
+	printSection(w, "API tokens work only with the old cluster. To make them again:", output.Texts(r.Tokens, tokenCommand))
 	next := slices.Clone(start)
 	if len(r.Volumes) > 0 {
 		next = append(next, "orch volume create NAME --node NODE takes a volume that lies on a node; orch status says where they lie")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -24,15 +25,15 @@ const staleAfter = 5 * time.Minute
 
 // takeBackup returns a backup of the cluster that the user has named, or else of that in dataDir. It warns if the node may have
 // missed changes.
-func takeBackup(env *cli.Env, cmd *cobra.Command, dataDir string) (*backup.Backup, error) {
+func takeBackup(env *console.Env, cmd *cobra.Command, dataDir string) (*backup.Backup, error) {
 	var remote *backup.Backup
-	err := tryInTurn(env, cmd, func(t cli.Target, address string) (err error) {
+	err := tryInTurn(env, cmd, func(t console.Target, address string) (err error) {
 		if !strings.HasPrefix(address, ssh.Scheme) || cmd.Flags().Changed("data-dir") {
 			return checkSameCluster(cmd.Context(), env, t, address, dataDir, "name a node with ORCH_API=ssh://USER@HOST")
 		}
 		remote, err = takeOverSSH(cmd.Context(), env, address)
 		if err == nil && !t.IsCluster(remote.Cluster()) {
-			return &exit.Fault{Err: fmt.Errorf("%s: %w", address, cli.OtherCluster(t.Context)), Code: exit.Unreachable}
+			return &exit.Fault{Err: fmt.Errorf("%s: %w", address, console.OtherCluster(t.Context)), Code: exit.Unreachable}
 		}
 		return err
 	})
@@ -56,8 +57,8 @@ func takeBackup(env *cli.Env, cmd *cobra.Command, dataDir string) (*backup.Backu
 		return b, nil
 	}
 	if address := agentAddress(env, cmd, dataDir); address != "" {
-		c, err := askCluster(cmd.Context(), env, cli.Target{}, address) // a backup needs no agent
-		if c.Isolated {                                                 // it has yet to take the others for dead
+		c, err := askCluster(cmd.Context(), env, console.Target{}, address) // a backup needs no agent
+		if c.Isolated {                                                     // it has yet to take the others for dead
 			c.Nodes.Alive = 1
 		}
 		if err == nil && c.ID == b.Cluster() && isCutOff(c.Nodes) {
@@ -68,7 +69,7 @@ func takeBackup(env *cli.Env, cmd *cobra.Command, dataDir string) (*backup.Backu
 }
 
 // agentAddress returns the address at which the agent of dataDir probably serves its API, or "" if nothing tells.
-func agentAddress(env *cli.Env, cmd *cobra.Command, dataDir string) string {
+func agentAddress(env *console.Env, cmd *cobra.Command, dataDir string) string {
 	if socket := cli.AgentSocket(env, dataDir); socket != "" {
 		return socket
 	}
@@ -83,7 +84,7 @@ func agentAddress(env *cli.Env, cmd *cobra.Command, dataDir string) string {
 }
 
 // takeOverSSH returns a backup that the machine at an ssh:// address has made, and passes on its warnings.
-func takeOverSSH(ctx context.Context, env *cli.Env, address string) (*backup.Backup, error) {
+func takeOverSSH(ctx context.Context, env *console.Env, address string) (*backup.Backup, error) {
 	machines, err := machine.Parse([]string{address}, machine.NewLog(env.Stderr))
 	if err != nil {
 		return nil, err

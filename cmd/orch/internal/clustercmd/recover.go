@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -25,7 +26,7 @@ import (
 )
 
 type recoverCommand struct {
-	env *cli.Env
+	env *console.Env
 	cli.FormatFlags
 	node    string
 	detach  bool
@@ -33,7 +34,7 @@ type recoverCommand struct {
 }
 
 // NewRecoverCommand returns the command orch recover.
-func NewRecoverCommand(env *cli.Env) *cobra.Command {
+func NewRecoverCommand(env *console.Env) *cobra.Command {
 	r := &recoverCommand{env: env, timeout: jobspec.Seconds(2 * time.Minute)}
 	cmd := &cobra.Command{
 		Use:   "recover [JOB|FILE...]",
@@ -68,7 +69,7 @@ that nobody restores is deleted after 30 days, or when its node leaves the clust
 }
 
 // completions returns the names that orch recover takes: those of the quarantined jobs and of their files, sorted.
-func (r *recoverCommand) completions(ctx context.Context, c cli.Client) (names []string) {
+func (r *recoverCommand) completions(ctx context.Context, c console.Client) (names []string) {
 	l, _ := readQuarantined(ctx, io.Discard, c, "") // a shell cannot show errors
 	for _, item := range l.Items {
 		if item.Value.Spec != nil {
@@ -84,11 +85,11 @@ var quarantineFile = regexp.MustCompile(`^aside-[0-9]+\.json$`)
 // quarantinedNames is a [cobra.PositionalArgs] that requires distinct arguments, each the name of a job or of a file with
 // quarantined jobs.
 func quarantinedNames(_ *cobra.Command, names []string) error {
-	return cli.EachOnce(names, func(name string) error {
+	return console.EachOnce(names, func(name string) error {
 		if quarantineFile.MatchString(path.Base(name)) {
 			return nil
 		}
-		return cli.CheckJobName(name)
+		return console.CheckJobName(name)
 	})
 }
 
@@ -96,7 +97,7 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 	if err := cli.CheckFormat[api.Aside](&r.FormatFlags, r.env, cmd); err != nil {
 		return err
 	}
-	return cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) error {
+	return cli.WithTimeout(r.env, cmd, func(ctx context.Context, c console.Client) error {
 		all, err := readQuarantined(ctx, r.env.Stderr, c, r.node)
 		if err != nil && len(all.Items) == 0 {
 			return err
@@ -107,7 +108,7 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 
 // readQuarantined returns the jobs that are quarantined ("set aside") on all nodes or, if the argument only is not "", on that node.
 // If some nodes do not answer, it returns the jobs of the others together with the error.
-func readQuarantined(ctx context.Context, warnings io.Writer, c cli.Client, only string) (output.List[api.Aside], error) {
+func readQuarantined(ctx context.Context, warnings io.Writer, c console.Client, only string) (output.List[api.Aside], error) {
 	var all output.List[api.Aside]
 	nodes, err := c.Nodes(ctx)
 	if only != "" {
@@ -118,13 +119,13 @@ func readQuarantined(ctx context.Context, warnings io.Writer, c cli.Client, only
 	if err != nil {
 		return all, fmt.Errorf("cannot list what is set aside: %w", err)
 	}
-	var errs cli.ErrorList
+	var errs console.ErrorList
 	for _, n := range nodes {
 		if !check.IsAlive(n) {
 			fmt.Fprintf(warnings, "warning: %s is %s: what it may have set aside is not known\n", output.Clean(n.Name), n.Status)
 			continue
 		}
-		one, err := cli.ReadList[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)
+		one, err := console.ReadList[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("cannot list what %s has set aside: %w", n.Name, err))
 		}
@@ -140,8 +141,8 @@ func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 	if err := cli.CheckFormat[api.Job](&r.FormatFlags, r.env, cmd); err != nil {
 		return err
 	}
-	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
-		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	return cli.WithClient(r.env, cmd, func(ctx context.Context, c console.Client) error {
+		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 		all, err := readQuarantined(limited, r.env.Stderr, c, r.node)
 		cancel()
 		if err != nil && len(all.Items) == 0 {
@@ -149,7 +150,7 @@ func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 		}
 		chosen, errs := chooseQuarantined(all, names)
 		if err != nil && len(errs) > 0 {
-			errs = append(errs, cli.ErrorsIn(err)...) // a node that did not answer may have the missing ones
+			errs = append(errs, console.ErrorsIn(err)...) // a node that did not answer may have the missing ones
 		}
 		write := func(ctx context.Context, name string) (*progress.Job, error) {
 			return r.restoreJob(ctx, c, chosen[name])
@@ -163,14 +164,14 @@ func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 			return jobview.ChangedJob(ctx, c, api.Job{Name: j.Name}, r.Format)
 		}
 		out := &output.Collector[api.Job]{Out: r.env.Stdout, Printer: jobview.Printer(r.env), Options: r.Options}
-		err = cli.ChangeAll(ctx, "restore", slices.Sorted(maps.Keys(chosen)), out, write, finish)
-		return append(errs, cli.ErrorsIn(err)...).OrNil()
+		err = console.ChangeAll(ctx, "restore", slices.Sorted(maps.Keys(chosen)), out, write, finish)
+		return append(errs, console.ErrorsIn(err)...).OrNil()
 	})
 }
 
 // chooseQuarantined returns, by job name, the quarantined jobs that names select. A job's name selects its latest version on any
 // node, and a file's name all jobs in that file. Missing has an error for each name that selects nothing.
-func chooseQuarantined(all output.List[api.Aside], names []string) (chosen map[string]api.Aside, missing cli.ErrorList) {
+func chooseQuarantined(all output.List[api.Aside], names []string) (chosen map[string]api.Aside, missing console.ErrorList) {
 	chosen = map[string]api.Aside{}
 	for _, name := range names {
 		found := false
@@ -192,14 +193,14 @@ func chooseQuarantined(all output.List[api.Aside], names []string) (chosen map[s
 	return chosen, missing
 }
 
-func (r *recoverCommand) restoreJob(ctx context.Context, c cli.Client, a api.Aside) (*progress.Job, error) {
+func (r *recoverCommand) restoreJob(ctx context.Context, c console.Client, a api.Aside) (*progress.Job, error) {
 	asked := r.env.Now()
 	w, err := c.Restore(ctx, string(a.Node), api.Restoring{Job: a.Job, File: a.File}, api.WriteOptions{})
 	if err != nil {
 		return nil, jobview.NameTaken(err, r.env.Now(), fmt.Sprintf("orch inspect %s shows the job that is there; orch rm %s removes it",
 			a.Job, a.Job))
 	}
-	j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: a.Job, ShowPlacement: true}
+	j := &progress.Job{Waiter: console.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: a.Job, ShowPlacement: true}
 	j.Stored(w, r.env.Now().Sub(asked))
 	if a.Stopped {
 		fmt.Fprintf(r.env.Stderr, "%s was stopped, and stays so. orch restart %s starts it\n", a.Job, a.Job)
@@ -207,7 +208,7 @@ func (r *recoverCommand) restoreJob(ctx context.Context, c cli.Client, a api.Asi
 	return j, nil
 }
 
-func quarantinedPrinter(env *cli.Env) output.Printer[api.Aside] {
+func quarantinedPrinter(env *console.Env) output.Printer[api.Aside] {
 	state := func(a api.Aside) string {
 		switch {
 		case a.Spec == nil:

@@ -8,12 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
 // NewTokenCommand returns the command orch token. It reads the token from the data directory and not from the API, so that only
 // users who can read that directory get it.
-func NewTokenCommand(env *cli.Env) *cobra.Command {
+func NewTokenCommand(env *console.Env) *cobra.Command {
 	var dataDir string
 	var forAPI, ca bool
 	cmd := &cobra.Command{
@@ -27,7 +28,7 @@ If ORCH_API or a context names another cluster, the command refuses, unless you 
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var remoteCA string
-			err := tryInTurn(env, cmd, func(t cli.Target, address string) error {
+			err := tryInTurn(env, cmd, func(t console.Target, address string) error {
 				err := checkSameCluster(cmd.Context(), env, t, address, dataDir, tokenAdvice(address, ca, forAPI))
 				if err == nil || !ca {
 					return err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -35,7 +34,7 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 	case slices.Equal(asked.Revoke, []string{revokeNone}):
 		asked.Revoke = nil
 	case slices.Equal(asked.Revoke, []string{revokeAll}):
-		asked.Revoke = cli.Texts(all, tokenName)
+		asked.Revoke = output.Texts(all, tokenName)
 	}
 	asked.Keep = []string{}
 	for _, t := range all {
@@ -49,7 +48,7 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 // askRevoked prompts for the API tokens to revoke until the answer is "all", "none", or names of existing tokens. Ok is false at the
 // end of input.
 func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, err error) {
-	known := cli.Texts(all, tokenName)
+	known := output.Texts(all, tokenName)
 	if !r.env.IsTerminal(r.env.Stdin) {
 		return nil, false, exit.Usagef("nobody can be asked here which tokens for the API stop working: add --revoke with some of %s, or all, or none",
 			strings.Join(known, ","))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
@@ -24,7 +25,7 @@ const (
 	rotateBegin = 3 * time.Second // the members have begun to restart by then, so the first check waits for it
 )
 
-func newRotateCommand(env *cli.Env) *cobra.Command {
+func newRotateCommand(env *console.Env) *cobra.Command {
 	r := &rotateCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "rotate",
@@ -55,14 +56,14 @@ of the key that changes. Whoever has the old key could pose as a node to their h
 }
 
 type rotateCommand struct {
-	env     *cli.Env
+	env     *console.Env
 	without []string
 	revoke  []string
 	yes     bool
 	answers *bufio.Reader // reads the user's answers to prompts from stdin
 }
 
-func (r *rotateCommand) run(ctx context.Context, c cli.Client) error {
+func (r *rotateCommand) run(ctx context.Context, c console.Client) error {
 	asked := api.Rotation{}
 	for _, name := range r.without {
 		n, err := c.Node(ctx, name)
@@ -132,7 +133,7 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 
 // await waits until the members that got the new secret have reconnected, and then removes the nodes that were put out. It prints
 // what the user has to do next.
-func (r *rotateCommand) await(ctx context.Context, c cli.Client, done api.Rotated) error {
+func (r *rotateCommand) await(ctx context.Context, c console.Client, done api.Rotated) error {
 	w := &progress.Waiter{Service: c, Stderr: r.env.Stderr, Now: r.env.Now, Timeout: rotateWait}
 	began := r.env.Now()
 	out := slices.Clone(done.Out)
@@ -175,7 +176,7 @@ func (r *rotateCommand) await(ctx context.Context, c cli.Client, done api.Rotate
 
 // exposedSecrets returns a warning that lists the secrets, registry logins and job variables which the nodes in --without could
 // read, so that the user changes them. It returns "" if there is nothing to list, or no such node.
-func (r *rotateCommand) exposedSecrets(ctx context.Context, c cli.Client) (string, error) {
+func (r *rotateCommand) exposedSecrets(ctx context.Context, c console.Client) (string, error) {
 	secrets, err := c.Secrets(ctx)
 	if err != nil {
 		return "", err

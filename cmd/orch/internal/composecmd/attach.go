@@ -13,7 +13,9 @@ import (
 
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 )
 
 // exitTerminated is the exit code of a program that SIGTERM has ended.
@@ -21,11 +23,12 @@ const exitTerminated = 128 + 15
 
 // An attachment is orch compose up without -d: it deploys, follows the output, and stops the services at its end.
 type attachment struct {
-	project    *project // as it was before the deploy
-	named      []string // the services to stop; none means all
-	followed   []string // the services whose output is printed
-	logs, stop line     // without names
-	abort      abort
+	project  *project // as it was before the deploy
+	named    []string // the services to stop; none means all
+	followed []string // the services whose output is printed
+	logs     jobops.Logs
+	stop     stopStep // without jobs
+	abort    abort
 }
 
 // An abort says which ends of tasks end orch compose up.
@@ -73,9 +76,10 @@ func (p *project) isAwaited(service string) bool {
 // run plays the script of the deploy, and stays with the services.
 func (a attachment) run(s *session, cmd *cobra.Command, deploy script) error {
 	if len(a.project.selected(a.followed)) > 0 { // only then, since the clocks of the nodes may be behind this one
-		a.logs = a.logs.value("since", s.env.Now().Format(time.RFC3339Nano))
+		a.logs.Since = s.env.Now().Format(time.RFC3339Nano)
 	}
-	return cli.WithClient(s.env, cmd, func(ctx context.Context, c cli.Client) error {
+
+	return cli.WithClient(s.env, cmd, func(ctx context.Context, c console.Client) error {
 		running, end := context.WithCancel(ctx)
 		defer end()
 		progress := &silencer{to: s.env.Stderr}
@@ -83,20 +87,24 @@ func (a attachment) run(s *session, cmd *cobra.Command, deploy script) error {
 		if err != nil {
 			return err
 		}
+
+		deploying := *s
 		if a.abort.onFailure {
-			s.env.Stderr = progress
+			deploying.env = s.env.WithStderr(progress)
 		}
-		err = s.play(running, cmd, deploy)
-		s.env.Stderr = progress.to
+
+		err = deploying.play(running, cmd, deploy)
 		if err == nil {
 			return a.follow(running, s, cmd, c, cause)
 		}
+
 		if first := cause(pollEvery); first != nil && ctx.Err() == nil { // the deploy may have seen it first, and failed
 			a.printOutput(ctx, s, cmd, c)
 			return a.end(s, cmd, c, first)
 		}
+
 		if code := exit.Code(err); code == exit.Failed || code == exit.Waiting || ctx.Err() != nil {
-			s.say("what has started keeps running: orch compose stop ends it")
+			s.env.Report().Notef("what has started keeps running: orch compose stop ends it")
 		}
 		return err
 	})
@@ -118,15 +126,17 @@ func (s *silencer) Write(b []byte) (int, error) {
 // watchForAbort mutes progress and calls end as soon as a task ends that aborts the command. Cause ends the watch after that time at the
 // latest, and returns the end of that task, or nil.
 func (a attachment) watchForAbort(
-	ctx context.Context, c cli.Client, end func(), progress *silencer,
+	ctx context.Context, c console.Client, end func(), progress *silencer,
 ) (cause func(time.Duration) *taskEnd, _ error) {
 	if !a.abort.onFailure {
 		return func(time.Duration) *taskEnd { return nil }, nil
 	}
+
 	before, err := a.project.observe(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+
 	var first *taskEnd
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -145,7 +155,7 @@ func (a attachment) watchForAbort(
 }
 
 // followedJobs returns the jobs whose output is printed.
-func (a attachment) followedJobs(ctx context.Context, c cli.Client) ([]string, error) {
+func (a attachment) followedJobs(ctx context.Context, c console.Client) ([]string, error) {
 	if len(a.followed) == 0 {
 		return nil, nil
 	}
@@ -154,12 +164,14 @@ func (a attachment) followedJobs(ctx context.Context, c cli.Client) ([]string, e
 }
 
 // follow prints the output of the services until they have ended, or else until ctx ends, and then stops them.
-func (a attachment) follow(ctx context.Context, s *session, cmd *cobra.Command, c cli.Client, cause func(time.Duration) *taskEnd) error {
+func (a attachment) follow(ctx context.Context, s *session, cmd *cobra.Command, c console.Client,
+	cause func(time.Duration) *taskEnd) error {
 	jobs, err := a.followedJobs(ctx, c)
 	if err != nil {
 		return err
 	}
-	s.say("Ctrl-C stops the services")
+
+	s.env.Report().Notef("Ctrl-C stops the services")
 	var last snapshot
 	err = s.whileFollowing(cmd, a.logs, jobs, func(following context.Context) {
 		watch, cancel := context.WithCancel(ctx)
@@ -179,34 +191,37 @@ func (a attachment) follow(ctx context.Context, s *session, cmd *cobra.Command, 
 	case a.abort.onSuccess:
 		return errors.New("the services were stopped or removed before one of them has ended")
 	}
+
 	for _, e := range last.endsSince(snapshot{}) {
-		s.say("%s", e)
+		s.env.Report().Notef("%s", e)
 	}
 	return nil
 }
 
 // printOutput prints what the services have written so far. The exit code matters more, so a failure is only a warning.
-func (a attachment) printOutput(ctx context.Context, s *session, cmd *cobra.Command, c cli.Client) {
+func (a attachment) printOutput(ctx context.Context, s *session, cmd *cobra.Command, c console.Client) {
 	jobs, err := a.followedJobs(ctx, c)
 	if err == nil && len(jobs) > 0 {
-		err = s.run(ctx, cmd, a.logs.with(jobs...))
+		err = s.run(ctx, cmd, logsAction{a.logs, jobs})
 	}
 	if err != nil {
-		s.say("warning: %s", err)
+		s.env.Report().Warnf("%s", err)
 	}
 }
 
 // end stops the services after the end of a task or, if cause is nil, after Ctrl-C. It returns what the command ends with.
-func (a attachment) end(s *session, cmd *cobra.Command, c cli.Client, cause *taskEnd) error {
+func (a attachment) end(s *session, cmd *cobra.Command, c console.Client, cause *taskEnd) error {
 	if cause != nil {
-		s.say("%s", cause)
+		s.env.Report().Notef("%s", cause)
 	}
-	s.say("stopping the services")
+
+	s.env.Report().Notef("stopping the services")
 	ctx := context.WithoutCancel(cmd.Context()) // a second Ctrl-C ends the process
 	now, err := a.project.observe(ctx, c)
 	if err == nil {
 		err = s.play(ctx, cmd, now.stop(a.stop, a.named))
 	}
+
 	switch {
 	case err != nil:
 		return err

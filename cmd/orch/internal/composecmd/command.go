@@ -1,6 +1,7 @@
 package composecmd
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -8,11 +9,16 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// NewCommand returns the command orch compose, which runs the command lines of orch with orch.
-func NewCommand(env *cli.Env, orch Runner) *cobra.Command {
-	s := &session{env: env, orch: orch}
+// NewCommand returns the command orch compose.
+func NewCommand(env *console.Env) *cobra.Command {
+	perform := func(ctx context.Context, a action, in invocation) error { return a.run(ctx, in) }
+	return newCommand(&session{env: env, perform: perform})
+}
+
+func newCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compose",
 		Short: "Take the commands and flags of docker compose",
@@ -34,9 +40,10 @@ deployed needs no file.`,
   orch compose down`,
 	}
 	s.register(cmd.PersistentFlags())
-	if !env.NoCompletion {
+	if !s.env.NoCompletion {
 		_ = cmd.RegisterFlagCompletionFunc("profile", s.completeProfiles) // fails only if there is no such flag
 	}
+
 	cli.Parent(cmd,
 		newUpCommand(s), newDownCommand(s), newRemoveCommand(s),
 		newStartCommand(s), newStopCommand(s), newKillCommand(s), newRestartCommand(s), newScaleCommand(s),
@@ -50,6 +57,7 @@ deployed needs no file.`,
 			c.ValidArgsFunction = s.completeServices
 		}
 	}
+
 	cmd.AddCommand(unsupportedCommands()...)
 	return cmd
 }

@@ -30,10 +30,10 @@ var configLists = []struct {
 		image := func(service string) string {
 			return cmp.Or(p.Services[service].Image, compose.JobName(p.Name, service))
 		}
-		return cli.Texts(p.ServiceNames(), image)
+		return output.Texts(p.ServiceNames(), image)
 	}},
 	{"environment", "variables that the file can use", func(p *types.Project) []string {
-		return cli.Texts(slices.Collect(maps.Keys(p.Environment)), func(name string) string { return name + "=" + p.Environment[name] })
+		return output.Texts(slices.Collect(maps.Keys(p.Environment)), func(name string) string { return name + "=" + p.Environment[name] })
 	}},
 }
 
@@ -61,10 +61,12 @@ orch compose --dry-run up also checks whether orch can run the project.`,
 	for _, list := range configLists {
 		f.Bool(list.flag, false, "print only the "+list.what)
 	}
+
 	for _, spec := range []string{"hash=", "variables", "models", "resolve-image-digests", "lock-image-digests",
 		"no-consistency", "no-env-resolution", "no-normalize", "no-path-resolution"} {
 		refuse(f, spec, "docker compose config has it, and needs no cluster")
 	}
+
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		if err := cli.CheckChoice("--format", c.format, "yaml", "json"); err != nil {
 			return err
@@ -72,15 +74,18 @@ orch compose --dry-run up also checks whether orch can run the project.`,
 		if c.noInterpolate {
 			return c.printUninterpolated(s, cmd)
 		}
+
 		p, err := c.load(s, cmd, services)
 		if err != nil || c.quiet {
 			return err
 		}
+
 		for _, list := range configLists {
 			if asked, _ := f.GetBool(list.flag); asked {
 				return printLines(s.env.Stdout, slices.Sorted(slices.Values(list.names(p))))
 			}
 		}
+
 		text, err := c.render(p)
 		if err != nil {
 			return err
@@ -97,13 +102,16 @@ func (c *config) load(s *session, cmd *cobra.Command, services []string) (*types
 	if err != nil {
 		return nil, unreadable(err)
 	}
+
 	for _, text := range file.Warnings {
-		s.say("warning: %s", text)
+		s.env.Report().Warnf("%s", text)
 	}
+
 	p, err := file.WithSelectedServices(services)
 	if err != nil {
 		return nil, exit.Usagef("%s", err)
 	}
+
 	if all, _ := cmd.Flags().GetBool("all-resources"); all || len(p.Jobs) > 0 { // compose-go looks only at what services use
 		return p, nil
 	}
@@ -127,13 +135,16 @@ func (c *config) printUninterpolated(s *session, cmd *cobra.Command) error {
 			return exit.Usagef("--no-interpolate and --%s do not go together", list.flag)
 		}
 	}
+
 	if cmd.Flags().NArg() > 0 {
 		return exit.Usagef("--no-interpolate prints all services: name none")
 	}
+
 	model, err := compose.Uninterpolated(cmd.Context(), s.sourceOf(nil))
 	if err != nil {
 		return unreadable(err)
 	}
+
 	var text bytes.Buffer
 	switch {
 	case c.quiet:

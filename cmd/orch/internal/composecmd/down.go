@@ -12,7 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
@@ -20,7 +21,7 @@ import (
 // down has the flags of orch compose down.
 type down struct {
 	volumes, removeOrphans, yes bool
-	stopTimeout                 string
+	stopTimeout                 seconds
 }
 
 func newDownCommand(s *session) *cobra.Command {
@@ -63,7 +64,7 @@ jobs use are never deleted. On a terminal it asks first.`,
 }
 
 // readData reads the volumes, secrets and nodes of the cluster.
-func (p *project) readData(ctx context.Context, c cli.Client) (err error) {
+func (p *project) readData(ctx context.Context, c console.Client) (err error) {
 	p.volumes, err = c.Volumes(ctx)
 	if err == nil {
 		p.secrets, err = c.Secrets(ctx)
@@ -83,20 +84,23 @@ func (d *down) translate(p *project, services []string) (sc script, _ error) {
 	case d.removeOrphans || p.isSet("COMPOSE_REMOVE_ORPHANS"):
 		jobs = append(jobs, filter(orphans, func(j api.Job) bool { return !slices.Contains(namesOf(jobs), j.Name) })...)
 	case len(orphans) > 0 && len(services) == 0 && !p.isSet("COMPOSE_IGNORE_ORPHANS"):
-		sc.note("no service of the file, and left alone: %s. --remove-orphans removes that", strings.Join(namesOf(orphans), ", "))
+		sc.report().Notef("no service of the file, and left alone: %s. --remove-orphans removes that", strings.Join(namesOf(orphans), ", "))
 	}
+
 	if len(services) == 0 {
 		noteOtherProfiles(&sc, p, slices.Concat(jobs, p.orphans()))
 	}
-	if d.stopTimeout != "" {
-		sc.add(line{"stop"}.value("stop-timeout", d.stopTimeout), p.inStopOrder(jobs)...)
+	if d.stopTimeout.given {
+		sc.add(stopStep{timeout: d.stopTimeout}, p.inStopOrder(jobs)...)
 	}
-	sc.add(line{"rm"}, p.inStopOrder(jobs)...)
+
+	sc.add(removeStep{}, p.inStopOrder(jobs)...)
 	if d.volumes {
 		d.deleteData(&sc, p, services, jobs)
 	}
-	if len(sc.lines) == 0 {
-		sc.note("%s has nothing to remove", p.name)
+
+	if len(sc.steps) == 0 {
+		sc.report().Notef("%s has nothing to remove", p.name)
 	}
 	return sc, nil
 }
@@ -105,7 +109,7 @@ func (d *down) translate(p *project, services []string) (sc script, _ error) {
 func noteOtherProfiles(sc *script, p *project, known []api.Job) {
 	others := filter(namesOf(p.jobs), func(name string) bool { return !slices.Contains(namesOf(known), name) })
 	if len(others) > 0 {
-		sc.note("in another profile, and left alone: %s. orch compose --profile '*' down removes that", strings.Join(others, ", "))
+		sc.report().Notef("in another profile, and left alone: %s. orch compose --profile '*' down removes that", strings.Join(others, ", "))
 	}
 }
 
@@ -122,23 +126,26 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 			sc.results = append(sc.results, p.describeRemoval(v.Name))
 		case preview.KeptExternal, preview.KeptDirectory: // nobody expects down to delete these
 		default:
-			sc.note("warning: %s", v.WhyKept())
+			sc.report().Warnf("%s", v.WhyKept())
 		}
 	}
+
 	if removal.Whole && p.file == nil && preview.LacksOwners(p.volumes) {
-		sc.note("warning: the node that answers runs an earlier release, and cannot tell which unused volumes belong to %s. "+
+		sc.report().Warnf("the node that answers runs an earlier release, and cannot tell which unused volumes belong to %s. "+
 			"To delete them, run this command with the Compose file", p.name)
 	}
-	sc.add(line{"volume", "rm"}, volumes)
+
+	sc.add(removeVolumesStep{}, volumes)
 	if len(volumes) > 0 && !d.yes {
 		sc.question = fmt.Sprintf("Delete %s of %s from the cluster, with all data and copies: %s?",
 			output.Count(len(volumes), "volume"), p.name, strings.Join(volumes, ", "))
 	}
+
 	if len(services) == 0 {
 		secrets := filter(p.secrets, func(s api.Secret) bool {
-			return jobcmd.IsSentOnlyBy(s, p.name) && !slices.ContainsFunc(s.Jobs, stays) && !p.isExternalValue(s.Name)
+			return jobops.IsSentOnlyBy(s, p.name) && !slices.ContainsFunc(s.Jobs, stays) && !p.isExternalValue(s.Name)
 		})
-		sc.add(line{"secret", "rm"}, cli.Texts(secrets, func(s api.Secret) string { return s.Name }))
+		sc.add(removeSecretsStep{}, output.Texts(secrets, func(s api.Secret) string { return s.Name }))
 	}
 }
 
@@ -204,11 +211,13 @@ func (p *project) isExternalValue(name string) bool {
 	if p.file == nil {
 		return false
 	}
+
 	for _, s := range p.file.Secrets {
 		if s.Name == name && s.External {
 			return true
 		}
 	}
+
 	for _, c := range p.file.Configs {
 		if c.Name == name && c.External {
 			return true
@@ -240,9 +249,9 @@ func (r *remove) translate(p *project, services []string) (sc script, _ error) {
 		service, _ := p.job(p.serviceOf(job)) // a step goes with its service
 		return r.stop || hasEnded(service)
 	}
-	sc.add(line{"rm"}, p.inStopOrder(filter(p.selected(services), goes))...)
-	if len(sc.lines) == 0 {
-		sc.note("no stopped service is there to remove")
+	sc.add(removeStep{}, p.inStopOrder(filter(p.selected(services), goes))...)
+	if len(sc.steps) == 0 {
+		sc.report().Notef("no stopped service is there to remove")
 	}
 	return sc, nil
 }

@@ -1,6 +1,7 @@
 package composecmd
 
 import (
+	"context"
 	"strconv"
 	"strings"
 
@@ -9,8 +10,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cpcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/taskcopy"
 )
 
 // program has the flags that exec and run have in common.
@@ -34,14 +37,23 @@ func (pr *program) register(f *pflag.FlagSet) {
 	cosmetic(f, "tty,t")
 }
 
-// flags returns l with the flags of orch exec and orch run for pr. Terminal says whether the user has one.
-func (pr *program) flags(l line, terminal bool) line {
+// streams says what a program gets of the user's streams.
+type streams struct{ detach, stdin, tty bool }
+
+// streams returns what pr gets. Terminal says whether the user has one.
+func (pr *program) streams(terminal bool) streams {
 	if pr.detach {
-		l = l.with("--detach")
-	} else {
-		l = l.flag("interactive", pr.stdin).with("--tty=" + strconv.FormatBool(terminal && !pr.noTTY))
+		return streams{detach: true}
 	}
-	return l.value("env", pr.variables...).value("user", pr.user).value("workdir", pr.workdir)
+	return streams{stdin: pr.stdin, tty: terminal && !pr.noTTY}
+}
+
+// withStreams returns l with the flags of orch exec and orch run for s.
+func (l line) withStreams(s streams) line {
+	if s.detach {
+		return l.with("--detach")
+	}
+	return l.flag("interactive", s.stdin).with("--tty=" + strconv.FormatBool(s.tty))
 }
 
 func (s *session) hasTerminal() bool {
@@ -58,14 +70,6 @@ func commandOf(args []string) []string {
 
 func indexFlag(cmd *cobra.Command, index *int) {
 	cmd.Flags().IntVar(index, "index", 0, "take task `N` of the service, counted from 1")
-}
-
-// withIndex returns l with --index, unless index is 0.
-func (l line) withIndex(index int) line {
-	if index == 0 {
-		return l
-	}
-	return l.value("index", strconv.Itoa(index))
 }
 
 // exec has the flags of orch compose exec.
@@ -95,17 +99,35 @@ terminal. The exit code is that of the command, or 125 if orch fails.`,
 		if err != nil {
 			return err
 		}
-		l, err := e.translate(p, args[0], commandOf(args), s.hasTerminal())
+		next, err := e.translate(p, args[0], commandOf(args), s.hasTerminal())
 		if err != nil {
 			return err
 		}
-		return s.change(cmd.Context(), cmd, l)
+		return s.change(cmd.Context(), cmd, next)
 	})
 }
 
-func (e *exec) translate(p *project, service string, command []string, terminal bool) (line, error) {
+func (e *exec) translate(p *project, service string, command []string, terminal bool) (step, error) {
 	job, err := p.deployed(service)
-	return e.flags(line{"exec"}, terminal).flag("privileged", e.privileged).withIndex(e.index).with(job.Name, "--").with(command...), err
+	s := e.streams(terminal)
+	process := api.Exec{
+		Command: command, Detach: s.detach, Stdin: s.stdin, TTY: s.tty, User: e.user, Workdir: e.workdir, Privileged: e.privileged,
+	}
+	return execStep{Target: job.Name, Index: e.index, Process: process, Variables: nonEmpty(e.variables)}, err
+}
+
+// An execStep is orch exec.
+type execStep jobops.Exec
+
+func (s execStep) run(ctx context.Context, in invocation) error {
+	return jobops.Exec(s).Run(ctx, in.session)
+}
+
+func (s execStep) commandLine() line {
+	p := s.Process
+	return line{"exec"}.withStreams(streams{detach: p.Detach, stdin: p.Stdin, tty: p.TTY}).
+		value("env", s.Variables...).value("user", p.User).value("workdir", p.Workdir).flag("privileged", p.Privileged).
+		withIndex(s.Index).with(s.Target, "--").with(p.Command...)
 }
 
 // cp has the flags of orch compose cp.
@@ -122,7 +144,7 @@ func newCopyCommand(s *session) *cobra.Command {
 		Long: `Copy files as orch cp does: out of the first running task of a service, or into all its running
 tasks. --index chooses one.`,
 		Example:           "  orch compose cp db:/tmp/dump.sql .\n  orch compose cp ./fixtures web:/app/",
-		ValidArgsFunction: cpcmd.CompletePlaces(s.completeServices),
+		ValidArgsFunction: cli.CompletePlaces(s.completeServices),
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&c.archive, "archive", "a", false, "keep the numbers of the owners and groups")
@@ -130,21 +152,24 @@ tasks. --index chooses one.`,
 	indexFlag(cmd, &c.index)
 	ignore(f, "all", "orch cp copies to the task of a one-off command")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
-		from, to, err := cpcmd.ParsePlaces(args)
+		from, to, err := taskcopy.ParsePlaces(args)
 		if err != nil {
 			return err
 		}
+
 		p, err := s.readOwn(cmd, []string{from.Name + to.Name})
 		if err != nil {
 			return err
 		}
+
 		now, err := s.observe(cmd, p)
 		if err != nil {
 			return err
 		}
-		lines, err := c.translate(now, from, to)
-		for _, l := range lines {
-			if err := s.change(cmd.Context(), cmd, l); err != nil {
+
+		steps, err := c.translate(now, from, to)
+		for _, next := range steps {
+			if err := s.change(cmd.Context(), cmd, next); err != nil {
 				return err
 			}
 		}
@@ -152,25 +177,42 @@ tasks. --index chooses one.`,
 	})
 }
 
-func (c *cp) translate(now snapshot, from, to cpcmd.Place) ([]line, error) {
+func (c *cp) translate(now snapshot, from, to taskcopy.Place) ([]step, error) {
 	job, err := now.deployed(from.Name + to.Name)
 	if err != nil {
 		return nil, err
 	}
-	command := line{"cp"}.flag("archive", c.archive).flag("follow-link", c.followLink).withIndex(c.index).with("--")
+
+	next := copyStep{From: from, To: to, Index: c.index, KeepOwners: c.archive, FollowLink: c.followLink}
 	if from.Name != "" {
-		return []line{command.with(job.Name+":"+from.Path, to.Path)}, nil
+		next.From.Name, next.Target = job.Name, job.Name
+		return []step{next}, nil
 	}
-	targets := cli.Texts(now.running(job), func(t api.Task) string { return t.ID })
+
+	targets := output.Texts(now.running(job), func(t api.Task) string { return t.ID })
 	switch {
 	case c.index != 0 || len(targets) < 2:
 		targets = []string{job.Name}
 	case from.Path == "-":
 		return nil, exit.Usagef("stdin can go to only one of the %d tasks of %s: choose it with --index", len(targets), to.Name)
 	}
-	var lines []line
+
+	var steps []step
 	for _, target := range targets {
-		lines = append(lines, command.with(from.Path, target+":"+to.Path))
+		next.To.Name, next.Target = target, target
+		steps = append(steps, next)
 	}
-	return lines, nil
+	return steps, nil
+}
+
+// A copyStep is orch cp.
+type copyStep taskcopy.Request
+
+func (s copyStep) run(ctx context.Context, in invocation) error {
+	return taskcopy.Request(s).Run(ctx, in.session)
+}
+
+func (s copyStep) commandLine() line {
+	return line{"cp"}.flag("archive", s.KeepOwners).flag("follow-link", s.FollowLink).withIndex(s.Index).
+		with("--", s.From.String(), s.To.String())
 }

@@ -4,44 +4,27 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 )
 
 // The commands of this file start and stop the jobs that are deployed. They take no change from the files.
 
-// secondsFlag adds a flag that takes a whole number of seconds, and stores it in to as a duration for orch.
-func secondsFlag(f *pflag.FlagSet, to *string, name, letter, usage string) {
-	f.FuncP(name, letter, usage, func(given string) error {
-		n, err := strconv.ParseUint(given, 10, 31)
-		if err != nil {
-			return fmt.Errorf("%.40q is not a number of seconds", given)
-		}
-		*to = fmt.Sprintf("%ds", n)
-		return nil
-	})
-}
-
-func stopTimeoutFlag(f *pflag.FlagSet, to *string) {
-	secondsFlag(f, to, "timeout", "t", "after how many `SECONDS` the tasks are killed (default: as stop_grace_period says)")
-}
-
 // resume lets the schedules of stopped jobs go on.
-var resume = line{"restart", "--no-run"}
+var resume = restartStep{options: jobops.RestartOptions{NoRun: true}}
 
 // isPaused reports whether job has a schedule and is stopped.
 func isPaused(job api.Job) bool { return job.Schedule != "" && isStopped(job) }
 
 // start adds to sc the command that starts the jobs that have ended. Like Docker Compose, it also retries a service that has failed to
 // start, and so fails if that fails again. A schedule only resumes, unless its service is named.
-func (p *project) start(sc *script, command line, jobs []api.Job, named []string) {
+func (p *project) start(sc *script, command restartStep, jobs []api.Job, named []string) {
 	p.restart(sc, command, filter(jobs, needsStart), named)
 }
 
@@ -56,7 +39,7 @@ func isStarting(job api.Job) bool {
 }
 
 // restart is like start for all of jobs, also those that run.
-func (p *project) restart(sc *script, command line, jobs []api.Job, named []string) {
+func (p *project) restart(sc *script, command restartStep, jobs []api.Job, named []string) {
 	runsNow := func(j api.Job) bool {
 		return !isStep(j) && (j.Schedule == "" || slices.Contains(named, p.serviceOf(j)))
 	}
@@ -65,7 +48,7 @@ func (p *project) restart(sc *script, command line, jobs []api.Job, named []stri
 }
 
 // start has the flags of orch compose start.
-type start struct{ timeout string }
+type start struct{ timeout seconds }
 
 func newStartCommand(s *session) *cobra.Command {
 	st := &start{}
@@ -91,19 +74,19 @@ func (st *start) translate(p *project, services []string) (sc script, _ error) {
 	if len(jobs) == 0 {
 		return sc, api.Errorf(api.JobNotFound, "%s has no services to start", p.name).WithHint("orch compose up -d deploys them")
 	}
-	p.start(&sc, line{"restart"}.value("timeout", st.timeout), jobs, services)
-	sc.add(line{"wait"}.value("timeout", cmp.Or(st.timeout, "120s")), namesOf(filter(jobs, isStarting)))
+	p.start(&sc, restartStep{timeout: st.timeout}, jobs, services)
+	sc.add(waitStep{timeout: cmp.Or(st.timeout, secondsOf(jobops.DefaultTimeout))}, namesOf(filter(jobs, isStarting)))
 	return sc, nil
 }
 
 // stop returns the script that stops these services, or all, with command.
-func (p *project) stop(command line, services []string) (sc script) {
+func (p *project) stop(command stopStep, services []string) (sc script) {
 	sc.add(command, p.inStopOrder(filter(p.selected(services), func(j api.Job) bool { return !isStopped(j) && !isStep(j) }))...)
 	return sc
 }
 
 func newStopCommand(s *session) *cobra.Command {
-	var timeout string
+	var timeout seconds
 	cmd := &cobra.Command{
 		Use:   "stop [SERVICE...]",
 		Short: "Stop the services, and keep their jobs",
@@ -113,7 +96,7 @@ perhaps in new containers on other nodes: only their volumes are sure to be kept
 	}
 	stopTimeoutFlag(cmd.Flags(), &timeout)
 	return s.translated(cmd, func(p *project, services []string) (script, error) {
-		return p.stop(line{"stop"}.value("stop-timeout", timeout), services), nil
+		return p.stop(stopStep{timeout: timeout}, services), nil
 	})
 }
 
@@ -131,7 +114,7 @@ func newKillCommand(s *session) *cobra.Command {
 			return notSupported("--signal "+signal, fmt.Sprintf("orch compose exec SERVICE sh -c 'kill -%s 1' sends it to a task", name))
 		}
 		err := s.playFor(cmd, services, func(p *project, services []string) (script, error) {
-			return p.stop(line{"stop", "--stop-timeout=0s"}, services), nil
+			return p.stop(stopStep{timeout: secondsOf(0)}, services), nil
 		})
 		if api.CodeOf(err) == api.NewerRelease { // its hint names a flag that the user has not given
 			return api.Errorf(api.NewerRelease, "%s", err).WithHint("orch compose stop ends the tasks in their usual time")
@@ -143,7 +126,7 @@ func newKillCommand(s *session) *cobra.Command {
 // restart has the flags of orch compose restart.
 type restart struct {
 	noDeps      bool
-	stopTimeout string
+	stopTimeout seconds
 }
 
 func newRestartCommand(s *session) *cobra.Command {
@@ -170,11 +153,13 @@ func (r *restart) translate(p *project, named []string) (sc script, _ error) {
 			}
 		}
 	}
+
 	jobs := p.selected(services)
 	if len(jobs) == 0 {
-		sc.note("warning: nothing is there to restart: orch compose up -d deploys the services")
+		sc.report().Warnf("nothing is there to restart: orch compose up -d deploys the services")
 	}
-	p.restart(&sc, line{"restart", "--in-place"}.value("stop-timeout", r.stopTimeout), jobs, named)
+
+	p.restart(&sc, restartStep{options: jobops.RestartOptions{InPlace: true}, stopTimeout: r.stopTimeout}, jobs, named)
 	return sc, nil
 }
 

@@ -15,8 +15,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -43,6 +45,7 @@ func optionsFor[T any](s *session, cmd *cobra.Command, l listFlags, json string)
 	case l.format == "table" || l.format == "pretty":
 		return output.Options{Format: "table"}, nil
 	}
+
 	f.Template = l.format
 	err := cli.CheckFormat[T](&f, s.env, cmd)
 	return f.Options, err
@@ -72,9 +75,11 @@ func stacksOf(jobs []api.Job, all bool) []stack {
 		if name == "" || job.Status == nil || deploy.IsOneOff(job) || hasEnded(job) && !all {
 			continue
 		}
+
 		if counts[name] == nil {
 			counts[name] = map[string]int{}
 		}
+
 		origins[name] = cmp.Or(origins[name], job.Labels[api.LabelOrigin])
 		if hasEnded(job) {
 			counts[name]["exited"] += job.Replicas
@@ -84,10 +89,11 @@ func stacksOf(jobs []api.Job, all bool) []stack {
 			counts[name]["pending"] += job.Status.Pending
 		}
 	}
+
 	var stacks []stack
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		states := filter(slices.Sorted(maps.Keys(counts[name])), func(state string) bool { return counts[name][state] > 0 })
-		states = cli.Texts(states, func(state string) string { return fmt.Sprintf("%s(%d)", state, counts[name][state]) })
+		states = output.Texts(states, func(state string) string { return fmt.Sprintf("%s(%d)", state, counts[name][state]) })
 		stacks = append(stacks, stack{name, strings.Join(states, ", "), origins[name]})
 	}
 	return stacks
@@ -112,15 +118,18 @@ func newLsCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		wanted, err := cli.ParseFilters(filters, []cli.FilterKey{{Name: "name"}})
 		if err != nil {
 			return err
 		}
+
 		pattern, err := regexp.Compile(strings.Join(wanted["name"], "|"))
 		if err != nil {
 			return exit.Usagef("--filter: %s", err)
 		}
-		return cli.WithTimeout(s.env, cmd, func(ctx context.Context, c cli.Client) error {
+
+		return cli.WithTimeout(s.env, cmd, func(ctx context.Context, c console.Client) error {
 			jobs, err := c.Jobs(ctx)
 			if err != nil {
 				return fmt.Errorf("cannot list projects: %w", err)
@@ -137,8 +146,8 @@ func newLsCommand(s *session) *cobra.Command {
 	})
 }
 
-// showing completes cmd as one that prints with the line that command returns, followed by the jobs of its arguments.
-func (s *session) showing(cmd *cobra.Command, command func() line) *cobra.Command {
+// showing completes cmd as one that runs the action that show returns for the jobs of its arguments.
+func (s *session) showing(cmd *cobra.Command, show func(jobs []string) action) *cobra.Command {
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		p, err := s.read(cmd, services)
 		if err != nil {
@@ -148,7 +157,7 @@ func (s *session) showing(cmd *cobra.Command, command func() line) *cobra.Comman
 		if len(jobs) == 0 {
 			return nil
 		}
-		return s.run(cmd.Context(), cmd, command().with(jobs...))
+		return s.run(cmd.Context(), cmd, show(jobs))
 	})
 }
 
@@ -156,7 +165,21 @@ func newImagesCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{Use: "images [SERVICE...]", Short: "List the images of the tasks", Example: "  orch compose images"}
 	refuse(cmd.Flags(), "quiet,q", "each node has its own images. orch compose ps --format '{{.Image}}' prints their names")
 	refuse(cmd.Flags(), "format=", "orch compose ps --format json has the images")
-	return s.showing(cmd, func() line { return line{"ps", `--format=table {{.ID}}\t{{.Image}}\t{{.Digest}}`} })
+	return s.showing(cmd, func(jobs []string) action { return imagesAction{jobs} })
+}
+
+// An imagesAction lists the tasks of jobs with their images.
+type imagesAction struct{ jobs []string }
+
+func (a imagesAction) run(ctx context.Context, in invocation) error {
+	format := output.Options{Format: output.FormatTemplate, Template: `table {{.ID}}\t{{.Image}}\t{{.Digest}}`}
+	return in.session.Query(ctx, func(ctx context.Context, c console.Client) error {
+		tasks, err := jobview.ReadTasks(ctx, c, jobview.TaskQueries(a.jobs, nil, nil, false))
+		if err != nil {
+			return fmt.Errorf("cannot list tasks: %w", err)
+		}
+		return output.Printer[api.Task]{}.Print(in.session.Env.Stdout, format, tasks)
+	})
 }
 
 func newStatsCommand(s *session) *cobra.Command {
@@ -166,7 +189,19 @@ func newStatsCommand(s *session) *cobra.Command {
 	cosmetic(cmd.Flags(), "no-trunc")
 	ignore(cmd.Flags(), "all,a", "only tasks that run use anything")
 	refuse(cmd.Flags(), "format=", "orch stats -p PROJECT --format has fields of its own")
-	return s.showing(cmd, func() line { return line{"stats"}.flag("no-stream", once) })
+	return s.showing(cmd, func(jobs []string) action { return statsAction{jobs, once} })
+}
+
+// A statsAction is orch stats.
+type statsAction struct {
+	jobs []string
+	once bool
+}
+
+func (a statsAction) run(ctx context.Context, in invocation) error {
+	return in.session.Connect(ctx, func(ctx context.Context, c console.Client) error {
+		return jobview.Stats{Options: in.table, Once: a.once}.Show(ctx, in.session.Env, c, api.StatsFilter{Names: a.jobs})
+	})
 }
 
 func newVersionCommand(s *session) *cobra.Command {

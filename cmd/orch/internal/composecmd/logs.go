@@ -11,7 +11,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -47,52 +49,65 @@ func newLogsCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		command, names, err := l.translate(p, services)
+
+		options, names, err := l.translate(p, services)
 		switch {
 		case err != nil || len(names) == 0:
 			return err
 		case !l.follow:
-			return s.run(cmd.Context(), cmd, command.with(names...))
+			return s.run(cmd.Context(), cmd, logsAction{options, names})
 		}
+
 		jobs := namesOf(p.selected(services))
-		return cli.WithClient(s.env, cmd, func(_ context.Context, c cli.Client) error {
-			return s.whileFollowing(cmd, command, names, func(ctx context.Context) {
+		return cli.WithClient(s.env, cmd, func(_ context.Context, c console.Client) error {
+			return s.whileFollowing(cmd, options, names, func(ctx context.Context) {
 				p.await(ctx, c, func(now snapshot) bool { return now.haveEnded(jobs) })
 			})
 		})
 	})
 }
 
-// translate returns the command line without --follow, and the jobs or the task that are its arguments.
-func (l *logs) translate(p *project, services []string) (command line, names []string, _ error) {
-	tail := l.tail
+// translate returns the options without Follow, and the jobs or the task whose logs are printed.
+func (l *logs) translate(p *project, services []string) (options jobops.Logs, names []string, _ error) {
+	tail := cmp.Or(l.tail, jobops.DefaultTail)
 	if strings.HasPrefix(tail, "-") { // Docker takes any negative number for all
 		tail = "all"
 	}
-	command = line{"logs"}.value("tail", tail).value("since", l.since).value("until", l.until).
-		flag("timestamps", l.withTimes).flag("no-prefix", l.noPrefix)
+	options = jobops.Logs{Tail: tail, Since: l.since, Until: l.until, Timestamps: l.withTimes, NoPrefix: l.noPrefix}
 	if l.index == 0 {
-		return command, namesOf(p.selected(services)), nil
+		return options, namesOf(p.selected(services)), nil
 	}
 	if len(services) != 1 || l.index < 0 {
-		return nil, nil, exit.Usagef("--index needs one service, and counts its tasks from 1")
+		return options, nil, exit.Usagef("--index needs one service, and counts its tasks from 1")
 	}
-	return command, []string{api.TaskID{Job: p.jobName(services[0]), Index: l.index - 1}.String()}, nil
+	return options, []string{api.TaskID{Job: p.jobName(services[0]), Index: l.index - 1}.String()}, nil
 }
 
-// whileFollowing follows the logs of names with command for as long as wait takes. The context of wait ends if the logs do.
-func (s *session) whileFollowing(cmd *cobra.Command, command line, names []string, wait func(context.Context)) (err error) {
+// A logsAction is orch logs.
+type logsAction struct {
+	options jobops.Logs
+	names   []string // jobs or tasks
+}
+
+func (a logsAction) run(ctx context.Context, in invocation) error {
+	return a.options.Print(ctx, in.session, a.names)
+}
+
+// whileFollowing follows the logs of names for as long as wait takes. The context of wait ends if the logs do.
+func (s *session) whileFollowing(cmd *cobra.Command, options jobops.Logs, names []string, wait func(context.Context)) (err error) {
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
+	options.Follow = true
 	var following sync.WaitGroup
 	if len(names) > 0 {
 		following.Go(func() {
 			defer cancel()
-			if failure := s.run(ctx, cmd, command.with("--follow").with(names...)); ctx.Err() == nil {
+			if failure := s.run(ctx, cmd, logsAction{options, names}); ctx.Err() == nil {
 				err = failure
 			}
 		})
 	}
+
 	wait(ctx)
 	timing.Sleep(ctx, lastLinesWait)
 	cancel()

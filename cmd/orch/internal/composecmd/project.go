@@ -13,9 +13,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // A project is all that a translation knows: what the files say, and what the cluster has.
@@ -31,7 +32,7 @@ type project struct {
 	nodes   []api.Node       // likewise
 }
 
-func (p *project) readJobs(ctx context.Context, c cli.Client) error {
+func (p *project) readJobs(ctx context.Context, c console.Client) error {
 	all, err := c.Jobs(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot find the jobs of %s: %w", p.name, err)
@@ -200,7 +201,7 @@ func hasEnded(job api.Job) bool {
 }
 
 func namesOf(jobs []api.Job) []string {
-	return cli.Texts(jobs, func(j api.Job) string { return j.Name })
+	return output.Texts(jobs, func(j api.Job) string { return j.Name })
 }
 
 // filter returns a new list of the items for which keep returns true.

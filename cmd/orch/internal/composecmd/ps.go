@@ -63,11 +63,13 @@ func (s snapshot) containers(now time.Time) (all []container) {
 		if t.ExitCode != nil {
 			c.ExitCode = *t.ExitCode
 		}
+
 		c.State, c.Status = stateOf(job, t, c.ExitCode, now)
 		if t.Canary {
 			c.Status += " (canary)"
 		}
-		c.Ports = strings.Join(cli.Texts(c.Publishers, func(p publisher) string {
+
+		c.Ports = strings.Join(output.Texts(c.Publishers, func(p publisher) string {
 			return fmt.Sprintf("%s->%d/%s", p.address(), p.TargetPort, p.Protocol)
 		}), ", ")
 		all = append(all, c)
@@ -168,20 +170,24 @@ func (l *ps) shows(c container) bool {
 
 func (l *ps) print(s *session, cmd *cobra.Command, all []container) error {
 	if l.services {
-		names := cli.Texts(all, func(c container) string { return c.Service })
+		names := output.Texts(all, func(c container) string { return c.Service })
 		slices.Sort(names)
 		return printLines(s.env.Stdout, slices.Compact(names))
 	}
+
 	if l.quiet {
 		all = filter(all, func(c container) bool { return c.ID != "" })
 	}
+
 	o, err := optionsFor[container](s, cmd, l.listFlags, "ndjson")
 	if err != nil {
 		return err
 	}
+
 	if l.noTrunc {
 		o.MaxCell = 0
 	}
+
 	return output.Printer[container]{
 		Name: func(c container) string { return c.ID },
 		Columns: []output.Column[container]{
@@ -209,10 +215,12 @@ func newPortCommand(s *session) *cobra.Command {
 		if len(args) != 2 {
 			return exit.Usagef("a service and a port are needed: %s", cmd.UseLine())
 		}
+
 		all, err := s.containers(cmd, args[:1])
 		if err != nil {
 			return err
 		}
+
 		for i, c := range filter(all, func(c container) bool { return !c.oneOff }) {
 			for _, p := range c.Publishers {
 				if (index == 0 || index == i+1) && strconv.Itoa(p.TargetPort) == args[1] && p.Protocol == protocol {
@@ -220,6 +228,7 @@ func newPortCommand(s *session) *cobra.Command {
 				}
 			}
 		}
+
 		return api.Errorf(api.TaskNotFound, "no running task of %s publishes the port %.20s/%.20s", args[0], args[1], protocol).
 			WithHint("orch compose ps lists the ports")
 	})

@@ -2,9 +2,11 @@ package composecmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,7 +17,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 // run has the flags of orch compose run.
@@ -72,18 +77,17 @@ The task is always removed at its end, as with --rm. With -d it stays, until orc
 		if err := r.resolveVolumes(s, cmd); err != nil {
 			return err
 		}
+
 		job, err := r.prepare(s, cmd, args[0])
 		if err != nil {
 			return err
 		}
+
 		sc, err := r.translate(job, args[0], commandOf(args), s.hasTerminal())
 		if err != nil {
 			return err
 		}
-		for _, note := range sc.notes {
-			s.say("%s", note)
-		}
-		return s.change(jobcmd.WithLike(cmd.Context(), job), cmd, sc.lines[0])
+		return s.play(cmd.Context(), cmd, sc)
 	})
 }
 
@@ -92,16 +96,18 @@ func (r *run) resolveVolumes(s *session, cmd *cobra.Command) error {
 	if len(r.volumes) == 0 {
 		return nil
 	}
+
 	file, err := compose.Load(cmd.Context(), s.sourceOf(nil))
 	if err != nil {
 		return unreadable(err)
 	}
+
 	for i, mount := range r.volumes {
 		source, rest, _ := strings.Cut(mount, ":")
 		if declared, ok := file.Volumes[source]; ok {
 			r.volumes[i] = declared.Name + ":" + rest
 		} else if path.IsAbs(source) {
-			s.say("warning: -v mounts %s of the node that runs the task, which need not be this machine", source)
+			s.env.Report().Warnf("-v mounts %s of the node that runs the task, which need not be this machine", source)
 		}
 	}
 	return nil
@@ -113,36 +119,35 @@ func (r *run) prepare(s *session, cmd *cobra.Command, service string) (job api.J
 	if err != nil {
 		return job, err
 	}
-	oneOff := deploy.Run{
-		Source: s.source, Service: service, NoDeps: r.noDeps, Build: r.build, Pull: pull, DryRun: s.dryRun,
+
+	options := deploy.Options{
+		DryRun: s.dryRun, NoDeps: r.noDeps, Build: deploy.BuildOptions{Force: r.build}, Pull: pull,
 		WithoutData: r.withoutData, TakeOver: r.takeOver,
 	}
-	err = s.aside(func() (err error) {
-		job, err = oneOff.Job(s.env, cmd)
-		return err
-	})
-	return job, err
+	oneOff := deploy.OneOff{Source: s.sourceOf(nil), Service: service, Options: options, StartsDependencies: true}
+	return s.invocation(cmd).deployer().PrepareOneOff(cmd.Context(), oneOff)
 }
 
-// translate returns a script with one line, which runs command like job, that of service.
+// translate returns a script with one step, which runs command like job, that of service.
 func (r *run) translate(job api.Job, service string, command []string, terminal bool) (sc script, _ error) {
 	switch {
 	case r.detach && r.remove:
-		sc.note("warning: --rm is ignored with -d: orch compose down --remove-orphans removes the job")
+		sc.report().Warnf("--rm is ignored with -d: orch compose down --remove-orphans removes the job")
 	case !r.detach && !r.remove && r.name != "":
-		sc.note("warning: %s is removed when its command ends, as with --rm", r.name)
+		sc.report().Warnf("%s is removed when its command ends, as with --rm", r.name)
 	}
-	l := r.flags(line{"run"}.value("like", job.Name), terminal).value("name", r.name).
-		value("env-file", r.envFiles...).value("container-label", r.labels...).value("volume", r.volumes...).
-		value("publish", r.ports...).value("cap-add", r.capAdd...).value("cap-drop", r.capDrop...).
-		flag("without-data", r.withoutData)
+
+	next := runStep{like: job, command: command, streams: r.streams(terminal), withoutData: r.withoutData}
+	next.overrides = jobspec.Overrides{
+		Name: r.name, User: r.user, Workdir: r.workdir, Env: r.variables, EnvFiles: r.envFiles, ContainerLabels: r.labels,
+		Volumes: r.volumes, Publish: r.ports, CapAdd: r.capAdd, CapDrop: r.capDrop,
+	}
 	if r.servicePorts {
-		for _, port := range job.Ports {
-			l = l.with(portFlag(port))
-		}
+		next.servicePorts = job.Ports
 	}
+
 	if r.useAliases {
-		l = l.value("network-alias", service).value("network-alias", filter(job.Aliases, func(a string) bool { return a != service })...)
+		next.overrides.Aliases = append([]string{service}, filter(job.Aliases, func(a string) bool { return a != service })...)
 	}
 	if r.entrypoint != nil { // orch run takes a single program, as docker run does
 		words, err := shellwords.Parse(*r.entrypoint)
@@ -152,21 +157,72 @@ func (r *run) translate(job api.Job, service string, command []string, terminal 
 		if len(words) == 0 {
 			words = []string{""}
 		}
-		l = l.with("--entrypoint=" + words[0])
-		command = append(words[1:], command...)
+		next.overrides.Entrypoint = &words[0]
+		next.command = slices.Concat(words[1:], command)
 	}
-	sc.lines = []line{l.with("--").with(command...)}
+
+	sc.steps = []step{next}
 	return sc, nil
 }
 
-// portFlag returns the flag with which orch run publishes port.
-func portFlag(port api.Port) string {
-	name, published := "publish", strconv.Itoa(port.Published)
-	if port.Ingress() {
-		name = "ingress"
+// A runStep is orch run --like, for a job that need not be stored.
+type runStep struct {
+	like         api.Job
+	command      []string
+	overrides    jobspec.Overrides
+	servicePorts []api.Port // published besides those of overrides
+	streams      streams
+	withoutData  bool
+}
+
+func (s runStep) run(ctx context.Context, in invocation) error {
+	o := s.overrides
+	for _, port := range s.servicePorts {
+		if port.Ingress() {
+			o.Ingress = append(o.Ingress, portText(port))
+		} else {
+			o.Publish = append(o.Publish, portText(port))
+		}
 	}
+
+	env := in.session.Env
+	request := jobops.Run{
+		Session: in.session, Results: output.NamesTo(env.Stdout),
+		Spec: o.Flags(env.LookupEnv), Words: s.command, Like: &s.like, WithoutData: s.withoutData,
+		Detach: s.streams.detach, Stdin: s.streams.stdin, TTY: s.streams.tty, TTYChosen: true,
+		Timeout: progress.Timeout{Limit: jobops.DefaultRunTimeout}, Stable: jobops.DefaultStable,
+	}
+	return request.Do(ctx)
+}
+
+func (s runStep) commandLine() line {
+	o := s.overrides
+	l := line{"run"}.value("like", s.like.Name).withStreams(s.streams).
+		value("env", o.Env...).value("user", o.User).value("workdir", o.Workdir).value("name", o.Name).
+		value("env-file", o.EnvFiles...).value("container-label", o.ContainerLabels...).value("volume", o.Volumes...).
+		value("publish", o.Publish...).value("cap-add", o.CapAdd...).value("cap-drop", o.CapDrop...).
+		flag("without-data", s.withoutData)
+
+	for _, port := range s.servicePorts {
+		flag := "publish"
+		if port.Ingress() {
+			flag = "ingress"
+		}
+		l = l.value(flag, portText(port))
+	}
+
+	l = l.value("network-alias", o.Aliases...)
+	if o.Entrypoint != nil {
+		l = l.with("--entrypoint=" + *o.Entrypoint)
+	}
+	return l.with("--").with(s.command...)
+}
+
+// portText returns port as [ADDRESS:]HOST:TARGET/PROTOCOL.
+func portText(port api.Port) string {
+	published := strconv.Itoa(port.Published)
 	if port.HostIP != "" {
 		published = net.JoinHostPort(port.HostIP, published)
 	}
-	return fmt.Sprintf("--%s=%s:%d/%s", name, published, port.Target, cmp.Or(port.Protocol, "tcp"))
+	return fmt.Sprintf("%s:%d/%s", published, port.Target, cmp.Or(port.Protocol, "tcp"))
 }

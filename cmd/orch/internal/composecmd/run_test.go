@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func TestTranslationOfRun(t *testing.T) {
@@ -26,8 +27,10 @@ func TestTranslationOfRun(t *testing.T) {
 			line{"--tty=true", "--ingress=8080:80/tcp", "--publish=[::1]:53:53/udp", "--network-alias=web", "--", "ls"}, 0},
 	} {
 		got, err := want.translate(job, "web", []string{"ls"}, true)
-		if err != nil || !slices.Equal(got.lines[0], line{"run", "--like=shop-web"}.with(want.line...)) || len(got.notes) != want.notes {
-			t.Errorf("got %q and %v, want %q and %d notes", got, err, want.line, want.notes)
+		testkit.Must(t, err)
+		shown := got.steps[0].commandLine()
+		if !slices.Equal(shown, line{"run", "--like=shop-web"}.with(want.line...)) || len(got.notes) != want.notes {
+			t.Errorf("got %q and %q, want %q and %d notes", shown, got.notes, want.line, want.notes)
 		}
 	}
 }

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -16,21 +14,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A Runner runs a command line of orch, which lacks the name of the program, and returns its error without printing it.
-type Runner func(ctx context.Context, args []string) error
-
 // maxStdin is the most bytes that are kept of a Compose file on stdin. Package compose refuses smaller ones already.
 const maxStdin = 64 << 20
 
-// A session is one run of orch compose: its global flags, and its ways to the files, the cluster and the other commands.
+// A session is one run of orch compose: its global flags, and its ways to the files and the cluster.
 type session struct {
-	env  *cli.Env
-	orch Runner
+	env     *console.Env
+	perform func(context.Context, action, invocation) error // tests replace it, to see what a command is translated to
 
 	source         compose.Source // without Services
 	dryRun         bool
@@ -61,9 +57,7 @@ func (s *session) command(cmd *cobra.Command, run func(cmd *cobra.Command, args 
 		if err != nil {
 			return err
 		}
-		for _, text := range warnings {
-			s.say("%s", text)
-		}
+		s.env.Report().WarnAll(warnings)
 		if err := s.begin(cmd); err != nil {
 			return err
 		}
@@ -78,6 +72,7 @@ func (s *session) begin(cmd *cobra.Command) (err error) {
 	if err := cli.CheckChoice("--ansi", s.ansi, "auto", "always", "never"); err != nil {
 		return err
 	}
+
 	if err := cli.CheckChoice("--progress", s.progress, "auto", "tty", "plain", "quiet", "json"); err != nil {
 		return err
 	}
@@ -86,10 +81,12 @@ func (s *session) begin(cmd *cobra.Command) (err error) {
 			return err
 		}
 	}
+
 	if s.ansi == "never" || s.progress != "auto" && s.progress != "tty" {
 		isTerminal := s.env.IsTerminal
 		s.env.IsTerminal = func(stream any) bool { return stream != s.env.Stderr && isTerminal(stream) }
 	}
+
 	if list := s.env.Getenv("COMPOSE_ENV_FILES"); list != "" && len(s.source.EnvFiles) == 0 {
 		s.source.EnvFiles = strings.Split(list, ",")
 	}
@@ -101,11 +98,9 @@ func (s *session) begin(cmd *cobra.Command) (err error) {
 
 // sourceOf returns how the files are read for a command that names these services.
 func (s *session) sourceOf(services []string) compose.Source {
-	source := s.source
+	source := deploy.SourceIn(s.env, s.source)
 	source.Services = services
-	source.Environ = s.env.Environ()
 	source.Stdin = bytes.NewReader(s.piped)
-	source.Dir, _ = os.Getwd() // used only in error messages
 	return source
 }
 
@@ -129,7 +124,7 @@ func (s *session) read(cmd *cobra.Command, services []string) (*project, error) 
 	if err != nil {
 		return nil, err
 	}
-	err = cli.WithTimeout(s.env, cmd, func(ctx context.Context, c cli.Client) error { return p.readJobs(ctx, c) })
+	err = cli.WithTimeout(s.env, cmd, func(ctx context.Context, c console.Client) error { return p.readJobs(ctx, c) })
 	if err != nil {
 		return nil, err
 	}
@@ -170,67 +165,50 @@ func (s *session) playFor(cmd *cobra.Command, services []string, translate trans
 	return s.play(cmd.Context(), cmd, sc)
 }
 
-// play runs a script, and ends at its first error. Like docker compose, it prints nothing to stdout.
+// play runs a script, and ends at its first error.
 func (s *session) play(ctx context.Context, cmd *cobra.Command, sc script) error {
-	for _, note := range sc.notes {
-		s.say("%s", note)
-	}
+	s.env.Report().All(sc.notes)
 	if sc.question != "" && !s.dryRun && s.env.IsTerminal(s.env.Stdin) {
-		if err := cli.Confirm(ctx, s.env, output.Clean(sc.question)); err != nil {
-			s.say("nothing was changed")
+		if err := console.Confirm(ctx, s.env, output.Clean(sc.question)); err != nil {
+			s.env.Report().Notef("nothing was changed")
 			return err
 		}
 	}
-	for _, l := range sc.lines {
-		if err := s.aside(func() error { return s.change(ctx, cmd, l) }); err != nil {
+
+	for _, next := range sc.steps {
+		if err := s.change(ctx, cmd, next); err != nil {
 			return err
 		}
 	}
+
 	if !s.dryRun {
 		for _, result := range sc.results {
-			s.say("%s", result)
+			s.env.Report().Notef("%s", result)
 		}
 	}
 	return nil
 }
 
-// aside calls do with the user's stdin and stdout out of its reach. Its stdin is the Compose file "-", if there is one.
-func (s *session) aside(do func() error) error {
-	stdin, stdout := s.env.Stdin, s.env.Stdout
-	defer func() { s.env.Stdin, s.env.Stdout = stdin, stdout }()
-	s.env.Stdin = bytes.NewReader(s.piped)
+// change runs a step. A dry run prints it, and runs only a deploy, which has a dry run of its own.
+func (s *session) change(ctx context.Context, cmd *cobra.Command, next step) error {
 	if !s.dryRun {
-		s.env.Stdout = io.Discard
+		return s.run(ctx, cmd, next)
 	}
-	return do()
-}
 
-// change runs a command line that may change something. A dry run prints it, and runs only a deploy, which has a dry run of its own.
-func (s *session) change(ctx context.Context, cmd *cobra.Command, l line) error {
-	if !s.dryRun {
-		return s.run(ctx, cmd, l)
-	}
-	s.say("dry run: orch %s", strings.Join(l, " "))
-	if l[0] == "deploy" {
-		return s.run(ctx, cmd, l.with("--dry-run"))
+	s.env.Report().DryRunf("orch %s", strings.Join(next.commandLine(), " "))
+	if d, isDeploy := next.(deployStep); isDeploy {
+		d.options.DryRun = true
+		return s.run(ctx, cmd, d)
 	}
 	return nil
 }
 
-// run runs a command line, with the flags that cmd has got from the command orch, such as --api.
-func (s *session) run(ctx context.Context, cmd *cobra.Command, l line) error {
-	args := line{l[0]}
-	cmd.Root().PersistentFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Changed {
-			args = args.with("--" + f.Name + "=" + f.Value.String())
-		}
-	})
-	return s.orch(ctx, args.with(l[1:]...))
+func (s *session) run(ctx context.Context, cmd *cobra.Command, a action) error {
+	return s.perform(ctx, a, s.invocation(cmd))
 }
 
-// say prints a line to stderr, with control characters escaped.
-func (s *session) say(format string, args ...any) {
-	fmt.Fprintln(s.env.Stderr, output.Clean(fmt.Sprintf(format, args...)))
+func (s *session) invocation(cmd *cobra.Command) invocation {
+	return invocation{session: cli.NewSession(s.env, cmd), table: cli.FixedFormat(s.env, cmd, "table"), piped: s.piped}
 }
 
 // completeServices offers the services of the files to a shell.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/composecmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -41,7 +41,7 @@ volumes:
 
 // A cluster answers what orch compose reads. It has no methods that write.
 type cluster struct {
-	cli.Client
+	console.Client
 	jobs    []api.Job
 	tasks   []api.Task
 	volumes []api.VolumeCopy
@@ -160,19 +160,16 @@ func (c call) run(t *testing.T) (lines, stdout, stderr string) {
 	words := strings.Fields(c.line)
 	first := slices.IndexFunc(words, func(w string) bool { return !strings.Contains(w, "=") || w[0] == '-' })
 	var out, errs strings.Builder
-	env := cli.NewEnv(words[:first])
+	env := console.NewEnv(words[:first])
 	env.Stdin, env.Stdout, env.Stderr = strings.NewReader(c.answer), &out, &errs
 	env.IsTerminal = func(any) bool { return c.answer != "" }
-	env.Connect = func([]string, string) (cli.Client, error) { return c.cluster(), nil }
+	env.Connect = func([]string, string) (console.Client, error) { return c.cluster(), nil }
 	env.AgentFile = filepath.Join(t.TempDir(), "none")
 	var ran []string
 	root := &cobra.Command{Use: "orch", SilenceErrors: true, SilenceUsage: true}
 	root.PersistentFlags().String("api", "", "")
 	root.PersistentFlags().String("color", "auto", "")
-	root.AddCommand(composecmd.NewCommand(env, func(_ context.Context, args []string) error {
-		ran = append(ran, strings.Join(args, " "))
-		return nil
-	}))
+	root.AddCommand(composecmd.NewRecordingCommand(env, func(words []string) { ran = append(ran, strings.Join(words, " ")) }))
 	root.SetArgs(composecmd.SpellOut(root, append([]string{"compose"}, words[first:]...)))
 	if err := root.ExecuteContext(t.Context()); err != nil && !errors.As(err, new(exit.Status)) {
 		errs.WriteString("error: " + err.Error() + "\nhint: " + exit.Hint(err))
@@ -199,8 +196,7 @@ func TestTranslation(t *testing.T) {
 		{call{removed, "up -d", ""}, "deploy", ""},
 		{call{removed, "-f compose.yaml -p x --profile tools --env-file ci.env up --wait --wait-timeout 30", ""},
 			"deploy --file=compose.yaml --project=x --profile=tools --env-file=ci.env --wait --timeout=30s", ""},
-		{call{removed, "--api n1:7070 --ansi never -fcompose.yaml up -d", ""},
-			"deploy --api=n1:7070 --color=never --file=compose.yaml", ""},
+		{call{removed, "--api n1:7070 --ansi never -fcompose.yaml up -d", ""}, "deploy --file=compose.yaml", ""},
 		{call{running, "up -d --build --pull always --remove-orphans --force-recreate --no-deps --scale web=3 web", ""},
 			"deploy --build --pull=always --prune --force-recreate --no-deps --scale=web=3 --service=web", ""},
 		{call{running, "up -d --force-recreate --always-recreate-deps web", ""}, "deploy --force-recreate --service=web --service=db", ""},
@@ -339,7 +335,7 @@ func TestCompletion(t *testing.T) {
 	} {
 		var got strings.Builder
 		root := &cobra.Command{Use: "orch"}
-		root.AddCommand(composecmd.NewCommand(cli.NewEnv(nil), nil))
+		root.AddCommand(composecmd.NewCommand(console.NewEnv(nil)))
 		root.SetOut(&got)
 		root.SetErr(io.Discard)
 		root.SetArgs(append([]string{cobra.ShellCompRequestCmd, "compose"}, args...))

@@ -85,7 +85,7 @@ func checkFlags(flags *pflag.FlagSet) (warnings []string, err error) {
 			err = notSupported("--"+f.Name, hint)
 		}
 		for _, why := range f.Annotations[ignoredBecause] {
-			warnings = append(warnings, "warning: --"+f.Name+" is ignored: "+why)
+			warnings = append(warnings, "--"+f.Name+" is ignored: "+why)
 		}
 	})
 	return warnings, err

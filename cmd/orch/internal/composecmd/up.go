@@ -10,8 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 )
 
 // up has the flags of orch compose up.
@@ -23,7 +24,8 @@ type up struct {
 	forceRecreate, noRecreate       bool
 	recreateDeps, removeOrphans     bool
 	withoutData, takeOver           bool
-	pull, waitTimeout, stopTimeout  string
+	pull                            string
+	waitTimeout, stopTimeout        seconds
 	scale                           []string
 	abortOnExit, abortOnFailure     bool
 	exitCodeFrom                    string
@@ -79,18 +81,22 @@ after a failure, until the next up. A service whose completion others wait for a
 		if err := u.check(); err != nil {
 			return err
 		}
+
 		read := s.readOwn
 		if u.takeOver {
 			read = s.read
 		}
+
 		p, err := read(cmd, services)
 		if err != nil {
 			return err
 		}
+
 		sc, err := u.translate(p, services)
 		if err != nil {
 			return err
 		}
+
 		if u.detach || u.wait || s.dryRun {
 			return s.play(cmd.Context(), cmd, sc)
 		}
@@ -100,7 +106,7 @@ after a failure, until the next up. A service whose completion others wait for a
 
 // overrideFlags adds the flags of orch deploy that the hints of its refusals name.
 func overrideFlags(cmd *cobra.Command, withoutData, takeOver *bool) {
-	preview.WithoutDataFlag(cmd, withoutData)
+	cli.WithoutDataFlag(cmd, withoutData)
 	cmd.Flags().BoolVar(takeOver, "take-over", false, "go on with a project that was deployed from another place, as orch deploy does")
 }
 
@@ -110,11 +116,11 @@ func pullFlag(cmd *cobra.Command, policy *string) {
 }
 
 // pullPolicy returns the value of --pull as package deploy takes it.
-func pullPolicy(given string) (string, error) {
+func pullPolicy(given string) (deploy.PullPolicy, error) {
 	if given == "" || given == "policy" {
-		return "", nil
+		return deploy.PullAsWritten, nil
 	}
-	return given, cli.CheckChoice("--pull", given, "always", "missing", "never")
+	return deploy.PullPolicy(given), cli.CheckChoice("--pull", given, "always", "missing", "never")
 }
 
 func (u *up) aborts() bool { return u.abortOnExit || u.abortOnFailure || u.exitCodeFrom != "" }
@@ -143,51 +149,59 @@ func (u *up) services(p *project, named []string) []string {
 	return p.withDependencies(named)
 }
 
-// deploy returns the command line with the flags that hold for any choice of services.
-func (u *up) deploy(p *project, pull string) line {
-	return line{"deploy"}.
-		value("file", u.source.Files...).value("project", u.source.Project).
-		value("project-directory", u.source.ProjectDir).value("node-directory", u.source.NodeDir).
-		value("profile", u.source.Profiles...).value("env-file", u.source.EnvFiles...).
-		flag("build", u.build).flag("no-build", u.noBuild).value("pull", pull).
-		flag("prune", u.removeOrphans || p.isSet("COMPOSE_REMOVE_ORPHANS")).
-		flag("wait", u.wait).value("timeout", u.waitTimeout).flag("no-restart", u.aborts()).
-		flag("without-data", u.withoutData).flag("take-over", u.takeOver)
+// deployStep returns the deploy with the options that hold for any choice of services.
+func (u *up) deployStep(p *project, pull deploy.PullPolicy) deployStep {
+	source := *u.source
+	source.Files, source.Profiles, source.EnvFiles = nonEmpty(source.Files), nonEmpty(source.Profiles), nonEmpty(source.EnvFiles)
+	source.NoBuild = u.noBuild
+
+	return deployStep{source: source, timeout: u.waitTimeout, options: deploy.Options{
+		Build: deploy.BuildOptions{Force: u.build}, Pull: pull, Prune: u.removeOrphans || p.isSet("COMPOSE_REMOVE_ORPHANS"),
+		WaitHealthy: u.wait, NoRestart: u.aborts(), WithoutData: u.withoutData, TakeOver: u.takeOver,
+	}}
 }
 
 func (u *up) translate(p *project, named []string) (sc script, _ error) {
 	if p.file == nil {
 		return sc, exit.Usagef("%s", p.unread)
 	}
+
 	all := u.services(p, named)
 	for _, name := range slices.Concat(u.attach, []string{u.exitCodeFrom}) {
 		if name != "" && !slices.Contains(all, name) {
 			return sc, exit.Usagef("%.80s is none of the services that up starts: %s", name, strings.Join(all, ", "))
 		}
 	}
+
 	pull, err := pullPolicy(u.pull)
 	if err != nil {
 		return sc, err
 	}
-	deploy := u.deploy(p, pull)
+
+	next := u.deployStep(p, pull)
 	if u.noRecreate && len(p.selected(all)) > 0 {
-		return u.withoutRecreating(p, all, deploy), nil
+		return u.withoutRecreating(p, all, next), nil
 	}
-	if u.stopTimeout != "" && (u.detach || u.wait) {
-		sc.note("warning: --timeout is ignored: a task that is replaced gets the stop_grace_period of its service")
+
+	if u.stopTimeout.given && (u.detach || u.wait) {
+		sc.report().Warnf("--timeout is ignored: a task that is replaced gets the stop_grace_period of its service")
 	}
+
 	switch {
 	case u.recreateDeps && !u.forceRecreate:
-		sc.note("warning: --always-recreate-deps is ignored without --force-recreate")
+		sc.report().Warnf("--always-recreate-deps is ignored without --force-recreate")
 	case u.recreateDeps && len(named) > 0:
 		named = all
 	}
+
 	sc.add(resume, namesOf(filter(p.selected(all), isPaused))) // a deploy would run them now
 	if u.aborts() {
 		u.rewind(&sc, p, all)
 	}
-	deploy = deploy.flag("force-recreate", u.forceRecreate).flag("no-deps", u.noDeps).value("scale", u.scale...)
-	sc.lines = append(sc.lines, deploy.value("service", named...))
+
+	next.source.Services, next.scale = named, u.scale
+	next.options.Recreate, next.options.NoDeps = u.forceRecreate, u.noDeps
+	sc.steps = append(sc.steps, next)
 	return sc, nil
 }
 
@@ -195,28 +209,30 @@ func (u *up) translate(p *project, named []string) (sc script, _ error) {
 // starts each service that is stopped, but repeats no batch job.
 func (u *up) rewind(sc *script, p *project, services []string) {
 	ended := filter(p.selected(services), func(j api.Job) bool { return hasEnded(j) && !isStep(j) && j.Schedule == "" })
-	sc.add(line{"stop"}, namesOf(filter(ended, func(j api.Job) bool { return j.Type != api.BatchJob && !isStopped(j) })))
-	sc.add(line{"rm"}, namesOf(filter(ended, func(j api.Job) bool { return j.Type == api.BatchJob && p.serviceOf(j) == u.exitCodeFrom })))
+	sc.add(stopStep{}, namesOf(filter(ended, func(j api.Job) bool { return j.Type != api.BatchJob && !isStopped(j) })))
+	sc.add(removeStep{}, namesOf(filter(ended, func(j api.Job) bool { return j.Type == api.BatchJob && p.serviceOf(j) == u.exitCodeFrom })))
 }
 
 // withoutRecreating returns the script for --no-recreate. It starts and scales those of services that have jobs, and deploys the others.
-func (u *up) withoutRecreating(p *project, services []string, deploy line) (sc script) {
-	p.start(&sc, line{"restart"}, p.selected(services), nil)
+func (u *up) withoutRecreating(p *project, services []string, next deployStep) (sc script) {
+	p.start(&sc, restartStep{}, p.selected(services), nil)
 	missing := filter(services, func(service string) bool { return len(p.selected([]string{service})) == 0 && !p.file.IsStep(service) })
 	var sizes []string
 	for _, size := range u.scale {
 		service, tasks, _ := strings.Cut(size, "=")
 		if slices.Contains(missing, service) {
-			deploy = deploy.value("scale", size)
+			next.scale = append(next.scale, size)
 		} else {
 			sizes = append(sizes, fmt.Sprintf("%s=%s", p.jobName(service), tasks))
 		}
 	}
-	sc.add(line{"scale"}, sizes)
+
+	sc.add(scaleStep{}, sizes)
 	if len(missing) > 0 {
-		sc.lines = append(sc.lines, deploy.with("--no-deps").value("service", missing...))
+		next.source.Services, next.onlyMissing = missing, true
+		sc.steps = append(sc.steps, next)
 	} else if u.removeOrphans {
-		sc.add(line{"rm"}, namesOf(p.orphans()))
+		sc.add(removeStep{}, namesOf(p.orphans()))
 	}
 	return sc
 }
@@ -230,14 +246,15 @@ func (u *up) attachment(p *project, named []string) attachment {
 	case len(named) > 0 && !u.attachDeps:
 		followed = named
 	}
+
 	followed = filter(followed, func(service string) bool {
 		wanted := p.enabled()[service].Attach
 		return (wanted == nil || *wanted || len(u.attach) > 0) && !slices.Contains(u.noAttach, service)
 	})
 	return attachment{
 		project: p, named: named, followed: followed,
-		logs: line{"logs", "--tail=all"}.flag("no-prefix", u.noPrefix).flag("timestamps", u.withTimes),
-		stop: line{"stop"}.value("stop-timeout", u.stopTimeout),
+		logs: jobops.Logs{Tail: "all", NoPrefix: u.noPrefix, Timestamps: u.withTimes},
+		stop: stopStep{timeout: u.stopTimeout},
 		abort: abort{
 			onFailure: u.aborts(), onSuccess: u.abortOnExit || u.exitCodeFrom != "",
 			watched: u.services(p, named), codeFrom: u.exitCodeFrom,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -26,14 +27,15 @@ type snapshot struct {
 }
 
 // observe reads the jobs and tasks that p has now.
-func (p *project) observe(ctx context.Context, c cli.Client) (snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+func (p *project) observe(ctx context.Context, c console.Client) (snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	current := *p
 	now := snapshot{project: &current}
 	if err := now.readJobs(ctx, c); err != nil {
 		return now, err
 	}
+
 	for _, job := range now.jobs {
 		tasks, err := c.Tasks(ctx, api.TaskFilter{Job: job.Name, All: true})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
@@ -60,7 +62,7 @@ func latest(job api.Job, tasks []api.Task) []api.Task {
 }
 
 // await polls until done returns true, or ctx ends. A node that does not answer for a while is no reason to give up.
-func (p *project) await(ctx context.Context, c cli.Client, done func(snapshot) bool) {
+func (p *project) await(ctx context.Context, c console.Client, done func(snapshot) bool) {
 	for {
 		if now, err := p.observe(ctx, c); err == nil && done(now) || !timing.Sleep(ctx, pollEvery) {
 			return
@@ -116,18 +118,27 @@ func newWaitCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		for _, service := range services {
 			if _, err := p.deployed(service); err != nil {
 				return err
 			}
 		}
+
 		code, err := s.awaitEnds(cmd, p, namesOf(p.selected(services)))
 		if err != nil || !removes {
 			return cmp.Or(err, status(code))
 		}
+
 		sc, err := (&down{removeOrphans: true}).translate(p, nil)
 		if err != nil {
 			return err
+		}
+
+		if !s.dryRun { // wait is not among the commands that are checked at their start, since it usually changes nothing
+			if err := cli.CheckBeforeChange(s.env, cmd); err != nil {
+				return err
+			}
 		}
 		return cmp.Or(s.play(cmd.Context(), cmd, sc), status(code))
 	})
@@ -135,7 +146,7 @@ func newWaitCommand(s *session) *cobra.Command {
 
 // awaitEnds waits until each task of the named jobs has ended once, prints how, and returns the first exit code that is not 0.
 func (s *session) awaitEnds(cmd *cobra.Command, p *project, jobs []string) (code int, err error) {
-	err = cli.WithClient(s.env, cmd, func(ctx context.Context, c cli.Client) error {
+	err = cli.WithClient(s.env, cmd, func(ctx context.Context, c console.Client) error {
 		seen := map[string]bool{}
 		p.await(ctx, c, func(now snapshot) bool {
 			tasks := filter(now.tasks, func(t api.Task) bool { return slices.Contains(jobs, t.Job) })
@@ -159,7 +170,7 @@ func (s *session) awaitEnds(cmd *cobra.Command, p *project, jobs []string) (code
 
 // observe returns the jobs and tasks that p has now.
 func (s *session) observe(cmd *cobra.Command, p *project) (now snapshot, err error) {
-	err = cli.WithClient(s.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
+	err = cli.WithClient(s.env, cmd, func(ctx context.Context, c console.Client) (err error) {
 		now, err = p.observe(ctx, c)
 		return err
 	})

@@ -4,14 +4,14 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // store has edit make or change the named context. If its addresses are new, it first asks them which cluster they are in, and does not
 // lock the file meanwhile: so edit is called twice.
-func store(ctx context.Context, env *cli.Env, name string, hasNewAddresses bool, edit func(*contexts.Set) error) error {
+func store(ctx context.Context, env *console.Env, name string, hasNewAddresses bool, edit func(*contexts.Set) error) error {
 	if !hasNewAddresses {
 		return env.Contexts().Edit(edit)
 	}
@@ -36,13 +36,13 @@ func store(ctx context.Context, env *cli.Env, name string, hasNewAddresses bool,
 		return nil
 	})
 	if err == nil && id != "" && c.Cluster != "" && id != c.Cluster {
-		env.SayOnce(fmt.Sprintf("warning: context %s now stands for another cluster than before", name))
+		env.ReportOnce().Warnf("context %s now stands for another cluster than before", name)
 	}
 	return err
 }
 
 // commonCluster returns the ID of the cluster at the addresses of c, or "" if none answers. It fails if they lead to several.
-func commonCluster(ctx context.Context, env *cli.Env, c contexts.Context) (common string, _ error) {
+func commonCluster(ctx context.Context, env *console.Env, c contexts.Context) (common string, _ error) {
 	first := "" // the address that has given common
 	for _, address := range c.Addresses {
 		id, err := env.ClusterAt(ctx, address, c.Token)
@@ -50,7 +50,7 @@ func commonCluster(ctx context.Context, env *cli.Env, c contexts.Context) (commo
 		case ctx.Err() != nil:
 			return "", ctx.Err()
 		case err != nil:
-			env.SayOnce(fmt.Sprintf("warning: cannot ask %s now: %v", address, err))
+			env.ReportOnce().Warnf("cannot ask %s now: %v", address, err)
 		case first == "":
 			first, common = address, id
 		case id != common:

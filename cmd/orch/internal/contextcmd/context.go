@@ -9,12 +9,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewCommand returns the command orch context.
-func NewCommand(env *cli.Env) *cobra.Command {
+func NewCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "context",
 		Aliases: []string{"contexts"},
@@ -42,23 +44,23 @@ their own, so sudo mostly has others.`,
 }
 
 // CompleteFlag has a shell offer the names of contexts for the flag --context of root.
-func CompleteFlag(env *cli.Env, root *cobra.Command) {
+func CompleteFlag(env *console.Env, root *cobra.Command) {
 	if !env.NoCompletion {
 		_ = root.RegisterFlagCompletionFunc("context", completeNames(env)) // fails only if there is no such flag
 	}
 }
 
 // completeNames returns a completion function that offers the names of contexts.
-func completeNames(env *cli.Env) cobra.CompletionFunc {
+func completeNames(env *console.Env) cobra.CompletionFunc {
 	return func(_ *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		s, _ := env.Contexts().Read() // a shell cannot show errors
-		names := append(cli.Texts(s.Contexts, func(c contexts.Context) string { return c.Name }), contexts.Default)
+		names := append(output.Texts(s.Contexts, func(c contexts.Context) string { return c.Name }), contexts.Default)
 		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, typed) })
 		return names, cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-func newUseCommand(env *cli.Env) *cobra.Command {
+func newUseCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "use CONTEXT",
 		Short: "Choose the cluster that commands ask, in all shells",
@@ -90,7 +92,7 @@ func newUseCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-func newRemoveCommand(env *cli.Env) *cobra.Command {
+func newRemoveCommand(env *console.Env) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:               "rm CONTEXT...",
@@ -100,7 +102,7 @@ func newRemoveCommand(env *cli.Env) *cobra.Command {
 		Args:              cli.SomeNames,
 		ValidArgsFunction: completeNames(env),
 		RunE: func(_ *cobra.Command, names []string) error {
-			var errs cli.ErrorList
+			var errs console.ErrorList
 			for _, name := range names {
 				if err := env.Contexts().Edit(func(s *contexts.Set) error { return remove(s, name, force) }); err != nil {
 					errs = append(errs, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
@@ -34,7 +35,7 @@ func (g *settings) register(cmd *cobra.Command) {
 }
 
 // read checks the name and the addresses in args, adds those of flags, and reads the token.
-func (g *settings) read(env *cli.Env, cmd *cobra.Command, args []string) (err error) {
+func (g *settings) read(env *console.Env, cmd *cobra.Command, args []string) (err error) {
 	if err := contexts.CheckName(args[0]); err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func checkAddress(address string) (err error) {
 	return nil
 }
 
-func newCreateCommand(env *cli.Env) *cobra.Command {
+func newCreateCommand(env *console.Env) *cobra.Command {
 	var g settings
 	cmd := &cobra.Command{
 		Use:   "create CONTEXT ADDRESS...",
@@ -127,7 +128,7 @@ ORCH_TOKEN_FILE are never sent to the cluster of a context, since they may be of
 	return cmd
 }
 
-func newUpdateCommand(env *cli.Env) *cobra.Command {
+func newUpdateCommand(env *console.Env) *cobra.Command {
 	var g settings
 	var noToken bool
 	cmd := &cobra.Command{

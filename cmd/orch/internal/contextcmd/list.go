@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -27,7 +28,7 @@ type row struct {
 
 // current returns the name of the context that commands use. As in Docker, that is default while --api or ORCH_API decides, which
 // current then says on stderr.
-func current(env *cli.Env, cmd *cobra.Command) (string, error) {
+func current(env *console.Env, cmd *cobra.Command) (string, error) {
 	t, err := cli.FindTarget(env, cmd)
 	if err != nil {
 		return "", err
@@ -36,22 +37,22 @@ func current(env *cli.Env, cmd *cobra.Command) (string, error) {
 		return t.Context.Name, nil
 	}
 	if t.From != "" {
-		env.SayOnce(fmt.Sprintf("warning: %s comes before all contexts, so commands ask %s", t.From, strings.Join(t.Addresses, ",")))
+		env.ReportOnce().Warnf("%s comes before all contexts, so commands ask %s", t.From, strings.Join(t.Addresses, ","))
 	}
 	return contexts.Default, nil
 }
 
 // readRows returns all contexts, default first.
-func readRows(env *cli.Env, cmd *cobra.Command) ([]row, error) {
+func readRows(env *console.Env, cmd *cobra.Command) ([]row, error) {
 	s, err := env.Contexts().Read()
 	if err != nil {
 		return nil, err
 	}
 	name, err := current(env, cmd)
 	if err != nil { // the list shows which names there are
-		env.SayOnce("warning: " + err.Error())
+		env.ReportOnce().Warnf("%s", err)
 	}
-	own := row{Name: contexts.Default, Current: name == contexts.Default, HasToken: cli.HasTokenVariable(env)}
+	own := row{Name: contexts.Default, Current: name == contexts.Default, HasToken: console.HasTokenVariable(env)}
 	own.Addresses, own.Description = cli.NamedAPI(env, cmd)
 	if len(own.Addresses) == 0 {
 		own.Description = "the agent of this machine"
@@ -84,7 +85,7 @@ func printer() output.Printer[row] {
 	}
 }
 
-func newListCommand(env *cli.Env) *cobra.Command {
+func newListCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:     "ls",
@@ -108,7 +109,7 @@ func newListCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func newInspectCommand(env *cli.Env) *cobra.Command {
+func newInspectCommand(env *console.Env) *cobra.Command {
 	var f cli.FormatFlags
 	cmd := &cobra.Command{
 		Use:   "inspect [CONTEXT...]",
@@ -142,7 +143,7 @@ func newInspectCommand(env *cli.Env) *cobra.Command {
 	return cli.WithFormat[row](env, cmd, &f, "json")
 }
 
-func newShowCommand(env *cli.Env) *cobra.Command {
+func newShowCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show",
 		Short:   "Print the name of the context that commands use",

@@ -1,19 +1,28 @@
-// Package deploy is the command orch deploy, which runs the services of a Compose project as jobs.
+// Package deploy runs the services of a Compose project as jobs. It is the library behind orch deploy, orch compose, and the rollback
+// and promotion of a project. A caller gives a [Deployer] values, and learns of the progress as an [Observer] of each [Event].
 //
-// It works in four steps, and changes nothing before the third:
+// # The three parts
 //
-//  1. read: package compose turns the Compose files into a plan with one job for each service.
-//  2. check: the plan is fitted to the cluster, and refused if it would not work there. Package placement decides which
-//     services must run on which machine.
-//  3. prepare: volumes, directories, images and secrets are created and sent to the nodes.
-//  4. apply: each job is written when the services that it depends on are ready, and the command waits for its tasks.
+// Start at deploy.go, which has the whole sequence. The other files are named after their part:
 //
-// From the second step on, it holds the lock of the project, and the cluster records the fourth as a release. A [Rollback] makes its plan
-// of such a release, and goes through the same apply, as does a [Promotion].
+//  1. Plan (plan_*.go) writes no job. [projectFiles] makes a [plan] of the Compose files, and the [planner] fits that to the cluster, or
+//     refuses it. The [placer] decides which services need a certain node, and the [dataChecker] looks for what would lose or damage data.
+//  2. Prepare (prepare_*.go) brings to the cluster what only this machine has. The [preparer] makes directories and volumes. The
+//     [builder], the [uploader] and the [valueSender] provide images, files and secrets.
+//  3. Apply (apply_*.go) changes what runs. The [applier] writes each job when its dependencies are ready and its pre_start has run, and
+//     waits for its tasks.
 //
-// "This machine" is the one on which orch deploy runs. It need not be a node: on a laptop or in CI, the node that answers the
-// requests is another machine. The "host" of a project is the node whose paths its services mount: this machine, unless a node
-// directory names another.
+// The plan is what passes from one part to the next. Meanwhile the [releaseLog] (release_*.go) holds the lock of the project, and has the
+// cluster record the third part as a release.
 //
-// A [Build], a [Pull] and a [Run] take only those of the steps that they need.
+// # Other operations
+//
+// A rollback (rollback_*.go) and a promotion (promote.go) make their plans of what the cluster has stored, prepare nothing, and use the
+// same applier. A one-off command (oneoff.go), and a separate build or pull (images.go), apply nothing.
+//
+// # Terms
+//
+// "This machine" is the one on which the deploy runs. On a laptop or in CI, it is not the node that answers the requests. The "host" of a
+// project is the node whose paths its services mount: this machine, unless a node directory names another. An "orphan" is a stored job
+// of the project that the plan no longer has. A "step" is a batch job that has to succeed first, such as one of pre_start.
 package deploy

@@ -8,9 +8,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // onNode begins the constraint with which orch deploy holds a service on one node.
@@ -96,7 +96,7 @@ volumes: {one: {}, two: {}}
 		f := groupCluster(t, chain)
 		f.VolumeList = tt.have
 		runDeploy(t, f).Want(t, exit.Done)
-		if got := strings.Join(cli.Texts(f.Created, func(v api.VolumeCreation) string { return v.Name + " " + v.Node }),
+		if got := strings.Join(output.Texts(f.Created, func(v api.VolumeCreation) string { return v.Name + " " + v.Node }),
 			", "); got != tt.want {
 			t.Errorf("deploy has made %q, want %q", got, tt.want)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -19,29 +19,29 @@ type rollbackFacts struct {
 	tasks   map[string][]api.Task // by job: the tasks of the target's services, also those that have ended
 }
 
-// readRollbackFacts reads what a rollback to d.target needs. All lists the releases of the project.
-func (d *command) readRollbackFacts(ctx context.Context, c cli.Client, all []api.ProjectRelease) (facts rollbackFacts, err error) {
-	facts = rollbackFacts{jobs: d.jobs, tasks: map[string][]api.Task{}}
+// readFacts reads what a rollback to the target release needs. All lists the releases of the project.
+func (rp *rollbackPlanner) readFacts(ctx context.Context, c console.Client, all []api.ProjectRelease) (facts rollbackFacts, err error) {
+	facts = rollbackFacts{jobs: rp.plan.stored, tasks: map[string][]api.Task{}}
 	for _, r := range all {
-		if r.Number <= d.target.Number {
+		if r.Number <= rp.plan.target.Number {
 			break
 		}
-		withSpecs, err := Releases(ctx, c, d.plan.Project, api.ReleaseQuery{Number: r.Number})
+		withSpecs, err := Releases(ctx, c, rp.plan.Project, api.ReleaseQuery{Number: r.Number})
 		if err != nil {
 			return facts, err
 		}
 		facts.history = append(facts.history, withSpecs...)
 	}
-	facts.history = append(facts.history, *d.target)
+	facts.history = append(facts.history, *rp.plan.target)
 
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	facts.volumes, err = readVolumes(ctx, c)
 	if err != nil {
 		return facts, fmt.Errorf("cannot list the volumes: %w", err)
 	}
 
-	for _, s := range d.target.Services {
+	for _, s := range rp.plan.target.Services {
 		name := s.Service.Job
 		facts.tasks[name], err = c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
@@ -68,7 +68,7 @@ func (f rollbackFacts) serviceOf(released api.ReleasedService) *rollbackService 
 		}
 	}
 
-	// The image of a renamed service is checked when it takes over the data, see [command.checkImagesOfData].
+	// The image of a renamed service is checked when it takes over the data, see [rollbackPlanner.checkImagesOfData].
 	if renamed := f.history.renamed(s.current); renamed != "" {
 		s.current = withStorageOf(f.currentVersion(renamed), s.target, nil, nil)
 	}

@@ -13,34 +13,36 @@ import (
 // same code, and a rollback does not give them different versions of it.
 
 // checkWithImage fails if --with-image names a service that no release of history has.
-func (d *command) checkWithImage(history releaseHistory) error {
-	for _, name := range d.withImage {
+func (rp *rollbackPlanner) checkWithImage(history releaseHistory) error {
+	for _, name := range rp.opts.WithImage {
 		named := func(s api.ReleasedService) bool { return s.Service.Name == name || s.Service.Job == name }
 		has := func(r api.ProjectRelease) bool { return slices.ContainsFunc(r.Services, named) }
 		if !slices.ContainsFunc(history, has) {
-			return exit.Usagef("--with-image: release %d has no service %.80q", d.target.Number, name)
+			return exit.Usagef("--with-image: release %d has no service %.80q", rp.plan.target.Number, name)
 		}
 	}
 	return nil
 }
 
 // mayGetImage reports whether job, that of the named service, may run on the data that the job now has written.
-func (d *command) mayGetImage(service string, job, now api.Job) bool {
-	return job.PinnedImage() == now.PinnedImage() || slices.Contains(d.withImage, service) || slices.Contains(d.withImage, job.Name)
+func (rp *rollbackPlanner) mayGetImage(service string, job, now api.Job) bool {
+	isAccepted := slices.Contains(rp.opts.WithImage, service) || slices.Contains(rp.opts.WithImage, job.Name)
+	return isAccepted || job.PinnedImage() == now.PinnedImage()
 }
 
 // keepImages marks the services that stay for the sake of their image. It fails if that would split services that share an image. After
 // a deploy with --atomic, nobody can be asked, so all of these stay.
-func (d *command) keepImages(services []*rollbackService, history releaseHistory) error {
+func (rp *rollbackPlanner) keepImages(services []*rollbackService, history releaseHistory) error {
 	for _, s := range services {
 		hasData := s.current.Writes() || s.exists && s.next.Writes() || len(s.imageData) > 0
-		if hasData && !d.mayGetImage(s.name, s.target, s.current) {
+		// The newer image may have converted the data, so only --with-image lets an older one run on it.
+		if hasData && !rp.mayGetImage(s.name, s.target, s.current) {
 			s.stays = true
-			d.keptImages = append(d.keptImages, s.name)
+			rp.keptImages = append(rp.keptImages, s.name)
 		}
 	}
 
-	if d.atomic {
+	if rp.opts.Atomic {
 		keepGroups(services, history)
 		return nil
 	}
@@ -57,7 +59,7 @@ func (d *command) keepImages(services []*rollbackService, history releaseHistory
 	return api.Errorf(api.VolumeDiffers,
 		"services that share an image would run different versions: %s would roll back, but not %s, because of its data",
 		strings.Join(going, ", "), strings.Join(staying, ", ")).
-		WithHint("if the older image can read the newer data: %s", d.withImageCommand(staying))
+		WithHint("if the older image can read the newer data: %s", rp.withImageCommand(staying))
 }
 
 // keepGroups lets each service stay whose image would otherwise go back without that of a service which stays.
@@ -111,44 +113,45 @@ func sameImage(a, b api.Job) bool {
 	return a.PinnedImage() == b.PinnedImage() || a.BuildID() != "" && a.BuildID() == b.BuildID()
 }
 
-// sayImage says why s does not get the image of the target release, if that is so.
-func (d *command) sayImage(s *rollbackService) {
+// noteImage says why s does not get the image of the target release, if that is so.
+func (rp *rollbackPlanner) noteImage(s *rollbackService) {
 	image := s.current.Image
 	switch {
 	case !s.stays:
 	case s.staysWith != "":
-		d.say("warning: %s stays as it is, with %s, since it shares that image with %s", s.name, image, s.staysWith)
-	case s.exists && d.jobs[s.target.Name].Image == image:
-		d.say("%s stays as it is, with %s, since it has data", s.name, image)
+		rp.report.Warnf("%s stays as it is, with %s, since it shares that image with %s", s.name, image, s.staysWith)
+	case s.exists && rp.plan.stored[s.target.Name].Image == image:
+		rp.report.Notef("%s stays as it is, with %s, since it has data", s.name, image)
 	default:
-		d.say("%s gets %s, the last image that has run on its data", s.name, image)
+		rp.report.Notef("%s gets %s, the last image that has run on its data", s.name, image)
 	}
 }
 
 // checkImagesOfData fails if the rollback cannot do without --with-image: a service would take over the data of an orphan that has
 // another image, or nothing else would go back.
-func (d *command) checkImagesOfData() error {
-	orphans := d.orphans()
+func (rp *rollbackPlanner) checkImagesOfData() error {
+	orphans := rp.plan.orphans()
 	changes, takesOver := len(orphans) > 0, false
-	for _, s := range d.plan.Services {
-		now, exists := d.jobs[s.Job.Name]
+	for _, s := range rp.plan.Services {
+		now, exists := rp.plan.stored[s.Job.Name]
 		starts := !exists || isStopped(now)
 		changes = changes || starts || len(s.Job.Differs(now)) > 0
 
 		bars := func(name string) bool {
-			return s.Job.BothWrite(d.jobs[name]) != "" && !d.mayGetImage(s.Name, s.Job, d.jobs[name])
+			return s.Job.BothWrite(rp.plan.stored[name]) != "" && !rp.mayGetImage(s.Name, s.Job, rp.plan.stored[name])
 		}
+		// The service would open data that another image has written last.
 		if starts && slices.ContainsFunc(orphans, bars) {
 			takesOver = true
-			if !slices.Contains(d.keptImages, s.Name) {
-				d.keptImages = append(d.keptImages, s.Name)
+			if !slices.Contains(rp.keptImages, s.Name) {
+				rp.keptImages = append(rp.keptImages, s.Name)
 			}
 		}
 	}
 
-	if takesOver || len(d.keptImages) > 0 && !changes {
-		return api.Errorf(api.VolumeDiffers, "an older image may not read the newer data of %s", strings.Join(d.keptImages, ", ")).
-			WithHint("if it does: %s", d.withImageCommand(d.keptImages))
+	if takesOver || len(rp.keptImages) > 0 && !changes {
+		return api.Errorf(api.VolumeDiffers, "an older image may not read the newer data of %s", strings.Join(rp.keptImages, ", ")).
+			WithHint("if it does: %s", rp.withImageCommand(rp.keptImages))
 	}
 	return nil
 }

@@ -17,14 +17,14 @@ const (
 )
 
 // skipOneTime reports whether the rollback leaves s alone because it may have run once, and then says so.
-func (d *command) skipOneTime(s api.ReleasedService, facts rollbackFacts) bool {
+func (rp *rollbackPlanner) skipOneTime(s api.ReleasedService, facts rollbackFacts) bool {
 	switch facts.kindOf(s) {
 	case oneTime:
-		d.migrations = append(d.migrations, s.Service.Job)
-		d.say("%s is not run again: what it has done to data stays", s.Service.Name)
-	case maybeOneTime:
-		d.say("warning: %s is not started, since release %d does not say whether it runs only once. To start it: orch deploy %[1]s",
-			s.Service.Name, d.target.Number)
+		rp.migrations = append(rp.migrations, s.Service.Job)
+		rp.report.Notef("%s is not run again: what it has done to data stays", s.Service.Name)
+	case maybeOneTime: // repeating an import could damage data, while a service that stays down cannot
+		rp.report.Warnf("%s is not started, since release %d does not say whether it runs only once. To start it: orch deploy %[1]s",
+			s.Service.Name, rp.plan.target.Number)
 	default:
 		return false
 	}

@@ -32,48 +32,48 @@ func (s *rollbackService) result() api.Job {
 	return s.next
 }
 
-// planRollback makes d.plan of d.target. The jobs that later releases have added become orphans.
-func (d *command) planRollback(facts rollbackFacts) error {
-	if err := d.checkWithImage(facts.history); err != nil {
+// planServices makes the plan of the target release. The jobs that later releases have added become orphans.
+func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
+	if err := rp.checkWithImage(facts.history); err != nil {
 		return err
 	}
-	services, err := d.servicesToRollBack(facts)
+	services, err := rp.servicesToRollBack(facts)
 	if err != nil {
 		return err
 	}
-	if err := d.keepImages(services, facts.history); err != nil {
+	if err := rp.keepImages(services, facts.history); err != nil {
 		return err
 	}
 
 	for _, s := range services {
-		d.planService(s, facts.history)
+		rp.planService(s, facts.history)
 	}
-	for name, job := range d.jobs {
-		_, released := d.described[name]
+	for name, job := range rp.plan.stored {
+		_, released := rp.plan.described[name]
 		added := !released && hasService(facts.history.later(), name, func(s api.ReleasedService) bool { return s.Added })
-		if !d.plan.Has(name) && (!added || ended(job) || isStopped(job)) {
-			d.plan.Disabled = append(d.plan.Disabled, name)
+		if !rp.plan.Has(name) && (!added || isOver(job) || isStopped(job)) {
+			rp.plan.Disabled = append(rp.plan.Disabled, name)
 		}
 	}
-	d.keepLogins(facts.history)
-	orderServices(d.plan.Services, d.target.Services)
-	return d.checkImagesOfData()
+	rp.keepLogins(facts.history)
+	orderServices(rp.plan.Services, rp.plan.target.Services)
+	return rp.checkImagesOfData()
 }
 
-// servicesToRollBack returns the services of d.target, except those that run once and those in d.keptValues.
-func (d *command) servicesToRollBack(facts rollbackFacts) (services []*rollbackService, _ error) {
-	d.described = map[string]api.DeployedService{}
-	for _, released := range d.target.Services {
+// servicesToRollBack returns the services of the target release, except those that run once and those in rp.keptValues.
+func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) (services []*rollbackService, _ error) {
+	rp.plan.described = map[string]api.DeployedService{}
+	for _, released := range rp.plan.target.Services {
 		if released.Spec == nil {
-			return nil, d.lacks("its version of " + released.Service.Name)
+			return nil, rp.lacks("its version of " + released.Service.Name)
 		}
-		d.described[released.Service.Job] = released.Service
-		if !slices.Contains(d.keptValues, released.Service.Job) && !d.skipOneTime(released, facts) {
+		rp.plan.described[released.Service.Job] = released.Service
+		if !slices.Contains(rp.keptValues, released.Service.Job) && !rp.skipOneTime(released, facts) {
 			services = append(services, facts.serviceOf(released))
 		}
 	}
 
-	writers := d.storedJobs() // a service that the rollback stops has left data too
+	writers := rp.plan.storedJobs() // a service that the rollback stops has left data too
 	for _, s := range services {
 		writers = append(writers, s.current)
 	}
@@ -84,39 +84,39 @@ func (d *command) servicesToRollBack(facts rollbackFacts) (services []*rollbackS
 }
 
 // planService adds s to the plan, unless it stays exactly as it is, and says what does not go back.
-func (d *command) planService(s *rollbackService, history releaseHistory) {
+func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistory) {
 	job := s.result()
-	now := d.jobs[job.Name]
-	d.sayImage(s)
-	d.sayStorage(s, now)
-	d.sayLeftVolumes(s)
+	now := rp.plan.stored[job.Name]
+	rp.noteImage(s)
+	rp.noteStorage(s, now)
+	rp.warnOfLeftVolumes(s)
 
 	if s.stays {
 		if s.exists && len(job.Differs(now)) == 0 {
 			return
 		}
-		described := d.described[job.Name]
+		described := rp.plan.described[job.Name]
 		described.Image = history.imageAsWritten(job)
-		d.described[job.Name] = described
+		rp.plan.described[job.Name] = described
 	}
 
 	if jobspec.KeepCopies(&job, now) || job.Copies > s.target.Copies {
-		d.say("%s keeps the copies of its data: orch update %s --copies %d ends them", s.name, job.Name, s.target.Copies)
+		rp.report.Notef("%s keeps the copies of its data: orch update %s --copies %d ends them", s.name, job.Name, s.target.Copies)
 	}
-	restored := jobspec.RestoreGuards(&job, d.laterJobs(now, history))
-	if jobspec.KeepGuards(&job, now, d.storedJobs()...) || restored {
-		d.say(jobspec.KeptGuards, job.Name)
+	restored := jobspec.RestoreGuards(&job, rp.laterJobs(now, history))
+	if jobspec.KeepGuards(&job, now, rp.plan.storedJobs()...) || restored {
+		rp.report.Notef(jobspec.KeptGuards, job.Name)
 	}
 	if warning := jobspec.UnpinnedWarning(job, now); warning != "" {
-		d.say("%s", warning)
+		rp.report.Warnf("%s", warning)
 	}
-	job.Replicas = d.planScale(s, job, history)
-	d.plan.Services = append(d.plan.Services, compose.Service{Name: s.name, Job: job})
+	job.Replicas = rp.planScale(s, job, history)
+	rp.plan.Services = append(rp.plan.Services, compose.Service{Name: s.name, Job: job})
 }
 
 // planScale returns how many tasks job, the next version of s, gets.
-func (d *command) planScale(s *rollbackService, job api.Job, history releaseHistory) int {
-	now := d.jobs[job.Name]
+func (rp *rollbackPlanner) planScale(s *rollbackService, job api.Job, history releaseHistory) int {
+	now := rp.plan.stored[job.Name]
 	if now.Type != job.Type || now.Replicas == job.Replicas {
 		return job.Replicas
 	}
@@ -124,21 +124,20 @@ func (d *command) planScale(s *rollbackService, job api.Job, history releaseHist
 	rescaled := hasService(history.later(), job.Name, func(r api.ReleasedService) bool {
 		return slices.Contains(r.Changed, "replicas") && r.Spec != nil && r.Spec.Replicas == now.Replicas
 	})
+	// The scale of the target release was chosen for tasks without data.
 	addsWriters := job.Replicas > now.Replicas && job.Writes() && !s.target.Writes()
 	switch {
 	case addsWriters:
-		d.say("%s keeps the scale %d, since further tasks would write to the same data", s.name, now.Replicas)
+		rp.report.Notef("%s keeps the scale %d, since further tasks would write to the same data", s.name, now.Replicas)
 	case rescaled:
-		d.say("%s is scaled from %d back to %d", s.name, now.Replicas, job.Replicas)
+		rp.report.Notef("%s is scaled from %d back to %d", s.name, now.Replicas, job.Replicas)
 		return job.Replicas
 	default:
-		d.say("%s keeps the scale %d, which no release has set: orch scale %s=%d changes that",
+		rp.report.Notef("%s keeps the scale %d, which no release has set: orch scale %s=%d changes that",
 			s.name, now.Replicas, job.Name, job.Replicas)
 	}
 	return now.Replicas
 }
-
-func isStopped(j api.Job) bool { return j.Status != nil && j.Status.State == api.JobStopped }
 
 // hasService reports whether one of the releases has the named job, such that is holds.
 func hasService(releases []api.ProjectRelease, job string, is func(api.ReleasedService) bool) bool {
@@ -155,12 +154,14 @@ func orderServices(planned []compose.Service, released []api.ReleasedService) {
 	for _, s := range released {
 		dependsOn[s.Service.Name] = s.Service.DependsOn
 	}
+
 	after := map[string]map[string]string{} // by service, the planned ones to wait for; nil while it is being visited
 	var visit func(name string)
 	visit = func(name string) {
 		if _, seen := after[name]; seen {
 			return
 		}
+
 		after[name] = nil
 		direct, all := map[string]string{}, map[string]string{}
 		for _, other := range slices.Sorted(maps.Keys(dependsOn[name])) {
@@ -171,6 +172,7 @@ func orderServices(planned []compose.Service, released []api.ReleasedService) {
 				maps.Copy(all, after[other])
 			}
 		}
+
 		maps.Copy(all, direct)
 		after[name] = all
 	}

@@ -23,12 +23,12 @@ func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) 
 	for _, was := range old.Volumes {
 		has := mountAt(current, was.Target)
 		switch {
-		case isWritable(has):
+		case isWritable(has): // it has the newest data
 			mounts = append(mounts, has)
 		case sameSource(has, was): // it was made read-only, and the old code may need to write
 			has.ReadOnly = was.ReadOnly
 			mounts = append(mounts, has)
-		case has.Target != "" && !has.OfImage() && (isWritable(was) || showsData(has)):
+		case has.Target != "" && !has.OfImage() && (isWritable(was) || showsData(has)): // the old source would show outdated data
 			mounts = append(mounts, has)
 		case !isWritable(was) || mayReturn(was, current, imageData):
 			mounts = append(mounts, was)
@@ -37,6 +37,7 @@ func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) 
 
 	for _, has := range current.Volumes {
 		wasFile := slices.ContainsFunc(old.Secrets, func(f api.SecretFile) bool { return f.Path == has.Target })
+		// A mount that a later release has added stays, or the service would lose what it has written there.
 		if mountAt(old, has.Target).Target == "" && (isWritable(has) || wasFile && showsData(has)) {
 			mounts = append(mounts, has)
 		}
@@ -161,34 +162,34 @@ func withMounts(job api.Job, mounts []api.Volume, versions ...api.Job) api.Job {
 	return job.Spec()
 }
 
-// sayStorage says where the storage of s differs after the rollback from that of the target release, or of its stored job now.
-func (d *command) sayStorage(s *rollbackService, now api.Job) {
+// noteStorage says where the storage of s differs after the rollback from that of the target release, or of its stored job now.
+func (rp *rollbackPlanner) noteStorage(s *rollbackService, now api.Job) {
 	job := s.result()
 	for _, path := range mountPaths(job, s.target, now) {
 		gets, target, has := mountAt(job, path), mountAt(s.target, path), mountAt(now, path)
 		asTarget := sameSource(gets, target) && gets.ReadOnly == target.ReadOnly
 		switch {
 		case isWritable(has) && !sameSource(gets, has):
-			d.say("warning: %s loses %s at %s, which only a release that did not succeed has mounted. What it wrote there is not deleted",
+			rp.report.Warnf("%s loses %s at %s, which only a release that did not succeed has mounted. What it wrote there is not deleted",
 				s.name, pathOf(has), path)
 		case isWritable(gets) && mountAt(s.current, path).Target == "":
-			d.say("%s gets %s back at %s, which a later release has removed", s.name, pathOf(gets), path)
+			rp.report.Notef("%s gets %s back at %s, which a later release has removed", s.name, pathOf(gets), path)
 		case gets.Target == "" && isWritable(target) && !s.stays:
-			d.say("%s does not get %s back at %s, since a rollback does not change its data", s.name, pathOf(target), path)
+			rp.report.Notef("%s does not get %s back at %s, since a rollback does not change its data", s.name, pathOf(target), path)
 		case gets.Target != "" && !asTarget && (isWritable(gets) || !s.stays):
-			d.say("%s keeps %s at %s, since a rollback does not change its data", s.name, pathOf(gets), path)
+			rp.report.Notef("%s keeps %s at %s, since a rollback does not change its data", s.name, pathOf(gets), path)
 		}
 	}
 
 	if !s.stays && !slices.Equal(job.Constraints, s.target.Constraints) {
-		d.say("%s keeps its constraints, since a rollback does not move its data", s.name)
+		rp.report.Notef("%s keeps its constraints, since a rollback does not move its data", s.name)
 	}
 }
 
-// sayLeftVolumes warns of the anonymous volumes that s had before it was removed.
-func (d *command) sayLeftVolumes(s *rollbackService) {
+// warnOfLeftVolumes warns of the anonymous volumes that s had before it was removed.
+func (rp *rollbackPlanner) warnOfLeftVolumes(s *rollbackService) {
 	for _, v := range s.left {
-		d.say("warning: %s starts with a new volume at %s. What it wrote there before its removal is in the volume %s on %s",
+		rp.report.Warnf("%s starts with a new volume at %s. What it wrote there before its removal is in the volume %s on %s",
 			s.name, v.Path, v.Name, v.NodeName)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -18,7 +19,7 @@ import (
 var types = []string{"task", "job", "node"}
 
 // NewCommand returns the command orch inspect.
-func NewCommand(env *cli.Env) *cobra.Command {
+func NewCommand(env *console.Env) *cobra.Command {
 	only := ""
 	cmd := inspectCommand(env, &only, &cobra.Command{
 		Use:   "inspect NAME...",
@@ -37,7 +38,7 @@ prints the node.`,
 }
 
 // NewNodeCommand returns the command orch node inspect.
-func NewNodeCommand(env *cli.Env) *cobra.Command {
+func NewNodeCommand(env *console.Env) *cobra.Command {
 	only := "node"
 	return inspectCommand(env, &only, &cobra.Command{
 		Use:     "inspect NODE...|self",
@@ -49,7 +50,7 @@ func NewNodeCommand(env *cli.Env) *cobra.Command {
 
 // inspectCommand completes cmd as a command that prints the objects which its arguments name. When it runs, *only is the one kind to
 // look for: "task", "job", "node", or "" for any.
-func inspectCommand(env *cli.Env, only *string, cmd *cobra.Command) *cobra.Command {
+func inspectCommand(env *console.Env, only *string, cmd *cobra.Command) *cobra.Command {
 	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
 	cmd.Args = cli.SomeNames
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -58,9 +59,9 @@ func inspectCommand(env *cli.Env, only *string, cmd *cobra.Command) *cobra.Comma
 				return err
 			}
 		}
-		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
 			var found output.List[any]
-			var errs cli.ErrorList
+			var errs console.ErrorList
 			for _, name := range names {
 				item, err := find(ctx, c, *only, name)
 				if err != nil {
@@ -99,17 +100,17 @@ func nameOf(v any) string {
 
 // find returns the task, or else the job, or else the node with the given name. If only is not "", it looks for that kind alone. It
 // skips the kinds for which the name is not valid.
-func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any], error) {
+func find(ctx context.Context, c console.Client, only, name string) (output.Item[any], error) {
 	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").
 		WithHint("orch jobs, orch ps --all and orch nodes list what there is")
 	for _, one := range []struct {
 		is       string
 		possible bool
-		read     func(context.Context, cli.Client, string) (output.Item[any], error)
+		read     func(context.Context, console.Client, string) (output.Item[any], error)
 		path     string
 		missing  api.Code
 	}{
-		{"task", cli.IsTask(name), readAny[api.Task], "/v1/tasks/", api.TaskNotFound},
+		{"task", console.IsTask(name), readAny[api.Task], "/v1/tasks/", api.TaskNotFound},
 		{"job", api.ValidJobName(name), readAny[api.Job], "/v1/jobs/", api.JobNotFound},
 		{"node", api.ValidNodeName(name), readAny[api.Node], "/v1/nodes/", api.NodeNotFound},
 	} {
@@ -133,8 +134,8 @@ func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any
 }
 
 // readAny reads the T at an API path as an untyped item, so that it can be printed in one list with objects of other types.
-func readAny[T any](ctx context.Context, c cli.Client, path string) (output.Item[any], error) {
-	l, err := cli.ReadList[T](ctx, c, path, nil)
+func readAny[T any](ctx context.Context, c console.Client, path string) (output.Item[any], error) {
+	l, err := console.ReadList[T](ctx, c, path, nil)
 	if err != nil || len(l.Items) != 1 {
 		return output.Item[any]{}, err
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -34,7 +35,7 @@ const readyTimeout = time.Minute
 
 // A command is one run of orch install.
 type command struct {
-	env      *cli.Env
+	env      *console.Env
 	log      *machine.Log
 	source   machine.Source
 	settings machine.Settings // from --env
@@ -47,7 +48,7 @@ type command struct {
 }
 
 // NewCommand returns the command orch install. Version is that of this program.
-func NewCommand(env *cli.Env, version api.Version) *cobra.Command {
+func NewCommand(env *console.Env, version api.Version) *cobra.Command {
 	var from string
 	var settings []string
 	var isNew, dryRun, isolate bool
@@ -175,7 +176,7 @@ func (c *command) check(ctx context.Context, named *machine.NamedAPI, isNew bool
 		}
 		c.plans[m], problems = p, append(problems, wrong...)
 	}
-	problems = append(problems, cli.ErrorsIn(c.checkIsolate(ctx))...)
+	problems = append(problems, console.ErrorsIn(c.checkIsolate(ctx))...)
 	if len(problems) > 0 {
 		return problems
 	}
@@ -192,7 +193,7 @@ func (c *command) check(ctx context.Context, named *machine.NamedAPI, isNew bool
 		case isPublic(c.entry.Facts, c.settings) && !isPublic(m.Facts, c.settings): // it may be behind NAT
 			return c.probe(ctx, m, c.entry)
 		}
-		return append(cli.ErrorsIn(c.probe(ctx, m, c.entry)), cli.ErrorsIn(c.probe(ctx, c.entry, m))...).OrNil()
+		return append(console.ErrorsIn(c.probe(ctx, m, c.entry)), console.ErrorsIn(c.probe(ctx, c.entry, m))...).OrNil()
 	})
 }
 
@@ -447,7 +448,7 @@ func (c *command) printResult() error {
 		}
 		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == self.Name && n.ID != self.ID }) {
 			m.Say("warning: another node is called %s too: to rename one, set ORCH_NAME in %s there, and run %s",
-				self.Name, machine.SettingsPath, machine.ReloadCommand(self.Version))
+				self.Name, machine.SettingsPath, console.ReloadCommand(self.Version))
 		}
 	}
 	_, err := fmt.Fprintf(c.env.Stdout, "the cluster has %s: %s\n", output.Count(len(nodes), "node"), output.Clean(machine.Names(nodes)))

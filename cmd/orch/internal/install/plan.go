@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
@@ -34,9 +34,9 @@ type plan struct {
 
 // decide checks a candidate, and returns its plan or all that is wrong with it. The seed is the machine whose cluster all others join,
 // and may be the candidate. Settings are those that the user has given.
-func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, cli.ErrorList) {
+func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, console.ErrorList) {
 	if c.OS != "linux" || c.Arch != "amd64" && c.Arch != "arm64" {
-		return plan{}, cli.ErrorList{
+		return plan{}, console.ErrorList{
 			machine.Refuse(c.Name, "leave it out", "it is %s/%s, and a node needs Linux on amd64 or arm64", c.OS, c.Arch),
 		}
 	}
@@ -79,7 +79,7 @@ func effective(f machine.Facts, given machine.Settings) machine.Settings {
 	return s
 }
 
-func checkSystem(f machine.Facts) (problems cli.ErrorList) {
+func checkSystem(f machine.Facts) (problems console.ErrorList) {
 	refuse := func(hint, format string, args ...any) {
 		problems = append(problems, machine.Refuse(f.Name, hint, format, args...))
 	}
@@ -99,10 +99,10 @@ func checkSystem(f machine.Facts) (problems cli.ErrorList) {
 	return problems
 }
 
-func checkDocker(f machine.Facts, settings machine.Settings) cli.ErrorList {
+func checkDocker(f machine.Facts, settings machine.Settings) console.ErrorList {
 	const get = "install Docker 20.10 or later there, from its own packages or those of the system"
-	refuse := func(hint, format string, args ...any) cli.ErrorList {
-		return cli.ErrorList{machine.Refuse(f.Name, hint, format, args...)}
+	refuse := func(hint, format string, args ...any) console.ErrorList {
+		return console.ErrorList{machine.Refuse(f.Name, hint, format, args...)}
 	}
 	switch {
 	case !settings.UsesDocker():
@@ -113,7 +113,7 @@ func checkDocker(f machine.Facts, settings machine.Settings) cli.ErrorList {
 		return refuse("systemctl enable --now docker, there", "Docker does not answer")
 	case f.Docker.Snap:
 		return refuse(get, "Docker is from snap, in which tasks do not start")
-	case machine.CompareVersions(f.Docker.Version, "20.10") < 0:
+	case console.CompareVersions(f.Docker.Version, "20.10") < 0:
 		return refuse(get, "Docker %s is too old", f.Docker.Version)
 	case f.Docker.Arch != "" && f.Docker.Arch != f.Arch:
 		return refuse("install a 64-bit system there, with Docker for "+f.Arch+": a 64-bit kernel is not enough",
@@ -141,9 +141,9 @@ func warnings(f machine.Facts, given machine.Settings) (all []string) {
 }
 
 // checkCluster refuses a candidate that would lose anything by joining the seed, or of which that is not known.
-func checkCluster(c candidate, seed machine.Facts, settings machine.Settings) cli.ErrorList {
-	refuse := func(hint, format string, args ...any) cli.ErrorList {
-		return cli.ErrorList{machine.Refuse(c.Name, hint, format, args...)}
+func checkCluster(c candidate, seed machine.Facts, settings machine.Settings) console.ErrorList {
+	refuse := func(hint, format string, args ...any) console.ErrorList {
+		return console.ErrorList{machine.Refuse(c.Name, hint, format, args...)}
 	}
 	either := "to add machines to its cluster, name it first; to take it out of that, orch uninstall " + c.Name
 	switch {

@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
 
 // withBatch returns a cluster with the batch job "parts", which is part of the way through its tasks.
@@ -39,7 +39,7 @@ func TestBatchProgress(t *testing.T) {
 	if got, want := clitest.Orch(f, "jobs").Text(), "in progress, 40 complete, 58 waiting\n"; !strings.Contains(got, want) {
 		t.Errorf("orch jobs: got %q, want %q in it", got, want)
 	}
-	if got, want := overview.Jobs(f.JobList), "1 in progress; batch tasks: 40 complete, 58 waiting"; got != want {
+	if got, want := jobview.JobsOverview(f.JobList), "1 in progress; batch tasks: 40 complete, 58 waiting"; got != want {
 		t.Errorf("orch status: got %q, want %q", got, want)
 	}
 }

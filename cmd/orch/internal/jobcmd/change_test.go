@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -266,7 +266,7 @@ func TestAnAgentThatStandsStill(t *testing.T) {
 	for _, line := range []string{"leave", "restart web.0"} {
 		f := clitest.ExampleCluster()
 		f.Silent = true
-		clitest.Waited(t, f, line).Want(t, exit.Unreachable).WantTook(t, cli.RequestTimeout, cli.RequestTimeout)
+		clitest.Waited(t, f, line).Want(t, exit.Unreachable).WantTook(t, console.RequestTimeout, console.RequestTimeout)
 	}
 }
 

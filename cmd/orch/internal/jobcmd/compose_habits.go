@@ -13,13 +13,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // referToCompose has cmd name the right command, if it is used in the directory of a project as docker compose would be. The result
 // of cmd stays that of docker.
-func referToCompose(env *cli.Env, cmd *cobra.Command) {
+func referToCompose(env *console.Env, cmd *cobra.Command) {
 	run := cmd.RunE
 	switch cmd.CommandPath() {
 	case "orch run":
@@ -46,7 +47,7 @@ func referToCompose(env *cli.Env, cmd *cobra.Command) {
 
 // hintAtAllServices gives err, with which cmd has ended without arguments, a hint at the command that needs none. It leaves alone errors
 // that are not about the usage, or that have a hint.
-func hintAtAllServices(env *cli.Env, cmd *cobra.Command, err error) {
+func hintAtAllServices(env *console.Env, cmd *cobra.Command, err error) {
 	var usage *exit.UsageError
 	if !errors.As(err, &usage) || usage.Hint != "" {
 		return
@@ -57,7 +58,7 @@ func hintAtAllServices(env *cli.Env, cmd *cobra.Command, err error) {
 }
 
 // warnOfServiceAsImage prints a warning if the image in args, the arguments of orch run, is the name of a service in this directory.
-func warnOfServiceAsImage(env *cli.Env, cmd *cobra.Command, args []string) {
+func warnOfServiceAsImage(env *console.Env, cmd *cobra.Command, args []string) {
 	hasImage := len(args) > 0 && !cmd.Flags().Changed("like") && cmd.Flag("driver").Value.String() == "docker"
 	if !hasImage || strings.ContainsAny(args[0], ":/") {
 		return
@@ -65,8 +66,8 @@ func warnOfServiceAsImage(env *cli.Env, cmd *cobra.Command, args []string) {
 	if !slices.Contains(cli.FileServices(cmd.Context(), compose.Source{Environ: env.Environ()}), args[0]) {
 		return
 	}
-	fmt.Fprintf(env.Stderr, "warning: %s is taken as the name of an image, as with docker run. For the service of the Compose file: %s\n",
-		args[0], output.Clean(composeRunLine(cmd, args)))
+	env.Report().Warnf("%s is taken as the name of an image, as with docker run. For the service of the Compose file: %s",
+		args[0], composeRunLine(cmd, args))
 }
 
 // composeRunLine returns the command line of orch compose run for that of orch run. FLAGS stands for the other flags, whose values may be
@@ -86,37 +87,37 @@ func composeRunLine(cmd *cobra.Command, args []string) string {
 	if hasOthers {
 		line = append(line, "FLAGS")
 	}
-	line = append(line, cli.Texts(args, cli.ShellWord)...)
+	line = append(line, output.Texts(args, cli.ShellWord)...)
 	return strings.Join(line, " ")
 }
 
 // warnOfStartInProject prints a warning if orch start is typed without flags in the directory of a project.
-func warnOfStartInProject(env *cli.Env, cmd *cobra.Command) {
+func warnOfStartInProject(env *console.Env, cmd *cobra.Command) {
 	if cmd.Flags().NFlag() > 0 || !env.IsTerminal(env.Stderr) {
 		return
 	}
 	if project := cli.LocalProject(cmd.Context(), env); project != "" {
-		fmt.Fprintf(env.Stderr, "warning: this makes the machine a node. For the services of the project %s: orch compose start\n", project)
+		env.Report().Warnf("this makes the machine a node. For the services of the project %s: orch compose start", project)
 	}
 }
 
 // warnOfOtherProjects prints a warning if this is the directory of a project, and tasks has some that do not belong to it.
-func warnOfOtherProjects(ctx context.Context, env *cli.Env, c cli.Client, tasks []output.Item[api.Task]) {
+func warnOfOtherProjects(ctx context.Context, env *console.Env, c console.Client, tasks []output.Item[api.Task]) {
 	project := cli.LocalProject(ctx, env)
 	if project == "" {
 		return
 	}
-	own, err := cli.InProject(ctx, c, project, nil)
+	own, err := console.InProject(ctx, c, project, nil)
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
 		return
 	}
 	if slices.ContainsFunc(tasks, func(t output.Item[api.Task]) bool { return !slices.Contains(own, t.Value.Job) }) {
-		fmt.Fprintf(env.Stderr, "warning: these are the tasks of the whole cluster. For those of the project %s: orch compose ps\n", project)
+		env.Report().Warnf("these are the tasks of the whole cluster. For those of the project %s: orch compose ps", project)
 	}
 }
 
 // completeLike has a shell offer for --like of cmd the services of the Compose file, deployed or not, and the jobs of the cluster.
-func completeLike(env *cli.Env, cmd *cobra.Command) {
+func completeLike(env *console.Env, cmd *cobra.Command) {
 	if env.NoCompletion {
 		return
 	}

@@ -1,15 +1,10 @@
 package jobcmd
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 const (
@@ -50,15 +45,6 @@ var DockerFlagHints = map[string]string{
 	"replicas-max-per-node": "--max-per-node N sets the most tasks that a node may have",
 }
 
-// warnOfFlags prints a warning for each flag of docker run that orch ignores, and for doubtful lines of --env-file.
-func warnOfFlags(env *cli.Env, spec *jobspec.Flags) { warn(env, spec.Warnings()) }
-
-func warn(env *cli.Env, warnings []string) {
-	for _, line := range warnings {
-		fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(line))
-	}
-}
-
 // helpOfRun prints the help of orch run. It warns if a name and an image follow, since -h is the host name for docker run.
 func helpOfRun(run *cobra.Command, args []string) {
 	run.Root().HelpFunc()(run, args)
@@ -90,6 +76,5 @@ func flagsAfterImage(run *cobra.Command, words []string) string {
 	if len(late) == 0 {
 		return ""
 	}
-	return "warning: " + strings.Join(late, " and ") + " after the image is part of the command: write flags of orch run before " +
-		output.Clean(words[0]) + "\n"
+	return strings.Join(late, " and ") + " after the image is part of the command: write flags of orch run before " + words[0]
 }

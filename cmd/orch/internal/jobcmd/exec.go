@@ -1,32 +1,22 @@
 package jobcmd
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"syscall"
-
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 )
 
 type execCommand struct {
-	env       *cli.Env
-	exec      api.Exec
-	variables []string
-	envFiles  []string
-	noTTY     bool
-	index     int
+	env     *console.Env
+	request jobops.Exec
+	noTTY   bool
 }
 
 // NewExecCommand returns the command orch exec.
-func NewExecCommand(env *cli.Env) *cobra.Command {
+func NewExecCommand(env *console.Env) *cobra.Command {
 	e := &execCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "exec [flags] JOB|TASK CMD [ARG...]",
@@ -59,16 +49,16 @@ A plain process (driver process) has no users and rights of its own, so --user a
 	}
 	f := cmd.Flags()
 	f.SetInterspersed(false)
-	f.BoolVarP(&e.exec.Stdin, "interactive", "i", false, "pass on what can be read from stdin")
-	f.BoolVarP(&e.exec.TTY, "tty", "t", false, "give the command a terminal")
+	f.BoolVarP(&e.request.Process.Stdin, "interactive", "i", false, "pass on what can be read from stdin")
+	f.BoolVarP(&e.request.Process.TTY, "tty", "t", false, "give the command a terminal")
 	f.BoolVarP(&e.noTTY, "no-tty", "T", false, "no terminal, even with -t; pass on stdin, as -i does")
-	f.BoolVarP(&e.exec.Detach, "detach", "d", false, "start the command, and do not wait for it")
-	f.IntVar(&e.index, "index", 0, "run in the job's task number `N`, counted from 1: --index 2 of web is web.1")
-	f.StringArrayVarP(&e.variables, "env", "e", nil, "set a variable: `KEY=VALUE`, or KEY to pass one on")
-	f.StringArrayVar(&e.envFiles, "env-file", nil, "read variables from `FILE`, one K=V a line")
-	f.StringVarP(&e.exec.User, "user", "u", "", "run the command as `USER[:GROUP]` of the container")
-	f.StringVarP(&e.exec.Workdir, "workdir", "w", "", "run the command in the directory `PATH`")
-	f.BoolVar(&e.exec.Privileged, "privileged", false,
+	f.BoolVarP(&e.request.Process.Detach, "detach", "d", false, "start the command, and do not wait for it")
+	f.IntVar(&e.request.Index, "index", 0, "run in the job's task number `N`, counted from 1: --index 2 of web is web.1")
+	f.StringArrayVarP(&e.request.Variables, "env", "e", nil, "set a variable: `KEY=VALUE`, or KEY to pass one on")
+	f.StringArrayVar(&e.request.EnvFiles, "env-file", nil, "read variables from `FILE`, one K=V a line")
+	f.StringVarP(&e.request.Process.User, "user", "u", "", "run the command as `USER[:GROUP]` of the container")
+	f.StringVarP(&e.request.Process.Workdir, "workdir", "w", "", "run the command in the directory `PATH`")
+	f.BoolVar(&e.request.Process.Privileged, "privileged", false,
 		"give the command all rights (the node must allow it: orch start --allow privileged)")
 	cli.AliasFlags(cmd, map[string]string{"no-TTY": "no-tty"})
 	return cmd
@@ -85,156 +75,23 @@ func (e *execCommand) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	e.exec.Command = args[1:]
-	if err := e.readVariables(); err != nil {
-		return err
-	}
-	e.settleStreams(cmd)
-	if err := e.exec.Validate(); err != nil {
-		return err
-	}
-	return cli.WithClient(e.env, cmd, func(ctx context.Context, c cli.Client) error {
-		task, err := cli.TaskToEnter(ctx, e.env, c, name, e.index)
-		if err != nil {
-			return fmt.Errorf("cannot run the command in %s: %w", name, err)
-		}
-		if !e.exec.Stdin && !e.exec.Detach {
-			defer warnOfUnreadInput(e.env, cmd)
-		}
-		return e.inTask(ctx, c, task)
-	})
-}
 
-// readVariables sets the variables of the command: those of --env-file, and over them those of -e.
-func (e *execCommand) readVariables() error {
-	variables, warnings, err := jobspec.ReadEnvFiles(e.envFiles, e.env.LookupEnv)
-	if err != nil {
-		return err
-	}
-	warn(e.env, warnings)
-	for _, one := range e.variables {
-		if err := jobspec.SetVariable(variables, one, e.env.LookupEnv); err != nil {
-			return exit.Usagef("-e %s", err)
-		}
-	}
-	e.exec.Env = variables
-	return nil
+	e.request.Target = name
+	e.request.Process.Command = args[1:]
+	e.request.StdinChosen = cmd.Flags().Changed("interactive")
+	e.settleStreams()
+	return e.request.Run(cmd.Context(), cli.NewSession(e.env, cmd))
 }
 
 // settleStreams applies -T and -d to what -i and -t have asked for. Only docker compose has -T, and there stdin is passed on by default.
-func (e *execCommand) settleStreams(cmd *cobra.Command) {
-	if e.noTTY && !cmd.Flags().Changed("interactive") {
-		e.exec.Stdin = true
+func (e *execCommand) settleStreams() {
+	if e.noTTY && !e.request.StdinChosen {
+		e.request.Process.Stdin = true
 	}
-	if e.noTTY || e.exec.Detach {
-		e.exec.TTY = false
+	if e.noTTY || e.request.Process.Detach {
+		e.request.Process.TTY = false
 	}
-	if e.exec.Detach {
-		e.exec.Stdin = false
-	}
-}
-
-// inTask runs the command in the named task, connected to this process's standard streams. If the command exits with a code other
-// than 0, it returns that code as an [exit.Status].
-func (e *execCommand) inTask(ctx context.Context, c cli.Client, name string) error {
-	restore, err := e.useTerminal()
-	if err != nil {
-		return err
-	}
-	defer restore()
-	ctx, control, done := e.forwardSignals(ctx)
-	defer done()
-	end, err := c.Exec(ctx, name, e.exec, api.ExecClient{Stdin: e.env.Stdin, Stdout: e.env.Stdout, Stderr: e.env.RawStderr(), Control: control})
-	restore()
-	if e.exec.Detach && api.CodeOf(err) == api.UnknownField {
-		err = api.Errorf(api.NewerRelease, "the node runs an earlier release of orch, which cannot detach a command").
-			WithHint("leave out -d, or upgrade that node")
-	}
-	switch {
-	case err != nil:
-		return fmt.Errorf("cannot run the command in %s: %w", name, err)
-	case end.Reason != "":
-		fmt.Fprintf(e.env.Stderr, "error: %s\n", output.Clean(end.Reason))
-	}
-	if end.ExitCode != 0 {
-		return exit.Status(end.ExitCode)
-	}
-	return nil
-}
-
-// useTerminal sets the size of the command's terminal if -t is given. With -i as well, it puts the user's terminal into raw mode, so
-// that every key, Ctrl-C included, goes to the command until restore is called. Restore may be called more than once.
-func (e *execCommand) useTerminal() (restore func(), err error) {
-	restore = func() {}
-	if !e.exec.TTY {
-		return restore, nil
-	}
-	e.exec.Rows, e.exec.Cols = e.size()
-	if !e.exec.Stdin {
-		return restore, nil
-	}
-	stdin, ok := e.env.Stdin.(*os.File)
-	if !ok || !e.env.IsTerminal(stdin) {
-		return nil, exit.Usagef("-t with -i needs a terminal, and stdin is none: leave out -t")
-	}
-	before, err := term.MakeRaw(int(stdin.Fd()))
-	if err != nil {
-		return nil, fmt.Errorf("use the terminal: %w", err)
-	}
-	return func() { _ = term.Restore(int(stdin.Fd()), before) }, nil
-}
-
-// size returns the size of the user's terminal, or zeros if there is none.
-func (e *execCommand) size() (rows, cols int) {
-	for _, stream := range []any{e.env.Stdout, e.env.Stdin} {
-		if f, ok := stream.(*os.File); ok && e.env.IsTerminal(f) {
-			if cols, rows, err := term.GetSize(int(f.Fd())); err == nil {
-				return rows, cols
-			}
-		}
-	}
-	return 0, 0
-}
-
-// forwardSignals returns a channel with the SIGINT, SIGTERM and terminal resizes of this process, to be sent to the remote command.
-// The returned context survives the first SIGINT or SIGTERM and ends with the second. The caller calls done when the command has
-// ended.
-func (e *execCommand) forwardSignals(ctx context.Context) (_ context.Context, control <-chan api.ExecControl, done func()) {
-	if e.env.Notify == nil {
-		return ctx, make(chan api.ExecControl), func() {}
-	}
-	first := ctx
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the first signal cancels the original context
-	signals, to := make(chan os.Signal, 8), make(chan api.ExecControl)
-	stop := e.env.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGWINCH)
-	if first.Err() != nil { // there was a signal before this could pass it on
-		cancel()
-	}
-	names := map[os.Signal]string{os.Interrupt: "INT", syscall.SIGTERM: "TERM"}
-	go func() {
-		asked := false
-		for {
-			var c api.ExecControl
-			select {
-			case <-ctx.Done():
-				return
-			case s := <-signals:
-				c.Signal = names[s]
-				if c.Signal == "" {
-					c.Rows, c.Cols = e.size()
-				} else if asked {
-					cancel()
-				}
-				asked = asked || c.Signal != ""
-			}
-			select {
-			case to <- c:
-			case <-ctx.Done():
-			}
-		}
-	}()
-	return ctx, to, func() {
-		stop()
-		cancel()
+	if e.request.Process.Detach {
+		e.request.Process.Stdin = false
 	}
 }

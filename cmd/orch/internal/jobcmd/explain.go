@@ -11,8 +11,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/auctionview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -20,7 +20,7 @@ import (
 )
 
 type explainCommand struct {
-	env     *cli.Env
+	env     *console.Env
 	format  string
 	all     bool
 	to      string
@@ -28,7 +28,7 @@ type explainCommand struct {
 }
 
 // NewExplainCommand returns the command orch explain.
-func NewExplainCommand(env *cli.Env) *cobra.Command {
+func NewExplainCommand(env *console.Env) *cobra.Command {
 	e := &explainCommand{env: env}
 	cmd := &cobra.Command{
 		Use:        "explain JOB|TASK",
@@ -84,14 +84,14 @@ func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 	if e.all { // --all may take many requests, so it has no timeout
 		request = cli.WithClient
 	}
-	return request(e.env, cmd, func(ctx context.Context, c cli.Client) error {
+	return request(e.env, cmd, func(ctx context.Context, c console.Client) error {
 		var err error
 		switch {
 		case e.format == "ndjson":
 			err = e.printAuctions(ctx, c, name)
 		case e.format == "json":
 			err = e.printJSON(ctx, c, name)
-		case cli.IsTask(name):
+		case console.IsTask(name):
 			err = e.explainTask(ctx, c, name)
 		default:
 			err = e.explainJob(ctx, c, name)
@@ -103,9 +103,9 @@ func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 	})
 }
 
-func (e *explainCommand) printJSON(ctx context.Context, c cli.Client, name string) error {
+func (e *explainCommand) printJSON(ctx context.Context, c console.Client, name string) error {
 	path := rest.ExplainPath(name)
-	if cli.IsTask(name) {
+	if console.IsTask(name) {
 		path = rest.AuctionPath(name, 0)
 	}
 	body, err := c.Raw(ctx, path)
@@ -116,24 +116,24 @@ func (e *explainCommand) printJSON(ctx context.Context, c cli.Client, name strin
 }
 
 // printAuctions prints auction records as lines of JSON: those of a task, of a job's tasks or, if name is "", of all tasks.
-func (e *explainCommand) printAuctions(ctx context.Context, c cli.Client, name string) error {
+func (e *explainCommand) printAuctions(ctx context.Context, c console.Client, name string) error {
 	ids := []string{name}
-	if !cli.IsTask(name) {
+	if !console.IsTask(name) {
 		tasks, err := c.Tasks(ctx, api.TaskFilter{Job: name})
 		if err == nil {
-			err = jobExists(ctx, c, name, len(tasks))
+			err = jobview.JobExists(ctx, c, name, len(tasks))
 		}
 		if err != nil {
 			return err
 		}
-		ids = cli.Texts(tasks, func(t api.Task) string { return t.ID })
+		ids = output.Texts(tasks, func(t api.Task) string { return t.ID })
 	}
 	return eachAuction(ctx, c, ids, e.all, func(s api.Sheet) error { return output.PrintJSON(e.env.Stdout, s) })
 }
 
 // eachAuction calls do with the record of the last auction of each task in ids and, if all is set, with the earlier ones too. An
 // auction that placed several tasks is passed once. Auctions whose record no node has any more are skipped.
-func eachAuction(ctx context.Context, c cli.Client, ids []string, all bool, do func(api.Sheet) error) error {
+func eachAuction(ctx context.Context, c console.Client, ids []string, all bool, do func(api.Sheet) error) error {
 	seen := map[string]bool{}
 	for _, id := range ids {
 		for back := 0; ; back++ {
@@ -158,7 +158,7 @@ func eachAuction(ctx context.Context, c cli.Client, ids []string, all bool, do f
 }
 
 // explainTask prints what is known of a task, and its last auction.
-func (e *explainCommand) explainTask(ctx context.Context, c cli.Client, id string) error {
+func (e *explainCommand) explainTask(ctx context.Context, c console.Client, id string) error {
 	story, err := c.Explain(ctx, id)
 	if err != nil {
 		return err
@@ -172,7 +172,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c cli.Client, id strin
 	code := api.CodeOf(err)
 	switch {
 	case err == nil:
-		lines = append(lines, auctionview.Lines(last, t.Task.Index)...)
+		lines = append(lines, jobview.AuctionLines(last, t.Task.Index)...)
 	case code == api.AuctionExpired:
 		lines = append(lines, err.Error())
 	default:
@@ -181,7 +181,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c cli.Client, id strin
 	if len(t.History) > 1 || t.Task.Restarts > 0 && len(t.History) > 0 {
 		lines = appendHistory(lines, historyText(t.History, e.env.Now()))
 	}
-	lines = append(lines, auctionview.Legend(last, t.Task.Index)...)
+	lines = append(lines, jobview.AuctionLegend(last, t.Task.Index)...)
 	lines = append(lines, e.isolationLines(story)...)
 	if err := e.printLines(lines); err != nil || !e.all {
 		return err
@@ -190,7 +190,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c cli.Client, id strin
 		if s.ID == last.ID {
 			return nil
 		}
-		return e.printLines(append([]string{""}, auctionview.Lines(s, t.Task.Index)...))
+		return e.printLines(append([]string{""}, jobview.AuctionLines(s, t.Task.Index)...))
 	})
 }
 
@@ -281,7 +281,7 @@ func appendHistory(lines []string, history string) []string {
 	return lines
 }
 
-func (e *explainCommand) explainJob(ctx context.Context, c cli.Client, name string) error {
+func (e *explainCommand) explainJob(ctx context.Context, c console.Client, name string) error {
 	story, err := c.Explain(ctx, name)
 	if err != nil {
 		return err
@@ -292,9 +292,9 @@ func (e *explainCommand) explainJob(ctx context.Context, c cli.Client, name stri
 	if !e.all {
 		return e.printRefusals(story)
 	}
-	ids := cli.Texts(story.Tasks, func(t api.TaskStory) string { return t.Task.ID })
+	ids := output.Texts(story.Tasks, func(t api.TaskStory) string { return t.Task.ID })
 	return eachAuction(ctx, c, ids, false, func(s api.Sheet) error {
-		return e.printLines(append([]string{""}, auctionview.Lines(s, -1)...))
+		return e.printLines(append([]string{""}, jobview.AuctionLines(s, -1)...))
 	})
 }
 
@@ -355,7 +355,7 @@ func (e *explainCommand) printRefusals(s api.Explanation) error {
 		answer, why := "not asked", g.Reason
 		if g.Asked {
 			answer = "refused"
-			why = why + auctionview.Retry(api.Refusal{Retry: g.Retry, After: g.After})
+			why = why + jobview.RetryText(api.Refusal{Retry: g.Retry, After: g.After})
 		}
 		t.Add(s.Job.Name+"."+progress.Indexes(g.Slots), answer, strings.Join(g.Nodes, ", "), why)
 	}

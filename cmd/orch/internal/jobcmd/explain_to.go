@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -37,7 +38,7 @@ func (e *explainCommand) runTo(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	job, _, _ := strings.Cut(name, ".")
-	return cli.WithTimeout(e.env, cmd, func(ctx context.Context, c cli.Client) error {
+	return cli.WithTimeout(e.env, cmd, func(ctx context.Context, c console.Client) error {
 		r, err := readReach(ctx, c, job, e.to)
 		if err != nil {
 			return fmt.Errorf("cannot explain %s: %w", args[0], err)
@@ -49,12 +50,12 @@ func (e *explainCommand) runTo(cmd *cobra.Command, args []string) error {
 	})
 }
 
-func readReach(ctx context.Context, c cli.Client, job, service string) (reach, error) {
+func readReach(ctx context.Context, c console.Client, job, service string) (reach, error) {
 	from, err := c.Job(ctx, job)
 	if err != nil {
 		return reach{}, err
 	}
-	list, err := cli.AskNetworks(ctx, c, api.NetworkServer.Networks)
+	list, err := console.AskNetworks(ctx, c, api.NetworkServer.Networks)
 	if err != nil {
 		return reach{}, err
 	}
@@ -108,13 +109,13 @@ func resolves(list api.NetworkList, from api.Job, to api.NamedService, name stri
 }
 
 // publicEntries returns the ingress ports and domains of s, which isolation does not close.
-func publicEntries(ctx context.Context, c cli.Client, s api.NamedService) ([]string, error) {
+func publicEntries(ctx context.Context, c console.Client, s api.NamedService) ([]string, error) {
 	job, err := c.Job(ctx, s.Job)
 	if err != nil && api.CodeOf(err) != api.Forbidden { // a token need not be for the project of s
 		return nil, err
 	}
-	ports := cli.Texts(s.Ingress, func(p api.Port) string { return fmt.Sprintf("ingress port %d", p.Published) })
-	domains := cli.Texts(job.Domains, func(d api.Domain) string { return "domain " + d.Name + d.Path })
+	ports := output.Texts(s.Ingress, func(p api.Port) string { return fmt.Sprintf("ingress port %d", p.Published) })
+	domains := output.Texts(job.Domains, func(d api.Domain) string { return "domain " + d.Name + d.Path })
 	return slices.Concat(ports, domains), nil
 }
 
@@ -187,7 +188,7 @@ func (e *explainCommand) isolationLines(s api.Explanation) (lines []string) {
 		lines = append(lines, "refused for want of a shared network: "+jobview.DenialText(d, e.env.Now()))
 	}
 	if len(s.Internal) > 0 {
-		marked := cli.Texts(s.Internal, func(n api.Network) string { return n.Name + " by job " + cmp.Or(n.InternalBy, s.Job.Name) })
+		marked := output.Texts(s.Internal, func(n api.Network) string { return n.Name + " by job " + cmp.Or(n.InternalBy, s.Job.Name) })
 		lines = append(lines, "no egress, since all its networks are marked as internal: "+strings.Join(marked, ", "))
 	}
 	return lines

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -22,8 +23,8 @@ func (e *explainCommand) runWithout(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 || e.all || len(e.without) > 1 || e.without[0] == "" {
 		return exit.Usagef("--without takes one node, and is about all its tasks: %s --without NODE", cmd.CommandPath())
 	}
-	return cli.WithClient(e.env, cmd, func(ctx context.Context, c cli.Client) error { // the search for images may take long
-		forecaster, err := cli.As[api.LossForecaster](c)
+	return cli.WithClient(e.env, cmd, func(ctx context.Context, c console.Client) error { // the search for images may take long
+		forecaster, err := console.As[api.LossForecaster](c)
 		if err != nil {
 			return err
 		}

@@ -10,11 +10,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewHistoryCommand returns the command orch history.
-func NewHistoryCommand(env *cli.Env) *cobra.Command {
+func NewHistoryCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	project := ""
 	cmd := &cobra.Command{
@@ -55,9 +56,9 @@ With -p and no JOB, it lists the last ten releases of a project, which all nodes
 			}
 			releases := map[string]string{}
 			return cli.ShowList(env, cmd, &l, generationPrinter(env, releases), "show the history of "+args[0],
-				func(ctx context.Context, c cli.Client) (output.List[api.Generation], error) {
+				func(ctx context.Context, c console.Client) (output.List[api.Generation], error) {
 					noteReleases(ctx, c, args[0], releases)
-					return cli.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
+					return console.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
 				})
 		},
 	}
@@ -90,7 +91,7 @@ func writerText(g api.Generation) string {
 }
 
 // generationPrinter prints the versions of a job, with what releases has for their ETags.
-func generationPrinter(env *cli.Env, releases map[string]string) output.Printer[api.Generation] {
+func generationPrinter(env *console.Env, releases map[string]string) output.Printer[api.Generation] {
 	return output.Printer[api.Generation]{
 		Name: func(g api.Generation) string { return g.ETag },
 		Columns: []output.Column[api.Generation]{

@@ -7,11 +7,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // NewImageCommand returns the command orch image.
-func NewImageCommand(env *cli.Env) *cobra.Command {
+func NewImageCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "image",
 		Short: "List images, find outdated ones, and hand them to other nodes",
@@ -19,7 +20,7 @@ func NewImageCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(cmd, newImageListCommand(env), newImageOutdatedCommand(env), newImagePushCommand(env))
 }
 
-func newImagePushCommand(env *cli.Env) *cobra.Command {
+func newImagePushCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "push IMAGE [NODE...]",
 		Short: "Copy an image from the node that answers to the others",
@@ -38,8 +39,8 @@ node that was away gets the image from another one when it needs it.`,
 			if len(args) == 0 {
 				return exit.Usagef("an image is missing: %s", cmd.UseLine())
 			}
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
-				return cli.NewWaiter(env, c, 0).PushImage(ctx, api.ImagePush{Image: args[0], Nodes: args[1:]}, "the image")
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
+				return console.NewWaiter(env, c, 0).PushImage(ctx, api.ImagePush{Image: args[0], Nodes: args[1:]}, "the image")
 			})
 		},
 	}

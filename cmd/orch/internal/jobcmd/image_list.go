@@ -14,11 +14,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewImagesCommand returns the command orch images, which is orch image ls.
-func NewImagesCommand(env *cli.Env) *cobra.Command {
+func NewImagesCommand(env *console.Env) *cobra.Command {
 	cmd := newImageListCommand(env)
 	cmd.Use, cmd.Aliases, cmd.Hidden = "images [REPOSITORY[:TAG]]", nil, true
 	push := newImagePushCommand(env) // earlier releases have images as another name of image
@@ -27,7 +28,7 @@ func NewImagesCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func newImageListCommand(env *cli.Env) *cobra.Command {
+func newImageListCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	var all, digests bool
 	cmd := &cobra.Command{
@@ -45,7 +46,7 @@ command prints IDs. A node that is away, or runs an older orch, is named in a wa
 		Args: func(cmd *cobra.Command, args []string) error { return cli.NoArguments(cmd, args[min(1, len(args)):]) },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			patterns := slices.Concat(args, l.Filters["reference"])
-			get := func(ctx context.Context, c cli.Client) (output.List[api.NodeImage], error) {
+			get := func(ctx context.Context, c console.Client) (output.List[api.NodeImage], error) {
 				list, err := askAboutImages(c, func(lister api.ImageLister) (api.ImageList, error) { return lister.ListImages(ctx) })
 				if err != nil {
 					return output.List[api.NodeImage]{}, err
@@ -66,8 +67,8 @@ command prints IDs. A node that is away, or runs an older orch, is named in a wa
 }
 
 // askAboutImages calls ask with c, and says so if the node is too old for that.
-func askAboutImages[T any](c cli.Client, ask func(api.ImageLister) (T, error)) (answer T, err error) {
-	lister, err := cli.As[api.ImageLister](c)
+func askAboutImages[T any](c console.Client, ask func(api.ImageLister) (T, error)) (answer T, err error) {
+	lister, err := console.As[api.ImageLister](c)
 	if err == nil {
 		answer, err = ask(lister)
 	}
@@ -78,9 +79,9 @@ func askAboutImages[T any](c cli.Client, ask func(api.ImageLister) (T, error)) (
 	return answer, err
 }
 
-func warnOfSilence(env *cli.Env, nodes []api.SilentNode) {
+func warnOfSilence(env *console.Env, nodes []api.SilentNode) {
 	for _, n := range nodes {
-		env.SayOnce("warning: " + n.Reason + ", so its images are left out")
+		env.ReportOnce().Warnf("%s, so its images are left out", n.Reason)
 	}
 }
 
@@ -112,7 +113,7 @@ func shortHash(hash string, whole bool) string {
 	return cmp.Or(hash, "-")
 }
 
-func imagePrinter(env *cli.Env, whole, digests bool) output.Printer[api.NodeImage] {
+func imagePrinter(env *console.Env, whole, digests bool) output.Printer[api.NodeImage] {
 	type image = api.NodeImage
 	named := func(head string, of func(image) string) output.Column[image] {
 		cell := func(i image) string { return cmp.Or(of(i), "<none>") }

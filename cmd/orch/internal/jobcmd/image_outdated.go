@@ -3,19 +3,19 @@ package jobcmd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type outdatedCommand struct {
-	env *cli.Env
+	env *console.Env
 	cli.ListFlags
 	all     bool
 	project string
@@ -24,7 +24,7 @@ type outdatedCommand struct {
 	jobs     []api.JobImage // of the last answer, also those that are not printed
 }
 
-func newImageOutdatedCommand(env *cli.Env) *cobra.Command {
+func newImageOutdatedCommand(env *console.Env) *cobra.Command {
 	o := &outdatedCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "outdated",
@@ -57,7 +57,7 @@ and images that are named by a digest are not checked.`,
 	return cli.WithList[api.JobImage](env, cmd, &o.ListFlags)
 }
 
-func (o *outdatedCommand) get(ctx context.Context, c cli.Client) (output.List[api.JobImage], error) {
+func (o *outdatedCommand) get(ctx context.Context, c console.Client) (output.List[api.JobImage], error) {
 	report, err := askAboutImages(c, func(lister api.ImageLister) (api.ImageReport, error) {
 		return lister.OutdatedImages(ctx, !o.hasAsked)
 	})
@@ -96,7 +96,7 @@ func (o *outdatedCommand) conclude() (err error) {
 }
 
 func (o *outdatedCommand) say(format string, args ...any) {
-	fmt.Fprintln(o.env.Stderr, output.Clean(fmt.Sprintf(format, args...)))
+	o.env.Report().Notef(format, args...)
 }
 
 func (o *outdatedCommand) printer() output.Printer[api.JobImage] {

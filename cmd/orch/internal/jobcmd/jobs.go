@@ -5,11 +5,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
 
 // NewJobsCommand returns the command orch jobs.
-func NewJobsCommand(env *cli.Env) *cobra.Command {
+func NewJobsCommand(env *console.Env) *cobra.Command {
 	project := ""
 	keep := func(job api.Job, filters map[string][]string) bool {
 		return (project == "" || job.Project() == project) && keepJob(job, filters)
@@ -30,7 +31,7 @@ func NewJobsCommand(env *cli.Env) *cobra.Command {
 }
 
 // NewJobCommand returns the hidden command orch job, for users who try "orch job ls" because there is "orch node ls".
-func NewJobCommand(env *cli.Env) *cobra.Command {
+func NewJobCommand(env *console.Env) *cobra.Command {
 	list := NewJobsCommand(env)
 	list.Use, list.Aliases = "ls", []string{"list"}
 	cmd := &cobra.Command{

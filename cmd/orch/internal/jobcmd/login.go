@@ -14,11 +14,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // NewLoginCommand returns the command orch login.
-func NewLoginCommand(env *cli.Env) *cobra.Command {
+func NewLoginCommand(env *console.Env) *cobra.Command {
 	var l api.Login
 	var fromStdin bool
 	cmd := &cobra.Command{
@@ -47,11 +48,11 @@ A node on which somebody has run docker login as the user of the agent tries tha
 		if err != nil {
 			return err
 		}
-		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 			if err := c.SetSecret(ctx, api.LoginPrefix+registry, value); err != nil {
 				return err
 			}
-			fmt.Fprintf(env.Stderr, "all nodes pull from %s as %s\n", registry, l.Username)
+			env.Report().Notef("all nodes pull from %s as %s", registry, l.Username)
 			return nil
 		})
 	}
@@ -68,7 +69,7 @@ func oneRegistry(_ *cobra.Command, args []string) error {
 
 // readLogin fills in the password of l, from standard input if fromStdin is set. Otherwise it prompts on the terminal for the
 // password and, if l has none, the username.
-func readLogin(env *cli.Env, l *api.Login, fromStdin bool) error {
+func readLogin(env *console.Env, l *api.Login, fromStdin bool) error {
 	stdin, _ := env.Stdin.(*os.File)
 	ask := stdin != nil && env.IsTerminal(env.Stdin) && !fromStdin
 	switch {
@@ -106,7 +107,7 @@ func readLogin(env *cli.Env, l *api.Login, fromStdin bool) error {
 }
 
 // NewLogoutCommand returns the command orch logout.
-func NewLogoutCommand(env *cli.Env) *cobra.Command {
+func NewLogoutCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "logout [REGISTRY]",
 		Short:   "Remove the login for a registry from all nodes",
@@ -114,7 +115,7 @@ func NewLogoutCommand(env *cli.Env) *cobra.Command {
 		Args:    oneRegistry,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			registry := api.RegistryName(strings.Join(args, ""))
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				_, err := c.RemoveSecret(ctx, api.LoginPrefix+registry)
 				if api.CodeOf(err) == api.SecretNotFound {
 					return api.Errorf(api.SecretNotFound, "the cluster has no login for %s", registry).

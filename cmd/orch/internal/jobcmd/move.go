@@ -12,18 +12,18 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // moveTimeout limits the request to move a task. A node may take five minutes to make a large replica the primary, and would abort
 // that if the command gave up sooner.
-const moveTimeout = 5*time.Minute + cli.RequestTimeout
+const moveTimeout = 5*time.Minute + console.RequestTimeout
 
 // NewMoveCommand returns the command orch move.
-func NewMoveCommand(env *cli.Env) *cobra.Command {
+func NewMoveCommand(env *console.Env) *cobra.Command {
 	var timeout time.Duration
 	var detach bool
 	var to api.Moving
@@ -70,7 +70,7 @@ After orch cluster restore, a task that waits for a volume starts without it onl
   orch stop pg && ssh vps1 rsync -a /srv/pg/ vps2:/srv/pg/ && orch move pg.0 vps2 && orch restart pg`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case len(args) == 0 || !cli.IsTask(args[0]):
+			case len(args) == 0 || !console.IsTask(args[0]):
 				return exit.Usagef("a task is missing, as pg.0: %s TASK [NODE]", cmd.CommandPath())
 			case len(args) > 2:
 				return exit.Usagef("%q is one word too many: one task moves to one node", args[2])
@@ -81,7 +81,7 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 			if len(args) > 1 {
 				to.Node = args[1]
 			}
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				limited, cancel := context.WithTimeout(ctx, moveTimeout)
 				defer cancel()
 				if to.DryRun {
@@ -93,10 +93,10 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 					return fmt.Errorf("cannot move %s: %w", output.Shorten(args[0], 80), err)
 				}
 				if t.Moves != "" {
-					fmt.Fprintf(env.Stderr, "%s: %s\n", t.ID, output.Clean(t.Moves))
+					env.Report().Notef("%s: %s", t.ID, t.Moves)
 				}
 				if !detach {
-					if err := cli.NewWaiter(env, c, timeout).UntilMoved(ctx, t); err != nil {
+					if err := console.NewWaiter(env, c, timeout).UntilMoved(ctx, t); err != nil {
 						return err
 					}
 				}
@@ -111,12 +111,12 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after that; 0 waits for ever")
 	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "start with what NODE has, or with empty volumes, although there is a copy")
 	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the task runs there")
-	preview.DryRunFlag(cmd, &to.DryRun)
+	cli.DryRunFlag(cmd, &to.DryRun)
 	return cmd
 }
 
 // previewMove does orch move --dry-run.
-func previewMove(ctx context.Context, env *cli.Env, c cli.Client, task string, to api.Moving) error {
+func previewMove(ctx context.Context, env *console.Env, c console.Client, task string, to api.Moving) error {
 	t, err := c.MoveTask(ctx, task, to)
 	if api.CodeOf(err) == api.UnknownField {
 		err = api.Errorf(api.NotSupported, "the node that answers has no dry run for moves").
@@ -125,15 +125,15 @@ func previewMove(ctx context.Context, env *cli.Env, c cli.Client, task string, t
 	if err != nil {
 		return fmt.Errorf("cannot move %s: %w", output.Shorten(task, 80), err)
 	}
-	fmt.Fprintf(env.Stderr, "dry run: %s: %s\n", t.ID, output.Clean(cmp.Or(t.Moves, "no data are sent")))
+	env.Report().DryRunf("%s: %s", t.ID, cmp.Or(t.Moves, "no data are sent"))
 	return nil
 }
 
 // volumesOf returns the volume records of a task's job, both primaries and replicas. They serve only for a warning, so it returns
 // none on an error.
-func volumesOf(ctx context.Context, c cli.Client, task string) (of []api.VolumeCopy) {
+func volumesOf(ctx context.Context, c console.Client, task string) (of []api.VolumeCopy) {
 	id, _ := api.ParseTaskID(task) // the command has checked it
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, _ := c.Volumes(ctx)
 	return slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return !slices.Contains(v.Jobs, id.Job) })
@@ -141,14 +141,14 @@ func volumesOf(ctx context.Context, c cli.Client, task string) (of []api.VolumeC
 
 // warnOfNewVolumes warns of each volume that a moved task has started with empty, because its old node is lost and the new one had
 // no replica. Before has the volume records from before the move. After a restore they do not tell whether a volume is new.
-func warnOfNewVolumes(ctx context.Context, env *cli.Env, c cli.Client, t api.Task, before []api.VolumeCopy) {
+func warnOfNewVolumes(ctx context.Context, env *console.Env, c console.Client, t api.Task, before []api.VolumeCopy) {
 	for _, old := range before {
 		if !old.Used || old.Shared || old.Engine == record.FormerEngine || slices.ContainsFunc(before, func(v api.VolumeCopy) bool {
 			return v.Name == old.Name && v.Engine != old.Engine
 		}) {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 		primary, err := c.Node(limited, string(old.Node))
 		cancel()
 		if err == nil && check.IsAlive(primary) || err != nil && api.CodeOf(err) != api.NodeNotFound {
@@ -156,8 +156,8 @@ func warnOfNewVolumes(ctx context.Context, env *cli.Env, c cli.Client, t api.Tas
 		}
 		for _, v := range volumesOf(ctx, c, t.ID) {
 			if v.Name == old.Name && v.Used && v.Engine != old.Engine && !v.Adopted {
-				fmt.Fprintf(env.Stderr, "warning: %s had no volume %s, so %s has started with a new one. If you have the data: orch stop %s, replace the files of that volume with them, and only when all are there, orch restart %[4]s\n",
-					output.Clean(v.NodeName), v.Name, t.ID, t.Job)
+				env.Report().Warnf("%s had no volume %s, so %s has started with a new one. If you have the data: orch stop %s, replace the files of that volume with them, and only when all are there, orch restart %[4]s",
+					v.NodeName, v.Name, t.ID, t.Job)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -24,7 +25,7 @@ type project struct {
 }
 
 // NewProjectsCommand returns the command orch projects.
-func NewProjectsCommand(env *cli.Env) *cobra.Command {
+func NewProjectsCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:     "projects",
@@ -33,7 +34,7 @@ func NewProjectsCommand(env *cli.Env) *cobra.Command {
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.ShowList(env, cmd, &l, projectPrinter(), "list projects",
-				func(ctx context.Context, c cli.Client) (output.List[project], error) {
+				func(ctx context.Context, c console.Client) (output.List[project], error) {
 					jobs, err := c.Jobs(ctx)
 					if err != nil {
 						return output.List[project]{}, err
@@ -96,7 +97,7 @@ func projectPrinter() output.Printer[project] {
 
 // withProject adds the flag --project to cmd, whose arguments are jobs. If the flag is given, the arguments are names of that
 // project's services, and no arguments mean all its jobs. It returns cmd, whose RunE must be set already.
-func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
+func withProject(env *console.Env, cmd *cobra.Command) *cobra.Command {
 	name := ""
 	check := cmd.Args
 	run := cmd.RunE
@@ -109,11 +110,11 @@ func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 				return err
 			}
 			restartsAll := cmd.Name() == "restart" && len(args) == 0
-			args, err = cli.InProject(cmd.Context(), c, name, args)
+			args, err = console.InProject(cmd.Context(), c, name, args)
 			if err == nil && restartsAll {
 				args, err = withoutSteps(cmd.Context(), c, args)
 			}
-			cli.CloseClient(c)
+			console.CloseClient(c)
 			if err != nil {
 				return err
 			}
@@ -129,8 +130,8 @@ func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 }
 
 // withoutSteps returns the names of jobs without those of steps of pre_start, which only a deploy runs.
-func withoutSteps(ctx context.Context, c cli.Client, names []string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+func withoutSteps(ctx context.Context, c console.Client, names []string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	jobs, err := c.Jobs(ctx)
 	if err != nil {

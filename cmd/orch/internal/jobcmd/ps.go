@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,12 +12,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewPsCommand returns the command orch ps.
-func NewPsCommand(env *cli.Env) *cobra.Command {
+func NewPsCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	var all bool
 	var project string
@@ -45,17 +44,16 @@ last known state, and the reason in the field unknown.`,
 			}
 			mayWarn := len(jobs) == 0 && project == ""
 			return cli.ShowList(env, cmd, &l, taskPrinter(env, l.NoTrunc), "list tasks",
-				func(ctx context.Context, c cli.Client) (output.List[api.Task], error) {
+				func(ctx context.Context, c console.Client) (output.List[api.Task], error) {
 					names := jobs
 					if project != "" {
 						var err error
-						names, err = cli.InProject(ctx, c, project, jobs)
+						names, err = console.InProject(ctx, c, project, jobs)
 						if err != nil {
 							return output.List[api.Task]{}, err
 						}
 					}
-					list, err := readTasks(ctx, c, taskQueries(names, l.Filters["node"], l.Filters["state"], all))
-					slices.SortStableFunc(list.Items, func(a, b output.Item[api.Task]) int { return byIndex(a.Value, b.Value) })
+					list, err := jobview.ReadTasks(ctx, c, jobview.TaskQueries(names, l.Filters["node"], l.Filters["state"], all))
 					if mayWarn && err == nil {
 						mayWarn = false // --watch reads the list again and again
 						warnOfOtherProjects(ctx, env, c, list.Items)
@@ -71,82 +69,8 @@ last known state, and the reason in the field unknown.`,
 			api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
 }
 
-// taskQueries returns a query for each combination of jobs, nodes and states, since
-// the API takes one of each.
-func taskQueries(jobs, nodes, states []string, all bool) []api.TaskFilter {
-	queries := []api.TaskFilter{{All: all}}
-	split := func(values []string, set func(*api.TaskFilter, string)) {
-		var more []api.TaskFilter
-		for _, v := range values {
-			for _, q := range queries {
-				set(&q, v)
-				more = append(more, q)
-			}
-		}
-		if len(values) > 0 {
-			queries = more
-		}
-	}
-	split(states, func(q *api.TaskFilter, v string) { q.State = api.TaskState(v) })
-	split(nodes, func(q *api.TaskFilter, v string) { q.Node = v })
-	split(jobs, func(q *api.TaskFilter, v string) { q.Job = v })
-	return queries
-}
-
-// readTasks makes one list of the answers to all queries. A job or node that does not
-// exist is an error.
-func readTasks(ctx context.Context, c cli.Client, queries []api.TaskFilter) (output.List[api.Task], error) {
-	var all output.List[api.Task]
-	for _, q := range queries {
-		if q.Node != "" {
-			node, err := c.Node(ctx, q.Node)
-			if err != nil {
-				return all, err
-			}
-			q.Node = string(node.ID)
-		}
-		one, err := cli.ReadList[api.Task](ctx, c, tasksPath(q), nil)
-		if err == nil {
-			err = jobExists(ctx, c, q.Job, len(one.Items))
-		}
-		if err != nil || len(queries) == 1 {
-			return one, err
-		}
-		all.Items = append(all.Items, one.Items...)
-	}
-	return all, nil
-}
-
-// jobExists returns the error from reading the named job if found, the number of its tasks, is 0. That tells a job without tasks
-// from one that does not exist. It returns nil if job is "".
-func jobExists(ctx context.Context, c cli.Client, job string, found int) error {
-	if found > 0 || job == "" {
-		return nil
-	}
-	_, err := c.Job(ctx, job)
-	return err
-}
-
-func tasksPath(f api.TaskFilter) string {
-	q := url.Values{}
-	for key, value := range map[string]string{"job": f.Job, "node": f.Node, "state": string(f.State)} {
-		if value != "" {
-			q.Set(key, value)
-		}
-	}
-	if f.All {
-		q.Set("all", "true")
-	}
-	return strings.TrimSuffix("/v1/tasks?"+q.Encode(), "?")
-}
-
-// byIndex orders tasks by job, index and epoch, so that web.2 comes before web.10.
-func byIndex(a, b api.Task) int {
-	return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Epoch, b.Epoch))
-}
-
 // taskPrinter prints tasks, with whole container ids if asked to.
-func taskPrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Task] {
+func taskPrinter(env *console.Env, wholeIDs bool) output.Printer[api.Task] {
 	return output.Printer[api.Task]{
 		Name: func(t api.Task) string { return t.ID },
 		Key:  func(t api.Task) string { return fmt.Sprint(t.Attempt, "\x00", t.Life) }, // a batch job can have run before

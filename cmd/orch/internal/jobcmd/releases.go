@@ -13,57 +13,27 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // projectFlag adds to cmd the flag --project, with a help text of its own.
-func projectFlag(env *cli.Env, cmd *cobra.Command, to *string, usage string) {
+func projectFlag(env *console.Env, cmd *cobra.Command, to *string, usage string) {
 	cli.ProjectFlag(env, cmd, to)
 	cmd.Flags().Lookup("project").Usage = usage
 }
 
-// withProjectRollback adds -p to cmd, the command orch rollback, whose other flags are those of ch.
-func withProjectRollback(ch *jobChange, cmd *cobra.Command) *cobra.Command {
-	var r deploy.Rollback
-	projectFlag(ch.env, cmd, &r.Project, "take all jobs of this `PROJECT` back to its last good release, or to that of a number")
-	deploy.WithImageFlag(cmd, &r.WithImage, "-p")
-	ofJob := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if r.Project == "" && len(r.WithImage) > 0 {
-			return exit.Usagef("--with-image needs -p: the image of a single job always goes back")
-		}
-		if r.Project == "" {
-			return ofJob(cmd, args)
-		}
-		if len(args) > 0 {
-			r.Release, err = strconv.Atoi(strings.Join(args, " "))
-			if err != nil || r.Release < 1 {
-				return &exit.UsageError{Text: fmt.Sprintf("%.80q is not the number of a release", strings.Join(args, " ")),
-					Hint: "orch history -p " + r.Project + " lists them; without -p, orch rollback takes one job back"}
-			}
-		}
-		if err := cli.CheckFormat[api.Job](&ch.FormatFlags, ch.env, cmd); err != nil {
-			return err
-		}
-		r.Format, r.Timeout, r.Detach = ch.FormatFlags, ch.timeout, ch.detach
-		r.DryRun, r.WithoutData = ch.preview.DryRun, ch.preview.WithoutData
-		return r.Run(ch.env, cmd)
-	}
-	return cmd
-}
-
 // showReleases is orch history -p.
-func showReleases(env *cli.Env, cmd *cobra.Command, l *cli.ListFlags, project string) error {
+func showReleases(env *console.Env, cmd *cobra.Command, l *cli.ListFlags, project string) error {
 	return cli.ShowList(env, cmd, l, releasePrinter(env), "show the releases of "+project,
-		func(ctx context.Context, c cli.Client) (output.List[api.ProjectRelease], error) {
+		func(ctx context.Context, c console.Client) (output.List[api.ProjectRelease], error) {
 			all, err := deploy.Releases(ctx, c, project, api.ReleaseQuery{Check: !l.Watch}) // registries limit how often they are asked
 			if err != nil {
 				return output.List[api.ProjectRelease]{}, err
 			}
 			if len(all) == 0 && !l.Watch {
-				fmt.Fprintf(env.Stderr, "%s has no releases yet: the next orch deploy records what runs now\n", project)
+				env.Report().Notef("%s has no releases yet: the next orch deploy records what runs now", project)
 			}
 			return output.All(all)
 		})
@@ -71,7 +41,7 @@ func showReleases(env *cli.Env, cmd *cobra.Command, l *cli.ListFlags, project st
 
 // noteReleases describes in byETag the release that has made each version of a job, as in "14 (shop:1.8 9f31c2e ci)". The history
 // of a job does without that if the releases cannot be read.
-func noteReleases(ctx context.Context, c cli.Client, name string, byETag map[string]string) {
+func noteReleases(ctx context.Context, c console.Client, name string, byETag map[string]string) {
 	job, err := c.Job(ctx, name)
 	if err != nil || job.Project() == "" {
 		return
@@ -87,7 +57,7 @@ func noteReleases(ctx context.Context, c cli.Client, name string, byETag map[str
 	}
 }
 
-func releasePrinter(env *cli.Env) output.Printer[api.ProjectRelease] {
+func releasePrinter(env *console.Env) output.Printer[api.ProjectRelease] {
 	number := func(r api.ProjectRelease) string { return strconv.Itoa(r.Number) }
 	return output.Printer[api.ProjectRelease]{
 		Name: number,
@@ -117,7 +87,7 @@ func releaseStateText(r api.ProjectRelease) string {
 // activeText lists the services that have the release r now.
 func activeText(r api.ProjectRelease) string {
 	active := slices.DeleteFunc(slices.Clone(r.Services), func(s api.ReleasedService) bool { return !s.Active })
-	return cmp.Or(strings.Join(cli.Texts(active, func(s api.ReleasedService) string { return s.Service.Name }), ", "), "-")
+	return cmp.Or(strings.Join(output.Texts(active, func(s api.ReleasedService) string { return s.Service.Name }), ", "), "-")
 }
 
 // releaseChangesText says what r has changed, such as "web, worker: shop:1.8; proxy: nginx.conf".
@@ -148,7 +118,7 @@ func releaseChangesText(r api.ProjectRelease) string {
 
 func serviceChangesText(s api.ReleasedService) string {
 	isImage := func(field string) bool { return field == "image" || field == "digest" }
-	words := cli.Texts(slices.DeleteFunc(slices.Clone(s.Changed), isImage), path.Base)
+	words := output.Texts(slices.DeleteFunc(slices.Clone(s.Changed), isImage), path.Base)
 	if s.Added || slices.ContainsFunc(s.Changed, isImage) {
 		words = slices.Insert(words, 0, cmp.Or(s.Service.Image, "new"))
 	}

@@ -1,28 +1,18 @@
 package jobcmd
 
 import (
-	"context"
-
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 )
 
 // NewRemoveCommand returns the command orch rm.
-func NewRemoveCommand(env *cli.Env) *cobra.Command {
-	var force, volumes, dryRun bool
-	removal := &volumeRemoval{env: env}
-	ch := &jobChange{
-		env: env, verb: "remove", wait: untilGone,
-		write: func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
-			if volumes {
-				return removal.removeJob(ctx, c, name, api.WriteOptions{Force: force})
-			}
-			return c.Remove(ctx, name, api.WriteOptions{Force: force})
-		},
-	}
+func NewRemoveCommand(env *console.Env) *cobra.Command {
+	var options jobops.RemoveOptions
+	var dryRun bool
+	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:        "rm JOB...",
 		SuggestFor: []string{"delete", "remove", "down"},
@@ -31,26 +21,27 @@ func NewRemoveCommand(env *cli.Env) *cobra.Command {
 		Example: `  orch rm web
   orch rm -p shop --volumes                              # all that orch deploy made, with its data
   orch jobs -q -f label=stage=test | xargs orch rm`,
+		Args: cli.JobNames,
 	})
-	cmd.Flags().BoolVarP(&force, "force", "f", false, "kill the tasks at once, without a stop signal")
-	cmd.Flags().BoolVarP(&volumes, "volumes", "v", false,
+	cmd.Flags().BoolVarP(&options.Force, "force", "f", false, "kill the tasks at once, without a stop signal")
+	cmd.Flags().BoolVarP(&options.Volumes, "volumes", "v", false,
 		"also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
-	preview.DryRunFlag(cmd, &dryRun)
+	cli.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		removal.names = args
 		if dryRun {
-			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
-				return removal.dryRun(ctx, c, volumes)
-			})
+			return ch.changer(cmd).PreviewRemoval(cmd.Context(), args, options)
 		}
-		return ch.run(cmd, args)
+		if err := ch.checkFormat(cmd); err != nil {
+			return err
+		}
+		return ch.changer(cmd).Remove(cmd.Context(), args, options)
 	}
 
 	// withProject turns no arguments into all jobs of the project, which hides that the whole project is meant.
 	run := withProject(env, cmd).RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			removal.project = cmd.Flag("project").Value.String()
+			options.Project = cmd.Flag("project").Value.String()
 		}
 		return run(cmd, args)
 	}

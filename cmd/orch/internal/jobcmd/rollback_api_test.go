@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
@@ -36,7 +36,7 @@ func TestRollBackForAPI(t *testing.T) {
 			var stdout, stderr strings.Builder
 			call := c.call
 			call.Dial, call.Stdout, call.Stderr = dial, &stdout, &stderr
-			code := jobcmd.RollBackForAPI(t.Context(), call)
+			code := jobops.RollBackForAPI(t.Context(), call)
 			now, err := node.Peer.Job(t.Context(), "web")
 			testkit.Must(t, err)
 			if (code != exit.Done) != c.fails || !strings.Contains(stderr.String(), c.says) || now.Image != c.image {

@@ -13,12 +13,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewSecretCommand returns the command orch secret.
-func NewSecretCommand(env *cli.Env) *cobra.Command {
+func NewSecretCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "secret",
 		Aliases: []string{"secrets"},
@@ -32,7 +33,7 @@ key that is on the same disk: who can read the data directory of a node can read
 	return cli.Parent(cmd, newSecretCreateCommand(env), newSecretListCommand(env), newSecretRemoveCommand(env))
 }
 
-func newSecretCreateCommand(env *cli.Env) *cobra.Command {
+func newSecretCreateCommand(env *console.Env) *cobra.Command {
 	f := &cli.FormatFlags{}
 	cmd := &cobra.Command{
 		Use:     "create SECRET [FILE|-]",
@@ -61,7 +62,7 @@ are replaced step by step.`,
 		if err != nil {
 			return err
 		}
-		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 			if err := c.SetSecret(ctx, args[0], value); err != nil {
 				return err
 			}
@@ -76,7 +77,7 @@ are replaced step by step.`,
 }
 
 // readValue reads the value of a secret from a file, or from standard input if that is "" or "-".
-func readValue(env *cli.Env, file string) ([]byte, error) {
+func readValue(env *console.Env, file string) ([]byte, error) {
 	from := env.Stdin
 	if file != "" && file != "-" {
 		f, err := os.Open(file)
@@ -86,7 +87,7 @@ func readValue(env *cli.Env, file string) ([]byte, error) {
 		defer f.Close()
 		from = f
 	} else if env.IsTerminal(env.Stdin) {
-		fmt.Fprintln(env.Stderr, "type the value, and end it with Ctrl-D on a new line")
+		env.Report().Notef("type the value, and end it with Ctrl-D on a new line")
 	}
 	value, err := io.ReadAll(io.LimitReader(from, api.MaxSecretSize+1))
 	switch {
@@ -100,7 +101,7 @@ func readValue(env *cli.Env, file string) ([]byte, error) {
 	return value, nil
 }
 
-func newSecretListCommand(env *cli.Env) *cobra.Command {
+func newSecretListCommand(env *console.Env) *cobra.Command {
 	return cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
@@ -109,7 +110,7 @@ func newSecretListCommand(env *cli.Env) *cobra.Command {
 	}, "/v1/secrets", secretPrinter(env), nil)
 }
 
-func secretPrinter(env *cli.Env) output.Printer[api.Secret] {
+func secretPrinter(env *console.Env) output.Printer[api.Secret] {
 	return output.Printer[api.Secret]{
 		Name: func(s api.Secret) string { return s.Name },
 		Columns: []output.Column[api.Secret]{
@@ -123,12 +124,12 @@ func secretPrinter(env *cli.Env) output.Printer[api.Secret] {
 	}
 }
 
-func newSecretRemoveCommand(env *cli.Env) *cobra.Command {
+func newSecretRemoveCommand(env *console.Env) *cobra.Command {
 	return cli.RemoveCommand(env, &cobra.Command{
 		Use:     "rm SECRET...",
 		Aliases: []string{"remove"},
 		Short:   "Remove secrets that no job uses",
 		Args:    cli.SomeNames,
 		Example: "  orch secret rm db-password",
-	}, secretPrinter(env), cli.Client.RemoveSecret)
+	}, secretPrinter(env), console.Client.RemoveSecret)
 }

@@ -10,13 +10,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // TakeServiceNames has all commands below root that take jobs or tasks also take the services of the Compose file in
 // this directory, as docker compose does: in the directory of the project shop, web means shop-web, and web.0 is
 // shop-web.0. A job of the name itself wins. Where a command means something else than in docker compose, it names
 // the one of orch compose.
-func TakeServiceNames(env *cli.Env, root *cobra.Command) {
+func TakeServiceNames(env *console.Env, root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		if cmd.CommandPath() == "orch compose" { // it takes nothing but services
 			continue
@@ -30,7 +31,7 @@ func TakeServiceNames(env *cli.Env, root *cobra.Command) {
 }
 
 // resolveArguments has cmd replace the services among its arguments by their jobs, before it checks them.
-func resolveArguments(env *cli.Env, cmd *cobra.Command) {
+func resolveArguments(env *console.Env, cmd *cobra.Command) {
 	many := strings.Contains(cmd.Use, "...")
 	if cmd.Name() == "exec" || cmd.Name() == "port-forward" { // the other arguments are a command, or ports
 		many = false
@@ -55,14 +56,14 @@ func resolveArguments(env *cli.Env, cmd *cobra.Command) {
 	}
 }
 
-// JobOfService returns the job or task that name means in this directory, for commands that [TakeServiceNames] cannot serve.
-func JobOfService(env *cli.Env, cmd *cobra.Command, name string) string {
+// jobOfService returns the job or task that name means in this directory, for commands that [TakeServiceNames] cannot serve.
+func jobOfService(env *console.Env, cmd *cobra.Command, name string) string {
 	return serviceNames(env, cmd, []string{name})[0]
 }
 
 // serviceNames returns names with each service of the Compose project in the current directory replaced by its job. If there is no
 // project or the cluster does not answer, it returns names unchanged, so that the command itself reports what is wrong.
-func serviceNames(env *cli.Env, cmd *cobra.Command, names []string) []string {
+func serviceNames(env *console.Env, cmd *cobra.Command, names []string) []string {
 	project := cli.LocalProject(cmd.Context(), env)
 	if project == "" {
 		return names
@@ -71,8 +72,8 @@ func serviceNames(env *cli.Env, cmd *cobra.Command, names []string) []string {
 	if err != nil {
 		return names
 	}
-	defer cli.CloseClient(c)
-	ctx, cancel := context.WithTimeout(cmd.Context(), cli.RequestTimeout)
+	defer console.CloseClient(c)
+	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()
 	jobs, err := c.Jobs(ctx)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 func TestExecWarnsOfUnreadInput(t *testing.T) {
@@ -49,7 +49,7 @@ func TestExecWarnsOfUnreadInput(t *testing.T) {
 		var stderr strings.Builder
 		env := clitest.NewEnv(nil)
 		env.Stdin, env.Stderr = c.stdin, &stderr
-		env.Connect = func([]string, string) (cli.Client, error) { return &clitest.Fake{}, nil }
+		env.Connect = func([]string, string) (console.Client, error) { return &clitest.Fake{}, nil }
 		code := commands.Execute(t.Context(), env, []string{"exec", c.flag, "db.0", "0"})
 		if got := strings.Contains(stderr.String(), "orch exec -i passes it on"); got != c.warns || code != 0 {
 			t.Errorf("%s: got exit %d and %q, want 0 and a warning: %t", c.name, code, &stderr, c.warns)

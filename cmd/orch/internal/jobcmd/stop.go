@@ -1,25 +1,27 @@
 package jobcmd
 
 import (
-	"context"
-
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // NewStopCommand returns the command orch stop.
-func NewStopCommand(env *cli.Env) *cobra.Command {
-	ch := &jobChange{env: env, verb: "stop", wait: untilGone}
-	ch.write = func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
-		return ch.endTasks(ctx, name, c.Stop)
-	}
+func NewStopCommand(env *console.Env) *cobra.Command {
+	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:     "stop JOB...",
 		Short:   "Stop the tasks of jobs and keep the jobs",
 		Long:    "Stop the tasks of jobs, and wait until they have ended. The jobs are kept: orch restart starts them again.\nA schedule is paused until then.",
 		Example: "  orch stop web\n  orch stop -t 60 db\n  orch stop -p shop",
+		Args:    cli.JobNames,
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if err := ch.checkFormat(cmd); err != nil {
+				return err
+			}
+			return ch.changer(cmd).Stop(cmd.Context(), names)
+		},
 	})
 	return withProject(env, ch.withStopTimeout(cmd))
 }

@@ -16,7 +16,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -25,7 +27,8 @@ import (
 )
 
 type updateCommand struct {
-	jobChange
+	changeFlags
+	writer         jobops.Changer // set when the command runs
 	spec           jobspec.Flags
 	image          string
 	envRm, labelRm []string
@@ -39,10 +42,9 @@ type updateCommand struct {
 }
 
 // NewUpdateCommand returns the command orch update.
-func NewUpdateCommand(env *cli.Env) *cobra.Command {
+func NewUpdateCommand(env *console.Env) *cobra.Command {
 	u := &updateCommand{spec: jobspec.Flags{LookupEnv: env.LookupEnv}}
-	u.jobChange = jobChange{env: env, verb: "update", timeout: jobspec.Seconds(10 * time.Minute), write: u.put,
-		wait: u.untilReplaced, unchanged: u.unchanged}
+	u.changeFlags = changeFlags{env: env, timeout: jobspec.Seconds(10 * time.Minute)}
 	cmd := &cobra.Command{
 		Use:   "update [flags] JOB [-- CMD...]",
 		Short: "Change a job and wait until its tasks are replaced",
@@ -92,7 +94,7 @@ exit code 4 and overwrites nothing.`,
 	f.BoolVar(&u.pause, "pause", false, "replace no more tasks until --resume")
 	f.BoolVar(&u.resume, "resume", false, "go on with an update that was paused")
 	f.IntVar(&u.canary, "canary", 0, "replace only `N` tasks, and wait for orch promote or orch rollback; 0 replaces all")
-	u.spec.RegisterChanges(f)
+	registerSpec(f, &u.spec, u.spec.DefineChanges())
 	u.changed = f.Changed
 	var changing []string // the flags that change something
 	f.VisitAll(func(one *pflag.Flag) {
@@ -113,12 +115,18 @@ exit code 4 and overwrites nothing.`,
 		if len(u.command) == 0 && !slices.ContainsFunc(changing, f.Changed) {
 			return exit.Usagef("nothing to change is given")
 		}
-		warnOfFlags(env, &u.spec)
+		env.Report().WarnAll(u.spec.Warnings())
 		schedule, _ := f.GetString("schedule") // "" unless it is given
-		jobview.WarnOfDayFields(env, schedule)
-		return u.run(cmd, args[:1])
+		jobview.WarnOfDayFields(env.Report(), schedule)
+		if err := u.checkFormat(cmd); err != nil {
+			return err
+		}
+
+		u.writer = u.changer(cmd)
+		change := jobops.Change{Verb: jobops.VerbUpdate, Write: u.put, Wait: u.untilReplaced, Unchanged: u.unchanged}
+		return u.writer.Apply(cmd.Context(), change, args[:1])
 	}
-	u.preview.Register(cmd)
+	u.registerPreview(cmd)
 	return u.register(cmd)
 }
 
@@ -162,12 +170,12 @@ func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 
 // put reads the named job, applies the changes, and writes it. If somebody else has changed other fields meanwhile, it applies the
 // changes once more on top of theirs; if they changed the same fields, it fails.
-func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api.Written, error) {
+func (u *updateCommand) put(ctx context.Context, c console.Client, name string) (api.Written, error) {
 	old, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Written{}, err
 	}
-	published := cli.Texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
+	published := output.Texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
 	for _, port := range u.portRm {
 		if !slices.Contains(published, port) {
 			return api.Written{}, exit.Usagef("--port-rm %.40s: write a port that the job has on the nodes (%s)",
@@ -178,7 +186,7 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 	if err := cmp.Or(err, u.checkCanaries(job)); err != nil {
 		return api.Written{}, err
 	}
-	warn(u.env, u.spec.BatchWarnings(job))
+	u.env.Report().WarnAll(u.spec.BatchWarnings(job))
 	warnOfStartingOver(u.env, old, job)
 
 	w, err := u.replace(ctx, c, old, job)
@@ -202,34 +210,34 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		return w, err
 	}
 	u.noteNoCanaries(w.Job)
-	jobview.WarnOfLostGuards(ctx, u.env, c, old)
+	jobview.WarnOfLostGuards(ctx, u.env.Report(), c, old)
 	if u.changed("image") && w.Refused != "" {
 		if w.Existed {
 			return w, errors.New(w.Refused)
 		}
-		fmt.Fprintf(u.env.Stderr, "warning: %s\n", output.Clean(w.Refused))
+		u.env.Report().Warnf("%s", w.Refused)
 	}
 	return w, nil
 }
 
 // warnOfStartingOver says so if replacing old by job repeats tasks of a batch job that have begun.
-func warnOfStartingOver(env *cli.Env, old, job api.Job) {
+func warnOfStartingOver(env *console.Env, old, job api.Job) {
 	s := old.Status
 	if old.Type != api.BatchJob || old.Schedule != "" || job.Schedule != "" || s == nil || old.ChangesOnlyPriority(job) {
 		return
 	}
 
 	if begun := s.Running + s.Complete; begun > 0 {
-		fmt.Fprintf(env.Stderr, "warning: this update starts the batch job %s over, which repeats %s (%d complete, %d running). "+
-			"Only a change of --priority keeps the run\n", old.Name, output.Count(begun, "task"), s.Complete, s.Running)
+		env.Report().Warnf("this update starts the batch job %s over, which repeats %s (%d complete, %d running). "+
+			"Only a change of --priority keeps the run", old.Name, output.Count(begun, "task"), s.Complete, s.Running)
 	}
 }
 
 // replace writes job in place of old.
-func (u *updateCommand) replace(ctx context.Context, c cli.Client, old, job api.Job) (api.Written, error) {
+func (u *updateCommand) replace(ctx context.Context, c console.Client, old, job api.Job) (api.Written, error) {
 	w := preview.Write{Job: job, Old: old, NamesCopies: u.changed("copies")}
 	w.EndsCopies = w.NamesCopies && max(old.Copies, job.Copies) == 0 // the API sees no lower number
-	return u.store(ctx, c, w, api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")})
+	return u.writer.Store(ctx, c, w, api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")})
 }
 
 // checkCanaries fails if --canary would leave job no task with its earlier version.
@@ -240,7 +248,7 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 	}
 	switch {
 	case u.canary <= 0:
-	case job.Type == api.BatchJob, !mayRun(job):
+	case job.Type == api.BatchJob, !jobops.MayRun(job):
 		return exit.Usagef("--canary is for services that run")
 	case u.canary >= tasks:
 		return &exit.UsageError{
@@ -254,7 +262,7 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 // noteNoCanaries says so if --canary has had no effect on the job, as it was stored.
 func (u *updateCommand) noteNoCanaries(job api.Job) {
 	if u.canary > 0 && job.Update.Canary == 0 {
-		fmt.Fprintf(u.env.Stderr, "%s gets no canaries: it has no working tasks of another version to keep\n", job.Name)
+		u.env.Report().Notef("%s gets no canaries: it has no working tasks of another version to keep", job.Name)
 	}
 }
 
@@ -280,5 +288,5 @@ func (u *updateCommand) untilReplaced(ctx context.Context, j *progress.Job, befo
 	old := before.Templates()
 	delete(old, u.template)
 	j.Stable, j.ShowPlacement = time.Second, true
-	return untilReached(ctx, j, before, old)
+	return jobops.UntilReached(ctx, j, before, old)
 }

@@ -53,10 +53,10 @@ func parsePairs(name string, words []string, to *map[string]string) error {
 // setLogging sets the log driver and its options. A new driver begins without options.
 func (f *Flags) setLogging(job *api.Job) error {
 	l := job.Logging
-	if f.set.Changed("log-driver") {
+	if f.Given("log-driver") {
 		l = api.Logging{Driver: valueOf[string](f, "log-driver")}
 	}
-	if f.set.Changed("log-opt") {
+	if f.Given("log-opt") {
 		if err := parsePairs("log-opt", valueOf[[]string](f, "log-opt"), &l.Options); err != nil {
 			return err
 		}

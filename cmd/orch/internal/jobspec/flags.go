@@ -7,11 +7,10 @@ import (
 	"errors"
 	"io"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
@@ -20,27 +19,30 @@ import (
 // Flags are the flags that describe a job. Their errors are all usage errors.
 type Flags struct {
 	LookupEnv func(key string) (value string, ok bool)
-	Stdin     io.Reader // for the file "-"
+	Stdin     io.Reader              // for the file "-"
+	Given     func(name string) bool // reports whether the user has given the flag with that long name
 
-	set       *pflag.FlagSet
+	defined   []Definition
 	values    map[string]any    // a pointer to the value of each flag, by its long name
 	fromFiles map[string]string // the variables of --env-file, once the files are read
 	warnings  []string          // what Warnings returns
 }
 
-// Register adds the flags of orch run.
-func (f *Flags) Register(set *pflag.FlagSet) {
-	f.register(set, runOptions)
-	f.RegisterChanges(set)
+// A Definition describes a flag to the parser of a command line.
+type Definition struct {
+	Name, Short string
+	Help        string // "" hides the flag
+	Value       any    // points to the default, which the parser replaces: a basic type, a list of strings, or a pflag.Value
 }
 
-// RegisterChanges adds the flags for what can be changed in an existing job.
-func (f *Flags) RegisterChanges(set *pflag.FlagSet) {
-	f.register(set, options)
-	set.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		return pflag.NormalizedName(cmp.Or(synonyms[name], name))
-	})
-}
+// DefineAll returns the flags of orch run.
+func (f *Flags) DefineAll() []Definition { return f.register(slices.Concat(runOptions, options)) }
+
+// DefineChanges returns the flags for what can be changed in an existing job.
+func (f *Flags) DefineChanges() []Definition { return f.register(options) }
+
+// Name returns the value of --name.
+func (f *Flags) Name() string { return valueOf[string](f, "name") }
 
 // Job returns the job that the command line describes. Words are those after the
 // flags. What no flag sets is as in the file of -f, or has its default.
@@ -49,7 +51,7 @@ func (f *Flags) Job(words []string) (api.Job, error) {
 	if err := f.apply(runOptions, &job); err != nil {
 		return job, err
 	}
-	if valueOf[string](f, "schedule") != "" && !f.set.Changed("type") {
+	if valueOf[string](f, "schedule") != "" && !f.Given("type") {
 		job.Type = api.BatchJob
 	}
 	switch {
@@ -68,7 +70,7 @@ func (f *Flags) Job(words []string) (api.Job, error) {
 	if err := f.Change(&job); err != nil {
 		return job, err
 	}
-	if job.OnlyRoutes() && !f.set.Changed("replicas") {
+	if job.OnlyRoutes() && !f.Given("replicas") {
 		job.Replicas = 0
 	}
 	return job, nil
@@ -76,7 +78,7 @@ func (f *Flags) Job(words []string) (api.Job, error) {
 
 // onlyRoutes reports whether job, with the domains of the flags, needs no image. It is true if these are wrong, which Change reports.
 func (f *Flags) onlyRoutes(job api.Job) bool {
-	if f.set.Changed("domain") && f.setDomains(&job, valueOf[[]string](f, "domain")) != nil {
+	if f.Given("domain") && f.setDomains(&job, valueOf[[]string](f, "domain")) != nil {
 		return true
 	}
 	return job.OnlyRoutes()
@@ -90,7 +92,7 @@ func (f *Flags) checkProgram(job api.Job, words []string) error {
 		return exit.Usagef("an image is missing: orch run [flags] IMAGE [CMD...]")
 	case job.Driver == "process" && len(job.Command) == 0:
 		return exit.Usagef("a command is missing: orch run --driver process [flags] -- CMD...")
-	case f.set.Changed("name") && job.Name == "":
+	case f.Given("name") && job.Name == "":
 		return exit.Usagef("--name is empty")
 	case len(words) > 0 && strings.HasPrefix(words[0], "-"):
 		return exit.Usagef("%q is where the image or command should be", words[0])
@@ -98,7 +100,7 @@ func (f *Flags) checkProgram(job api.Job, words []string) error {
 	return nil
 }
 
-// Change sets in job what the flags of RegisterChanges say.
+// Change sets in job what the flags of [Flags.DefineChanges] say.
 func (f *Flags) Change(job *api.Job) error { return f.apply(options, job) }
 
 // setSchedule applies --schedule. An empty schedule also removes the time zone.

@@ -26,7 +26,7 @@ func (f *Flags) disableHealthcheck(job *api.Job, disable bool) error {
 		return nil
 	}
 	for _, name := range []string{"start-period", "retries", "timeout", "interval", "tcp", "http", "cmd"} {
-		if f.set.Changed("health-" + name) {
+		if f.Given("health-" + name) {
 			return exit.Usagef("--no-healthcheck and --health-%s do not go together", name)
 		}
 	}

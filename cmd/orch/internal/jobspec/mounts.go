@@ -38,7 +38,7 @@ func (f *Flags) setMounts(job *api.Job) error {
 	if len(volumes) > 0 {
 		job.Volumes = volumes
 	}
-	if len(tmpfs) > 0 || f.set.Changed("tmpfs") {
+	if len(tmpfs) > 0 || f.Given("tmpfs") {
 		job.Tmpfs = tmpfs
 	}
 	return nil

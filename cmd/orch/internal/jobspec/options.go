@@ -208,8 +208,8 @@ var options = []option{
 		(*Flags).setSecrets),
 }
 
-// synonyms maps other names that docker has for a flag to the name of that flag in orch.
-var synonyms = map[string]string{"memory-reservation": "reserve-memory", "net": "network", "net-alias": "network-alias"}
+// Synonyms maps other names that docker has for a flag to the name of that flag in orch.
+var Synonyms = map[string]string{"memory-reservation": "reserve-memory", "net": "network", "net-alias": "network-alias"}
 
 // unsupported has the flags of docker run that orch ignores or refuses, each with the key of a Compose file that means the same.
 var unsupported = map[string]string{

@@ -24,7 +24,7 @@ func placementPref(help string) option {
 	const name = "placement-pref"
 	return option{
 		names:    []string{name},
-		register: func(f *Flags) { f.set.Var((*preference)(f.values["spread-over"].(*string)), name, help) },
+		register: func(f *Flags) { f.define(name, "", help, (*preference)(f.values["spread-over"].(*string))) },
 		apply: func(f *Flags, job *api.Job) error {
 			job.SpreadOver = valueOf[string](f, "spread-over")
 			return nil

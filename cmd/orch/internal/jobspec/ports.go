@@ -22,7 +22,7 @@ func (f *Flags) setPorts(job *api.Job) error {
 	publish := words("publish")
 	ingress := words("ingress")
 	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool {
-		return p.Ingress() && f.set.Changed("ingress") || !p.Ingress() && f.set.Changed("publish")
+		return p.Ingress() && f.Given("ingress") || !p.Ingress() && f.Given("publish")
 	})
 	err := parseAll("-p", publish, func(s string) (api.Port, error) {
 		if strings.Contains(s, "=") {

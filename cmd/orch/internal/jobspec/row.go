@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/pflag"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
@@ -13,7 +11,7 @@ import (
 // option is a row of [options] or [runOptions]: one flag, or several that set the same part of a job.
 type option struct {
 	names    []string                         // the long names of its flags; apply is called if one is given, or if there are none
-	register func(f *Flags)                   // adds its flags to f.set
+	register func(f *Flags)                   // defines its flags
 	apply    func(f *Flags, j *api.Job) error // changes the job as its flags say; errors are usage errors
 }
 
@@ -58,45 +56,30 @@ func together(set func(f *Flags, j *api.Job) error, members ...option) option {
 // member returns a flag without a setter, for [together]. The arguments are those of [flag].
 func member[T flagValue](name string, def T, help string) option {
 	name, short, _ := strings.Cut(name, ",")
-	return option{names: []string{name}, register: func(f *Flags) {
-		f.values[name] = new(def)
-		switch v := f.values[name].(type) {
-		case *string:
-			f.set.StringVarP(v, name, short, *v, help)
-		case *[]string:
-			f.set.StringArrayVarP(v, name, short, *v, help)
-		case *bool:
-			f.set.BoolVarP(v, name, short, *v, help)
-		case *int:
-			f.set.IntVarP(v, name, short, *v, help)
-		case *int64:
-			f.set.Int64VarP(v, name, short, *v, help)
-		case *float64:
-			f.set.Float64VarP(v, name, short, *v, help)
-		case *Seconds:
-			f.set.VarP(v, name, short, help)
-		}
-	}}
+	return option{names: []string{name}, register: func(f *Flags) { f.define(name, short, help, new(def)) }}
 }
 
 // valueOf returns the value of the flag with that long name, or its default. It panics unless there is such a flag of the type T.
 func valueOf[T flagValue](f *Flags, name string) T { return *f.values[name].(*T) }
 
-// register adds the flags of the rows to set.
-func (f *Flags) register(set *pflag.FlagSet, rows []option) {
-	f.set = set
-	if f.values == nil {
-		f.values = map[string]any{}
-	}
+// register returns the flags of the rows, with their default values.
+func (f *Flags) register(rows []option) []Definition {
+	f.values = map[string]any{}
 	for _, o := range rows {
 		o.register(f)
 	}
+	return f.defined
+}
+
+func (f *Flags) define(name, short, help string, value any) {
+	f.values[name] = value
+	f.defined = append(f.defined, Definition{Name: name, Short: short, Help: help, Value: value})
 }
 
 // apply changes job by each of the rows whose flags are given, in their order. It stops at the first error.
 func (f *Flags) apply(rows []option, job *api.Job) error {
 	for _, o := range rows {
-		if len(o.names) > 0 && !slices.ContainsFunc(o.names, f.set.Changed) {
+		if len(o.names) > 0 && !slices.ContainsFunc(o.names, f.Given) {
 			continue
 		}
 		if err := o.apply(f, job); err != nil {

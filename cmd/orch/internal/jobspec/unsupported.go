@@ -15,18 +15,17 @@ import (
 func (f *Flags) registerUnsupported() {
 	for name := range unsupported {
 		if unsupportedDefaults[name] == "false" {
-			f.set.Bool(name, false, "")
+			f.define(name, "", "", new(false))
 		} else {
-			f.set.String(name, "", "")
+			f.define(name, "", "", new(""))
 		}
-		f.set.Lookup(name).Hidden = true
 	}
 }
 
 // checkUnsupported warns of the flags that are ignored, and fails for one that is refused.
 func (f *Flags) checkUnsupported(*api.Job) error {
 	for _, name := range slices.Sorted(maps.Keys(unsupported)) {
-		if f.set.Lookup(name).Value.String() == unsupportedDefaults[name] || !f.set.Changed(name) {
+		if f.isHarmless(name) || !f.Given(name) {
 			continue
 		}
 		if err := f.unsupportedLike("--"+name, unsupported[name]); err != nil {
@@ -34,6 +33,14 @@ func (f *Flags) checkUnsupported(*api.Job) error {
 		}
 	}
 	return nil
+}
+
+// isHarmless reports whether an unsupported flag has the value that changes nothing.
+func (f *Flags) isHarmless(name string) bool {
+	if on, isBool := f.values[name].(*bool); isBool {
+		return !*on
+	}
+	return valueOf[string](f, name) == unsupportedDefaults[name]
 }
 
 // unsupportedLike treats an unsupported flag or option, which the user wrote as given, as orch deploy treats that key of a service: it
@@ -67,7 +74,7 @@ func (f *Flags) BatchWarnings(job api.Job) (lines []string) {
 		lines = append(lines, "--restart "+restart+" counts only the restarts on one node: after these, a batch task is placed again "+
 			"until it succeeds. Use --restart no to run it once")
 	}
-	if f.set.Changed("max-parallel") {
+	if f.Given("max-parallel") {
 		lines = append(lines, "--max-parallel concerns only updates: a batch job runs as many tasks at once as fit. "+
 			"Limit them with --max-per-node or --cpus")
 	}

@@ -6,33 +6,33 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // WatchCanaries lets the canaries of the jobs serve for as long as a new task is monitored, and then calls showRequests. A task gets
 // requests only once it is good, so there is nothing to compare before.
-func WatchCanaries(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
+func WatchCanaries(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	var watch time.Duration
 	for _, job := range jobs {
 		if len(job.Domains) == 0 {
-			fmt.Fprintf(env.Stderr, "%s has no domain, so its requests are not counted. orch logs %[1]s shows how its canaries do\n",
+			report.Notef("%s has no domain, so its requests are not counted. orch logs %[1]s shows how its canaries do",
 				job.Name)
 			continue
 		}
 		watch = max(watch, job.Monitor())
 	}
 	if watch > 0 {
-		fmt.Fprintf(env.Stderr, "counting requests for %s\n", output.Span(watch))
+		report.Notef("counting requests for %s", output.Span(watch))
 	}
 	if timing.Sleep(ctx, watch) {
-		showRequests(ctx, env, c, jobs...)
+		showRequests(ctx, report, c, jobs...)
 	}
 }
 
 // showRequests prints to stderr how many requests have failed at the canaries of the jobs, and at their other tasks.
-func showRequests(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
+func showRequests(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	var f api.StatsFilter
 	for _, job := range jobs {
 		if job.Update.Canary > 0 && len(job.Domains) > 0 {
@@ -42,21 +42,21 @@ func showRequests(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.J
 	if len(f.Names) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	var stats api.Stats
-	reader, err := cli.As[api.StatsReader](c)
+	reader, err := console.As[api.StatsReader](c)
 	if err == nil {
 		stats, err = reader.Stats(ctx, f)
 	}
 	if err != nil {
-		fmt.Fprintf(env.Stderr, "warning: cannot count the requests: %s\n", output.Clean(err.Error()))
+		report.Warnf("cannot count the requests: %s", err.Error())
 	}
 	for _, s := range stats.Canaries {
-		fmt.Fprintln(env.Stderr, RequestsText(s))
+		report.Notef("%s", RequestsText(s))
 	}
 	for _, m := range stats.Missing {
-		fmt.Fprintf(env.Stderr, "warning: requests may be missing: %s\n", output.Clean(m.Reason))
+		report.Warnf("requests may be missing: %s", m.Reason)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -27,11 +27,11 @@ func NameTaken(err error, now time.Time, hint string) error {
 }
 
 // ChangedJob returns a job for printing after a change. It reads the job again for its current status, unless the format is "name".
-func ChangedJob(ctx context.Context, c cli.Client, job api.Job, format string) (output.List[api.Job], error) {
+func ChangedJob(ctx context.Context, c console.Client, job api.Job, format string) (output.List[api.Job], error) {
 	if format == "name" {
 		return output.One(job)
 	}
-	l, err := cli.ReadList[api.Job](ctx, c, "/v1/jobs/"+job.Name, nil)
+	l, err := console.ReadList[api.Job](ctx, c, "/v1/jobs/"+job.Name, nil)
 	if err != nil {
 		return l, fmt.Errorf("cannot show %s: %w", job.Name, err)
 	}

@@ -2,12 +2,11 @@ package jobview
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -20,15 +19,15 @@ const (
 
 // ShowDomains says on stderr where the domains of the jobs are served, and what is wrong with them. It first waits up to a
 // minute for their certificates. If the request fails, it prints nothing.
-func ShowDomains(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
+func ShowDomains(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	if names := domainNames(jobs); len(names) > 0 {
-		AwaitDomains(ctx, env, c, names)
+		AwaitDomains(ctx, report, c, names)
 	}
 }
 
 // AwaitDomains is like [ShowDomains] for the named domains. It reports whether all have the certificate that was due.
-func AwaitDomains(ctx context.Context, env *cli.Env, c cli.Client, names []string) bool {
-	server, err := cli.As[api.DomainServer](c)
+func AwaitDomains(ctx context.Context, report output.Reporter, c console.Client, names []string) bool {
+	server, err := console.As[api.DomainServer](c)
 	if err != nil {
 		return false
 	}
@@ -46,32 +45,32 @@ func AwaitDomains(ctx context.Context, env *cli.Env, c cli.Client, names []strin
 			break
 		}
 		if !said {
-			fmt.Fprintf(env.Stderr, "waiting for the certificate of %s\n", output.Clean(last[at].Name))
+			report.Notef("waiting for the certificate of %s", last[at].Name)
 		}
 		timing.Sleep(ctx, certificatePoll)
 	}
-	return printDomains(env, last)
+	return printDomains(report, last)
 }
 
 // printDomains prints a line for each domain, and reports whether there are some and no order has failed or is pending.
-func printDomains(env *cli.Env, all []api.DomainStatus) (good bool) {
+func printDomains(report output.Reporter, all []api.DomainStatus) (good bool) {
 	good = len(all) > 0
 	for _, d := range all {
 		switch {
 		case d.State == api.DomainUncertified || d.State == api.DomainOrdering:
-			fmt.Fprintf(env.Stderr, "warning: %s has no valid certificate: %s\n", output.Clean(d.Name), output.Clean(d.Reason))
+			report.Warnf("%s has no valid certificate: %s", d.Name, d.Reason)
 		case d.Reason != "":
-			fmt.Fprintf(env.Stderr, "warning: %s: %s\n", output.Clean(d.URL()), output.Clean(d.Reason))
+			report.Warnf("%s: %s", d.URL(), d.Reason)
 		case len(all) > fewDomains:
 		case d.Source == api.SourceCluster:
-			fmt.Fprintf(env.Stderr, "serving %s; browsers need the certificate that orch domain root prints\n", output.Clean(d.URL()))
+			report.Notef("serving %s; browsers need the certificate that orch domain root prints", d.URL())
 		default:
-			fmt.Fprintf(env.Stderr, "serving %s\n", output.Clean(d.URL()))
+			report.Notef("serving %s", d.URL())
 		}
 		good = good && d.Order == ""
 	}
 	if !good && len(all) > 0 {
-		fmt.Fprintln(env.Stderr, "orch goes on trying, and orch domain ls says how that goes")
+		report.Notef("orch goes on trying, and orch domain ls says how that goes")
 	}
 	return good
 }

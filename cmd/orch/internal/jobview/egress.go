@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -18,11 +18,11 @@ const egressTimeout = 3 * time.Second
 
 // WatchEgress returns a function that says on stderr which jobs of an isolated cluster have gained or lost their egress since this
 // call. It compares all jobs, since the mark of one job holds for its whole network. If a request fails, it prints nothing.
-func WatchEgress(ctx context.Context, env *cli.Env, c cli.Client) (report func()) {
+func WatchEgress(ctx context.Context, report output.Reporter, c console.Client) (finish func()) {
 	read := func() api.NetworkList {
 		ctx, cancel := context.WithTimeout(ctx, egressTimeout)
 		defer cancel()
-		list, _ := cli.AskNetworks(ctx, c, api.NetworkServer.Networks) // an error must not fail the write
+		list, _ := console.AskNetworks(ctx, c, api.NetworkServer.Networks) // an error must not fail the write
 		return list
 	}
 	before := read()
@@ -31,7 +31,7 @@ func WatchEgress(ctx context.Context, env *cli.Env, c cli.Client) (report func()
 			return
 		}
 		for _, line := range egressChanges(before, read()) {
-			fmt.Fprintln(env.Stderr, "warning:", output.Clean(line))
+			report.Warnf("%s", line)
 		}
 	}
 }

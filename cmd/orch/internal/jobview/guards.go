@@ -3,27 +3,26 @@ package jobview
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // WarnOfOpenDomains says on stderr how clients may get to domains of the jobs that are not meant for them. If the request fails, it
 // prints nothing.
-func WarnOfOpenDomains(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
+func WarnOfOpenDomains(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	names := domainNames(jobs)
-	server, err := cli.As[api.DomainServer](c)
+	server, err := console.As[api.DomainServer](c)
 	if err != nil || len(names) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, _ := server.Domains(ctx) // the write has succeeded, and orch domain ls has the warnings too
 	for _, d := range all {
@@ -31,23 +30,23 @@ func WarnOfOpenDomains(ctx context.Context, env *cli.Env, c cli.Client, jobs ...
 			continue
 		}
 		for _, warning := range d.Warnings {
-			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(warning))
+			report.Warnf("%s", warning)
 		}
 	}
 }
 
 // WarnOfLostGuards warns of each path that is now served without a guard that it had. Before has the changed jobs as they were. It reads
 // all jobs, since a domain can move to another job, or inherit the guards of one. If that fails, it prints nothing.
-func WarnOfLostGuards(ctx context.Context, env *cli.Env, c cli.Client, before ...api.Job) {
+func WarnOfLostGuards(ctx context.Context, report output.Reporter, c console.Client, before ...api.Job) {
 	if len(domainNames(before)) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	now, _ := c.Jobs(ctx) // an error must not fail a write that has succeeded
 
 	for _, lost := range LostGuards(slices.Concat(now, before), now) {
-		fmt.Fprintf(env.Stderr, "warning: %s is no longer guarded by %s\n", output.Clean(lost.Path), output.Clean(lost.Guards))
+		report.Warnf("%s is no longer guarded by %s", lost.Path, lost.Guards)
 	}
 }
 
@@ -135,8 +134,8 @@ func domainNames(jobs []api.Job) (names []string) {
 
 // WarnOfLostLogins warns of each domain whose login service is one of the given jobs, as they were before a write, and is now stopped or
 // removed. If the request fails, it prints nothing.
-func WarnOfLostLogins(ctx context.Context, env *cli.Env, c cli.Client, before ...api.Job) {
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+func WarnOfLostLogins(ctx context.Context, report output.Reporter, c console.Client, before ...api.Job) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, err := c.Jobs(ctx)
 	if err != nil {
@@ -157,8 +156,8 @@ func WarnOfLostLogins(ctx context.Context, env *cli.Env, c cli.Client, before ..
 	for _, use := range jobspec.LoginUses(slices.Concat(all, ended)) {
 		isServed := slices.ContainsFunc(served, func(o jobspec.LoginUse) bool { return o.Job == use.Job && o.Domain == use.Domain })
 		if active[use.Job] && !isServed {
-			fmt.Fprintf(env.Stderr, "warning: %s now rejects all requests, because %s is its login service\n",
-				output.Clean(use.Domain.Name+use.Domain.Path), use.Login)
+			report.Warnf("%s now rejects all requests, because %s is its login service",
+				use.Domain.Name+use.Domain.Path, use.Login)
 		}
 	}
 }

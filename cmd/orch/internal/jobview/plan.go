@@ -5,14 +5,13 @@ import (
 	"fmt"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // CheckPlaced returns the result of a dry run: nil if every slot would get a node. Otherwise it prints how many would not, and
 // returns exit code 5.
-func CheckPlaced(env *cli.Env, slots []api.PlanSlot) error {
+func CheckPlaced(report output.Reporter, slots []api.PlanSlot) error {
 	open := 0
 	for _, s := range slots {
 		if s.Node == "" && s.Action != "stop" {
@@ -22,7 +21,7 @@ func CheckPlaced(env *cli.Env, slots []api.PlanSlot) error {
 	if open == 0 {
 		return nil
 	}
-	fmt.Fprintf(env.Stderr, "%s would find no node\n", output.Count(open, "task"))
+	report.Notef("%s would find no node", output.Count(open, "task"))
 	return exit.Status(exit.Waiting)
 }
 

@@ -6,7 +6,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // ReserveByUpdate is the advice of [WarnOfBarePriority] for a job that has no Compose file.
@@ -14,7 +15,7 @@ const ReserveByUpdate = "orch update %[1]s --reserve-memory %[2]s"
 
 // WarnOfBarePriority warns on stderr of jobs that have a priority and reserve no more than the default, since tasks are stopped only for
 // reservations. Advice is a format with the name of the job and an amount of memory.
-func WarnOfBarePriority(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
+func WarnOfBarePriority(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
 	for _, job := range jobs {
 		if job.Priority == 0 || !hasDefaultReservation(job) {
 			continue
@@ -24,7 +25,7 @@ func WarnOfBarePriority(ctx context.Context, env *cli.Env, c cli.Client, advice 
 			mebibytes := (use + 1<<20 - 1) >> 20
 			measured, amount = fmt.Sprintf(", %dMiB at the moment", mebibytes), fmt.Sprintf("%dm", mebibytes)
 		}
-		fmt.Fprintf(env.Stderr, "warning: %s has a priority but no reservation, so it counts as %s when room is short. Reserve what a task uses%s: %s\n",
+		report.Warnf("%s has a priority but no reservation, so it counts as %s when room is short. Reserve what a task uses%s: %s",
 			job.Name, job.Resources.Memory, measured, fmt.Sprintf(advice, job.Name, amount))
 	}
 }
@@ -36,12 +37,12 @@ func hasDefaultReservation(job api.Job) bool {
 }
 
 // greatestUse returns the most memory that a task of the job uses now, or 0 if that cannot be measured.
-func greatestUse(ctx context.Context, c cli.Client, job string) (most api.Bytes) {
-	reader, err := cli.As[api.StatsReader](c)
+func greatestUse(ctx context.Context, c console.Client, job string) (most api.Bytes) {
+	reader, err := console.As[api.StatsReader](c)
 	if err != nil {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	stats, _ := reader.Stats(ctx, api.StatsFilter{Names: []string{job}}) // the warning holds without a figure
 	for _, t := range stats.Tasks {

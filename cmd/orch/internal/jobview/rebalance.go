@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -15,8 +15,8 @@ import (
 const SuggestionWait = 5 * time.Second
 
 // PlannedMoves returns the moves that orch rebalance would make. They serve only for a suggestion, so after an error there are none.
-func PlannedMoves(ctx context.Context, c cli.Client) []api.TaskMove {
-	rebalancer, err := cli.As[api.Rebalancer](c)
+func PlannedMoves(ctx context.Context, c console.Client) []api.TaskMove {
+	rebalancer, err := console.As[api.Rebalancer](c)
 	if err != nil {
 		return nil
 	}
@@ -41,12 +41,12 @@ func WhySpread(job api.Job, moves []api.TaskMove) string {
 }
 
 // WarnOfOneNode suggests a rebalance if one node runs all tasks of the named job.
-func WarnOfOneNode(ctx context.Context, env *cli.Env, c cli.Client, name string) {
+func WarnOfOneNode(ctx context.Context, report output.Reporter, c console.Client, name string) {
 	job, err := c.Job(ctx, name)
 	if err != nil || !IsOnOneNode(job) {
 		return
 	}
 	if why := WhySpread(job, PlannedMoves(ctx, c)); why != "" {
-		fmt.Fprintf(env.Stderr, "warning: %s. orch rebalance spreads them\n", why)
+		report.Warnf("%s. orch rebalance spreads them", why)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -22,17 +22,17 @@ func nextRun(job api.Job) time.Time {
 }
 
 // PrintNextRun prints to stderr when a job with a schedule runs next, in the schedule's time zone, or that the schedule is paused.
-func PrintNextRun(env *cli.Env, job api.Job) {
+func PrintNextRun(env *console.Env, job api.Job) {
 	next := nextRun(job)
 	if next.IsZero() {
-		fmt.Fprintf(env.Stderr, "%s is stopped, and its schedule is paused. orch restart %s runs it now, and then on schedule\n",
+		env.Report().Notef("%s is stopped, and its schedule is paused. orch restart %s runs it now, and then on schedule",
 			job.Name, job.Name)
 		return
 	}
 	if zone, err := time.LoadLocation(job.TimeZone); err == nil {
 		next = next.In(zone)
 	}
-	fmt.Fprintf(env.Stderr, "%s runs next at %s, %s\n", job.Name, next.Format("2006-01-02 15:04 MST"), untilText(env.Now(), next))
+	env.Report().Notef("%s runs next at %s, %s", job.Name, next.Format("2006-01-02 15:04 MST"), untilText(env.Now(), next))
 }
 
 // scheduledText returns the text that follows the status of a job in a table, such as ", next run in 3m (0 3 * * *)". It returns ""

@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // Printer returns the printer for jobs, with the columns of orch jobs.
-func Printer(env *cli.Env) output.Printer[api.Job] {
+func Printer(env *console.Env) output.Printer[api.Job] {
 	status := func(get func(*api.Status) string) func(api.Job) string {
 		return func(j api.Job) string {
 			if j.Status == nil {

@@ -8,46 +8,45 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // WarnOfDayFields warns on stderr if a schedule selects other days in orch than in a crontab. If both the day of the month and the
 // day of the week are restricted, orch runs on days that match either. Cron requires both to match if one of the fields begins with
 // a star, as */2 does.
-func WarnOfDayFields(env *cli.Env, schedule string) {
+func WarnOfDayFields(report output.Reporter, schedule string) {
 	fields := strings.Fields(schedule)
 	if len(fields) != 5 {
 		return
 	}
 	all := func(field string) bool { return field == "*" || field == "?" || field == "*/1" }
 	if month, week := fields[2], fields[4]; !all(month) && !all(week) && (month[0] == '*' || week[0] == '*') {
-		fmt.Fprintln(env.Stderr,
-			output.Clean(fmt.Sprintf("warning: the schedule %q runs on the days %s of the month, and also on the days %s of the week. "+
-				"Cron would run it only on days that are both: for that, write * for one of them, and let the command check the day",
-				schedule, month, week)))
+		report.Warnf("the schedule %q runs on the days %s of the month, and also on the days %s of the week. "+
+			"Cron would run it only on days that are both: for that, write * for one of them, and let the command check the day",
+			schedule, month, week)
 	}
 }
 
 // WarnOfTwoWriters warns on stderr of services whose only task writes to a network volume, such as NFS. If the task's node becomes
 // unreachable, another node starts the task, and both may write to the same files. Advice tells how to prevent that, and has one %s
 // for the job's name.
-func WarnOfTwoWriters(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
+func WarnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
 		return j.Type != api.ServiceJob || j.Replicas != 1 || j.Frozen() || len(j.WrittenVolumes()) == 0
 	})
 	if len(jobs) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	known, _ := c.Volumes(ctx) // on an error, only the jobs' own mounts show which volumes are on the network
 	for _, job := range jobs {
 		for _, v := range job.WrittenVolumes() {
 			shared := slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.For(0).Source && k.Shared })
 			if v.Anywhere() || shared && !job.StaysOnNode(v.Source) {
-				fmt.Fprintf(env.Stderr, "warning: %s writes to the volume %s, which is on the network. If its machine is out of reach, another one starts it, and two programs may write to the same files. For a database, forbid that: %s\n",
-					job.Name, output.Clean(v.Source), fmt.Sprintf(advice, job.Name))
+				report.Warnf("%s writes to the volume %s, which is on the network. If its machine is out of reach, another one starts it, and two programs may write to the same files. For a database, forbid that: %s",
+					job.Name, v.Source, fmt.Sprintf(advice, job.Name))
 				break
 			}
 		}
@@ -56,13 +55,13 @@ func WarnOfTwoWriters(ctx context.Context, env *cli.Env, c cli.Client, advice st
 
 // WarnOfSplitVolumes warns on stderr if the first task of job cannot start, since its volumes are on different machines. If the request
 // for the volumes fails, it prints nothing.
-func WarnOfSplitVolumes(ctx context.Context, env *cli.Env, c cli.Client, job api.Job) {
+func WarnOfSplitVolumes(ctx context.Context, report output.Reporter, c console.Client, job api.Job) {
 	needed := job.BindingVolumes(0)
 	if len(needed) < 2 {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, _ := c.Volumes(ctx)
 	all = slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return !v.Used || v.Shared || !slices.Contains(needed, v.Name) })
@@ -72,19 +71,19 @@ func WarnOfSplitVolumes(ctx context.Context, env *cli.Env, c cli.Client, job api
 		return
 	}
 	a, b := all[0], all[apart]
-	fmt.Fprintf(env.Stderr, "warning: %s cannot start, since the volume %s is on %s and %s is on %s. Use orch move %[1]s.0 NODE to bring them together\n",
-		job.Name, a.Name, output.Clean(a.NodeName), b.Name, output.Clean(b.NodeName))
+	report.Warnf("%s cannot start, since the volume %s is on %s and %s is on %s. Use orch move %[1]s.0 NODE to bring them together",
+		job.Name, a.Name, a.NodeName, b.Name, b.NodeName)
 }
 
 // WarnOfPorts warns on stderr of ingress ports of the jobs that some node cannot open. If the request for the services fails, it
 // prints nothing.
-func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
+func WarnOfPorts(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool {
 		return slices.ContainsFunc(j.Ports, func(p api.Port) bool { return p.Mode == api.PortIngress })
 	}) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, _ := c.Services(ctx)
 	for _, s := range all {
@@ -92,7 +91,7 @@ func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Jo
 			continue
 		}
 		for _, text := range s.ClosedPortsText() {
-			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(text))
+			report.Warnf("%s", text)
 		}
 		// Nodes of earlier releases name their closed ports only in the service's reason, which also lists ports and names that
 		// other jobs hold. Refused connections are dropped from it, since the user can do nothing about them now.
@@ -101,7 +100,7 @@ func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Jo
 		s.Reason = strings.Join(parts, "; ")
 		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is "no task is ready"
 		if answers && len(s.ClosedPorts) == 0 && s.Reason != "" {
-			fmt.Fprintf(env.Stderr, "warning: %s runs, but %s\n", s.Job, output.Clean(s.Reason))
+			report.Warnf("%s runs, but %s", s.Job, s.Reason)
 		}
 	}
 }
@@ -126,12 +125,12 @@ func movable(jobs []api.Job) []api.Job {
 // WarnOfAnonymousVolumes warns on stderr of jobs whose image keeps data in an anonymous volume, which is lost with the task's
 // node. Advice tells how to make that a named volume: %[1]s is its path in the container, and %[2]s its name. If the request for the
 // volumes fails, it prints nothing.
-func WarnOfAnonymousVolumes(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
+func WarnOfAnonymousVolumes(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
 	jobs = movable(jobs)
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Image != "" && j.Type != api.BatchJob }) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, _ := c.Volumes(ctx)
 	told := map[string]bool{}
@@ -147,7 +146,7 @@ func WarnOfAnonymousVolumes(ctx context.Context, env *cli.Env, c cli.Client, adv
 
 		told[v.Jobs[0]+v.Path] = true
 		path := output.Clean(v.Path)
-		fmt.Fprintf(env.Stderr, "%s has data in the anonymous volume at %s, and starts without it if its node fails. To prevent that, %s\n",
-			v.Jobs[0], path, fmt.Sprintf(advice, path, output.Clean(v.Name)))
+		report.Notef("%s has data in the anonymous volume at %s, and starts without it if its node fails. To prevent that, %s",
+			v.Jobs[0], path, fmt.Sprintf(advice, path, v.Name))
 	}
 }

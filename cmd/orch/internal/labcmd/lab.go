@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/scenarios/experiment/live"
@@ -29,7 +30,7 @@ const (
 )
 
 // NewLabCommand returns the command orch lab with its subcommands.
-func NewLabCommand(env *cli.Env) *cobra.Command {
+func NewLabCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lab",
 		Short: "Try a cluster on this machine, and break it",
@@ -59,7 +60,7 @@ func labDir() (string, error) {
 }
 
 // sendAndPrint sends a request to the lab daemon, and prints the state of the lab's nodes afterwards as a table.
-func sendAndPrint(env *cli.Env, cmd *cobra.Command, o daemon.Request) error {
+func sendAndPrint(env *console.Env, cmd *cobra.Command, o daemon.Request) error {
 	nodes, err := callDaemon(cmd.Context(), o)
 	if err != nil {
 		return err
@@ -86,7 +87,7 @@ func callDaemon(ctx context.Context, o daemon.Request) ([]daemon.Node, error) {
 	return nodes, err
 }
 
-func newLabUpCommand(env *cli.Env) *cobra.Command {
+func newLabUpCommand(env *console.Env) *cobra.Command {
 	count := 3
 	driver := "process"
 	profile := "fast"
@@ -124,7 +125,7 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 				if err := checkNAT(driver); err != nil {
 					return err
 				}
-				keep = append(keep, cli.Texts(lab.Places(count), func(p lab.Place) string { return string(p) })...)
+				keep = append(keep, output.Texts(lab.Places(count), func(p lab.Place) string { return string(p) })...)
 			}
 			dir, err := labDir()
 			if err != nil {
@@ -139,7 +140,7 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 				_, _ = daemon.Call(context.WithoutCancel(cmd.Context()), dir, daemon.Request{Do: "down"})
 				return fmt.Errorf("the lab did not come up: %w", err)
 			}
-			apis := cli.Texts(nodes, func(n daemon.Node) string { return n.API })
+			apis := output.Texts(nodes, func(n daemon.Node) string { return n.API })
 			fmt.Fprintf(env.Stderr, "a cluster of %d is up; orch lab down ends it\n", len(nodes))
 			if profile == "fast" {
 				fmt.Fprintln(env.Stderr, "Profile fast detects failures sooner than real nodes do. For real timing: --profile lan")
@@ -299,7 +300,7 @@ var labPrinter = output.Printer[daemon.Node]{
 	},
 }
 
-func newLabListCommand(env *cli.Env) *cobra.Command {
+func newLabListCommand(env *console.Env) *cobra.Command {
 	f := &cli.FormatFlags{}
 	cmd := &cobra.Command{
 		Use:     "ls",
@@ -319,7 +320,7 @@ func newLabListCommand(env *cli.Env) *cobra.Command {
 }
 
 // newLabFaultCommand returns a command that sends the request do, such as "kill", for the nodes in its arguments.
-func newLabFaultCommand(env *cli.Env, do, short string) *cobra.Command {
+func newLabFaultCommand(env *console.Env, do, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:     do + " NODE...",
 		Short:   short,
@@ -331,7 +332,7 @@ func newLabFaultCommand(env *cli.Env, do, short string) *cobra.Command {
 	}
 }
 
-func newLabUnplugCommand(env *cli.Env) *cobra.Command {
+func newLabUnplugCommand(env *console.Env) *cobra.Command {
 	cmd := newLabFaultCommand(env, "unplug", "Cut the power of nodes, so that they go silent")
 	cmd.Long = `Cut the power of nodes: their agents and tasks die, and all their packets are dropped. Other
 nodes have to wait for a timeout. For the timeouts of real nodes, use orch lab up --profile lan.
@@ -341,7 +342,7 @@ that measures only Serf's verdict (the gossip timeout).`
 	return cmd
 }
 
-func newLabCutCommand(env *cli.Env) *cobra.Command {
+func newLabCutCommand(env *console.Env) *cobra.Command {
 	oneWay := false
 	cmd := &cobra.Command{
 		Use:   "cut NODE,...[/NODE,...]",
@@ -363,7 +364,7 @@ func newLabCutCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func newLabSlowCommand(env *cli.Env) *cobra.Command {
+func newLabSlowCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "slow NODE... TIME",
 		Short:   "Have each round trip to nodes take longer",
@@ -380,7 +381,7 @@ func newLabSlowCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-func newLabHealCommand(env *cli.Env) *cobra.Command {
+func newLabHealCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "heal",
 		Short:   "Mend all links, and start all nodes that were killed, unplugged or frozen",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
@@ -19,7 +20,7 @@ import (
 
 // NewScenarioCommand returns the command orch scenario with its subcommands. Version is that of this program, and is recorded in the
 // results of experiments.
-func NewScenarioCommand(env *cli.Env, version api.Version) *cobra.Command {
+func NewScenarioCommand(env *console.Env, version api.Version) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "scenario",
 		SuggestFor: []string{"experiment", "chaos"},
@@ -113,7 +114,7 @@ type scenario struct {
 	Question string `json:"question"`
 }
 
-func newScenarioListCommand(env *cli.Env) *cobra.Command {
+func newScenarioListCommand(env *console.Env) *cobra.Command {
 	var f cli.FormatFlags
 	cmd := &cobra.Command{
 		Use:     "list",
@@ -142,7 +143,7 @@ func newScenarioListCommand(env *cli.Env) *cobra.Command {
 	return cli.WithFormat[scenario](env, cmd, &f, "table")
 }
 
-func newScenarioShowCommand(env *cli.Env) *cobra.Command {
+func newScenarioShowCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show NAME",
 		Short:   "Print the file of a scenario that comes with orch, to change it",

@@ -13,13 +13,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 )
 
-func newScenarioSchemaCommand(env *cli.Env) *cobra.Command {
+func newScenarioSchemaCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print a JSON schema of scenario files, for editors",
@@ -36,7 +37,7 @@ all measures. Editors with the YAML language server complete and check a file th
 	}
 }
 
-func newScenarioDiffCommand(env *cli.Env) *cobra.Command {
+func newScenarioDiffCommand(env *console.Env) *cobra.Command {
 	f := cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}
 	cmd := &cobra.Command{
 		Use:   "diff A B",
@@ -82,7 +83,7 @@ so few runs. A warning is printed if the results have different faults or profil
 
 // resultOf returns the results directory for an argument of orch scenario diff. If arg is not a directory, it is run as a scenario
 // first, into a new directory whose name contains which ("a" or "b").
-func resultOf(ctx context.Context, env *cli.Env, arg, which string) (string, error) {
+func resultOf(ctx context.Context, env *console.Env, arg, which string) (string, error) {
 	if info, err := os.Stat(arg); err == nil && info.IsDir() {
 		return arg, nil
 	}
@@ -108,7 +109,7 @@ func resultOf(ctx context.Context, env *cli.Env, arg, which string) (string, err
 	return dir, err
 }
 
-func printDifferences(env *cli.Env, o output.Options, all []results.Difference) error {
+func printDifferences(env *console.Env, o output.Options, all []results.Difference) error {
 	if len(all) == 0 {
 		return exit.Usagef("the two results have no combination of settings with the same measure: run both with the same --nodes")
 	}

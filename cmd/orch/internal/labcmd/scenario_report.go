@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 )
 
-func newScenarioReportCommand(env *cli.Env) *cobra.Command {
+func newScenarioReportCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "report FOLDER",
 		Short: "Make the reports of a result again, without running anything",

@@ -17,6 +17,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/scenarios/experiment/live"
@@ -30,7 +31,7 @@ const quickRuns = 6
 
 // A scenarioRun holds the flags of orch scenario run.
 type scenarioRun struct {
-	env     *cli.Env
+	env     *console.Env
 	version api.Version // of this program, for the results
 	format  cli.FormatFlags
 	dir     string
@@ -43,7 +44,7 @@ type scenarioRun struct {
 	enclosed bool // this process was started by enclose
 }
 
-func newScenarioRunCommand(env *cli.Env, version api.Version) *cobra.Command {
+func newScenarioRunCommand(env *console.Env, version api.Version) *cobra.Command {
 	s := &scenarioRun{env: env, version: version, format: cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}}
 	cmd := &cobra.Command{
 		Use:   "run FILE|NAME",

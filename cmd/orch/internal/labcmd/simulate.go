@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/scenarios/trace"
@@ -30,7 +31,7 @@ type simulation struct {
 }
 
 // NewSimulateCommand returns the command orch simulate.
-func NewSimulateCommand(env *cli.Env) *cobra.Command {
+func NewSimulateCommand(env *console.Env) *cobra.Command {
 	var nodes, tasks string
 	var compare comparison
 	cfg := trace.Config{}

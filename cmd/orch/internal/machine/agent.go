@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
@@ -62,16 +63,6 @@ func Describe(v api.Version) string {
 		return v.Version
 	}
 	return fmt.Sprintf("%s (%.7s)", v.Version, v.Commit)
-}
-
-// CompareVersions compares the first three numbers of two versions, and returns -1, 0 or 1. So 0.4.0-dev equals 0.4.0.
-func CompareVersions(a, b string) int {
-	numbers := func(version string) []int {
-		n := make([]int, 3)
-		_, _ = fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d.%d", &n[0], &n[1], &n[2]) // those that are missing are 0
-		return n
-	}
-	return slices.Compare(numbers(a), numbers(b))
 }
 
 // Versions is what orch version prints as JSON. Server is nil if no agent answers.
@@ -190,4 +181,12 @@ func (m *Machine) Backup(ctx context.Context) ([]byte, error) {
 		}
 	}
 	return out.Stdout, nil
+}
+
+// ReloadCommand is [console.ReloadCommand] for the agent of the machine. One that does not answer is restarted.
+func (f *Facts) ReloadCommand() string {
+	if f.Agent == nil {
+		return console.ReloadCommand("")
+	}
+	return console.ReloadCommand(f.Agent.Version.Version)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
@@ -134,7 +135,7 @@ func (f Facts) HidesPackage() string {
 }
 
 // CheckDirs returns an error for each of f.BrokenDirs. Such a machine may be a member whose disk is not mounted.
-func (f Facts) CheckDirs() (problems cli.ErrorList) {
+func (f Facts) CheckDirs() (problems console.ErrorList) {
 	for _, dir := range f.BrokenDirs {
 		problems = append(problems, Refuse(f.Name, "if it leads to a disk, mount that; otherwise make the directory, or move it away",
 			"%s is a file, or a symbolic link that leads to no directory", dir))
@@ -148,7 +149,7 @@ func (f Facts) IsSame(o Facts) bool {
 }
 
 // CheckDistinct returns an error for each machine that is an earlier one under another name.
-func CheckDistinct(all []Facts) (problems cli.ErrorList) {
+func CheckDistinct(all []Facts) (problems console.ErrorList) {
 	for i, f := range all {
 		if j := slices.IndexFunc(all[:i], f.IsSame); j >= 0 {
 			problems = append(problems, Refuse(f.Name, "name each machine once", "it is the same machine as %s", all[j].Name))
@@ -197,7 +198,7 @@ func (m *Machine) Inspect(ctx context.Context) error {
 
 // InspectAll inspects one machine after the other, since ssh may ask about each on the terminal. It returns the errors of all.
 func InspectAll(ctx context.Context, all []*Machine) error {
-	var errs cli.ErrorList
+	var errs console.ErrorList
 	for _, m := range all {
 		m.Say("checking")
 		if err := m.Inspect(ctx); ctx.Err() != nil {

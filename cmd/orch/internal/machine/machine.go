@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
@@ -181,7 +181,7 @@ func (m *Machine) login() string {
 	return m.Name
 }
 
-// Each calls do for all machines at once, and returns their errors in the order of the machines, as a [cli.ErrorList].
+// Each calls do for all machines at once, and returns their errors in the order of the machines, as a [console.ErrorList].
 func Each(all []*Machine, do func(*Machine) error) error {
 	const atOnce = 8 // sshd refuses connections if more than ten have not logged in, and a jump host sees all of them
 	errs, turns := make([]error, len(all)), make(chan struct{}, atOnce)
@@ -194,9 +194,9 @@ func Each(all []*Machine, do func(*Machine) error) error {
 		})
 	}
 	running.Wait()
-	var list cli.ErrorList
+	var list console.ErrorList
 	for _, err := range errs {
-		list = append(list, cli.ErrorsIn(err)...)
+		list = append(list, console.ErrorsIn(err)...)
 	}
 	return list.OrNil()
 }

@@ -12,22 +12,23 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
 // NamedAPI is what --api, ORCH_API or a chosen context names: nodes of one cluster, to be tried in turn.
 type NamedAPI struct {
-	cli.Target // without addresses if the user has named no cluster
+	console.Target // without addresses if the user has named no cluster
 
-	env    *cli.Env
+	env    *console.Env
 	log    *Log
 	opened []*Machine // those of Addresses that are no arguments of the command
 }
 
 // NewNamedAPI returns what the user has named for cmd. The context that orch install has made by itself names nothing, and neither
 // does a damaged file. The caller has to close the result.
-func NewNamedAPI(env *cli.Env, cmd *cobra.Command, log *Log) (*NamedAPI, error) {
+func NewNamedAPI(env *console.Env, cmd *cobra.Command, log *Log) (*NamedAPI, error) {
 	t, err := cli.ChosenTarget(env, cmd)
 	if errors.Is(err, cli.ErrContexts) {
 		log.Say("warning: %v; going on without a context", err)
@@ -61,7 +62,7 @@ func (c *Cluster) Has(m *Machine) bool {
 // addresses are such machines: a node that cannot be reached may have the cluster that the user means.
 func (n *NamedAPI) Find(ctx context.Context, given []*Machine) (*Cluster, error) {
 	var alone, bare *Cluster
-	var errs cli.ErrorList
+	var errs console.ErrorList
 	for _, address := range n.Addresses {
 		c, err := n.ask(ctx, address, given)
 		if err == nil {
@@ -100,7 +101,7 @@ func (n *NamedAPI) checkCluster(ctx context.Context, c *Cluster, given []*Machin
 	}
 	id, err := m.ClusterID(ctx)
 	if err == nil && !n.IsCluster(id) {
-		err = cli.OtherCluster(n.Context)
+		err = console.OtherCluster(n.Context)
 	}
 	if err != nil {
 		return m.Fail(err, "")
@@ -131,8 +132,8 @@ func (n *NamedAPI) askAPI(ctx context.Context, address string) (*Cluster, error)
 	if err != nil {
 		return nil, err
 	}
-	defer cli.CloseClient(client)
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer console.CloseClient(client)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	nodes, err := client.Nodes(ctx)
 	if err != nil {
@@ -209,12 +210,12 @@ func (n *NamedAPI) CheckMembers(ctx context.Context, machines []*Machine) error 
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		n.log.Say("warning: cannot tell whether the machines are in the cluster of %s: %v", n.From, cli.ErrorsIn(err)[0])
+		n.log.Say("warning: cannot tell whether the machines are in the cluster of %s: %v", n.From, console.ErrorsIn(err)[0])
 		return nil
 	case c.Machine != nil && c.Machine.Cluster == "": // as after an uninstall that was interrupted
 		return nil
 	}
-	var problems cli.ErrorList
+	var problems console.ErrorList
 	for _, m := range members {
 		if !c.Has(m) {
 			problems = append(problems, Refuse(m.Name, "if you mean its own cluster, add --api "+ssh.Scheme+m.Name,

@@ -16,10 +16,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -29,7 +30,7 @@ const (
 )
 
 // NewCheckCommand returns the command orch check.
-func NewCheckCommand(env *cli.Env) *cobra.Command {
+func NewCheckCommand(env *console.Env) *cobra.Command {
 	f := cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}
 	wait := jobspec.Seconds(15 * time.Second)
 	cmd := &cobra.Command{
@@ -63,7 +64,7 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
   orch check --wait 1m -o json`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				s, found, err := checkCluster(ctx, env, c, time.Duration(wait))
 				if err != nil {
 					return err
@@ -89,8 +90,8 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 }
 
 // checkAlerts returns the alerts of the cluster. If a node that knows alerts cannot tell them, it warns and returns none.
-func checkAlerts(ctx context.Context, env *cli.Env, c cli.Client) []api.Alert {
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+func checkAlerts(ctx context.Context, env *console.Env, c console.Client) []api.Alert {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	alerts, err := readAlerts(ctx, c)
 	if err != nil && !errors.Is(err, errNoAlerts) {
@@ -100,7 +101,7 @@ func checkAlerts(ctx context.Context, env *cli.Env, c cli.Client) []api.Alert {
 }
 
 // printFindings prints found, which includes alerts. A table leaves out what is not wrong, and has the alerts below it.
-func printFindings(env *cli.Env, o output.Options, found []check.Finding, alerts []api.Alert) error {
+func printFindings(env *console.Env, o output.Options, found []check.Finding, alerts []api.Alert) error {
 	if o.Format != "table" {
 		return findingPrinter().PrintAll(env.Stdout, o, found)
 	}
@@ -113,16 +114,16 @@ func printFindings(env *cli.Env, o output.Options, found []check.Finding, alerts
 	if len(alerts) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintln(env.Stdout, strings.Join(overview.Alerts(env.Now(), alerts, len(alerts)), "\n"))
+	_, err := fmt.Fprintln(env.Stdout, strings.Join(jobview.AlertsOverview(env.Now(), alerts, len(alerts)), "\n"))
 	return err
 }
 
 // checkCluster checks the cluster in rounds until nothing is wrong, the findings will not change, or wait has elapsed. It returns
 // the last round's snapshot and the final findings.
-func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Duration) (check.Snapshot, []check.Finding, error) {
+func checkCluster(ctx context.Context, env *console.Env, c console.Client, wait time.Duration) (check.Snapshot, []check.Finding, error) {
 	t := &check.History{Began: env.Now()}
 	for {
-		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 		s, err := takeSnapshot(limited, c)
 		cancel()
 		if err != nil {
@@ -143,7 +144,7 @@ func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Dur
 }
 
 // takeSnapshot reads the nodes, jobs and tasks from the node of c and, through that node, the report of every node that is alive.
-func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
+func takeSnapshot(ctx context.Context, c console.Client) (check.Snapshot, error) {
 	s := check.Snapshot{Reports: map[api.NodeID]check.Report{}}
 	var err error
 	s.Nodes, err = c.Nodes(ctx)
@@ -164,8 +165,8 @@ func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
 			return s, err
 		}
 	}
-	if checker, err := cli.As[api.ImageChecker](c); err == nil {
-		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout/2)
+	if checker, err := console.As[api.ImageChecker](c); err == nil {
+		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout/2)
 		s.Missing, _ = checker.MissingImages(limited) // an older node cannot say, nor can one without an engine
 		cancel()
 	}
@@ -189,7 +190,7 @@ func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
 
 // reportOf collects a node's table digest, view of the members, and containers. If that node does not answer, the report's Fault
 // says so; only a failure to reach the node of c is an error.
-func reportOf(ctx context.Context, c cli.Client, node string) (r check.Report, err error) {
+func reportOf(ctx context.Context, c console.Client, node string) (r check.Report, err error) {
 	var refusal *api.Error
 	defer func() {
 		if errors.As(err, &refusal) {

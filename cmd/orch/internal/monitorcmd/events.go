@@ -10,12 +10,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type eventsCommand struct {
-	env     *cli.Env
+	env     *console.Env
 	follow  bool
 	since   string
 	until   string
@@ -27,7 +28,7 @@ type eventsCommand struct {
 }
 
 // NewEventsCommand returns the command orch events.
-func NewEventsCommand(env *cli.Env) *cobra.Command {
+func NewEventsCommand(env *console.Env) *cobra.Command {
 	e := &eventsCommand{env: env, list: []api.Event{}}
 	cmd := &cobra.Command{
 		Use:   "events",
@@ -69,7 +70,7 @@ func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return cli.WithClient(e.env, cmd, func(ctx context.Context, c cli.Client) error {
+	return cli.WithClient(e.env, cmd, func(ctx context.Context, c console.Client) error {
 		err := c.Events(ctx, filter, func(event api.Event) error {
 			if e.project != "" && event.Type != api.EventMark && event.Type != api.EventReset && !e.concerns(ctx, c, event.Job) {
 				return nil
@@ -88,12 +89,12 @@ func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 
 // concerns reports whether the named job belongs to the project in --project. A job that cannot be read, as after its removal,
 // belongs to it if its name begins with the project's.
-func (e *eventsCommand) concerns(ctx context.Context, c cli.Client, name string) bool {
+func (e *eventsCommand) concerns(ctx context.Context, c console.Client, name string) bool {
 	belongs, known := e.jobs[name]
 	if known || name == "" {
 		return belongs
 	}
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	job, err := c.Job(ctx, name)
 	belongs = job.Project() == e.project
@@ -129,9 +130,9 @@ func (e *eventsCommand) filter() (api.EventFilter, error) {
 	if _, err := api.ParseTaskID(f.Task); f.Task != "" && err != nil {
 		return f, exit.Usagef("--filter task=%.80s: %s", f.Task, err)
 	}
-	f.Since, err = cli.ParseTime("--since", e.since, e.env.Now())
+	f.Since, err = console.ParseTime("--since", e.since, e.env.Now())
 	if err == nil {
-		f.Until, err = cli.ParseTime("--until", e.until, e.env.Now())
+		f.Until, err = console.ParseTime("--until", e.until, e.env.Now())
 	}
 	return f, err
 }

@@ -15,12 +15,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewNotifyCommand returns the command orch notify.
-func NewNotifyCommand(env *cli.Env) *cobra.Command {
+func NewNotifyCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "notify",
 		Short: "Get a message when something needs attention",
@@ -33,7 +34,7 @@ Only admins may do this. Nobody can read a URL back through orch: it is kept as 
 		newNotifySwitchCommand(env, false), newNotifySwitchCommand(env, true), newNotifyRemoveCommand(env))
 }
 
-func newNotifyAddCommand(env *cli.Env) *cobra.Command {
+func newNotifyAddCommand(env *console.Env) *cobra.Command {
 	var name, format, heartbeat, clusterName string
 	cmd := &cobra.Command{
 		Use:   "add [URL|-]",
@@ -84,7 +85,7 @@ the calls stop: when all machines are gone, or no receiver takes messages.`,
 }
 
 // completeReceivers reads the URL that is "-", and checks all requests.
-func completeReceivers(env *cli.Env, all []api.ReceiverRequest) (err error) {
+func completeReceivers(env *console.Env, all []api.ReceiverRequest) (err error) {
 	if len(all) == 2 && all[0].URL == all[1].URL {
 		return exit.Usagef("the heartbeat needs a URL of its own, and only one of the two can come from standard input")
 	}
@@ -103,7 +104,7 @@ func completeReceivers(env *cli.Env, all []api.ReceiverRequest) (err error) {
 }
 
 // readURL reads a URL from standard input. A terminal does not show it.
-func readURL(env *cli.Env) (url string, err error) {
+func readURL(env *console.Env) (url string, err error) {
 	var b []byte
 	if stdin, ok := env.Stdin.(*os.File); ok && env.IsTerminal(env.Stdin) {
 		fmt.Fprint(env.Stderr, "URL: ")
@@ -123,9 +124,9 @@ func readURL(env *cli.Env) (url string, err error) {
 }
 
 // addReceivers adds receivers, prints their names, and says how to try them.
-func addReceivers(ctx context.Context, env *cli.Env, n api.Notifier, all []api.ReceiverRequest) error {
+func addReceivers(ctx context.Context, env *console.Env, n api.Notifier, all []api.ReceiverRequest) error {
 	for _, req := range all {
-		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 		r, err := n.AddReceiver(limited, req)
 		cancel()
 		if err != nil {
@@ -149,9 +150,9 @@ func addReceivers(ctx context.Context, env *cli.Env, n api.Notifier, all []api.R
 }
 
 // withNotifier is [cli.WithClient] for the requests of api.Notifier.
-func withNotifier(env *cli.Env, cmd *cobra.Command, do func(context.Context, api.Notifier) error) error {
-	return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
-		n, err := cli.As[api.Notifier](c)
+func withNotifier(env *console.Env, cmd *cobra.Command, do func(context.Context, api.Notifier) error) error {
+	return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
+		n, err := console.As[api.Notifier](c)
 		if err != nil {
 			return err
 		}
@@ -168,7 +169,7 @@ func ifEarlierRelease(err error) error {
 	return err
 }
 
-func newNotifyListCommand(env *cli.Env) *cobra.Command {
+func newNotifyListCommand(env *console.Env) *cobra.Command {
 	cmd := cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
@@ -180,7 +181,7 @@ func newNotifyListCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func receiverPrinter(env *cli.Env) output.Printer[api.Receiver] {
+func receiverPrinter(env *console.Env) output.Printer[api.Receiver] {
 	return output.Printer[api.Receiver]{
 		Name: func(r api.Receiver) string { return r.Name },
 		Columns: []output.Column[api.Receiver]{
@@ -211,7 +212,7 @@ func receiverState(r api.Receiver) string {
 	return "on"
 }
 
-func newNotifyTestCommand(env *cli.Env) *cobra.Command {
+func newNotifyTestCommand(env *console.Env) *cobra.Command {
 	f := &cli.FormatFlags{}
 	cmd := &cobra.Command{
 		Use:   "test [RECEIVER...]",
@@ -247,7 +248,7 @@ If this node cannot reach a receiver, two others try. The exit code is 6 if one 
 	return cli.WithFormat[api.ReceiverTest](env, cmd, f, "table")
 }
 
-func newNotifySwitchCommand(env *cli.Env, on bool) *cobra.Command {
+func newNotifySwitchCommand(env *console.Env, on bool) *cobra.Command {
 	f := &cli.FormatFlags{}
 	cmd := &cobra.Command{
 		Use:     "off [RECEIVER...]",
@@ -272,7 +273,7 @@ func newNotifySwitchCommand(env *cli.Env, on bool) *cobra.Command {
 	return cli.WithFormat[api.Receiver](env, cmd, f, "name")
 }
 
-func newNotifyRemoveCommand(env *cli.Env) *cobra.Command {
+func newNotifyRemoveCommand(env *console.Env) *cobra.Command {
 	f := &cli.FormatFlags{}
 	cmd := &cobra.Command{
 		Use:               "rm RECEIVER...",
@@ -290,7 +291,7 @@ func newNotifyRemoveCommand(env *cli.Env) *cobra.Command {
 }
 
 // eachReceiver calls do for the named receivers or, without names, for those that usual selects, and prints the results to out.
-func eachReceiver[T any](env *cli.Env, cmd *cobra.Command, verb string, names []string, usual func(api.Receiver) bool,
+func eachReceiver[T any](env *console.Env, cmd *cobra.Command, verb string, names []string, usual func(api.Receiver) bool,
 	out *output.Collector[T], do func(api.Notifier, context.Context, string) (T, error)) error {
 	// What is no name may be the URL, so the error does not repeat it.
 	if slices.ContainsFunc(names, func(name string) bool { return !api.ValidReceiverName(name) }) {
@@ -298,7 +299,7 @@ func eachReceiver[T any](env *cli.Env, cmd *cobra.Command, verb string, names []
 	}
 	return withNotifier(env, cmd, func(ctx context.Context, n api.Notifier) error {
 		if len(names) == 0 {
-			limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+			limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 			defer cancel()
 			all, err := n.Receivers(limited)
 			if err != nil {
@@ -311,13 +312,13 @@ func eachReceiver[T any](env *cli.Env, cmd *cobra.Command, verb string, names []
 			if len(all) == 0 {
 				return api.Errorf(api.ReceiverNotFound, "all receivers are off").WithHint("name one, or turn them on: orch notify on")
 			}
-			names = cli.Texts(all, func(r api.Receiver) string { return r.Name })
+			names = output.Texts(all, func(r api.Receiver) string { return r.Name })
 		}
 		one := func(ctx context.Context, name string) (T, error) { return do(n, ctx, name) }
-		return cli.ChangeAll(ctx, verb, names, out, one, func(v T) (output.List[T], error) { return output.All([]T{v}) })
+		return console.ChangeAll(ctx, verb, names, out, one, func(v T) (output.List[T], error) { return output.All([]T{v}) })
 	})
 }
 
-func completeReceiverNames(env *cli.Env) cobra.CompletionFunc {
+func completeReceiverNames(env *console.Env) cobra.CompletionFunc {
 	return cli.CompleteFrom(env, cobra.ShellCompDirectiveNoFileComp, cli.ReceiverNames)
 }

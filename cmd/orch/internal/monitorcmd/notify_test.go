@@ -8,14 +8,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // addsReceivers is a client that notes which receivers it is asked to add.
 type addsReceivers struct {
-	cli.Client
+	console.Client
 	api.Notifier
 	added *[]api.ReceiverRequest
 }
@@ -55,10 +55,10 @@ func TestNotifyAdd(t *testing.T) {
 	} {
 		var added requests
 		var out, errs strings.Builder
-		env := &cli.Env{
+		env := &console.Env{
 			Stdin: strings.NewReader(c.stdin), Stdout: &out, Stderr: &errs,
 			Getenv: func(string) string { return "" }, IsTerminal: func(any) bool { return false },
-			Connect: func([]string, string) (cli.Client, error) {
+			Connect: func([]string, string) (console.Client, error) {
 				return addsReceivers{Client: clitest.NewCluster(nil), added: &added}, nil
 			},
 		}

@@ -12,23 +12,24 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
 )
 
 // screenAlerts is how many alerts fit a screen of 24 lines, if the sentence of each takes two.
 const screenAlerts = 5
 
 type statusCommand struct {
-	env          *cli.Env
+	env          *console.Env
 	format       cli.FormatFlags
 	all, dismiss bool
 }
 
 // NewStatusCommand returns the command orch status.
-func NewStatusCommand(env *cli.Env) *cobra.Command {
+func NewStatusCommand(env *console.Env) *cobra.Command {
 	s := &statusCommand{env: env, format: cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv", "name"}}}
 	cmd := &cobra.Command{
 		Use:        "status [--dismiss [JOB|VOLUME|NODE...]]",
@@ -56,7 +57,7 @@ that the node could not tell.`,
 			if target, _ := cli.FindTarget(env, cmd); target.Context != nil && s.format.Format == "table" {
 				fmt.Fprintf(env.Stderr, "Using context %q\n", target.Context.Name)
 			}
-			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error { return s.run(ctx, c, args) })
+			return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error { return s.run(ctx, c, args) })
 		},
 	}
 	cmd.Flags().BoolVarP(&s.all, "all", "a", false, "list all alerts, also if they do not fit a screen")
@@ -64,7 +65,7 @@ that the node could not tell.`,
 	return cli.WithFormat[api.Alert](env, cmd, &s.format, "table")
 }
 
-func (s *statusCommand) run(ctx context.Context, c cli.Client, jobs []string) error {
+func (s *statusCommand) run(ctx context.Context, c console.Client, jobs []string) error {
 	alerts, err := readAlerts(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot tell what needs attention: %w", err)
@@ -91,8 +92,8 @@ var errNoAlerts = api.Errorf(api.NewerRelease, "the node that answers runs an ol
 	WithHint("ask an upgraded node with --api, or run orch check")
 
 // readAlerts returns the alerts of the cluster, or errNoAlerts.
-func readAlerts(ctx context.Context, c cli.Client) ([]api.Alert, error) {
-	alerter, err := cli.As[api.Alerter](c)
+func readAlerts(ctx context.Context, c console.Client) ([]api.Alert, error) {
+	alerter, err := console.As[api.Alerter](c)
 	if err != nil {
 		return nil, errNoAlerts
 	}
@@ -105,7 +106,7 @@ func readAlerts(ctx context.Context, c cli.Client) ([]api.Alert, error) {
 
 // dismissAlerts dismisses those of alerts that are about past events: of the named jobs, volumes and nodes, or of all jobs if there
 // are no names. An alert's id is a name too. It returns the alerts that remain.
-func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts []api.Alert, names []string) ([]api.Alert, error) {
+func (s *statusCommand) dismissAlerts(ctx context.Context, c console.Client, alerts []api.Alert, names []string) ([]api.Alert, error) {
 	named := func(a api.Alert, name string) bool {
 		return a.Dismissible && (cmp.Or(a.Volume, a.Job, a.Node) == name || a.ID == name)
 	}
@@ -117,7 +118,7 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts 
 	}
 	var ids []string
 	for _, a := range alerts {
-		if overview.IsPastOfJob(a) && len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return named(a, name) }) {
+		if jobview.IsPastOfJob(a) && len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return named(a, name) }) {
 			ids = append(ids, a.ID)
 		}
 	}
@@ -125,7 +126,7 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts 
 		fmt.Fprintln(s.env.Stderr, "no alert is about a past update or run")
 		return alerts, nil
 	}
-	alerter, err := cli.As[api.Alerter](c)
+	alerter, err := console.As[api.Alerter](c)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +140,7 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts 
 	return slices.DeleteFunc(alerts, func(a api.Alert) bool { return slices.Contains(ids, a.ID) }), nil
 }
 
-func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []api.Alert) error {
+func (s *statusCommand) printScreen(ctx context.Context, c console.Client, alerts []api.Alert) error {
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot list nodes: %w", err)
@@ -156,8 +157,8 @@ func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []
 	if s.all {
 		limit = len(alerts)
 	}
-	_, err = fmt.Fprintf(s.env.Stdout, "Nodes  %s\nJobs   %s\n\n%s\n", overview.Nodes(nodes), overview.Jobs(jobs),
-		s.env.WithTarget(strings.Join(overview.Alerts(s.env.Now(), alerts, limit), "\n")))
+	_, err = fmt.Fprintf(s.env.Stdout, "Nodes  %s\nJobs   %s\n\n%s\n", jobview.NodesOverview(nodes), jobview.JobsOverview(jobs),
+		s.env.WithTarget(strings.Join(jobview.AlertsOverview(s.env.Now(), alerts, limit), "\n")))
 	if err == nil {
 		_, err = fmt.Fprint(s.env.Stdout, s.env.WithTarget(receiversOff(ctx, c)+riskyLossLine(ctx, c)+suggestRebalance(ctx, c, nodes, jobs)))
 	}
@@ -165,8 +166,8 @@ func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []
 }
 
 // receiversOff returns a line that names the receivers which are off, or "". That is no alert, since a user has asked for it.
-func receiversOff(ctx context.Context, c cli.Client) string {
-	notifier, err := cli.As[api.Notifier](c)
+func receiversOff(ctx context.Context, c console.Client) string {
+	notifier, err := console.As[api.Notifier](c)
 	if err != nil {
 		return ""
 	}
@@ -190,7 +191,7 @@ func newerThanSelf(nodes []api.Node) string {
 		return ""
 	}
 	for _, n := range nodes {
-		if machine.IsUp(n) && machine.CompareVersions(n.Version, nodes[self].Version) > 0 {
+		if machine.IsUp(n) && console.CompareVersions(n.Version, nodes[self].Version) > 0 {
 			return n.Name
 		}
 	}

@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // riskyLossLine returns the line with which orch status says that the loss of one node would leave a service without room or overfill a
 // node, or "". That is no alert, so a failure to find out is no error.
-func riskyLossLine(ctx context.Context, c cli.Client) string {
-	forecaster, err := cli.As[api.LossForecaster](c)
+func riskyLossLine(ctx context.Context, c console.Client) string {
+	forecaster, err := console.As[api.LossForecaster](c)
 	if err != nil {
 		return ""
 	}
@@ -30,7 +30,7 @@ func riskyLossLine(ctx context.Context, c cli.Client) string {
 	if names := servicesWithoutRoom(worst); len(names) > 0 {
 		effects = append(effects, "tasks of "+firstNames(names)+" would have no room")
 	}
-	if names := cli.Texts(worst.Overfilled, func(n api.Overfill) string { return n.NodeName }); len(names) > 0 {
+	if names := output.Texts(worst.Overfilled, func(n api.Overfill) string { return n.NodeName }); len(names) > 0 {
 		effects = append(effects, firstNames(names)+" would run out of memory")
 	}
 	line := fmt.Sprintf("If %s died, %s", worst.NodeName, strings.Join(effects, ", and "))

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -17,7 +17,7 @@ const suggestAfter = time.Hour
 
 // suggestRebalance returns the lines with which orch status suggests a rebalance, or "". It does so if that would spread a service that
 // runs on one node, or move tasks to a node that has long been empty. A suggestion is no alert.
-func suggestRebalance(ctx context.Context, c cli.Client, nodes []api.Node, jobs []api.Job) string {
+func suggestRebalance(ctx context.Context, c console.Client, nodes []api.Node, jobs []api.Job) string {
 	const lines = "\nSuggestion:\n  %s\n      orch rebalance --dry-run\n"
 	empty := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool {
 		return n.EmptySince.IsZero() || n.SeenAt.Sub(n.EmptySince) < suggestAfter

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -21,13 +22,13 @@ import (
 type uiCommand struct {
 	hasToken bool // the requests of the command have a token
 	hasRole  bool // that token has a role, which the browser gets also where the API needs no token
-	env      *cli.Env
+	env      *console.Env
 	url      string
 	print    bool
 }
 
 // NewUICommand returns the command orch ui.
-func NewUICommand(env *cli.Env) *cobra.Command {
+func NewUICommand(env *console.Env) *cobra.Command {
 	u := &uiCommand{env: env}
 	cmd := &cobra.Command{
 		Use:        "ui",
@@ -62,20 +63,20 @@ needs it in between.`,
 type dashboardClient interface {
 	SignInCode(ctx context.Context) (api.Session, error)
 	Address() string
-	cli.APIDialer
+	console.APIDialer
 }
 
-func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
+func (u *uiCommand) run(ctx context.Context, c console.Client) error {
 	if u.url != "" {
 		if at, err := url.Parse(u.url); err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
 			return exit.Usagef("--url %.200q is not an address such as https://orch.example.org", u.url)
 		}
 	}
-	node, err := cli.As[dashboardClient](c)
+	node, err := console.As[dashboardClient](c)
 	if err != nil {
 		return err
 	}
-	short, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	short, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	code, err := node.SignInCode(short)
 	if api.CodeOf(err) == api.NotFound {
@@ -85,9 +86,9 @@ func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
 	if err != nil {
 		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
-	if (strings.HasPrefix(node.Address(), "unix://") || cli.OverSSH(c)) && u.url == "" {
+	if (strings.HasPrefix(node.Address(), "unix://") || console.OverSSH(c)) && u.url == "" {
 		fragment := ""
-		if u.hasRole || cli.OverSSH(c) && u.hasToken { // the browser gets the rights of the token
+		if u.hasRole || console.OverSSH(c) && u.hasToken { // the browser gets the rights of the token
 			fragment = "#" + code.Token
 		}
 		return u.proxy(ctx, node, fragment)
@@ -105,7 +106,7 @@ func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
 }
 
 // sendsRoleToken reports whether the requests of cmd have a token that orch api-token has made.
-func sendsRoleToken(env *cli.Env, cmd *cobra.Command) bool {
+func sendsRoleToken(env *console.Env, cmd *cobra.Command) bool {
 	target, _ := cli.FindTarget(env, cmd) // making the client reports both errors
 	token, _ := target.Token(env)
 	return strings.HasPrefix(token, api.TokenPrefix)

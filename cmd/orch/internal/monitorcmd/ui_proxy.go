@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // proxy serves the API of node on a loopback port for the browser, until ctx ends. Every user of this machine can connect to the
 // port, so the URL has a random path that only this user is told. The URL ends with fragment.
-func (u *uiCommand) proxy(ctx context.Context, node cli.APIDialer, fragment string) error {
+func (u *uiCommand) proxy(ctx context.Context, node console.APIDialer, fragment string) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("cannot open the dashboard: %w", err)
@@ -32,7 +32,7 @@ func (u *uiCommand) proxy(ctx context.Context, node cli.APIDialer, fragment stri
 }
 
 // toNode returns a reverse proxy to the API of node.
-func toNode(node cli.APIDialer) http.Handler {
+func toNode(node console.APIDialer) http.Handler {
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost"

@@ -11,12 +11,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewAddressCommand returns the command orch address.
-func NewAddressCommand(env *cli.Env) *cobra.Command {
+func NewAddressCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "address",
 		Short: "Keep a floating IP address on a live node",
@@ -27,7 +28,7 @@ forward or a DNS name at it.`,
 	return cli.Parent(cmd, newAddressAddCommand(env), newAddressListCommand(env), newAddressRemoveCommand(env))
 }
 
-func newAddressAddCommand(env *cli.Env) *cobra.Command {
+func newAddressAddCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add ADDRESS",
 		Short: "Add a floating address",
@@ -42,7 +43,7 @@ that node. If that is not so within ten seconds, remove it again and say why.`,
 		if err := req.Validate(); err != nil {
 			return exit.Usagef("%s", err)
 		}
-		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
 			a, err := askKeeper(c, func(k api.AddressKeeper) (api.FloatingAddress, error) { return k.AddAddress(ctx, req) })
 			if err != nil {
 				return fmt.Errorf("cannot add the address: %w", err)
@@ -54,12 +55,12 @@ that node. If that is not so within ten seconds, remove it again and say why.`,
 	return cmd
 }
 
-func printAddedAddress(env *cli.Env, a api.FloatingAddress) {
+func printAddedAddress(env *console.Env, a api.FloatingAddress) {
 	var parts []string
 	for _, n := range nodesIn(a, api.AddressHolds) {
 		parts = append(parts, fmt.Sprintf("%s holds %s on %s", n.Node, a.Address, n.Interface))
 	}
-	standbys := cli.Texts(nodesIn(a, api.AddressStandsBy), func(n api.AddressNode) string { return n.Node })
+	standbys := output.Texts(nodesIn(a, api.AddressStandsBy), func(n api.AddressNode) string { return n.Node })
 	switch len(standbys) {
 	case 0:
 		fmt.Fprintln(env.Stderr, "warning: no node stands by to take it over; orch address ls says why")
@@ -77,8 +78,8 @@ func nodesIn(a api.FloatingAddress, state api.AddressState) []api.AddressNode {
 }
 
 // askKeeper makes a request about floating addresses, and explains the error of a node that does not have their routes.
-func askKeeper[T any](c cli.Client, ask func(api.AddressKeeper) (T, error)) (answer T, err error) {
-	k, err := cli.As[api.AddressKeeper](c)
+func askKeeper[T any](c console.Client, ask func(api.AddressKeeper) (T, error)) (answer T, err error) {
+	k, err := console.As[api.AddressKeeper](c)
 	if err != nil {
 		return answer, err
 	}
@@ -96,7 +97,7 @@ type addressRow struct {
 	api.AddressNode
 }
 
-func newAddressListCommand(env *cli.Env) *cobra.Command {
+func newAddressListCommand(env *console.Env) *cobra.Command {
 	var flags cli.ListFlags
 	cmd := &cobra.Command{
 		Use:     "ls",
@@ -105,7 +106,7 @@ func newAddressListCommand(env *cli.Env) *cobra.Command {
 		Example: "  orch address ls",
 		Args:    cli.NoArguments,
 	}
-	list := func(ctx context.Context, c cli.Client) (output.List[addressRow], error) {
+	list := func(ctx context.Context, c console.Client) (output.List[addressRow], error) {
 		all, err := askKeeper(c, func(k api.AddressKeeper) ([]api.FloatingAddress, error) { return k.FloatingAddresses(ctx) })
 		if err != nil {
 			return output.List[addressRow]{}, err
@@ -127,7 +128,7 @@ func newAddressListCommand(env *cli.Env) *cobra.Command {
 	return cli.WithList[addressRow](env, cmd, &flags)
 }
 
-func addressPrinter(env *cli.Env) output.Printer[addressRow] {
+func addressPrinter(env *console.Env) output.Printer[addressRow] {
 	return output.Printer[addressRow]{
 		Name: func(r addressRow) string { return r.Address },
 		Key:  func(r addressRow) string { return r.Address + " " + r.Node },
@@ -145,7 +146,7 @@ func addressPrinter(env *cli.Env) output.Printer[addressRow] {
 	}
 }
 
-func newAddressRemoveCommand(env *cli.Env) *cobra.Command {
+func newAddressRemoveCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "rm ADDRESS...",
 		Aliases:           []string{"remove"},
@@ -155,7 +156,7 @@ func newAddressRemoveCommand(env *cli.Env) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 			remove := func(ctx context.Context, name string) (addressRow, error) {
 				a, err := askKeeper(c, func(k api.AddressKeeper) (api.FloatingAddress, error) { return k.RemoveAddress(ctx, name) })
 				if len(nodesIn(a, api.AddressUnknown)) > 0 {
@@ -164,7 +165,7 @@ func newAddressRemoveCommand(env *cli.Env) *cobra.Command {
 				return addressRow{Address: a.Address}, err
 			}
 			out := &output.Collector[addressRow]{Out: env.Stdout, Printer: addressPrinter(env), Options: output.Options{Format: "name"}}
-			return cli.ChangeAll(ctx, "remove", names, out, remove, output.One[addressRow])
+			return console.ChangeAll(ctx, "remove", names, out, remove, output.One[addressRow])
 		})
 	}
 	return cmd

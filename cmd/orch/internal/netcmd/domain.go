@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -21,7 +22,7 @@ import (
 )
 
 // NewDomainCommand returns the command orch domain.
-func NewDomainCommand(env *cli.Env) *cobra.Command {
+func NewDomainCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "domain",
 		SuggestFor: []string{"domains", "certificate", "cert", "https"},
@@ -62,9 +63,9 @@ A deploy token can name only its own secrets, and services that the job may reac
 }
 
 // withDomains is cli.WithTimeout for a command that needs a node with domains.
-func withDomains(env *cli.Env, cmd *cobra.Command, do func(context.Context, api.DomainServer) error) error {
-	return ifWithoutDomains(cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
-		d, err := cli.As[api.DomainServer](c)
+func withDomains(env *console.Env, cmd *cobra.Command, do func(context.Context, api.DomainServer) error) error {
+	return ifWithoutDomains(cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
+		d, err := console.As[api.DomainServer](c)
 		if err != nil {
 			return err
 		}
@@ -81,7 +82,7 @@ func ifWithoutDomains(err error) error {
 	return err
 }
 
-func newDomainListCommand(env *cli.Env) *cobra.Command {
+func newDomainListCommand(env *console.Env) *cobra.Command {
 	var flags cli.ListFlags
 	return cli.WithList[api.DomainStatus](env, &cobra.Command{
 		Use:     "ls",
@@ -104,9 +105,9 @@ time that the CA names. A certificate that lasts less than a month gets shorter 
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var warnings []string
-			read := func(ctx context.Context, c cli.Client) (output.List[api.DomainStatus], error) {
+			read := func(ctx context.Context, c console.Client) (output.List[api.DomainStatus], error) {
 				warnings = nil
-				return cli.ReadList(ctx, c, "/v1/domains", func(d api.DomainStatus) bool {
+				return console.ReadList(ctx, c, "/v1/domains", func(d api.DomainStatus) bool {
 					warnings = append(warnings, d.Warnings...)
 					return true
 				})
@@ -120,13 +121,13 @@ time that the CA names. A certificate that lasts less than a month gets shorter 
 	}, &flags)
 }
 
-func domainPrinter(env *cli.Env) output.Printer[api.DomainStatus] {
+func domainPrinter(env *console.Env) output.Printer[api.DomainStatus] {
 	name := func(d api.DomainStatus) string { return d.Name }
 	return output.Printer[api.DomainStatus]{
 		Name: name,
 		Columns: []output.Column[api.DomainStatus]{
 			{Head: "DOMAIN", Key: "name", Cell: name},
-			{Head: "TO", Key: "routes", Cell: func(d api.DomainStatus) string { return strings.Join(cli.Texts(d.Routes, describeRoute), ", ") }},
+			{Head: "TO", Key: "routes", Cell: func(d api.DomainStatus) string { return strings.Join(output.Texts(d.Routes, describeRoute), ", ") }},
 			{Head: "STATE", Key: "state", Cell: func(d api.DomainStatus) string { return string(d.State) }},
 			{Head: "CERTIFICATE", Key: "source", Cell: func(d api.DomainStatus) string { return string(d.Source) }},
 			{Head: "ISSUER", Key: "issuer", Wide: true, Cell: func(d api.DomainStatus) string { return cmp.Or(d.Issuer, "-") }},
@@ -165,7 +166,7 @@ func describeRoute(r api.DomainRoute) string {
 }
 
 // describeTime returns "in 3d", "2m ago", or "-" for nil.
-func describeTime(env *cli.Env, t *time.Time) string {
+func describeTime(env *console.Env, t *time.Time) string {
 	switch {
 	case t == nil:
 		return "-"
@@ -175,7 +176,7 @@ func describeTime(env *cli.Env, t *time.Time) string {
 	return output.Span(env.Now().Sub(*t)) + " ago"
 }
 
-func newDomainRenewCommand(env *cli.Env) *cobra.Command {
+func newDomainRenewCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "renew DOMAIN",
 		Short: "Order a new certificate now",
@@ -192,18 +193,18 @@ so a good one of theirs is replaced only after two days.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return ifWithoutDomains(cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
-				server, err := cli.As[api.DomainServer](c)
+			return ifWithoutDomains(cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
+				server, err := console.As[api.DomainServer](c)
 				if err != nil {
 					return err
 				}
-				limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+				limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 				defer cancel()
 				d, err := server.RenewDomain(limited, args[0])
 				if err != nil {
 					return fmt.Errorf("cannot renew: %w", err)
 				}
-				if !jobview.AwaitDomains(ctx, env, c, []string{d.Name}) {
+				if !jobview.AwaitDomains(ctx, env.Report(), c, []string{d.Name}) {
 					return exit.Status(exit.Failed)
 				}
 				return nil
@@ -217,7 +218,7 @@ var authorities = map[string]string{
 	"letsencrypt": "", "letsencrypt-staging": "https://acme-staging-v02.api.letsencrypt.org/directory",
 }
 
-func newDomainConfigCommand(env *cli.Env) *cobra.Command {
+func newDomainConfigCommand(env *console.Env) *cobra.Command {
 	var authority, rootFile string
 	var proxies []string
 	var force bool
@@ -264,7 +265,7 @@ By using an authority you agree to its terms.`,
 				s.AuthorityRoot = root
 			}
 			if f.Changed("trusted-proxy") {
-				s.TrustedProxies = slices.DeleteFunc(cli.Texts(proxies, strings.TrimSpace), func(p string) bool { return p == "" })
+				s.TrustedProxies = slices.DeleteFunc(output.Texts(proxies, strings.TrimSpace), func(p string) bool { return p == "" })
 			}
 			if f.Changed("authority") || f.Changed("authority-root") || f.Changed("trusted-proxy") {
 				s.Force = force
@@ -282,7 +283,7 @@ By using an authority you agree to its terms.`,
 // setDomainSettings stores s in a cluster that had the authority before. A node of 0.4.0 takes any authority and refuses the field Force,
 // so the check is also made here, and Force is sent only to a node that needs it.
 func setDomainSettings(
-	ctx context.Context, env *cli.Env, d api.DomainServer, before string, s api.DomainSettings,
+	ctx context.Context, env *console.Env, d api.DomainServer, before string, s api.DomainSettings,
 ) (api.DomainSettings, error) {
 	if !s.Force && s.Authority != before {
 		all, err := d.Domains(ctx)
@@ -302,7 +303,7 @@ func setDomainSettings(
 	return stored, err
 }
 
-func printDomainSettings(env *cli.Env, s api.DomainSettings) error {
+func printDomainSettings(env *console.Env, s api.DomainSettings) error {
 	authority := output.Clean(s.Authority)
 	if s.AuthorityRoot != "" {
 		authority += ", with a root of its own"
@@ -312,7 +313,7 @@ func printDomainSettings(env *cli.Env, s api.DomainSettings) error {
 	return err
 }
 
-func newDomainRootCommand(env *cli.Env) *cobra.Command {
+func newDomainRootCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "root",
 		Short: "Print the certificate that signs those of private names",

@@ -9,10 +9,11 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newDomainLogCommand(env *cli.Env) *cobra.Command {
+func newDomainLogCommand(env *console.Env) *cobra.Command {
 	modes := cli.Words(api.RequestLogOn, api.RequestLogWithQueries, api.RequestLogOff)
 	cmd := &cobra.Command{
 		Use:   "logging [on|with-queries|off]",
@@ -35,8 +36,8 @@ ASCII appear as %XX. A WebSocket has the status 101 and, like server-sent events
 				return err
 			}
 		}
-		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
-			logger, s, err := cli.RequestLog(ctx, c)
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
+			logger, s, err := console.RequestLog(ctx, c)
 			if err != nil {
 				return fmt.Errorf("cannot read the settings: %w", err)
 			}

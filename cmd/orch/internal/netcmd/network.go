@@ -12,16 +12,17 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // isolationTimeout is the limit of a request for which each node tries its packet filter.
-const isolationTimeout = 3 * cli.RequestTimeout
+const isolationTimeout = 3 * console.RequestTimeout
 
 // NewNetworkCommand returns the command orch network.
-func NewNetworkCommand(env *cli.Env) *cobra.Command {
+func NewNetworkCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "network",
 		SuggestFor: []string{"networks", "isolate"},
@@ -47,7 +48,7 @@ In an isolated cluster:
 	return cli.Parent(cmd, newNetworkListCommand(env), newIsolateCommand(env), newOpenCommand(env))
 }
 
-func newNetworkListCommand(env *cli.Env) *cobra.Command {
+func newNetworkListCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	var isolated bool
 	name := func(n api.Network) string { return n.Name }
@@ -59,8 +60,8 @@ func newNetworkListCommand(env *cli.Env) *cobra.Command {
 			{Head: "JOBS", Key: "jobs", Cell: func(n api.Network) string { return strings.Join(n.Jobs, ", ") }},
 		},
 	}
-	read := func(ctx context.Context, c cli.Client) (list output.List[api.Network], _ error) {
-		all, err := cli.AskNetworks(ctx, c, api.NetworkServer.Networks)
+	read := func(ctx context.Context, c console.Client) (list output.List[api.Network], _ error) {
+		all, err := console.AskNetworks(ctx, c, api.NetworkServer.Networks)
 		if err != nil {
 			return list, err
 		}
@@ -97,7 +98,7 @@ func isolationText(isolated bool) string {
 	return "the cluster is open: every container reaches every service"
 }
 
-func newIsolateCommand(env *cli.Env) *cobra.Command {
+func newIsolateCommand(env *console.Env) *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "isolate",
@@ -111,7 +112,7 @@ packets. Afterwards, nodes of 0.4.0 and earlier cannot join.`,
 		Example: "  orch network isolate --dry-run\n  orch network isolate --yes",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				isolated, err := reportIsolation(ctx, env, c)
 				if err != nil || dryRun {
 					return err
@@ -131,10 +132,10 @@ packets. Afterwards, nodes of 0.4.0 and earlier cannot join.`,
 }
 
 // reportIsolation prints what isolation cuts, and returns whether the cluster is isolated already. It fails if there are obstacles.
-func reportIsolation(ctx context.Context, env *cli.Env, c cli.Client) (isolated bool, _ error) {
+func reportIsolation(ctx context.Context, env *console.Env, c console.Client) (isolated bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, isolationTimeout)
 	defer cancel()
-	report, err := cli.AskNetworks(ctx, c, api.NetworkServer.IsolationReport)
+	report, err := console.AskNetworks(ctx, c, api.NetworkServer.IsolationReport)
 	if err != nil {
 		return false, fmt.Errorf("cannot find out what isolation would cut: %w", err)
 	}
@@ -169,14 +170,14 @@ func reportLines(r api.IsolationReport, now time.Time) (lines []string) {
 }
 
 // confirmIsolation returns nil if the user wants the cluster isolated.
-func confirmIsolation(ctx context.Context, env *cli.Env) error {
+func confirmIsolation(ctx context.Context, env *console.Env) error {
 	if !env.IsTerminal(env.Stdin) {
 		return exit.Usagef("nobody can be asked here: read the report, and add --yes")
 	}
-	return cli.Confirm(ctx, env, "Isolate the cluster?")
+	return console.Confirm(ctx, env, "Isolate the cluster?")
 }
 
-func newOpenCommand(env *cli.Env) *cobra.Command {
+func newOpenCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "open",
 		Short:   "Let every container reach every service",
@@ -184,15 +185,15 @@ func newOpenCommand(env *cli.Env) *cobra.Command {
 		Example: "  orch network open",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error { return setIsolation(ctx, env, c, false) })
+			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error { return setIsolation(ctx, env, c, false) })
 		},
 	}
 }
 
-func setIsolation(ctx context.Context, env *cli.Env, c cli.Client, isolated bool) error {
+func setIsolation(ctx context.Context, env *console.Env, c console.Client, isolated bool) error {
 	ctx, cancel := context.WithTimeout(ctx, isolationTimeout)
 	defer cancel()
-	_, err := cli.AskNetworks(ctx, c, func(s api.NetworkServer, ctx context.Context) (api.Isolation, error) {
+	_, err := console.AskNetworks(ctx, c, func(s api.NetworkServer, ctx context.Context) (api.Isolation, error) {
 		return s.SetIsolation(ctx, api.Isolation{Isolated: &isolated})
 	})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -31,7 +32,7 @@ type portForwarder interface {
 }
 
 type portForwardCommand struct {
-	env       *cli.Env
+	env       *console.Env
 	addresses []string
 	printing  sync.Mutex // held while a connection writes to stderr
 }
@@ -52,7 +53,7 @@ type forwardedPort struct {
 }
 
 // NewPortForwardCommand returns the command orch port-forward.
-func NewPortForwardCommand(env *cli.Env) *cobra.Command {
+func NewPortForwardCommand(env *console.Env) *cobra.Command {
 	p := &portForwardCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "port-forward [flags] JOB|TASK [LOCAL:]REMOTE...",
@@ -98,8 +99,8 @@ func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	return cli.WithClient(p.env, cmd, func(ctx context.Context, c cli.Client) error {
-		forwarder, err := cli.As[portForwarder](c)
+	return cli.WithClient(p.env, cmd, func(ctx context.Context, c console.Client) error {
+		forwarder, err := console.As[portForwarder](c)
 		if err != nil {
 			return err
 		}
@@ -126,14 +127,14 @@ func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 
 // check returns the job or task that name means, if the cluster would forward a port to it. A name may also be that of a service,
 // such as db or db.shop for the job shop-db.
-func (p *portForwardCommand) check(cmd *cobra.Command, c cli.Client, name string, port uint16) (string, error) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), cli.RequestTimeout)
+func (p *portForwardCommand) check(cmd *cobra.Command, c console.Client, name string, port uint16) (string, error) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()
-	forwarder, err := cli.As[portForwarder](c)
+	forwarder, err := console.As[portForwarder](c)
 	if err != nil {
 		return "", err
 	}
-	if name != "" && !cli.IsTask(name) {
+	if name != "" && !console.IsTask(name) {
 		if _, err := c.Job(ctx, name); api.CodeOf(err) == api.JobNotFound {
 			s, err := c.NamedService(ctx, name)
 			switch {

@@ -13,12 +13,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewServicesCommand returns the command orch services.
-func NewServicesCommand(env *cli.Env) *cobra.Command {
+func NewServicesCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "services [SERVICE...]",
@@ -36,7 +37,7 @@ were refused.`,
   orch services -f project=shop -o json`,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return cli.ShowList(env, cmd, &l, servicePrinter(), "list services",
-				func(ctx context.Context, c cli.Client) (output.List[api.NamedService], error) {
+				func(ctx context.Context, c console.Client) (output.List[api.NamedService], error) {
 					return readServices(ctx, c, names, func(s api.NamedService) bool {
 						return cli.Matches(l.Filters["project"], cmp.Or(s.Project, api.DefaultProject))
 					})
@@ -47,14 +48,14 @@ were refused.`,
 }
 
 // readServices reads the services with the given names, or all if there are none, and returns those for which keep returns true.
-func readServices(ctx context.Context, c cli.Client, names []string,
+func readServices(ctx context.Context, c console.Client, names []string,
 	keep func(api.NamedService) bool) (output.List[api.NamedService], error) {
 	if len(names) == 0 {
-		return cli.ReadList(ctx, c, "/v1/services", keep)
+		return console.ReadList(ctx, c, "/v1/services", keep)
 	}
 	var all output.List[api.NamedService]
 	for _, name := range names {
-		one, err := cli.ReadList(ctx, c, "/v1/services/"+url.PathEscape(name), keep)
+		one, err := console.ReadList(ctx, c, "/v1/services/"+url.PathEscape(name), keep)
 		if err != nil || len(names) == 1 {
 			return one, err
 		}
@@ -79,7 +80,7 @@ func servicePrinter() output.Printer[api.NamedService] {
 			{Key: "ready", Cell: func(s api.NamedService) string { return strconv.Itoa(len(ready(s))) }},
 			{Key: "tasks", Cell: func(s api.NamedService) string { return strconv.Itoa(len(s.Tasks)) }},
 			{Head: "ANSWERS", Key: "answers", Cell: func(s api.NamedService) string {
-				words := cli.Texts(ready(s), func(t api.ServiceTask) string { return t.Task + " on " + cmp.Or(t.NodeName, t.Node.Short()) })
+				words := output.Texts(ready(s), func(t api.ServiceTask) string { return t.Task + " on " + cmp.Or(t.NodeName, t.Node.Short()) })
 				return cmp.Or(strings.Join(words, ", "), "-")
 			}},
 			{Head: "REASON", Key: "reason", Cell: serviceReason},
@@ -92,14 +93,14 @@ func serviceReason(s api.NamedService) string {
 	if len(s.Denials) == 0 {
 		return s.Reason
 	}
-	clients := cli.Texts(s.Denials, func(d api.Denial) string { return d.From + " (" + output.Count(int(d.Count), "time") + ")" })
+	clients := output.Texts(s.Denials, func(d api.Denial) string { return d.From + " (" + output.Count(int(d.Count), "time") + ")" })
 	return strings.TrimPrefix(s.Reason+"; refused "+strings.Join(clients, ", ")+": no shared network", "; ")
 }
 
 // openPorts returns the PORTS cell of orch services: the ports of the service, and then its ingress ports, as in "8080, 53/udp,
 // *:80->8080/tcp".
 func openPorts(s api.NamedService) string {
-	parts := cli.Texts(s.Ports, strconv.Itoa)
+	parts := output.Texts(s.Ports, strconv.Itoa)
 	for _, p := range s.UDPPorts {
 		parts = append(parts, strconv.Itoa(p)+"/udp")
 	}

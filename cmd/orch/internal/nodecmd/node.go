@@ -10,12 +10,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/inspect"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewNodeCommand returns the command orch node with its subcommands.
-func NewNodeCommand(env *cli.Env) *cobra.Command {
+func NewNodeCommand(env *console.Env) *cobra.Command {
 	list := NewNodesCommand(env)
 	list.Use, list.Aliases = "ls", []string{"list"}
 	cmd := &cobra.Command{
@@ -28,11 +29,11 @@ func NewNodeCommand(env *cli.Env) *cobra.Command {
 
 // A nodeChange is the common part of the commands that change nodes, such as orch node drain and orch node label.
 type nodeChange struct {
-	env    *cli.Env
+	env    *console.Env
 	format cli.FormatFlags
 	verb   string // for errors: "cannot drain vps2"
-	write  func(c cli.Client, ctx context.Context, name string) (api.Node, error)
-	wait   func(ctx context.Context, c cli.Client, node api.Node) error // nil if there is nothing to wait for
+	write  func(c console.Client, ctx context.Context, name string) (api.Node, error)
+	wait   func(ctx context.Context, c console.Client, node api.Node) error // nil if there is nothing to wait for
 
 	// reread has the node printed as it is after the wait, and not as write returned it.
 	reread bool
@@ -53,7 +54,7 @@ func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
 	}
 	out := &output.Collector[api.Node]{Out: n.env.Stdout, Printer: nodePrinter(n.env, false), Options: n.format.Options}
 	out.Printer.Name = func(node api.Node) string { return cmp.Or(node.Name, node.ID.Short()) }
-	return cli.WithClient(n.env, cmd, func(ctx context.Context, c cli.Client) error {
+	return cli.WithClient(n.env, cmd, func(ctx context.Context, c console.Client) error {
 		write := func(ctx context.Context, name string) (api.Node, error) { return n.write(c, ctx, name) }
 		finish := func(node api.Node) (output.List[api.Node], error) {
 			if n.wait != nil {
@@ -64,12 +65,12 @@ func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
 			if !n.reread || n.format.Format == "name" {
 				return output.One(node)
 			}
-			l, err := cli.ReadList[api.Node](ctx, c, "/v1/nodes/"+url.PathEscape(string(node.ID)), nil)
+			l, err := console.ReadList[api.Node](ctx, c, "/v1/nodes/"+url.PathEscape(string(node.ID)), nil)
 			if err != nil {
 				return l, fmt.Errorf("cannot show %s: %w", node.Name, err)
 			}
 			return l, nil
 		}
-		return cli.ChangeAll(ctx, n.verb, names, out, write, finish)
+		return console.ChangeAll(ctx, n.verb, names, out, write, finish)
 	})
 }

@@ -3,11 +3,11 @@ package nodecmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-func newCordonCommand(env *cli.Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "cordon", write: cli.Client.CordonNode}
+func newCordonCommand(env *console.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "cordon", write: console.Client.CordonNode}
 	return n.register(&cobra.Command{
 		Use:   "cordon NODE...|self",
 		Short: "Give nodes no new tasks, and leave them those they have",

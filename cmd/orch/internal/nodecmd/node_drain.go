@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newDrainCommand(env *cli.Env) *cobra.Command {
+func newDrainCommand(env *console.Env) *cobra.Command {
 	var timeout time.Duration
 	var detach, force bool
 	cmd := &cobra.Command{
@@ -41,7 +41,7 @@ self is the node that is asked.`,
   orch node drain vps2 --force --timeout 10m                             # empty in ten minutes, whatever it takes`,
 	}
 	n := &nodeChange{env: env, verb: "drain", reread: true}
-	n.write = func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
+	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) {
 		var d api.Draining
 		if force {
 			d.Timeout = new(api.Duration)
@@ -57,8 +57,8 @@ self is the node that is asked.`,
 		}
 		return node, err
 	}
-	n.wait = func(ctx context.Context, c cli.Client, node api.Node) error {
-		w := cli.NewWaiter(env, c, timeout)
+	n.wait = func(ctx context.Context, c console.Client, node api.Node) error {
+		w := console.NewWaiter(env, c, timeout)
 		if detach {
 			w.WarnOfLeftData(node, map[string]bool{})
 			return nil

@@ -10,13 +10,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newLabelCommand(env *cli.Env) *cobra.Command {
+func newLabelCommand(env *console.Env) *cobra.Command {
 	var change api.LabelChange
-	n := &nodeChange{env: env, verb: "label", write: func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
+	n := &nodeChange{env: env, verb: "label", write: func(c console.Client, ctx context.Context, name string) (api.Node, error) {
 		node, err := c.LabelNode(ctx, name, change)
 		if err == nil {
 			sayKept(env, node, change)
@@ -75,7 +76,7 @@ func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
 }
 
 // sayKept prints the labels that change removes but that the node still has, because orch start --label gave them.
-func sayKept(env *cli.Env, node api.Node, change api.LabelChange) {
+func sayKept(env *console.Env, node api.Node, change api.LabelChange) {
 	var kept []string
 	for key, value := range change {
 		if now, there := node.Labels[key]; value == nil && there {

@@ -3,11 +3,11 @@ package nodecmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-func newResumeCommand(env *cli.Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "resume", reread: true, write: cli.Client.ResumeNode}
+func newResumeCommand(env *console.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "resume", reread: true, write: console.Client.ResumeNode}
 	return n.register(&cobra.Command{
 		Use:        "resume NODE...",
 		SuggestFor: []string{"undrain", "uncordon"},

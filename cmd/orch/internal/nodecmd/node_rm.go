@@ -8,13 +8,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
-func newNodeRemoveCommand(env *cli.Env) *cobra.Command {
+func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 	var dryRun bool
 	n := &nodeChange{env: env, verb: "forget"}
-	n.write = func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
+	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) {
 		remove := c.RemoveNode
 		if dryRun {
 			remove = func(ctx context.Context, name string) (api.Node, error) { return findDead(ctx, c, name) }
@@ -27,7 +28,7 @@ func newNodeRemoveCommand(env *cli.Env) *cobra.Command {
 		if listErr != nil {
 			fmt.Fprintf(env.Stderr, "warning: cannot say which volumes %s had: %v\n", node.Name, listErr)
 		}
-		preview.RemovedNode(env, volumes, node.ID)
+		preview.RemovedNode(env.Report(), volumes, node.ID)
 		return node, nil
 	}
 	cmd := n.register(&cobra.Command{
@@ -41,12 +42,12 @@ machine was installed anew under its old name, the name stands for the dead node
 		Example: `  orch node rm vps2
   orch node rm Jk29`,
 	})
-	preview.DryRunFlag(cmd, &dryRun)
+	cli.DryRunFlag(cmd, &dryRun)
 	return cmd
 }
 
 // findDead returns the named node, or an error if it is alive.
-func findDead(ctx context.Context, c cli.Client, name string) (api.Node, error) {
+func findDead(ctx context.Context, c console.Client, name string) (api.Node, error) {
 	n, err := c.Node(ctx, name)
 	if err != nil {
 		return n, err

@@ -13,12 +13,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewNodesCommand returns the command orch nodes.
-func NewNodesCommand(env *cli.Env) *cobra.Command {
+func NewNodesCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:        "nodes",
@@ -30,8 +31,8 @@ func NewNodesCommand(env *cli.Env) *cobra.Command {
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.ShowList(env, cmd, &l, nodePrinter(env, l.NoTrunc), "list nodes",
-				func(ctx context.Context, c cli.Client) (output.List[api.Node], error) {
-					list, err := cli.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
+				func(ctx context.Context, c console.Client) (output.List[api.Node], error) {
+					list, err := console.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
 					forPeople := (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr)
 					if v, ok := c.View(); ok && err == nil && forPeople && !l.Watch {
 						fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
@@ -52,7 +53,7 @@ func keepNode(node api.Node, filters map[string][]string) bool {
 }
 
 // nodePrinter prints nodes, with whole ids if asked to.
-func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
+func nodePrinter(env *console.Env, wholeIDs bool) output.Printer[api.Node] {
 	id := func(n api.Node) string {
 		if wholeIDs {
 			return string(n.ID)

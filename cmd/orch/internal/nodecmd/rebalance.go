@@ -11,19 +11,20 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type rebalanceCommand struct {
-	env     *cli.Env
+	env     *console.Env
 	format  cli.FormatFlags
 	options api.RebalanceOptions
 	dryRun  bool
 }
 
 // NewRebalanceCommand returns the command orch rebalance.
-func NewRebalanceCommand(env *cli.Env) *cobra.Command {
+func NewRebalanceCommand(env *console.Env) *cobra.Command {
 	r := &rebalanceCommand{env: env}
 	cmd := &cobra.Command{
 		Use:        "rebalance",
@@ -59,8 +60,8 @@ The exit code is 6 if a move has failed.`,
 const nothingToMove = "nothing to move: no node is clearly better for a task that can move"
 
 // plan prints the moves, and the tasks that stay.
-func (r *rebalanceCommand) plan(ctx context.Context, c cli.Client) error {
-	rebalancer, err := cli.As[api.Rebalancer](c)
+func (r *rebalanceCommand) plan(ctx context.Context, c console.Client) error {
+	rebalancer, err := console.As[api.Rebalancer](c)
 	if err != nil {
 		return err
 	}
@@ -108,8 +109,8 @@ func stayLines(all []api.TaskMove) (lines []string) {
 }
 
 // move makes the moves, says how each goes, and then prints those that have ended.
-func (r *rebalanceCommand) move(ctx context.Context, c cli.Client) error {
-	rebalancer, err := cli.As[api.Rebalancer](c)
+func (r *rebalanceCommand) move(ctx context.Context, c console.Client) error {
+	rebalancer, err := console.As[api.Rebalancer](c)
 	if err != nil {
 		return err
 	}
@@ -143,7 +144,7 @@ func (r *rebalanceCommand) move(ctx context.Context, c cli.Client) error {
 }
 
 // cannotRebalance returns the error for a request about a rebalance that has failed with err.
-func cannotRebalance(c cli.Client, err error) error {
+func cannotRebalance(c console.Client, err error) error {
 	if api.CodeOf(err) == api.NotFound {
 		err = errors.New("the node that answers runs an earlier release")
 		if v, ok := c.View(); ok {

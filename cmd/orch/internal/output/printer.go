@@ -23,6 +23,24 @@ type Options struct {
 	Colour   bool   // colour the states in a table
 }
 
+// A Destination says where the result of a command goes, and in which format.
+type Destination struct {
+	To       io.Writer
+	Options  Options
+	Explicit bool // the user has chosen the format
+}
+
+// NamesTo returns the Destination that prints only names to w.
+func NamesTo(w io.Writer) Destination { return Destination{To: w, Options: Options{Format: "name"}} }
+
+// PlanOptions returns the options for the result of a dry run, which is a table unless the user has chosen a format.
+func (d Destination) PlanOptions() Options {
+	if !d.Explicit {
+		d.Options.Format = "table"
+	}
+	return d.Options
+}
+
 // A Printer prints lists of T in each of [Formats], or through a template.
 type Printer[T any] struct {
 	Name    func(T) string // for -o name

@@ -131,3 +131,11 @@ func Ranges(n []int) string {
 	}
 	return strings.Join(parts, ",")
 }
+
+// Texts returns the result of text for each of items, in order.
+func Texts[T any](items []T, text func(T) string) (all []string) {
+	for _, item := range items {
+		all = append(all, text(item))
+	}
+	return all
+}

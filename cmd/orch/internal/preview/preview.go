@@ -8,10 +8,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/spf13/cobra"
-
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -19,22 +17,6 @@ import (
 type Flags struct {
 	DryRun      bool
 	WithoutData bool
-}
-
-// Register adds --dry-run and --without-data to cmd.
-func (f *Flags) Register(cmd *cobra.Command) {
-	DryRunFlag(cmd, &f.DryRun)
-	WithoutDataFlag(cmd, &f.WithoutData)
-}
-
-// DryRunFlag adds --dry-run to cmd.
-func DryRunFlag(cmd *cobra.Command, set *bool) {
-	cmd.Flags().BoolVar(set, "dry-run", false, "change nothing, and say what would become of the data")
-}
-
-// WithoutDataFlag adds --without-data to cmd.
-func WithoutDataFlag(cmd *cobra.Command, set *bool) {
-	cmd.Flags().BoolVar(set, "without-data", false, "let tasks start with what their node has, although another has newer data")
 }
 
 // A Write is a job that a command is about to store.
@@ -47,8 +29,8 @@ type Write struct {
 
 // Check prints what the writes would do to data: in a dry run all of it, and otherwise what may surprise. It refuses if a task would
 // start on other data than the newest, or if copies would go although the user has named no number. It changes nothing.
-func Check(ctx context.Context, env *cli.Env, c cli.Client, f Flags, writes ...Write) error {
-	var lines []string
+func Check(ctx context.Context, report output.Reporter, c console.Client, f Flags, writes ...Write) error {
+	var messages []output.Message
 	for _, w := range writes {
 		specified := hasData(w.Job) || hasData(w.Old)
 		mayHaveAnonymous := w.Old.Name != "" && w.Old.Image != ""
@@ -60,18 +42,19 @@ func Check(ctx context.Context, env *cli.Env, c cli.Client, f Flags, writes ...W
 			return err
 		}
 		if all == nil && specified && (f.DryRun || w.Old.Name != "") {
-			lines = append(lines, "warning: the node that answers cannot say what becomes of the data: upgrade it")
+			output.Collect(&messages).Warnf("the node that answers cannot say what becomes of the data: upgrade it")
 		}
 		for _, d := range all {
 			if err := w.refusal(d, f); err != nil {
 				return err
 			}
-			lines = append(lines, w.line(d, f))
+			w.describe(output.Collect(&messages), d, f)
 		}
 	}
-	for i, line := range lines {
-		if line != "" && slices.Index(lines, line) == i { // jobs can share a volume
-			fmt.Fprintln(env.Stderr, output.Clean(line))
+
+	for i, m := range messages {
+		if slices.Index(messages, m) == i { // jobs can share a volume
+			report(m)
 		}
 	}
 	return nil
@@ -90,8 +73,8 @@ func (w Write) leavesDataAlone() bool {
 func (w Write) asksForNoCopies() bool { return w.NamesCopies && w.Job.Copies == 0 }
 
 // effects asks the node what w would do to data. The result is nil if the node's release does not say.
-func (w Write) effects(ctx context.Context, c cli.Client) ([]api.PlanData, error) {
-	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+func (w Write) effects(ctx context.Context, c console.Client) ([]api.PlanData, error) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	// These have no bearing on data, and the command may have yet to make them, or to take them from another job.
 	job := w.Job
@@ -125,23 +108,21 @@ func refuse(detail, hint string) error {
 	return api.Errorf(api.VolumeDiffers, "%s. Nothing was changed", detail).WithHint("%s", hint)
 }
 
-// line returns what the user is told of the effect d of w, or "".
-func (w Write) line(d api.PlanData, f Flags) string {
+// describe reports the effect d of w, unless the user expects it.
+func (w Write) describe(report output.Reporter, d api.PlanData, f Flags) {
 	text := d.Detail
 	if d.Hint != "" && d.Effect != api.DataOther {
 		text += ": " + d.Hint
 	}
 	switch {
 	case f.DryRun:
-		return "dry run: " + text
+		report.DryRunf("%s", text)
 	case d.Effect == api.DataKept, d.Effect == api.DataNew, w.Job.Attended && d.Effect == api.CopiesKept:
-		return ""
 	case d.Effect == api.DataAwaited: // the command says so while it waits
-		return ""
 	case d.Effect == api.CopiesAsked && !w.asksForNoCopies() && w.Job.Copies >= w.Old.Copies:
-		return ""
 	case d.Effect == api.CopiesAsked, d.Effect == api.CopiesKept, d.Effect == api.CopiesEnded:
-		return text
+		report.Notef("%s", text)
+	default:
+		report.Warnf("%s", text)
 	}
-	return "warning: " + text
 }

@@ -7,32 +7,32 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // The commands of this file name what they remove, and start no task on other data. So the list of volumes says all about them.
 
 // RemoveJobs prints what orch rm would do to the volumes of the jobs of r, with or without --volumes.
-func RemoveJobs(ctx context.Context, env *cli.Env, c cli.Client, r Removal, withVolumes bool) error {
+func RemoveJobs(ctx context.Context, report output.Reporter, c console.Client, r Removal, withVolumes bool) error {
 	all, err := c.Volumes(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot list the volumes: %w", err)
 	}
 
 	for _, job := range r.Jobs {
-		say(env, "dry run: remove %s", job.Name)
+		report.DryRunf("remove %s", job.Name)
 	}
 	for _, v := range r.Decide(all) {
 		if withVolumes && v.Fate != Deleted {
-			say(env, "dry run: %s", v.WhyKept())
+			report.DryRunf("%s", v.WhyKept())
 			continue
 		}
 		for _, entry := range v.Entries {
 			if withVolumes {
-				sayRemoved(env, entry)
+				sayRemoved(report, entry)
 			} else {
-				say(env, "dry run: %s stays", describe(entry))
+				report.DryRunf("%s stays", describe(entry))
 			}
 		}
 	}
@@ -40,7 +40,7 @@ func RemoveJobs(ctx context.Context, env *cli.Env, c cli.Client, r Removal, with
 }
 
 // VolumesOn lists the volumes of a node, or of all nodes if that is "".
-func VolumesOn(ctx context.Context, c cli.Client, node string) ([]api.VolumeCopy, error) {
+func VolumesOn(ctx context.Context, c console.Client, node string) ([]api.VolumeCopy, error) {
 	all, err := c.Volumes(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the volumes: %w", err)
@@ -62,7 +62,7 @@ func Named(all []api.VolumeCopy, name string) []api.VolumeCopy {
 }
 
 // RemoveVolumes prints what orch volume rm would remove from a node, or from all if that is "".
-func RemoveVolumes(ctx context.Context, env *cli.Env, c cli.Client, names []string, node string) error {
+func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client, names []string, node string) error {
 	all, err := VolumesOn(ctx, c, node)
 	if err != nil {
 		return err
@@ -83,9 +83,9 @@ func RemoveVolumes(ctx context.Context, env *cli.Env, c cli.Client, names []stri
 
 		for _, v := range complete(own) {
 			if node != "" && setsAside(v) {
-				say(env, "dry run: %s", describeAside(v))
+				report.DryRunf("%s", describeAside(v))
 			} else {
-				sayRemoved(env, v)
+				sayRemoved(report, v)
 			}
 		}
 	}
@@ -93,43 +93,43 @@ func RemoveVolumes(ctx context.Context, env *cli.Env, c cli.Client, names []stri
 }
 
 // RemovedVolume prints which data outlasts the entries that orch volume rm has removed from a node, or from all if that is "".
-func RemovedVolume(env *cli.Env, removed []api.VolumeCopy, node string) {
+func RemovedVolume(report output.Reporter, removed []api.VolumeCopy, node string) {
 	for _, v := range complete(removed) {
 		switch {
 		case node != "" && setsAside(v):
-			say(env, "warning: %s", describeAside(v))
+			report.Warnf("%s", describeAside(v))
 		case v.Directory != "":
-			say(env, "on %s, the files of %s stay in %s", v.NodeName, v.Name, describeDirectory(v))
+			report.Notef("on %s, the files of %s stay in %s", v.NodeName, v.Name, describeDirectory(v))
 		case v.Adopted:
-			say(env, "orch did not make %s on %s, and leaves its data there: docker volume rm %[1]s deletes it", v.Name, v.NodeName)
+			report.Notef("orch did not make %s on %s, and leaves its data there: docker volume rm %[1]s deletes it", v.Name, v.NodeName)
 		}
 	}
 }
 
 // RemovedNode warns of the volumes whose newest data are on a node that the cluster forgets. All is the list of volumes.
-func RemovedNode(env *cli.Env, all []api.VolumeCopy, node api.NodeID) {
+func RemovedNode(report output.Reporter, all []api.VolumeCopy, node api.NodeID) {
 	for _, v := range all {
 		if v.Node != node || !v.Used || v.Shared || v.Path != "" {
 			continue
 		}
 		if i := slices.IndexFunc(all, func(o api.VolumeCopy) bool { return o.Name == v.Name && o.Copy }); i >= 0 {
-			say(env, "warning: %s may have newer data than its copy on %s", describe(v), all[i].NodeName)
+			report.Warnf("%s may have newer data than its copy on %s", describe(v), all[i].NodeName)
 		} else {
-			say(env, "warning: %s has no copy, so no other node has its newest data", describe(v))
+			report.Warnf("%s has no copy, so no other node has its newest data", describe(v))
 		}
 	}
 }
 
-func sayRemoved(env *cli.Env, v api.VolumeCopy) {
+func sayRemoved(report output.Reporter, v api.VolumeCopy) {
 	switch {
 	case v.Copy:
-		say(env, "dry run: %s is deleted with its history", describe(v))
+		report.DryRunf("%s is deleted with its history", describe(v))
 	case v.Directory != "":
-		say(env, "dry run: %s is removed, but its files stay in %s", describe(v), describeDirectory(v))
+		report.DryRunf("%s is removed, but its files stay in %s", describe(v), describeDirectory(v))
 	case v.Adopted:
-		say(env, "dry run: %s is forgotten; orch did not make it, and leaves its data", describe(v))
+		report.DryRunf("%s is forgotten; orch did not make it, and leaves its data", describe(v))
 	default:
-		say(env, "dry run: %s is deleted", describe(v))
+		report.DryRunf("%s is deleted", describe(v))
 	}
 }
 
@@ -157,8 +157,4 @@ func describe(v api.VolumeCopy) string {
 		return fmt.Sprintf("the copy of %s on %s", v.Name, v.NodeName)
 	}
 	return fmt.Sprintf("volume %s on %s", v.Name, v.NodeName)
-}
-
-func say(env *cli.Env, format string, args ...any) {
-	fmt.Fprintln(env.Stderr, output.Clean(fmt.Sprintf(format, args...)))
 }

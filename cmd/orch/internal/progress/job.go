@@ -56,7 +56,7 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 		j.print("%s %s", j.Name, j.stored)
 	}
 	if !w.Durable() {
-		j.say("warning: %s is stored on %d of %s so far: if these are lost before it has spread, so is the change",
+		j.Report().Warnf("%s is stored on %d of %s so far: if these are lost before it has spread, so is the change",
 			j.Name, w.Disks, output.Count(w.Wanted, "node"))
 	}
 }
@@ -118,11 +118,11 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 // warnOfTasks prints what is amiss with tasks that run: their health cannot be checked, or their data lack the latest writes.
 func (j *Job) warnOfTasks(s Status) {
 	if i := slices.IndexFunc(s.Tasks, unchecked); i >= 0 {
-		j.say("warning: %s: %s", s.Tasks[i].ID, s.Tasks[i].HealthReport)
+		j.Report().Warnf("%s: %s", s.Tasks[i].ID, s.Tasks[i].HealthReport)
 	}
 	for _, t := range s.Tasks {
 		if t.OlderData != "" {
-			j.say("warning: %s: %s", t.ID, t.OlderData)
+			j.Report().Warnf("%s: %s", t.ID, t.OlderData)
 		}
 	}
 }
@@ -134,7 +134,7 @@ func (j *Job) endInterrupted() {
 		command = "rm"
 	}
 	j.clear()
-	j.say("%s goes on without being watched. orch ps %[1]s · orch %s %[1]s", j.Name, command)
+	j.Report().Notef("%s goes on without being watched. orch ps %[1]s · orch %s %[1]s", j.Name, command)
 }
 
 // endFailed ends the wait for a job whose tasks fail, and says what becomes of it.
@@ -170,7 +170,7 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
 		incarnation = max(incarnation, t.Life)
 		if t.State == api.Lost {
-			j.say("warning: %s was on %s, which is not alive: it is stopped should the node come back", t.ID, t.NodeName)
+			j.Report().Warnf("%s was on %s, which is not alive: it is stopped should the node come back", t.ID, t.NodeName)
 		}
 	}
 	s := Status{Name: j.Name}
@@ -190,7 +190,7 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 		return exit.Status(exit.Waiting)
 	case ctx.Err() != nil:
 		j.clear()
-		j.say("the tasks of %s go on stopping without being watched. orch ps --all %s", j.Name, j.Name)
+		j.Report().Notef("the tasks of %s go on stopping without being watched. orch ps --all %s", j.Name, j.Name)
 		return ctx.Err()
 	case errors.Is(err, ErrTimeout):
 		j.end(s, "Not all stopped after %s; this goes on without being watched. orch ps --all %s", j.Timeout, j.Name)
@@ -212,7 +212,7 @@ func (j *Job) warnOfSilentNodes(ctx context.Context, before Status) {
 	nodes, _ := j.Service.Nodes(ctx) // the stop has succeeded either way
 	for _, n := range nodes {
 		if n.Silent {
-			j.say("warning: node %s is silent. If it still runs a task of %s, that task stops when the node is back", n.Name, j.Name)
+			j.Report().Warnf("node %s is silent. If it still runs a task of %s, that task stops when the node is back", n.Name, j.Name)
 		}
 	}
 }

@@ -63,9 +63,9 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 		w.sayLeft(ctx, node, left, "it goes on draining. --force leaves the data there")
 		return exit.Status(exit.Waiting)
 	case err == nil:
-		w.say("%s keeps %s with the data, and takes nothing else; --force stops what is left", node.Name, taskIDs(left))
+		w.Report().Notef("%s keeps %s with the data, and takes nothing else; --force stops what is left", node.Name, taskIDs(left))
 		for _, line := range node.Stays {
-			w.say("  %s", line)
+			w.Report().Notef("  %s", line)
 		}
 		return exit.Status(exit.Waiting)
 	case !errors.Is(err, ErrTimeout):
@@ -81,7 +81,7 @@ func (w *Waiter) WarnOfLeftData(n api.Node, said map[string]bool) {
 	for _, line := range n.Leaves {
 		if !said[line] {
 			said[line] = true
-			w.say("warning: %s", line)
+			w.Report().Warnf("%s", line)
 		}
 	}
 }
@@ -105,10 +105,10 @@ func drainEnded(s api.NodeStatus, draining bool) bool {
 func (w *Waiter) drainResult(node api.Node, s api.NodeStatus) error {
 	switch s {
 	case api.NodeFailed:
-		w.say("%s has failed before it was empty. Should it come back, it goes on draining", node.Name)
+		w.Report().Notef("%s has failed before it was empty. Should it come back, it goes on draining", node.Name)
 		return exit.Status(exit.Failed)
 	case api.NodeLeft:
-		w.say("%s has left the cluster, and has no tasks any more", node.Name)
+		w.Report().Notef("%s has left the cluster, and has no tasks any more", node.Name)
 	case api.NodeReady:
 		return api.Errorf(api.Stale, "%s was resumed by somebody meanwhile", node.Name).
 			WithHint("orch node drain %s drains it again", node.Name)
@@ -161,9 +161,9 @@ func (w *Waiter) sayLeft(ctx context.Context, node api.Node, left []api.Task, ne
 	if len(left) > 0 {
 		still = "still has " + taskIDs(left)
 	}
-	w.say("%s %s; %s", node.Name, still, next)
+	w.Report().Notef("%s %s; %s", node.Name, still, next)
 	for _, line := range append(whyTheyStay(left, map[string]bool{}), node.Stays...) {
-		w.say("  %s", line)
+		w.Report().Notef("  %s", line)
 	}
 }
 

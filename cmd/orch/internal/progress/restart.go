@@ -162,12 +162,12 @@ func (r *RollingRestart) giveUp(ctx context.Context, err error) error {
 	case errors.Is(err, ErrTimeout):
 		err = exit.Status(exit.Waiting)
 		j.PrintFailure(ctx, j.Name)
-		j.say("%s is not running well after %s. orch ps %[1]s · orch explain %[1]s", j.Name, j.Timeout)
+		j.Report().Notef("%s is not running well after %s. orch ps %[1]s · orch explain %[1]s", j.Name, j.Timeout)
 	case err != nil:
 		err = fmt.Errorf("cannot restart %s: %w", j.Name, err)
 	default:
 		err = exit.Status(exit.Waiting)
-		j.say("%s is not restarted yet: %s. orch nodes · orch explain %[1]s", j.Name, r.quiet.why)
+		j.Report().Notef("%s is not restarted yet: %s. orch nodes · orch explain %[1]s", j.Name, r.quiet.why)
 	}
 
 	var ids []string
@@ -175,7 +175,7 @@ func (r *RollingRestart) giveUp(ctx context.Context, err error) error {
 		ids = append(ids, t.ID)
 	}
 	if len(ids) > 0 {
-		j.say("Not restarted: %s", strings.Join(ids, ", "))
+		j.Report().Notef("Not restarted: %s", strings.Join(ids, ", "))
 	}
 	return err
 }
@@ -184,11 +184,11 @@ func (r *RollingRestart) giveUp(ctx context.Context, err error) error {
 func (r *RollingRestart) printFailure(ctx context.Context) {
 	j, t := r.job, *r.failed
 	if reasonCode(t) == api.ReasonNotRestarted {
-		j.say("%s was left as it is: %s", t.ID, t.Reason)
+		j.Report().Notef("%s was left as it is: %s", t.ID, t.Reason)
 		return
 	}
 
 	i := slices.IndexFunc(r.active, func(before restartingTask) bool { return before.ID == t.ID })
 	fmt.Fprint(j.Stderr, j.output(ctx, r.active[i].Attempt))
-	j.say("%s has failed after its restart (%s). orch logs %s · orch explain %[1]s", t.ID, taskText(t), j.Name)
+	j.Report().Notef("%s has failed after its restart (%s). orch logs %s · orch explain %[1]s", t.ID, taskText(t), j.Name)
 }

@@ -34,14 +34,14 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 	})
 	switch {
 	case err == nil && refused == "" && quiet.why != "":
-		w.say("%s is not restarted yet: %s. This goes on when the engine answers. orch explain %s", id, quiet.why, id)
+		w.Report().Notef("%s is not restarted yet: %s. This goes on when the engine answers. orch explain %s", id, quiet.why, id)
 		return exit.Status(exit.Waiting)
 	case refused != "":
-		w.say("%s was left as it is: %s", id, refused)
+		w.Report().Notef("%s was left as it is: %s", id, refused)
 		return exit.Status(exit.Failed)
 	case errors.Is(err, ErrTimeout):
 		fmt.Fprint(w.Stderr, w.output(ctx, failed))
-		w.say("%s does not run yet after %s; this goes on without being watched. orch explain %s", id, w.Timeout, id)
+		w.Report().Notef("%s does not run yet after %s; this goes on without being watched. orch explain %s", id, w.Timeout, id)
 		return exit.Status(exit.Waiting)
 	case err != nil:
 		return fmt.Errorf("cannot watch %s, which is being restarted: %w", id, err)
@@ -95,16 +95,16 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	})
 	switch {
 	case err == nil && stuck.why != "":
-		w.say("%s %s", moved.ID, stuck.why)
+		w.Report().Notef("%s %s", moved.ID, stuck.why)
 		fmt.Fprint(w.Stderr, w.output(ctx, failed))
-		w.say("orch goes on trying without being watched. orch explain %s", moved.ID)
+		w.Report().Notef("orch goes on trying without being watched. orch explain %s", moved.ID)
 		return exit.Status(exit.Waiting)
 	case err == nil && quiet.why != "":
-		w.say("%s has not moved: %s. Its old container may still write there. "+
+		w.Report().Notef("%s has not moved: %s. Its old container may still write there. "+
 			"It moves when the engine answers, or when that machine is switched off", moved.ID, quiet.why)
 		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
-		w.say("%s does not run there yet after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
+		w.Report().Notef("%s does not run there yet after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
 		fmt.Fprint(w.Stderr, w.output(ctx, failed))
 		return exit.Status(exit.Waiting)
 	case err != nil:

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -77,7 +78,31 @@ func (w *Waiter) log(format string, args ...any) {
 	fmt.Fprintf(w.Stderr, "%s %s\n", w.Now().UTC().Format(time.RFC3339), output.Clean(fmt.Sprintf(format, args...)))
 }
 
-// say prints a line to stderr, with control characters escaped.
-func (w *Waiter) say(format string, args ...any) {
-	fmt.Fprintln(w.Stderr, output.Clean(fmt.Sprintf(format, args...)))
+// Report returns the reporter for messages among the progress that w shows.
+func (w *Waiter) Report() output.Reporter { return output.ReportTo(w.Stderr) }
+
+// A Timeout says how long a command waits for each job.
+type Timeout struct {
+	Limit    time.Duration // 0 waits for ever
+	Explicit bool          // the user has given the limit, so it is never extended
+}
+
+// ForRollout returns how long to wait for the tasks of a changed job. For a service, it adds to a default limit the time for which a
+// rolling update monitors each batch of new tasks, and their start timeout if it waits for their ports.
+func (t Timeout) ForRollout(job api.Job) time.Duration {
+	if t.Explicit || t.Limit == 0 || job.Type == api.BatchJob {
+		return t.Limit
+	}
+
+	tasks := job.Replicas
+	if job.Status != nil {
+		tasks = max(tasks, job.Status.Wanted) // a global job has more than one
+	}
+
+	steps := (tasks + job.MaxParallel - 1) / max(1, job.MaxParallel)
+	each := job.Monitor()
+	if job.Generation > 1 && (len(job.Domains) > 0 || slices.ContainsFunc(job.Ports, api.Port.Ingress)) {
+		each += time.Duration(job.StartTimeout)
+	}
+	return t.Limit + time.Duration(steps)*each
 }

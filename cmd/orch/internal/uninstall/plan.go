@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 )
 
 // check returns all that keeps the machines from leaving their cluster.
-func check(all []machine.Facts) cli.ErrorList {
+func check(all []machine.Facts) console.ErrorList {
 	problems := machine.CheckDistinct(all)
 	first := slices.IndexFunc(all, func(f machine.Facts) bool { return f.Cluster != "" })
 	for _, f := range all {

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -28,7 +28,7 @@ var removeScript string
 
 // A command is one run of orch uninstall.
 type command struct {
-	env     *cli.Env
+	env     *console.Env
 	log     *machine.Log
 	yes     bool
 	timeout time.Duration
@@ -36,7 +36,7 @@ type command struct {
 }
 
 // NewCommand returns the command orch uninstall.
-func NewCommand(env *cli.Env) *cobra.Command {
+func NewCommand(env *console.Env) *cobra.Command {
 	c := &command{env: env}
 	cmd := &cobra.Command{
 		Use:   "uninstall [[USER@]HOST[:PORT]...]",
@@ -130,7 +130,7 @@ func (c *command) confirm(ctx context.Context, end *ending) error {
 		return nil
 	}
 	c.log.Say("hint: %s", end.advice())
-	return cli.Confirm(ctx, c.env, "End the cluster?")
+	return console.Confirm(ctx, c.env, "End the cluster?")
 }
 
 // uninstall takes orch off one machine after the other. If the cluster ends with them, all leave at once, so that their tasks and data
@@ -202,7 +202,7 @@ func (c *command) remove(ctx context.Context, m *machine.Machine, ends bool) err
 		unit = m.Unit
 	}
 	variables := machine.Assign("dir", m.DataDir, "unit", unit, "program", program, "package", m.Package, "docker", docker,
-		"listed", strings.Join(cli.Texts(c.listed[m], func(v api.VolumeCopy) string { return v.Name }), " "))
+		"listed", strings.Join(output.Texts(c.listed[m], func(v api.VolumeCopy) string { return v.Name }), " "))
 	out, err := m.Run(ctx, variables+removeScript, nil)
 	if err != nil {
 		return m.Fail(fmt.Errorf("cannot remove orch: %w", err), "mend that, and run orch uninstall again")

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 )
 
 // check returns all that keeps the machines from being upgraded as one cluster.
-func check(all []machine.Facts) cli.ErrorList {
+func check(all []machine.Facts) console.ErrorList {
 	problems := machine.CheckDistinct(all)
 	first := slices.IndexFunc(all, func(f machine.Facts) bool { return f.Agent != nil })
 	for _, f := range all {
@@ -80,7 +80,7 @@ func checkVersions(name string, from, to api.Version, downgrade bool) error {
 	case to.Wire[0] > from.Wire[1] || to.Wire[1] < from.Wire[0]:
 		return machine.Refuse(name, "the changelog names the release to go to first", "orch %s cannot talk to nodes of %s, which it runs",
 			machine.Describe(to), machine.Describe(from))
-	case !downgrade && machine.CompareVersions(to.Version, from.Version) < 0:
+	case !downgrade && console.CompareVersions(to.Version, from.Version) < 0:
 		return machine.Refuse(name,
 			"use the newer orch. --downgrade goes back, but an earlier release may not read what a later one has stored",
 			"it runs orch %s, which is newer than %s", machine.Describe(from), machine.Describe(to))

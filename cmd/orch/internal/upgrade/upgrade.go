@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
@@ -35,7 +35,7 @@ var swapScript string
 
 // A command is one run of orch upgrade.
 type command struct {
-	env               *cli.Env
+	env               *console.Env
 	log               *machine.Log
 	source            machine.Source
 	downgrade, dryRun bool
@@ -44,7 +44,7 @@ type command struct {
 }
 
 // NewCommand returns the command orch upgrade. Version is that of this program.
-func NewCommand(env *cli.Env, version api.Version) *cobra.Command {
+func NewCommand(env *console.Env, version api.Version) *cobra.Command {
 	var from string
 	c := &command{env: env}
 	cmd := &cobra.Command{
@@ -116,7 +116,7 @@ func (c *command) check(ctx context.Context, named *machine.NamedAPI) error {
 		} else {
 			err = checkVersions(m.Name, m.Agent.Version, c.source.Version, c.downgrade)
 		}
-		problems = append(problems, cli.ErrorsIn(err)...)
+		problems = append(problems, console.ErrorsIn(err)...)
 	}
 	return problems.OrNil()
 }

@@ -14,12 +14,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // NewVolumeCommand returns the command orch volume.
-func NewVolumeCommand(env *cli.Env) *cobra.Command {
+func NewVolumeCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "volume",
 		Aliases: []string{"volumes"},
@@ -35,7 +37,7 @@ you remove it.`,
 		newVolumeRemoveCommand(env), newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
 }
 
-func newVolumeListCommand(env *cli.Env) *cobra.Command {
+func newVolumeListCommand(env *console.Env) *cobra.Command {
 	return cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
@@ -57,7 +59,7 @@ func keepVolume(v api.VolumeCopy, filters map[string][]string) bool {
 		(len(filters["job"]) == 0 || slices.ContainsFunc(v.Jobs, func(job string) bool { return cli.Matches(filters["job"], job) }))
 }
 
-func volumePrinter(env *cli.Env) output.Printer[api.VolumeCopy] {
+func volumePrinter(env *console.Env) output.Printer[api.VolumeCopy] {
 	return output.Printer[api.VolumeCopy]{
 		Name: func(v api.VolumeCopy) string { return v.Name },
 		Columns: []output.Column[api.VolumeCopy]{
@@ -87,7 +89,7 @@ func volumeText(v api.VolumeCopy, now time.Time) string {
 	return text
 }
 
-func newVolumeInspectCommand(env *cli.Env) *cobra.Command {
+func newVolumeInspectCommand(env *console.Env) *cobra.Command {
 	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
 	cmd := &cobra.Command{
 		Use:     "inspect VOLUME...",
@@ -97,11 +99,11 @@ func newVolumeInspectCommand(env *cli.Env) *cobra.Command {
 		Example: "  orch volume inspect pgdata --format '{{.NodeName}}'",
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
 			var found output.List[api.VolumeCopy]
-			var errs cli.ErrorList
+			var errs console.ErrorList
 			for _, name := range names {
-				records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(name), nil)
+				records, err := console.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(name), nil)
 				if err != nil {
 					errs = append(errs, fmt.Errorf("cannot inspect %.80q: %w", name, err))
 				}
@@ -116,7 +118,7 @@ func newVolumeInspectCommand(env *cli.Env) *cobra.Command {
 	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "json")
 }
 
-func newVolumeCreateCommand(env *cli.Env) *cobra.Command {
+func newVolumeCreateCommand(env *console.Env) *cobra.Command {
 	v := api.VolumeCreation{Options: map[string]string{}}
 	var options []string
 	cmd := &cobra.Command{
@@ -145,7 +147,7 @@ one from a backup, and start its jobs only when that has succeeded, as in the se
 			key, value, _ := strings.Cut(o, "=")
 			v.Options[key] = value
 		}
-		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 			records, err := c.CreateVolume(ctx, v)
 			if err != nil {
 				return fmt.Errorf("cannot create volume %.80q: %w", v.Name, err)
@@ -162,7 +164,7 @@ one from a backup, and start its jobs only when that has succeeded, as in the se
 	return cmd
 }
 
-func newVolumeRemoveCommand(env *cli.Env) *cobra.Command {
+func newVolumeRemoveCommand(env *console.Env) *cobra.Command {
 	f, node := &cli.FormatFlags{}, ""
 	cmd := &cobra.Command{
 		Use:     "rm VOLUME...",
@@ -182,37 +184,15 @@ that only a former primary has are set aside as a volume of their own.`,
 	}
 	cmd.Flags().StringVar(&node, "node", "", "remove only what this `NODE` has")
 	var dryRun bool
-	preview.DryRunFlag(cmd, &dryRun)
+	cli.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		if dryRun {
-			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
-				return preview.RemoveVolumes(ctx, env, c, names, node)
+			return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
+				return preview.RemoveVolumes(ctx, env.Report(), c, names, node)
 			})
 		}
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
-		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
-			write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
-				return removeVolume(ctx, c, name, node)
-			}
-			return cli.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
-				preview.RemovedVolume(env, records, node)
-				return output.All(records)
-			})
-		})
+		return jobops.RemoveVolumes(cmd.Context(), cli.NewSession(env, cmd), names, node, out)
 	}
 	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "name")
-}
-
-// removeVolume removes a volume from a node, or from all if that is "". It refuses to lose the late writes of a former primary.
-func removeVolume(ctx context.Context, c cli.Client, name, node string) ([]api.VolumeCopy, error) {
-	if node != "" {
-		all, err := preview.VolumesOn(ctx, c, node)
-		if err != nil {
-			return nil, err
-		}
-		if err := preview.CheckLateWrites(preview.Named(all, name)); err != nil {
-			return nil, err
-		}
-	}
-	return c.RemoveVolume(ctx, name, node)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -22,7 +23,7 @@ type snapshotTime struct {
 	Nodes []string  `json:"nodes"` // names of the nodes whose replica has that snapshot
 }
 
-func newVolumeHistoryCommand(env *cli.Env) *cobra.Command {
+func newVolumeHistoryCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "history VOLUME",
@@ -36,8 +37,8 @@ that week, or than half of the free disk. The moment before a large loss goes la
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		return cli.ShowList(env, cmd, &l, snapshotPrinter(env), "show the history of "+names[0],
-			func(ctx context.Context, c cli.Client) (output.List[snapshotTime], error) {
-				records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
+			func(ctx context.Context, c console.Client) (output.List[snapshotTime], error) {
+				records, err := console.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
 				if err != nil {
 					return output.List[snapshotTime]{}, err
 				}
@@ -77,7 +78,7 @@ func whyNoSnapshots(name string, all []output.Item[api.VolumeCopy]) string {
 	return why
 }
 
-func snapshotPrinter(env *cli.Env) output.Printer[snapshotTime] {
+func snapshotPrinter(env *console.Env) output.Printer[snapshotTime] {
 	return output.Printer[snapshotTime]{
 		Name: func(m snapshotTime) string { return output.Timestamp(m.At) },
 		Columns: []output.Column[snapshotTime]{
@@ -89,7 +90,7 @@ func snapshotPrinter(env *cli.Env) output.Printer[snapshotTime] {
 	}
 }
 
-func newVolumeRestoreCommand(env *cli.Env) *cobra.Command {
+func newVolumeRestoreCommand(env *console.Env) *cobra.Command {
 	v, at := api.VolumeCreation{}, ""
 	cmd := &cobra.Command{
 		Use:   "restore VOLUME --as NAME",
@@ -110,7 +111,7 @@ the copy, until orch move takes them elsewhere.`,
 			return exit.Usagef("--as is missing: the name of the new volume, for example --as %s-old", v.From)
 		}
 		if at != "" {
-			when, err := cli.ParseTime("--at", at, env.Now())
+			when, err := console.ParseTime("--at", at, env.Now())
 			if err != nil {
 				return err
 			}
@@ -119,7 +120,7 @@ the copy, until orch move takes them elsewhere.`,
 			}
 			v.At = &when
 		}
-		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 			made, err := c.CreateVolume(ctx, v)
 			if err != nil {
 				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)

@@ -12,12 +12,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-func newVolumeVerifyCommand(env *cli.Env) *cobra.Command {
+func newVolumeVerifyCommand(env *console.Env) *cobra.Command {
 	f, node := &cli.FormatFlags{}, ""
 	cmd := &cobra.Command{
 		Use:   "verify VOLUME",
@@ -35,7 +36,7 @@ The exit code is 6 if a copy could not be verified, or stays damaged.`,
 	}
 	cmd.Flags().StringVar(&node, "node", "", "verify only the copy on this `NODE`")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 			found, err := verifyVolume(ctx, env, c, names[0], node)
 			if err != nil {
 				return fmt.Errorf("cannot verify %.80q: %w", names[0], err)
@@ -57,12 +58,12 @@ The exit code is 6 if a copy could not be verified, or stays damaged.`,
 
 // verifyVolume has all nodes, or the given one if node is not "", verify their replicas of a volume, and shows their progress. It
 // returns the final report of each node, sorted by node name.
-func verifyVolume(ctx context.Context, env *cli.Env, c cli.Client, name, node string) ([]api.Verification, error) {
-	verifier, err := cli.As[api.VolumeVerifier](c)
+func verifyVolume(ctx context.Context, env *console.Env, c console.Client, name, node string) ([]api.Verification, error) {
+	verifier, err := console.As[api.VolumeVerifier](c)
 	if err != nil {
 		return nil, err
 	}
-	shown := progress.NewVerifying(env.Stderr, cli.CanRedraw(env, env.Stderr), env.Now)
+	shown := progress.NewVerifying(env.Stderr, console.CanRedraw(env, env.Stderr), env.Now)
 	err = verifier.VerifyVolume(ctx, name, node, func(v api.Verification) error {
 		shown.Show(v)
 		return nil

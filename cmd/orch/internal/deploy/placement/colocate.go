@@ -56,11 +56,13 @@ func (p *Planner) checkSplit(g Group, have []api.VolumeCopy, nodes []api.Node) (
 		if at < 0 || s.Here() == "" {
 			continue
 		}
+
 		v := have[at]
 		split = true
 		if !p.Plan.Has(s.Job.Name) {
 			continue
 		}
+
 		text := fmt.Sprintf("%s has to run on %s, since %s, but the volume %s that it needs is on %s",
 			s.Name, p.Self.Name, s.Here(), v.Name, v.NodeName)
 		hint := fmt.Sprintf("run orch deploy on %s, or bring the volume here: orch volume ls names a job that has it, "+
@@ -71,7 +73,7 @@ func (p *Planner) checkSplit(g Group, have []api.VolumeCopy, nodes []api.Node) (
 		}) {
 			return true, api.Errorf(api.Invalid, "%s cannot be deployed: %s", p.Plan.Project, text).WithHint("%s", hint)
 		}
-		p.note("warning: %s, so it uses the directories of %s. To change that, %s", text, v.NodeName, hint)
+		p.report().Warnf("%s, so it uses the directories of %s. To change that, %s", text, v.NodeName, hint)
 	}
 	return split, nil
 }
@@ -87,6 +89,7 @@ func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) erro
 	for _, s := range g {
 		all, each = append(all, s.Job.Constraints...), each && fits(s.Job.Constraints)
 	}
+
 	all = slices.Compact(slices.Sorted(slices.Values(all)))
 	if each && len(all) > 0 && !fits(all) {
 		if hasData {
@@ -96,6 +99,7 @@ func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) erro
 			p.Plan.Project, g, strings.Join(all, ", ")).
 			WithHint("change the constraints, or give each service a volume of its own")
 	}
+
 	here := OnNode(p.Self.ID)
 	for _, s := range g {
 		for _, text := range all {
@@ -108,7 +112,7 @@ func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) erro
 				if !p.DryRun && slices.Contains(p.Jobs[s.Job.Name].Constraints, here) { // an earlier deploy has said it
 					continue
 				}
-				p.note("%s runs only on %s: a volume ties it to %s, which %s",
+				p.report().Notef("%s runs only on %s: a volume ties it to %s, which %s",
 					s.Name, p.Self.Name, g[i].Name, strings.TrimPrefix(g[i].Here(), "it "))
 			}
 		}

@@ -19,6 +19,7 @@ func groupsOf(services []*compose.Service) (all []Group) {
 		if s.Job.Type == api.GlobalJob {
 			continue
 		}
+
 		var joined Group
 		all = slices.DeleteFunc(all, func(g Group) bool {
 			joins := slices.ContainsFunc(g, func(o *compose.Service) bool {
@@ -42,6 +43,7 @@ func (p *Planner) groups() []Group {
 	for i := range p.Plan.Services {
 		services = append(services, &p.Plan.Services[i])
 	}
+
 	for _, s := range p.All {
 		if p.Plan.Has(s.Job.Name) {
 			continue
@@ -51,6 +53,7 @@ func (p *Planner) groups() []Group {
 		}
 		services = append(services, &s)
 	}
+
 	return slices.DeleteFunc(groupsOf(services), func(g Group) bool {
 		return !slices.ContainsFunc(g, func(s *compose.Service) bool { return p.Plan.Has(s.Job.Name) })
 	})

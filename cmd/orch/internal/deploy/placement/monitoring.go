@@ -49,23 +49,27 @@ func (p *Planner) placeMonitoring(g Group, have []api.VolumeCopy, nodes []api.No
 		if runs && len(s.Watches) == 0 && len(have) == 0 && was == "" {
 			return // s shares only a network namespace with the monitoring service, and may be running on another machine
 		}
+
 		if !slices.ContainsFunc(old.Volumes, func(v api.Volume) bool { return compose.ShowsMachine(v.Source) }) {
 			continue // s is new, or did not monitor a machine so far
 		}
 		if was == "" {
 			return
 		}
+
 		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == was }) { // else that node has left the cluster
 			g.constrain(was, all)
 			return
 		}
 	}
+
 	m := g.monitor()
 	why := strings.Join(m.Watches, ", ")
 	if at := p.firstElsewhere(have, nodes); at >= 0 {
-		p.note("%s mounts %s of %s, since the volume %s is there", m.Name, why, have[at].NodeName, have[at].Name)
+		p.report().Notef("%s mounts %s of %s, since the volume %s is there", m.Name, why, have[at].NodeName, have[at].Name)
 		return
 	}
+
 	var needs []string
 	for _, s := range g {
 		if s.Job.Misfit(p.Self.Traits()) != "" {
@@ -73,20 +77,23 @@ func (p *Planner) placeMonitoring(g Group, have []api.VolumeCopy, nodes []api.No
 		}
 		needs = append(needs, s.Job.Access().Needs()...)
 	}
+
 	if !slices.Contains(p.Self.Drivers, "docker") || !p.Local && api.Lacks(needs, p.Self.Allow) != "" {
 		return
 	}
+
 	p.Needs = append(p.Needs, needs...)
 	if len(g.volumes()) > 0 && slices.ContainsFunc(g, func(s *compose.Service) bool { return s.Job.Copies > 0 }) {
 		p.startOnSelf(g, have)
-		p.note("%s starts on %s: it mounts %s", m.Name, p.Self.Name, why)
+		p.report().Notef("%s starts on %s: it mounts %s", m.Name, p.Self.Name, why)
 		return
 	}
+
 	g.constrain(p.Self.ID, all)
-	p.note("%s runs only on %s: it mounts %s. A constraint or mode: global changes that", m.Name, p.Self.Name, why)
+	p.report().Notef("%s runs only on %s: it mounts %s. A constraint or mode: global changes that", m.Name, p.Self.Name, why)
 	for _, s := range g {
 		if s != m && p.Plan.Has(s.Job.Name) {
-			p.note("%s runs only on %s: a volume or a network ties it to %s", s.Name, p.Self.Name, m.Name)
+			p.report().Notef("%s runs only on %s: a volume or a network ties it to %s", s.Name, p.Self.Name, m.Name)
 		}
 	}
 }

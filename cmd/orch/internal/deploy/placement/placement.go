@@ -8,13 +8,13 @@
 package placement
 
 import (
-	"fmt"
 	"net"
 	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // A Planner places the services of one project. Its methods change the services of Plan in place.
@@ -26,18 +26,14 @@ type Planner struct {
 	Local  bool               // Self has the paths that services mount: the NodeDir names it, or orch deploy runs there
 	DryRun bool               // no volume will be created, so constraints have to show where the volumes would be
 
-	Notes []string // output: lines that tell the user what was decided, in order
-	Needs []string // output: what Self has to allow (orch start --allow) for the services that were placed on it
+	Notes []output.Message // output: tells the user what was decided, in order
+	Needs []string         // output: what Self has to allow (orch start --allow) for the services that were placed on it
 }
 
 // A Cluster is the state of the cluster on which the decisions of a [Planner] are based.
 type Cluster struct {
 	Nodes   []api.Node
 	Volumes []api.VolumeCopy // the volume records of all nodes
-}
-
-func (p *Planner) note(format string, args ...any) {
-	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 }
 
 // nodePrefix begins a constraint that names one node by its ID.
@@ -84,6 +80,7 @@ func (p *Planner) KeepCompleted() {
 		if !complete || slices.ContainsFunc(s.Constraints, isNew) {
 			continue
 		}
+
 		kept := *s
 		kept.Job.Constraints = old.Constraints
 		kept.KeepReservation(old)
@@ -93,8 +90,11 @@ func (p *Planner) KeepCompleted() {
 				old.Secrets[k].Version = ""
 			}
 		}
+
 		if len(old.Differs(kept.Job)) == 0 {
 			*s = kept
 		}
 	}
 }
+
+func (p *Planner) report() output.Reporter { return output.Collect(&p.Notes) }

@@ -30,12 +30,14 @@ func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node,
 	for _, v := range have {
 		to.Node, exists[v.Name] = cmp.Or(to.Node, v.Node), true
 	}
+
 	for _, s := range g {
 		for _, v := range s.Adopts {
 			to.Node = cmp.Or(to.Node, p.Self.ID)
 			exists[v.Source] = true
 		}
 	}
+
 	all := g.volumes()
 	isNew := func(v api.Volume) bool { return !exists[v.For(0).Source] }
 	ofOneTask := func(v api.Volume) bool { return v.For(0).Source != v.Source }
@@ -47,6 +49,7 @@ func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node,
 	if len(to.Volumes) == 0 || NodeOf(g[0].Job.Constraints) != "" {
 		return NewVolumes{}, false
 	}
+
 	// One volume that all services mount is enough: they follow it, and create their other volumes beside it.
 	common := slices.DeleteFunc(slices.Clone(all), func(v api.Volume) bool {
 		return slices.ContainsFunc(g, func(s *compose.Service) bool { return !binds(s, v.For(0).Source) })
@@ -55,11 +58,13 @@ func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node,
 	if len(common) > 0 && to.Node == "" {
 		to.Volumes, to.byAll = common[:1], true
 	}
+
 	if slices.ContainsFunc(to.Volumes, ofOneTask) {
 		to.Node = "" // each task has a volume of its own, on any node
 	} else if to.Node == "" {
 		to.Node = p.chooseNode(g, nodes, auction)
 	}
+
 	if p.DryRun && to.Node != "" {
 		g.constrain(to.Node, func(s *compose.Service) bool { _, runs := p.Jobs[s.Job.Name]; return !runs })
 	}

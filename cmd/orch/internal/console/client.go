@@ -1,0 +1,97 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// RequestTimeout limits an API request that the node answers at once, as opposed to a stream or a wait.
+const RequestTimeout = 30 * time.Second
+
+// A Client makes requests to the API of a node. Outside of tests it is a [rest.Client]. [As] gives its optional interfaces.
+type Client interface {
+	api.Service
+	// View returns how the node that sent the last response sees the cluster, or false if that is not known.
+	View() (api.View, bool)
+	// Raw sends a GET request and returns the body of the response.
+	Raw(ctx context.Context, path string) ([]byte, error)
+}
+
+// A Session is what a library gets from the command that calls it: the surroundings, and the way to the cluster that the user has chosen.
+type Session struct {
+	Env *Env
+	// Connect calls do with a client, and releases that afterwards. It may add advice to the error of do.
+	Connect func(ctx context.Context, do func(context.Context, Client) error) error
+}
+
+// Query is like Connect, but the context of do ends after [RequestTimeout].
+func (s Session) Query(ctx context.Context, do func(context.Context, Client) error) error {
+	return s.Connect(ctx, func(ctx context.Context, c Client) error {
+		ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
+		defer cancel()
+		return do(ctx, c)
+	})
+}
+
+// NewClient returns a client that tries the API addresses in endpoints in turn, and authenticates with token unless that is "".
+func (env *Env) NewClient(endpoints []string, token string) (Client, error) {
+	return env.newClient(Target{Addresses: endpoints}, token)
+}
+
+func (env *Env) newClient(t Target, token string) (Client, error) {
+	if env.Connect != nil {
+		return env.Connect(t.Addresses, token)
+	}
+	return env.newHTTPClient(t, token)
+}
+
+// CloseClient closes the connections of c, if it has any.
+func CloseClient(c Client) {
+	if closer, ok := c.(interface{ Close() }); ok {
+		closer.Close()
+	}
+}
+
+// WarnOfConnection warns if the node that answered c is cut off from the others, or if c has sent its token unencrypted.
+func WarnOfConnection(report output.Reporter, c Client) {
+	if warning := ViewWarning(c); warning != "" {
+		report.Warnf("%s", warning)
+	}
+	if w, ok := c.(interface{ PlainWarning() string }); ok && w.PlainWarning() != "" {
+		report.Warnf("%s", w.PlainWarning())
+	}
+}
+
+// ViewWarning returns a warning if the node that answered has no contact with the other nodes, so that its responses may be
+// stale. Otherwise it returns "".
+func ViewWarning(c Client) string {
+	v, ok := c.View()
+	switch {
+	case !ok:
+	case v.Isolated:
+		return fmt.Sprintf("%s sees none of the other nodes (it knows %d): what it says of them may be out of date", v.Name, v.Known-1)
+	case !v.Synced && v.Known > 1:
+		return fmt.Sprintf("%s has started and not yet heard from another node: what it says may be out of date", v.Name)
+	}
+	return ""
+}
+
+// ReadList sends a GET request for path, and decodes the response as one T or an array of them. It returns the items for which keep
+// returns true, or all if keep is nil, each with its JSON as the node sent it.
+func ReadList[T any](ctx context.Context, c Client, path string, keep func(T) bool) (output.List[T], error) {
+	body, err := c.Raw(ctx, path)
+	if err != nil {
+		return output.List[T]{}, err
+	}
+	return output.Read(body, keep)
+}
+
+// NewWaiter returns a waiter that polls c and prints progress to stderr. A timeout of 0 waits for ever.
+func NewWaiter(env *Env, c Client, timeout time.Duration) *progress.Waiter {
+	return &progress.Waiter{Service: c, Stderr: env.Stderr, Redraw: CanRedraw(env, env.Stderr), Now: env.Now, Timeout: timeout}
+}

@@ -1,0 +1,141 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/runtime/oci"
+)
+
+// An engine is the Docker engine of this machine, which is reached through the docker command.
+type engine struct {
+	env *console.Env
+}
+
+// output runs the docker command with args, and returns its stdout without surrounding white space.
+func (e engine) output(ctx context.Context, stdin io.Reader, args ...string) (string, error) {
+	return e.outputWith(ctx, nil, stdin, args...)
+}
+
+// outputWith is like output, and adds env to the environment of the command.
+func (e engine) outputWith(ctx context.Context, env []string, stdin io.Reader, args ...string) (string, error) {
+	var out strings.Builder
+	err := e.run(ctx, env, stdin, &out, args...)
+	return strings.TrimSpace(out.String()), err
+}
+
+// run runs the docker command with env added to its environment, and writes its output to stdout.
+func (e engine) run(ctx context.Context, env []string, stdin io.Reader, stdout io.Writer, args ...string) error {
+	name, err := exec.LookPath("docker")
+	if err != nil {
+		return errors.New("there is no docker command on this machine: install it, or run orch deploy on one that has it")
+	}
+
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Stdin = stdin
+	cmd.Stdout = stdout
+	cmd.Stderr = e.env.RawStderr()
+	cmd.Env = slices.Concat(e.env.Environ(), env)
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("docker %s: %w", args[0], err)
+	}
+	return nil
+}
+
+// importTree imports a directory that a service mounts read-only as an image into the local Docker engine, unless the engine has an
+// image of the same content already.
+func (e engine) importTree(ctx context.Context, t compose.Tree) error {
+	if known, err := e.output(ctx, nil, "images", "--quiet", t.Image); known != "" || err != nil {
+		return err
+	}
+	r, w := io.Pipe()
+	defer r.Close()
+	go func() { w.CloseWithError(t.Archive(w)) }()
+	_, err := e.output(ctx, r, "import", "--change", "LABEL "+api.LabelFiles+"=1", "-", t.Image)
+	return err
+}
+
+// hasName reports whether the local engine has an image of that name. Unlike docker image inspect, it prints no error if not.
+func (e engine) hasName(ctx context.Context, name string) bool {
+	known, err := e.output(ctx, nil, "images", "--quiet", name)
+	return err == nil && known != ""
+}
+
+// hasImage reports whether name means the image with that ID in the local engine.
+func (e engine) hasImage(ctx context.Context, name, id string) bool {
+	if !e.hasName(ctx, name) {
+		return false
+	}
+	has, err := e.imageID(ctx, name)
+	return err == nil && has == id
+}
+
+// imageID returns the ID of the image that has this name in the local engine.
+func (e engine) imageID(ctx context.Context, name string) (string, error) {
+	return e.output(ctx, nil, "image", "inspect", "--format", "{{.Id}}", name)
+}
+
+// imageContent returns the content of the image that has this name in the local engine.
+func (e engine) imageContent(ctx context.Context, name string) (oci.Content, error) {
+	inspected, err := e.output(ctx, nil, "image", "inspect", "--format", "{{json .}}", name)
+	if err != nil {
+		return oci.Content{}, err
+	}
+	return oci.ContentOf([]byte(inspected))
+}
+
+// hasSameContent reports whether the local engine has an image of that name with the same content as the image id.
+func (e engine) hasSameContent(ctx context.Context, name, id string) bool {
+	if !e.hasName(ctx, name) {
+		return false
+	}
+	named, err := e.imageContent(ctx, name)
+	if err != nil {
+		return false
+	}
+
+	built, err := e.imageContent(ctx, id)
+	return err == nil && built.Hash == named.Hash
+}
+
+// saveTo saves the local image id to a file, and returns the archive in it.
+func (e engine) saveTo(ctx context.Context, id string, file *os.File) (*oci.Archive, error) {
+	if err := e.run(ctx, nil, nil, file, "save", id); err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return oci.ReadArchive(file, info.Size())
+}
+
+// localVolumes are the volumes of an engine, as sets of names.
+type localVolumes struct {
+	ofOrch  map[string]bool // made by this cluster or an earlier one
+	foreign map[string]bool // made by another program, such as docker compose
+}
+
+// volumes lists the volumes of the engine. With an error, it returns those that were listed before.
+func (e engine) volumes(ctx context.Context) (localVolumes, error) {
+	listed, err := e.output(ctx, nil, "volume", "ls", "--format", `{{.Name}} {{.Label "orch.volume"}}`)
+
+	all := localVolumes{ofOrch: map[string]bool{}, foreign: map[string]bool{}}
+	for line := range strings.Lines(listed) {
+		if name, label, _ := strings.Cut(strings.TrimSpace(line), " "); label != "" {
+			all.ofOrch[name] = true
+		} else {
+			all.foreign[name] = true
+		}
+	}
+	return all, err
+}

@@ -1,0 +1,195 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// awaitEarlier waits, up to timeout for each, until the migrations have ended that earlier deploys have left running: steps of pre_start,
+// and services whose end others wait for. How they end does not matter, since each deploy runs its own. It then rereads the jobs.
+func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout time.Duration) error {
+	if pl.opts.DryRun {
+		return nil
+	}
+
+	awaited, err := pl.awaitedJobs(ctx, c)
+	if err != nil {
+		return fmt.Errorf("cannot find the migrations of %s: %w", pl.plan.Project, err)
+	}
+
+	runner := newStepRunner(pl.observer, c, timeout)
+	waited := false
+	for _, name := range slices.Sorted(maps.Keys(pl.plan.stored)) {
+		announce := func() {
+			waited = true
+			pl.observer.Observe(EarlierStepAwaited{Step: name})
+		}
+		switch job := pl.plan.stored[name]; {
+		case awaited[name]:
+			if err := runner.awaitTries(ctx, name, announce); err != nil {
+				return err
+			}
+		case job.Labels[api.LabelPreStartOf] != "":
+			if err := runner.awaitEarlier(ctx, job, announce); err != nil {
+				return err
+			}
+		}
+	}
+
+	if !waited {
+		return nil
+	}
+	return pl.plan.readJobs(ctx, c)
+}
+
+// awaitedJobs returns the jobs that are awaited in the release which they have now. The files cannot tell, since they may have changed.
+func (pl *planner) awaitedJobs(ctx context.Context, c console.Client) (map[string]bool, error) {
+	awaited := map[string]bool{}
+	if !pl.releases.isRecording() || len(pl.plan.stored) == 0 {
+		return awaited, nil
+	}
+
+	all, err := Releases(ctx, c, pl.plan.Project, api.ReleaseQuery{})
+	for _, r := range all {
+		for _, s := range r.Services {
+			if s.Active && isAwaited(r, s) {
+				awaited[s.Service.Job] = true
+			}
+		}
+	}
+	return awaited, err
+}
+
+// isAwaited reports whether a service of r waits for the end of s.
+func isAwaited(r api.ProjectRelease, s api.ReleasedService) bool {
+	return slices.ContainsFunc(r.Services, func(o api.ReleasedService) bool { return o.Service.DependsOn[s.Service.Name] == compose.Ended })
+}
+
+// awaitTries waits until the programs of the named job have ended that run now, and calls announce if there are any. It does not wait for
+// their restarts, since those of a migration that fails never end.
+func (r stepRunner) awaitTries(ctx context.Context, name string, announce func()) error {
+	var first []api.Task
+	err := r.waiter.Poll(ctx, func(ctx context.Context) (bool, error) {
+		tasks, err := r.waiter.Service.Tasks(ctx, api.TaskFilter{Job: name, All: true})
+		if err != nil && api.CodeOf(err) != api.JobNotFound {
+			return false, err
+		}
+
+		tasks = slices.DeleteFunc(tasks, func(t api.Task) bool {
+			awaitsRestart := t.State == api.Starting && t.ExitCode != nil
+			return !t.MayRun() || awaitsRestart
+		})
+		if first == nil && len(tasks) > 0 {
+			first = tasks
+			announce()
+		}
+
+		goesOn := func(t api.Task) bool {
+			return slices.ContainsFunc(first, func(f api.Task) bool { return f.Attempt == t.Attempt && f.Restarts == t.Restarts })
+		}
+		return !slices.ContainsFunc(tasks, goesOn), nil
+	})
+	if err != nil {
+		return r.leaveRunning(name, string(api.Running), err)
+	}
+	return nil
+}
+
+// AwaitPreStart waits until the named jobs may be started. A service that is down must not start while a step of its pre_start runs,
+// since both may write to its data. So it waits for such steps, and for the deploy that runs them, which may begin another one.
+func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []string, timeout time.Duration) error {
+	runner := newStepRunner(d.Observer, c, timeout)
+	steps, err := stepsOfStopped(ctx, c, names)
+	if err != nil || len(steps) == 0 {
+		return err
+	}
+
+	for _, step := range steps {
+		if err := runner.awaitDeploy(ctx, c, step.Project()); err != nil {
+			return err
+		}
+	}
+	steps, err = stepsOfStopped(ctx, c, names)
+	if err != nil {
+		return err
+	}
+
+	for _, step := range steps {
+		if err := runner.awaitEarlier(ctx, step, func() { d.Observer.Observe(EarlierStepAwaited{Step: step.Name}) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stepsOfStopped returns the stored steps of pre_start that belong to one of the named jobs, if that is stopped. A deploy does not stop
+// a batch job between its runs, so such a job counts too.
+func stepsOfStopped(ctx context.Context, c console.Client, names []string) (steps []api.Job, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	jobs, err := c.Jobs(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot restart %s: %w", output.Shorten(strings.Join(names, ", "), 80), err)
+	}
+
+	for _, service := range jobs {
+		if !slices.Contains(names, service.Name) || !isStopped(service) && service.Type != api.BatchJob {
+			continue
+		}
+		for _, step := range jobs {
+			if step.Labels[api.LabelPreStartOf] == service.Name && step.Project() == service.Project() {
+				steps = append(steps, step)
+			}
+		}
+	}
+	return steps, nil
+}
+
+// awaitDeploy waits until the newest release of a project is no longer being deployed.
+func (r stepRunner) awaitDeploy(ctx context.Context, c console.Client, project string) error {
+	announced := false
+	err := r.waiter.Poll(ctx, func(ctx context.Context) (bool, error) {
+		all, err := Releases(ctx, c, project, api.ReleaseQuery{})
+		if api.CodeOf(err) == api.NotSupported {
+			return true, nil
+		}
+
+		deploying := len(all) > 0 && all[0].State == api.ReleaseDeploying
+		if deploying && !announced {
+			announced = true
+			notices(r.observe).Notef("waiting for the deploy of %s, which runs pre_start", project)
+		}
+		return !deploying, err
+	})
+
+	if errors.Is(err, progress.ErrTimeout) {
+		notices(r.observe).Notef("The deploy still runs after %s, and nothing was started. orch history -p %s", r.waiter.Timeout, project)
+		return exit.Status(exit.Waiting)
+	}
+	return err
+}
+
+// awaitEarlier waits for the end of a stored step, and calls announce if it has not ended yet. It fails only if the step may still run.
+func (r stepRunner) awaitEarlier(ctx context.Context, step api.Job, announce func()) error {
+	if step.Attended || r.hasEnded(ctx, step) { // an attended one only fetches an image
+		return nil
+	}
+
+	announce()
+	if end, err := r.await(ctx, step); end == stepMayRun {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// A projectFiles reads the Compose files, and makes the plan of them.
+type projectFiles struct {
+	plan   *plan
+	opts   *Options
+	site   *site
+	engine engine
+	notes  noteStore
+	report output.Reporter
+
+	source  compose.Source
+	project *compose.Project // nil until the files are read
+}
+
+// readToDeploy makes the plan, and reports the faults of the files. See [Request] for the arguments.
+func (pf *projectFiles) readToDeploy(ctx context.Context, policyOrService, usageHint string) error {
+	if err := pf.load(ctx, policyOrService); err != nil {
+		return &exit.UsageError{Text: "cannot deploy: " + err.Error(), Hint: cmp.Or(usageHint, "nothing was changed")}
+	}
+	if err := pf.reportFaults("deployed"); err != nil {
+		return err
+	}
+
+	if len(pf.plan.Services) == 0 {
+		return &exit.UsageError{Text: pf.plan.Project + " has no services to run", Hint: "--profile adds those of a profile"}
+	}
+	return pf.overrideCanaries()
+}
+
+// readFor is readToDeploy for an operation that starts no service, and that verb names. Only the faults below keys of a service count.
+func (pf *projectFiles) readFor(ctx context.Context, verb string, keys ...string) error {
+	if err := pf.load(ctx, ""); err != nil {
+		return exit.Usagef("cannot %s: %s", verb, err)
+	}
+
+	pf.plan.Findings = slices.DeleteFunc(pf.plan.Findings, func(f compose.Finding) bool {
+		return !slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(f.Key+".", "."+key+".") })
+	})
+	return pf.reportFaults("used")
+}
+
+// load reads the project, applies the options that override its files, and makes the plan.
+func (pf *projectFiles) load(ctx context.Context, policyOrService string) (err error) {
+	if _, err := compose.ParseNodeDir(pf.source.NodeDir); err != nil {
+		return fmt.Errorf("--node-directory: %w", err)
+	}
+	pf.project, err = compose.Load(ctx, pf.source)
+	if err != nil {
+		return err
+	}
+
+	if policyOrService != "" && !slices.Contains(pf.project.ServiceNames(), policyOrService) {
+		pf.opts.Pull = PullPolicy(policyOrService)
+		pf.plan.named = slices.DeleteFunc(slices.Clone(pf.plan.named), func(name string) bool { return name == policyOrService })
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(pf.opts.Scale)) {
+		if err := pf.project.Scale(name, pf.opts.Scale[name]); err != nil {
+			return fmt.Errorf("--scale: %w", err)
+		}
+	}
+	pf.findPrebuilt(ctx)
+	if pf.opts.NoRestart {
+		pf.project.RestartOnlyAsWritten()
+	}
+	return pf.makePlan()
+}
+
+// overrideCanaries applies [Options.Canary] to the services of the plan.
+func (pf *projectFiles) overrideCanaries() error {
+	if pf.opts.Canary == nil {
+		return nil
+	}
+	tasks := *pf.opts.Canary
+	if tasks < 0 || tasks > api.MaxReplicas {
+		return exit.Usagef("--canary %d is not a number of tasks", tasks)
+	}
+
+	for i := range pf.plan.Services {
+		pf.plan.Services[i].Job.Update.Canary = tasks
+	}
+	return nil
+}
+
+// makePlan sets the plan to those services of pf.project that the command is about.
+func (pf *projectFiles) makePlan() error { return pf.makePlanFor(compose.Deployed{}) }
+
+// makePlanFor is makePlan with what the cluster knows about the project.
+func (pf *projectFiles) makePlanFor(deployed compose.Deployed) error {
+	pf.plan.Plan = compose.MakeFor(pf.project, deployed)
+	pf.plan.dir = pf.project.WorkingDir
+	pf.plan.SetBuildArgs(pf.opts.Build.Args, pf.project.Environment)
+	if len(pf.plan.named) == 0 {
+		return nil
+	}
+
+	pf.plan.allServices = slices.Clone(pf.plan.Services)
+	selectServices := pf.plan.Select
+	if pf.opts.NoDeps {
+		selectServices = pf.plan.SelectOnly
+	}
+
+	if err := selectServices(pf.plan.named); err != nil {
+		return err
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(pf.opts.Scale)) {
+		if !pf.plan.Has(compose.JobName(pf.plan.Project, name)) {
+			return fmt.Errorf("--scale: %s is not among the services that are deployed: name it too", name)
+		}
+	}
+	return nil
+}
+
+// reportFaults prints the warnings and errors about the files. If there are errors, it fails: the project cannot be what done says.
+func (pf *projectFiles) reportFaults(done string) error {
+	for _, text := range pf.project.Warnings {
+		pf.report.Warnf("%s", text)
+	}
+	return pf.reportFindings(done)
+}
+
+// reportFindings is reportFaults for the findings of the plan alone.
+func (pf *projectFiles) reportFindings(done string) error {
+	for _, f := range pf.plan.Warnings(enforcesSELinux()) {
+		pf.report.Warnf("%s", f)
+	}
+	for _, f := range pf.plan.Refused() {
+		pf.report.Errorf("%s", f)
+	}
+	if bad := len(pf.plan.Refused()); bad > 0 {
+		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be %s: %s", pf.plan.Project, done, output.Count(bad, "error")),
+			Hint: "nothing was changed"}
+	}
+	return nil
+}
+
+// enforcesSELinux reports whether SELinux is enforcing on this machine, and so can deny containers access to their bind mounts.
+func enforcesSELinux() bool {
+	mode, err := os.ReadFile("/sys/fs/selinux/enforce")
+	return err == nil && strings.TrimSpace(string(mode)) == "1"
+}

@@ -1,0 +1,109 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+)
+
+// A Preview is the result of a dry run.
+type Preview struct {
+	Slots   []api.PlanSlot // where the tasks would run
+	Changes []string       // what would be done, such as "update shop-web: image"
+}
+
+// preview gives the observer the result of a dry run. It returns exit code 5 if a task would find no node.
+func (pl *planner) preview(ctx context.Context, c console.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+
+	var result Preview
+	for _, s := range pl.plan.Services {
+		if err := pl.previewService(ctx, c, s, &result); err != nil {
+			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)
+		}
+	}
+
+	for _, p := range pl.plan.newDirs {
+		result.Changes = append(result.Changes, fmt.Sprintf("make the empty directory %s on %s%s", p.path, p.node.Name, p.notSent()))
+	}
+	for _, name := range pl.plan.orphans() {
+		if pl.plan.purpose == toRollBack {
+			result.Changes = append(result.Changes, "stop "+name)
+		} else if pl.opts.Prune && !pl.plan.sparesOneOff(name) {
+			result.Changes = append(result.Changes, "remove "+name)
+		}
+	}
+
+	if err := pl.observer.ShowPreview(result); err != nil {
+		return err
+	}
+	return jobview.CheckPlaced(pl.report, result.Slots)
+}
+
+// previewService adds to result what would become of s.
+func (pl *planner) previewService(ctx context.Context, c console.Client, s compose.Service, result *Preview) error {
+	stored := pl.plan.stored[s.Job.Name]
+	s.KeepReservation(stored)
+	steps, err := pl.describeSteps(ctx, c, &s)
+	if err != nil {
+		return err
+	}
+	result.Changes = append(result.Changes, steps...)
+
+	planned, err := pl.plan.ports.plan(ctx, c, s.Job, pl.plan.writeOptions(s.Job))
+	if err != nil {
+		return err
+	}
+
+	change, slots := planned.Plan.Action+" "+s.Job.Name, planned.Plan.Slots
+	switch {
+	case pl.plan.recreates(s) && planned.Template == stored.Template:
+		change, slots = "restart "+s.Job.Name, pl.asReplaced(slots)
+	case planned.Plan.Action == "update", planned.Plan.Action == "replace":
+		change += ": " + strings.Join(stored.Differs(planned), ", ")
+	}
+	result.Changes = append(result.Changes, change)
+	result.Slots = append(result.Slots, slots...)
+	return nil
+}
+
+// describeSteps returns the lines of a dry run about the pre_start of s.
+func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compose.Service) (lines []string, err error) {
+	steps, err := pl.plan.dueSteps(ctx, c, s)
+	for _, step := range steps {
+		data, err := writtenByBoth(ctx, c, step, pl.plan.stored[s.Job.Name])
+		if err != nil {
+			return nil, err
+		}
+
+		line := "run " + step.Name
+		if data != "" {
+			line += fmt.Sprintf(", while %s is stopped: both write to %s", s.Job.Name, data)
+		}
+		lines = append(lines, line)
+	}
+	return lines, err
+}
+
+// asReplaced returns the slots of a dry run, with each task replaced that it would keep.
+func (pl *planner) asReplaced(slots []api.PlanSlot) []api.PlanSlot {
+	why := "--force-recreate"
+	if !pl.opts.Recreate {
+		why = "a service in its volumes_from has changed"
+	}
+
+	slots = slices.Clone(slots)
+	for i := range slots {
+		if slot := &slots[i]; slot.Action == "keep" {
+			slot.Action, slot.Reason = "move", why
+		}
+	}
+	return slots
+}

@@ -1,0 +1,207 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+)
+
+// warn reports what the user may not expect of the checked plan.
+func (pl *planner) warn(ctx context.Context, c console.Client) {
+	pl.noteCopies()
+	pl.warnOfDowntime()
+	pl.warnOfAccess()
+	pl.warnOfMissingImages(ctx, c)
+
+	for _, job := range pl.plan.Jobs() {
+		jobview.WarnOfDayFields(pl.report, job.Schedule)
+	}
+	jobview.WarnOfTwoWriters(ctx, pl.report, c,
+		"write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", pl.plan.Jobs()...)
+}
+
+// noteCopies names the files and directories that tasks get a copy of instead of a live mount, so that nobody expects a local
+// change to reach the tasks. Except in a dry run, it leaves out those that the stored jobs have copies of already.
+func (pl *planner) noteCopies() {
+	var names, lost []string
+	for _, s := range pl.plan.Services {
+		for _, c := range s.Copies {
+			if !pl.opts.DryRun && c.IsIn(pl.plan.storedService(s)) {
+				continue
+			}
+			names = append(names, c.Name)
+			if !c.ReadOnly {
+				lost = append(lost, fmt.Sprintf("%s (%s)", c.Name, c.Where))
+			}
+		}
+	}
+
+	if len(names) > 0 {
+		pl.report.Notef("tasks get copies of %s: after a change there, run orch deploy again",
+			strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
+	}
+
+	if len(lost) > 0 {
+		pl.report.Warnf("a task loses what it changes in its copy of %s. Write :ro if it changes nothing, or mount the directory to keep the changes",
+			strings.Join(lost, ", "))
+	}
+}
+
+// warnOfDowntime warns when a web service with several replicas first gets data. Its owner expects updates without downtime.
+func (pl *planner) warnOfDowntime() {
+	for _, s := range pl.plan.Services {
+		old := pl.plan.stored[s.Job.Name]
+		isPublic := len(s.Job.Domains) > 0 || slices.ContainsFunc(s.Job.Ports, api.Port.Ingress)
+		wasWarned := old.Replicas > 1 && old.Writes()
+		data := sharedData(s.Job)
+		if !isPublic || s.Job.Replicas < 2 || wasWarned || data == "" {
+			continue
+		}
+
+		pl.report.Warnf("all replicas of %s run on one node, because they write to %s. Expect downtime if that node fails. "+
+			"To avoid it, use object storage or an NFS volume", s.Name, data)
+
+		stopsService := func(step compose.Service) bool { return step.StepOf == s.Name && step.Job.BothWrite(s.Job) != "" }
+		if slices.ContainsFunc(pl.plan.Services, stopsService) {
+			pl.report.Warnf("each deploy causes downtime, because %s stops while its pre_start can write to %s. "+
+				"To avoid it, mount that with :ro in the step", s.Name, data)
+		}
+	}
+}
+
+// sharedData returns a written volume that binds all tasks of job to one node, or "".
+func sharedData(job api.Job) string {
+	for _, name := range job.BindingVolumes(0) {
+		if job.WritesVolume(name) && slices.Contains(job.BindingVolumes(1), name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// warnOfMissingImages warns of new images that must not be pulled, that the deploy does not provide, and that no node has.
+func (pl *planner) warnOfMissingImages(ctx context.Context, c console.Client) {
+	builders := slices.Concat(pl.plan.Services, pl.plan.Builders)
+	unsure := slices.DeleteFunc(slices.Clone(pl.plan.Services), func(s compose.Service) bool {
+		isBuilt := slices.ContainsFunc(builders, func(b compose.Service) bool { return b.Build != nil && b.Job.Image == s.Job.Image })
+		return s.Job.Pull != "never" || isBuilt || s.Job.Image == pl.plan.storedService(s).Image
+	})
+	lister, err := console.As[api.ImageLister](c)
+	if err != nil || len(unsure) == 0 || len(pl.plan.prebuilt) > 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	list, err := lister.ListImages(ctx)
+	if err != nil || len(list.Missing) > 0 { // then the image may be anywhere
+		return
+	}
+
+	for _, s := range unsure {
+		name, err := reference.ParseDockerRef(s.Job.Image)
+		tagged, isTag := name.(reference.NamedTagged)
+		if err != nil || !isTag || strings.HasPrefix(s.Job.Image, "sha256:") {
+			continue
+		}
+		matches := func(i api.NodeImage) bool {
+			return i.Repository == reference.FamiliarName(tagged) && i.Tag == tagged.Tag()
+		}
+		if !slices.ContainsFunc(list.Images, matches) {
+			pl.report.Warnf("%s cannot start: no node has the image %s, and its pull policy is never", s.Name, s.Job.Image)
+		}
+	}
+}
+
+// warnOfMisfits warns of the services that no node could run even if it were empty. A suitable node may be about to join, so the deploy
+// continues.
+func (pl *planner) warnOfMisfits(ctx context.Context, c console.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot list nodes: %w", err)
+	}
+
+	for _, s := range pl.plan.Services {
+		allowed := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return s.Job.Misfit(n.Traits()) != "" })
+		switch {
+		case !startsAtOnce(s.Job) || len(nodes) == 0:
+		case len(allowed) == 0:
+			pl.report.Warnf("%s cannot start: no node meets its constraints (%s: %s)", s.Name, nodes[0].Name, s.Job.Misfit(nodes[0].Traits()))
+		case !slices.ContainsFunc(allowed, func(n api.Node) bool { return s.Job.Resources.Fits(n.Capacity) }):
+			pl.report.Warnf("%s cannot start: it reserves more CPUs or memory than any suitable node has", s.Name)
+		}
+	}
+	return nil
+}
+
+// checkPlatforms warns of services that no machine can run because of their platform.
+func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
+	if !slices.ContainsFunc(pl.plan.Services, func(s compose.Service) bool { return s.Platform != "" }) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot find out which platforms the machines have: %w", err)
+	}
+
+	for _, s := range pl.plan.Services {
+		fits := func(n api.Node) bool {
+			return !slices.ContainsFunc(s.Job.Constraints, func(c string) bool {
+				return strings.HasPrefix(c, "node.platform.") && c != "node.platform.os=="+n.OS && c != "node.platform.arch=="+n.Arch
+			})
+		}
+		if s.Platform != "" && !slices.ContainsFunc(nodes, fits) {
+			pl.report.Warnf("no machine is %s, so %s cannot run. If its image exists for other platforms too, leave platform out of the file", s.Platform, s.Name)
+		}
+	}
+	return nil
+}
+
+// noteIsolation says if the cluster does not enforce the networks that the file declares, or else which networks of services that exist
+// become internal. It never fails, and is silent if the node does not answer.
+func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
+	declares := func(s compose.Service) bool {
+		return s.Job.Labels[api.LabelNetworks] != "" || len(s.Job.InternalNetworks()) > 0
+	}
+	if !slices.ContainsFunc(pl.plan.Services, declares) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	list, err := console.AskNetworks(ctx, c, api.NetworkServer.Networks)
+	switch {
+	case list.Isolated:
+		pl.noteInternal(list)
+	case err == nil, api.CodeOf(err) == api.NotSupported:
+		pl.report.Warnf("the networks of %s are not enforced, since the cluster is open: every container reaches every service, "+
+			"and the internet. orch network isolate changes that", pl.plan.Project)
+	}
+	return nil
+}
+
+// noteInternal names the networks of list that the deploy makes internal.
+func (pl *planner) noteInternal(list api.NetworkList) {
+	for _, network := range list.Networks {
+		marks := func(s compose.Service) bool {
+			wasInternal := slices.Contains(pl.plan.stored[s.Job.Name].InternalNetworks(), network.Name)
+			return slices.Contains(s.Job.InternalNetworks(), network.Name) && !wasInternal
+		}
+		if network.InternalBy == "" && slices.ContainsFunc(pl.plan.Services, marks) {
+			pl.report.Notef("note: the network %s becomes internal: services that have only such networks lose their egress", network.Name)
+		}
+	}
+}

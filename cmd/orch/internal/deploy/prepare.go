@@ -1,0 +1,206 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// A preparer brings to the cluster what the jobs of a plan need from this machine.
+type preparer struct {
+	plan   *plan
+	opts   *Options
+	site   *site
+	notes  noteStore
+	report output.Reporter
+
+	builder  *builder
+	uploader *uploader
+	values   *valueSender
+}
+
+// prepareDeploy is prepare, followed by what a one-off command must not change: the passwords of domains, and where shared volumes are.
+func (pr *preparer) prepareDeploy(ctx context.Context, c console.Client) error {
+	if err := inOrder(ctx, c, pr.prepare, pr.values.setPasswords); err != nil {
+		return err
+	}
+	pr.createVolumes(ctx, c)
+	return nil
+}
+
+// prepare creates what the jobs need before they can start: missing directories, adopted volumes, images and secrets.
+func (pr *preparer) prepare(ctx context.Context, c console.Client) error {
+	if err := pr.makeDirs(ctx, c); err != nil {
+		return err
+	}
+	if err := pr.adopt(ctx, c); err != nil {
+		return err
+	}
+
+	for i := range pr.plan.Services {
+		s := &pr.plan.Services[i]
+		for _, t := range s.Trees {
+			if err := pr.uploader.distributeTree(ctx, c, t, s.Name); err != nil {
+				return fmt.Errorf("cannot hand out %s: %w", t.Source, err)
+			}
+		}
+	}
+
+	if err := pr.prepareImages(ctx, c); err != nil {
+		return err
+	}
+
+	pr.noteFewerTasks()
+	return pr.values.send(ctx, c)
+}
+
+// makeDirs makes the missing directories that services mount: plan.newDirs, or else those of this machine.
+func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
+	for _, p := range pr.plan.newDirs {
+		if _, err := askPath(ctx, c, p, true); err != nil {
+			return fmt.Errorf("cannot make the directory that %s mounts: %w", p.service, err)
+		}
+		pr.report.Notef("%s did not exist on %s: made an empty directory%s", p.path, p.node.Name, p.notSent())
+	}
+
+	if pr.plan.hasNodeDir() {
+		pr.rememberPlace()
+		return nil
+	}
+
+	for _, s := range pr.plan.Services {
+		for _, dir := range s.Dirs {
+			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+				continue
+			}
+			if err := os.MkdirAll(dir, 0o755); err != nil {
+				return fmt.Errorf("cannot make the directory that %s mounts: %w", s.Name, err)
+			}
+			pr.report.Notef("%s did not exist: made an empty directory", dir)
+		}
+	}
+	return nil
+}
+
+// rememberPlace leaves the node directory of the plan for later deploys. If that fails, these only look in fewer places.
+func (pr *preparer) rememberPlace() {
+	_ = pr.notes.store(pr.plan.Project, placeNote{pr.plan.NodeDir})
+}
+
+// adopt registers with the cluster the volumes that the services have on this machine. If the node refuses, because it runs an
+// earlier release or the token lacks the right, the service is constrained to this machine instead.
+func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
+	for i := range pr.plan.Services {
+		s := &pr.plan.Services[i]
+		for _, v := range s.Adopts {
+			_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(pr.site.host.ID), Driver: v.Driver, Options: v.Options})
+			// A volume of that name with another driver or other options may show other data.
+			if api.CodeOf(err) == api.VolumeDiffers || ctx.Err() != nil {
+				return fmt.Errorf("cannot use the volume %s of %s: %w", v.Source, pr.plan.hostName(), err)
+			}
+			if err != nil {
+				pr.report.Warnf("%s can run only on %s, since the cluster does not take over its volume: %v", s.Name, pr.plan.hostName(), err)
+				s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pr.site.host.ID))
+				break
+			}
+		}
+	}
+	return nil
+}
+
+// createVolumes creates plan.newVolumes. If the cluster refuses, because the token lacks the right or the node is unreachable, the
+// services are kept on one machine by the order in which they start, or by constraints.
+func (pr *preparer) createVolumes(ctx context.Context, c console.Client) {
+	for _, to := range pr.plan.newVolumes {
+		made := to.Node != ""
+		for _, v := range to.Volumes {
+			if made {
+				creation := api.VolumeCreation{Name: v.Source, Node: string(to.Node), Driver: v.Driver,
+					Options: v.Options, Project: pr.plan.Project}
+				if v.External { // the project must not own it
+					creation.Project = ""
+				}
+				_, err := c.CreateVolume(ctx, creation)
+				made = err == nil
+			}
+		}
+
+		if !made {
+			pr.plan.placement().NotCreated(to)
+		}
+	}
+}
+
+// prepareImages builds the images of the plan, hands them to the nodes, and writes their names into the jobs.
+func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
+	inCluster := pr.clusterHasBuilds(ctx, c)
+	built, err := pr.sendPrebuilt(ctx, c) // maps an image name of the Compose file to the name that the built image got
+	if err != nil {
+		return err
+	}
+
+	for _, s := range pr.plan.Builds() {
+		image, err := pr.builder.image(ctx, s, inCluster)
+		if err != nil {
+			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
+		}
+		built[s.Job.Image], s.Job.Image = image, image
+		if err := pr.uploader.distributeImage(ctx, c, image, s.Name); err != nil {
+			return fmt.Errorf("cannot hand out the image of %s: %w", s.Name, err)
+		}
+	}
+
+	for i := range pr.plan.Services { // one service is built, and others run the same image
+		if job := &pr.plan.Services[i].Job; built[job.Image] != "" {
+			job.Image, job.Pull = built[job.Image], "never"
+		}
+	}
+	return nil
+}
+
+// sendPrebuilt hands plan.prebuilt to the nodes, and returns the names that they have there, by those of the files.
+func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[string]string, error) {
+	names := map[string]string{}
+	for _, p := range pr.plan.prebuilt {
+		image, err := pr.builder.tag(ctx, &p.service, p.note.ID)
+		if err == nil {
+			err = pr.uploader.distributeImage(ctx, c, image, p.service.Name)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("cannot hand out the image of %s: %w", p.service.Name, err)
+		}
+		names[p.service.Job.Image] = image
+	}
+	return names, nil
+}
+
+// clusterHasBuilds reports whether this machine is not a node, and the node that answers has the image of every service with a build
+// section, built from the same inputs. Then a machine that never built them, as in CI, need not build: a new build could differ, and
+// would replace the tasks. It is all or none, since one image can be built from another.
+func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client) bool {
+	return pr.site.remote && !pr.opts.buildsAgain() && !slices.ContainsFunc(pr.plan.Builds(), func(s *compose.Service) bool {
+		old := pr.plan.stored[s.Job.Name]
+		hash := hashOf(s)
+		return hash == "" || hash != old.Labels[api.LabelBuild] ||
+			c.PushImage(ctx, api.ImagePush{Image: old.Image, Nodes: []string{"self"}}, func(api.ImageCopy) error { return nil }) != nil
+	})
+}
+
+// noteFewerTasks names the services that have more tasks than the files give them, as after orch scale.
+func (pr *preparer) noteFewerTasks() {
+	for _, s := range pr.plan.Services {
+		_, asked := pr.opts.Scale[s.Name]
+		if old := pr.plan.stored[s.Job.Name]; s.Job.Type == api.ServiceJob && old.Replicas > s.Job.Replicas && !asked {
+			pr.report.Notef("%s is scaled from %d down to %d, as in the file: deploy.replicas: %[2]d there keeps its tasks",
+				s.Job.Name, old.Replicas, s.Job.Replicas)
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package deploy
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/runtime/oci"
+)
+
+// An uploader brings images and directories from this machine to all nodes.
+type uploader struct {
+	site     *site
+	engine   engine
+	observer Observer
+	report   output.Reporter
+}
+
+// distributeTree distributes a directory that a service mounts read-only to all nodes, as an image. If this machine is a node, the
+// image is imported with the docker command; otherwise the directory is uploaded as an archive.
+func (u *uploader) distributeTree(ctx context.Context, c console.Client, t compose.Tree, service string) error {
+	if !u.site.remote {
+		if err := u.engine.importTree(ctx, t); err != nil {
+			return err
+		}
+	}
+	return u.distribute(ctx, c, t.Image, "what "+service+" mounts",
+		func() error { return upload(ctx, c, api.ImageLoad{Image: t.Image}, t.Archive) })
+}
+
+// distributeImage distributes the image that was built for a service to all nodes.
+func (u *uploader) distributeImage(ctx context.Context, c console.Client, image, service string) error {
+	return u.distribute(ctx, c, image, "the image of "+service, func() error {
+		id, err := u.engine.imageID(ctx, image)
+		if err != nil {
+			return err
+		}
+
+		load := api.ImageLoad{Image: image, ID: id}
+		if u.uploadNewLayers(ctx, c, load) {
+			return nil
+		}
+		return upload(ctx, c, load, func(w io.Writer) error { return u.engine.run(ctx, nil, nil, w, "save", id) })
+	})
+}
+
+// uploadNewLayers uploads an image without the layers that the node has, and reports whether that has worked. It does not if the node has
+// none of them, runs an earlier release, or needs them after all. The whole image has to be sent then, which also reports any lasting
+// error.
+func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load api.ImageLoad) bool {
+	present, all, err := u.presentLayers(ctx, c, load.ID)
+	if err != nil || present == 0 {
+		return false
+	}
+
+	file, err := os.CreateTemp("", "orch-image-")
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	_ = os.Remove(file.Name()) // so that nothing is left if the command is killed
+
+	archive, err := u.engine.saveTo(ctx, load.ID, file)
+	if err != nil {
+		return false
+	}
+	if uploadWithout(ctx, c, load, archive, present) == nil {
+		return true
+	}
+
+	// After a change was reverted, the node has all layers. But it may have got the top one from another node, in another compression.
+	if present == all && all > 1 && uploadWithout(ctx, c, load, archive, all-1) == nil {
+		return true
+	}
+
+	u.report.Notef("%s could not complete the image from the layers that it has, so all of it is sent", u.site.self.Name)
+	return false
+}
+
+// presentLayers returns how many of the lowest layers of the local image id the node has, and how many the image has.
+func (u *uploader) presentLayers(ctx context.Context, c console.Client, id string) (present, all int, err error) {
+	counter, err := console.As[api.ImageLayerCounter](c)
+	if err != nil {
+		return 0, 0, err
+	}
+	content, err := u.engine.imageContent(ctx, id)
+	if err != nil {
+		return 0, 0, err
+	}
+
+	layers, err := counter.CountImageLayers(ctx, api.ImageLayers{Layers: content.Layers})
+	return layers.Present, len(content.Layers), err
+}
+
+// uploadWithout uploads an archive without its lowest count layers.
+func uploadWithout(ctx context.Context, c console.Client, load api.ImageLoad, archive *oci.Archive, count int) error {
+	partial, _, err := archive.WithoutLayers(count)
+	if err != nil {
+		return err
+	}
+	return upload(ctx, c, load, func(w io.Writer) error {
+		_, err := io.Copy(w, partial)
+		return err
+	})
+}
+
+// distribute has the node that answers transfer an image to all other nodes. If that node lacks the image, as when deploy runs on a
+// laptop, it calls upload first. Only a failed upload is an error, since the other nodes can fetch the image later. What describes
+// the image in messages.
+func (u *uploader) distribute(ctx context.Context, c console.Client, image, what string, upload func() error) error {
+	push := api.ImagePush{Image: image, Temporary: true}
+	err := u.observer.Waiter(c, 0).PushImage(ctx, push, what)
+	if api.CodeOf(err) == api.ImageNotFound || u.site.remote && err != nil && !errors.As(err, new(exit.Status)) {
+		u.report.Notef("sending %s to %s", what, u.site.self.Name)
+		if err := upload(); api.CodeOf(err) == api.NotFound {
+			return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, to which nothing can be sent", u.site.self.Name).
+				WithHint("upgrade it, or run orch deploy on a node")
+		} else if err != nil {
+			return err
+		}
+		err = u.observer.Waiter(c, 0).PushImage(ctx, push, what)
+	}
+	if err != nil {
+		u.report.Notef("not all machines have %s yet: the others copy it when they need it", what)
+	}
+	return nil
+}
+
+// upload streams the archive that write produces to the node that answers, which loads it as an image.
+func upload(ctx context.Context, c console.Client, load api.ImageLoad, write func(io.Writer) error) error {
+	r, w := io.Pipe()
+	defer r.Close()
+	written := make(chan error, 1)
+	go func() {
+		err := write(w)
+		written <- err
+		w.CloseWithError(err)
+	}()
+	archive := bufio.NewReader(r)
+	if _, err := archive.Peek(1); err != nil { // docker save can take longer to begin than the node would wait
+		return fmt.Errorf("cannot pack it: %w", err)
+	}
+
+	loader, err := console.As[api.ImageLoader](c)
+	if err != nil {
+		return err
+	}
+
+	err = loader.LoadImage(ctx, load, archive)
+	select {
+	case fault := <-written:
+		if fault != nil {
+			return fmt.Errorf("cannot pack it: %w", fault)
+		}
+	default:
+	}
+	return err
+}

@@ -1,6 +1,0 @@
-package jobcmd
-
-import "golang.org/x/sys/unix"
-
-// ioctlUnreadBytes is FIONREAD.
-const ioctlUnreadBytes = unix.TIOCINQ

@@ -1,0 +1,204 @@
+package jobops
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deployview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// DefaultTimeout is how long a change usually waits for each job.
+const DefaultTimeout = 2 * time.Minute
+
+// A Changer changes stored jobs, waits for their tasks, and prints the changed jobs.
+type Changer struct {
+	Session console.Session
+	Results output.Destination
+	Detach  bool // do not wait for the tasks
+	Timeout progress.Timeout
+
+	Preview     preview.Flags // only for an update or a rollback
+	StopTimeout *api.Duration // only for a stop or a restart; nil is that of the job
+}
+
+// A Verb is the kind of a change, as its errors have it: "cannot stop web".
+type Verb string
+
+// The kinds of changes. All but an update have a method of [Changer].
+const (
+	VerbUpdate   Verb = "update"
+	verbPromote  Verb = "promote"
+	verbRemove   Verb = "remove"
+	verbRestart  Verb = "restart"
+	verbRollBack Verb = "roll back"
+	verbScale    Verb = "scale"
+	verbStop     Verb = "stop"
+)
+
+// A Change has the steps in which one kind of change differs from the others.
+type Change struct {
+	Verb  Verb
+	Write func(ctx context.Context, c console.Client, name string) (api.Written, error)
+	Wait  func(ctx context.Context, j *progress.Job, before progress.Status) error
+	// Unchanged returns the message for a write that changed nothing. If it is nil, no message is printed.
+	Unchanged func(api.Job) string
+
+	// prepare runs before the first write, unless it is nil.
+	prepare func(ctx context.Context, c console.Client) error
+	// inPlace may begin to restart the job's tasks in their containers, which takes the place of Write and Wait. It may be nil.
+	inPlace func(ctx context.Context, c console.Client, j *progress.Job, before progress.Status) (*progress.RollingRestart, error)
+}
+
+// A pendingChange is a write that the cluster has accepted, with the job's status before it and the waiter for its tasks.
+type pendingChange struct {
+	api.Written
+	before  progress.Status
+	job     *progress.Job
+	restart *progress.RollingRestart // nil unless the tasks restart in place; then nothing was written
+}
+
+func (ch Changer) report() output.Reporter { return ch.Session.Env.Report() }
+
+func (ch Changer) deployer() deploy.Deployer { return deployview.NewDeployer(ch.Session, ch.Results) }
+
+// Apply writes change to all named jobs, and then waits for each. A job that fails does not stop the others.
+func (ch Changer) Apply(ctx context.Context, change Change, names []string) error {
+	if ch.Preview.DryRun {
+		return ch.dryRun(ctx, change, names)
+	}
+
+	out := &output.Collector[api.Job]{Out: ch.Results.To, Printer: jobview.Printer(ch.Session.Env), Options: ch.Results.Options}
+	return ch.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
+		reportEgress := jobview.WatchEgress(ctx, ch.report(), c)
+		defer reportEgress()
+		if change.prepare != nil {
+			if err := change.prepare(ctx, c); err != nil {
+				return err
+			}
+		}
+
+		var before []api.Job
+		write := func(ctx context.Context, name string) (pendingChange, error) { return ch.begin(ctx, c, change, name) }
+		finish := func(w pendingChange) (output.List[api.Job], error) {
+			before = append(before, w.before.Job)
+			return ch.finish(ctx, c, change, w)
+		}
+
+		err := console.ChangeAll(ctx, string(change.Verb), names, out, write, finish)
+		ch.warnOfAccess(ctx, c, change, before)
+		return err
+	})
+}
+
+// begin makes the change to the named job, and does not wait for its tasks.
+func (ch Changer) begin(ctx context.Context, c console.Client, change Change, name string) (w pendingChange, err error) {
+	w.job = &progress.Job{Waiter: console.NewWaiter(ch.Session.Env, c, ch.Timeout.Limit), Name: name}
+	w.before, err = progress.StatusOf(ctx, c, name)
+	if err != nil {
+		return w, err
+	}
+	w.job.After(w.before)
+
+	w.Job = w.before.Job
+	if change.inPlace != nil {
+		w.restart, err = change.inPlace(ctx, c, w.job, w.before)
+	}
+	asked := ch.Session.Env.Now()
+	if err == nil && w.restart == nil {
+		w.Written, err = change.Write(ctx, c, name)
+	}
+	if err != nil {
+		return w, err
+	}
+
+	w.job.Timeout = ch.Timeout.ForRollout(w.Job) + ch.timeToStop(w.before)
+	if w.restart == nil {
+		w.job.Stored(w.Written, ch.Session.Env.Now().Sub(asked))
+	}
+	if change.Unchanged != nil && w.Existed && w.Job.ETag == w.before.Job.ETag { // with another ETag, an earlier try changed it
+		ch.report().Notef("%s", change.Unchanged(w.Job))
+	}
+	return w, nil
+}
+
+// finish waits for the tasks of a changed job, warns of what is amiss with it, and returns it for printing.
+func (ch Changer) finish(ctx context.Context, c console.Client, change Change, w pendingChange) (output.List[api.Job], error) {
+	if err := ch.await(ctx, change, w); err != nil {
+		return output.List[api.Job]{}, err
+	}
+	if change.Verb == verbRemove { // there is nothing left to ask for
+		return output.One(w.Job)
+	}
+
+	if change.Verb == VerbUpdate && w.Job.Priority != w.before.Job.Priority {
+		jobview.WarnOfBarePriority(ctx, ch.report(), c, jobview.ReserveByUpdate, w.Job)
+	}
+	if change.Verb == verbScale && !ch.Detach {
+		jobview.WarnOfOneNode(ctx, ch.report(), c, w.Job.Name)
+	}
+	jobview.WarnOfPorts(ctx, ch.report(), c, w.Job)
+	jobview.WarnOfOpenDomains(ctx, ch.report(), c, w.Job)
+
+	if !ch.Detach {
+		jobview.ShowDomains(ctx, ch.report(), c, w.Job)
+	}
+	ch.showCanaries(ctx, c, change, w.Job)
+	return jobview.ChangedJob(ctx, c, w.Job, ch.Results.Options.Format)
+}
+
+// await waits for the tasks of a changed job, as far as the command does that.
+func (ch Changer) await(ctx context.Context, change Change, w pendingChange) error {
+	switch {
+	case w.restart != nil:
+		return w.restart.Finish(ctx, ch.Detach)
+	case w.Job.Schedule != "" && (change.Verb == VerbUpdate || change.Verb == verbRollBack): // only the next run is affected
+		jobview.PrintNextRun(ch.Session.Env, w.Job)
+	case !ch.Detach:
+		return change.Wait(ctx, w.job, w.before)
+	}
+	return nil
+}
+
+// warnOfAccess warns of the domains that the command has opened or locked, even if it has failed to wait for the tasks. Before has the
+// changed jobs as they were.
+func (ch Changer) warnOfAccess(ctx context.Context, c console.Client, change Change, before []api.Job) {
+	if change.Verb == verbRemove || change.Verb == verbRollBack {
+		jobview.WarnOfLostGuards(ctx, ch.report(), c, before...)
+	}
+	if len(before) > 0 && slices.Contains([]Verb{verbRemove, verbStop, verbScale}, change.Verb) {
+		jobview.WarnOfLostLogins(ctx, ch.report(), c, before...)
+	}
+}
+
+// showCanaries says how to go on if the changed job has canaries. After an update it first watches their requests.
+func (ch Changer) showCanaries(ctx context.Context, c console.Client, change Change, job api.Job) {
+	if job.Update.Canary == 0 {
+		return
+	}
+	if change.Verb == VerbUpdate && !ch.Detach {
+		jobview.WatchCanaries(ctx, ch.report(), c, job)
+	}
+	ch.report().Notef("%s waits at its canaries. orch stats %[1]s · orch promote %[1]s · orch rollback %[1]s", job.Name)
+}
+
+// UntilReached waits until the tasks of a changed job are as it specifies, and those with a template hash in old are replaced. It
+// does not wait for a job that was stopped before, since a change does not start it.
+func UntilReached(ctx context.Context, j *progress.Job, before progress.Status, old map[string]bool) error {
+	if before.Stopped() {
+		j.Report().Notef("%s is stopped, and stays so. orch restart %s starts it", j.Name, j.Name)
+		return nil
+	}
+	return j.UntilReached(ctx, old)
+}
+
+func untilGone(ctx context.Context, j *progress.Job, before progress.Status) error {
+	return j.UntilGone(ctx, before)
+}

@@ -1,0 +1,214 @@
+package jobops
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// DefaultTail is the usual value of [Logs.Tail].
+const DefaultTail = "100"
+
+// Logs says which output of tasks is printed, and how.
+type Logs struct {
+	Project      string // set if all jobs of this project are meant
+	Tail         string // a number of lines, or "all"
+	Since, Until string // see [console.ParseTime]
+	Grep         string
+	Follow       bool
+
+	Timestamps, Raw, NoPrefix bool
+
+	Requests bool   // print the requests at domains instead
+	Format   string // of the requests: "json", "ndjson", or else a line of text
+}
+
+// Print prints the logs of the named jobs and tasks to the stdout of session.
+func (l Logs) Print(ctx context.Context, session console.Session, names []string) error {
+	o, err := l.Options(session.Env.Now())
+	if err != nil {
+		return err
+	}
+
+	p := &logPrinter{Logs: l, env: session.Env, heard: map[string]bool{}}
+	if !l.NoPrefix && (len(names) != 1 || !console.IsTask(names[0])) {
+		p.prefix = 1
+	}
+
+	return session.Connect(ctx, func(ctx context.Context, c console.Client) error {
+		if l.Requests {
+			return p.printRequests(ctx, c, names, o)
+		}
+
+		err := p.read(ctx, c, names, o)
+		if err != nil && ctx.Err() == nil {
+			return fmt.Errorf("cannot read logs of %s: %w", strings.Join(names, ", "), err)
+		}
+		if err == nil && len(p.heard) == 0 && strings.ContainsAny(l.Grep, `|*\^$`) {
+			session.Env.Report().Notef("no line has the text %s; --grep takes no regular expressions", l.Grep)
+		}
+		return err
+	})
+}
+
+// Options returns l as the API takes it at the time now, or a usage error.
+func (l Logs) Options(now time.Time) (api.LogOptions, error) {
+	o := api.LogOptions{Project: l.Project, Follow: l.Follow, Tail: -1, Grep: l.Grep}
+	switch {
+	case (l.Format == "json" || l.Format == "ndjson") && !l.Requests:
+		return o, exit.Usagef("-o needs --requests: the output of tasks is printed as they have written it")
+	case l.Format == "json" && l.Follow:
+		return o, exit.Usagef("-f and -o json do not go together: one document is one answer (-o ndjson has one a line)")
+	}
+
+	err := api.ValidateGrep(l.Grep)
+	if err != nil {
+		return o, exit.Usagef("--grep: %s", err)
+	}
+
+	if l.Tail != "all" {
+		o.Tail, err = strconv.Atoi(l.Tail)
+		if err != nil || o.Tail < 0 {
+			return o, exit.Usagef("-n %q is neither a number of lines nor all", l.Tail)
+		}
+	}
+
+	o.Since, err = console.ParseTime("--since", l.Since, now)
+	if err == nil {
+		o.Until, err = console.ParseTime("--until", l.Until, now)
+	}
+	return o, err
+}
+
+// A logPrinter prints the lines of one call of [Logs.Print].
+type logPrinter struct {
+	Logs
+	env *console.Env
+
+	prefix int             // width of the task IDs before each line; 0 prints none
+	open   string          // task and stream of the last printed line, if the rest of it is still to come
+	heard  map[string]bool // tasks that have sent lines
+}
+
+// read prints the logs of a project, if o has one, or else those of jobs and tasks.
+func (l *logPrinter) read(ctx context.Context, c console.Client, names []string, o api.LogOptions) error {
+	each := func(line api.LogLine) error {
+		if line.Fault == nil {
+			l.heard[line.Task] = true
+			return l.print(line)
+		}
+		l.sayMissing(line)
+		return nil
+	}
+	if o.Project != "" {
+		if err := c.Logs(ctx, nil, o, each); api.CodeOf(err) != api.BadQuery {
+			return err
+		}
+		o.Project = "" // older nodes cannot filter by project, so ask for its jobs by name
+	}
+	return c.Logs(ctx, names, o, each)
+}
+
+// print writes one log line to stdout. A long line arrives in pieces, which it joins unless a line of another task or stream comes
+// between them.
+func (l *logPrinter) print(line api.LogLine) error {
+	from := line.Task + " " + line.Stream
+	var b strings.Builder
+	if l.open != "" && l.open != from {
+		b.WriteByte('\n')
+	}
+
+	if l.open != from {
+		if l.prefix > 0 {
+			l.prefix = max(l.prefix, len(line.Task))
+			fmt.Fprintf(&b, "%-*s | ", l.prefix, output.Clean(line.Task))
+		}
+		if l.Timestamps {
+			b.WriteString(line.Time.UTC().Format(time.RFC3339Nano) + " ")
+		}
+	}
+
+	if l.Raw {
+		b.WriteString(line.Line)
+	} else {
+		b.WriteString(output.CleanLine(line.Line))
+	}
+
+	l.open = from
+	if !line.Partial {
+		l.open = ""
+		b.WriteByte('\n')
+	}
+
+	_, err := io.WriteString(l.env.Stdout, b.String())
+	return err
+}
+
+// sayMissing prints to stderr which node's or task's logs cannot be read, and why, from a line that has a Fault.
+func (l *logPrinter) sayMissing(line api.LogLine) {
+	who := line.Node
+	what := "no logs"
+	of := ": " + line.Task
+	if who == "" {
+		who, of = line.Task, ""
+	}
+	if l.heard[line.Task] {
+		what = "no more logs"
+	}
+	l.env.Report().Notef("%s: %s (%s)%s", who, what, line.Fault.Detail, of)
+}
+
+// printRequests is orch logs --requests.
+func (l *logPrinter) printRequests(ctx context.Context, c console.Client, names []string, o api.LogOptions) error {
+	logger, settings, err := console.RequestLog(ctx, c)
+	if err != nil {
+		return fmt.Errorf("cannot read the request log: %w", err)
+	}
+
+	if settings.Mode == api.RequestLogOff {
+		l.env.Report().Notef("the request log is off, so new requests are missing; orch domain logging on turns it on")
+	}
+	if o.Follow {
+		logger = requestFollower{logger, l.env}
+	}
+
+	list := []*api.LoggedRequest{} // which -o json prints at the end
+	found := false
+	err = logger.RequestLog(ctx, names, o, func(line api.LogLine) error {
+		if line.Fault != nil {
+			l.env.Report().Notef("%s: requests are missing (%s)", line.Node, line.Fault.Detail)
+			return nil //nolint:nilerr // the lines of the other nodes still count
+		}
+
+		found = true
+		switch l.Format {
+		case "json":
+			list = append(list, line.Request)
+			return nil
+		case "ndjson":
+			return output.PrintJSON(l.env.Stdout, line.Request)
+		}
+
+		_, err := fmt.Fprintln(l.env.Stdout, output.Clean(line.Line))
+		return err
+	})
+	switch {
+	case ctx.Err() != nil:
+		return err
+	case err != nil:
+		return fmt.Errorf("cannot read the request log: %w", err)
+	case l.Format == "json":
+		return output.PrintJSON(l.env.Stdout, list)
+	case !found:
+		l.env.Report().Notef("no requests found; only those at domains are logged, which orch domain ls lists")
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package jobops
+
+import (
+	"context"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+)
+
+// RemoveOptions say how jobs are removed.
+type RemoveOptions struct {
+	Force   bool   // kill the tasks at once
+	Volumes bool   // also delete the volumes and secrets that go with the jobs
+	Project string // the project if the user means all of it, and otherwise ""
+}
+
+// Remove removes the named jobs.
+func (ch Changer) Remove(ctx context.Context, names []string, o RemoveOptions) error {
+	removal := &volumeRemoval{env: ch.Session.Env, names: names, project: o.Project}
+	write := func(ctx context.Context, c console.Client, name string) (api.Written, error) {
+		if o.Volumes {
+			return removal.removeJob(ctx, c, name, api.WriteOptions{Force: o.Force})
+		}
+		return c.Remove(ctx, name, api.WriteOptions{Force: o.Force})
+	}
+	return ch.Apply(ctx, Change{Verb: verbRemove, Write: write, Wait: untilGone}, names)
+}
+
+// PreviewRemoval reports what [Changer.Remove] would do to the volumes of the named jobs.
+func (ch Changer) PreviewRemoval(ctx context.Context, names []string, o RemoveOptions) error {
+	removal := &volumeRemoval{env: ch.Session.Env, names: names, project: o.Project}
+	return ch.Session.Query(ctx, func(ctx context.Context, c console.Client) error { return removal.dryRun(ctx, c, o.Volumes) })
+}
+
+// RemoveVolumes removes the named volumes from a node, or from all if that is "", and reports which data outlasts them.
+func RemoveVolumes(ctx context.Context, session console.Session, names []string, node string, out *output.Collector[api.VolumeCopy]) error {
+	return session.Connect(ctx, func(ctx context.Context, c console.Client) error {
+		write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
+			return removeVolume(ctx, c, name, node)
+		}
+		return console.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
+			preview.RemovedVolume(session.Env.Report(), records, node)
+			return output.All(records)
+		})
+	})
+}
+
+// removeVolume removes a volume from a node, or from all if that is "". It refuses to lose the late writes of a former primary.
+func removeVolume(ctx context.Context, c console.Client, name, node string) ([]api.VolumeCopy, error) {
+	if node != "" {
+		all, err := preview.VolumesOn(ctx, c, node)
+		if err != nil {
+			return nil, err
+		}
+		if err := preview.CheckLateWrites(preview.Named(all, name)); err != nil {
+			return nil, err
+		}
+	}
+	return c.RemoveVolume(ctx, name, node)
+}

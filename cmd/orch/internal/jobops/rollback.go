@@ -1,0 +1,159 @@
+package jobops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// RollBack returns a job to an earlier version: a number, an ETag, or "" for the last good one before the current.
+func (ch Changer) RollBack(ctx context.Context, name, version string) error {
+	var template string // of the version that is written
+	write := func(ctx context.Context, c console.Client, name string) (api.Written, error) {
+		w, err := ch.writeEarlier(ctx, c, name, version)
+		template = w.Job.Template
+		return w, err
+	}
+
+	wait := func(ctx context.Context, j *progress.Job, before progress.Status) error {
+		old := before.Templates()
+		delete(old, template)
+		return UntilReached(ctx, j, before, old)
+	}
+	return ch.Apply(ctx, Change{Verb: verbRollBack, Write: write, Wait: wait}, []string{name})
+}
+
+// RollBackProject is [deploy.Deployer.RollBack] with the settings of ch.
+func (ch Changer) RollBackProject(ctx context.Context, project string, release int, withImage []string) error {
+	return ch.deployer().RollBack(ctx, project, release, deploy.Options{
+		DryRun: ch.Preview.DryRun, WithoutData: ch.Preview.WithoutData, WithImage: withImage, Detach: ch.Detach, Timeout: ch.Timeout,
+	})
+}
+
+// NotARelease returns the error for text, which was given as the number of a release of project.
+func NotARelease(project, text string) error {
+	return &exit.UsageError{Text: fmt.Sprintf("%.80q is not the number of a release", text),
+		Hint: "orch history -p " + project + " lists them; without -p, orch rollback takes one job back"}
+}
+
+// writeEarlier writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an
+// ETag, or "" for the last good generation before the current one. It ends no copies of volumes, and no guards.
+func (ch Changer) writeEarlier(ctx context.Context, c console.Client, name, which string) (api.Written, error) {
+	now, err := c.Job(ctx, name)
+	if err != nil {
+		return api.Written{}, err
+	}
+
+	old, err := earlierVersion(ctx, c, name, which)
+	if err != nil {
+		return api.Written{}, err
+	}
+
+	if err := checkReturn(ctx, ch.Session.Env, c, now, old); err != nil {
+		return api.Written{}, err
+	}
+
+	job := old.Spec()
+	if now.Update.Canary > 0 { // it may have been scaled while its canaries waited
+		job.Replicas = now.Replicas
+	}
+
+	kept := jobspec.KeepCopies(&job, now)
+	restored, err := restoreGuards(ctx, c, &job, now, old.Generation)
+	if err != nil {
+		return api.Written{}, err
+	}
+
+	if jobspec.KeepGuards(&job, now) || restored {
+		ch.report().Notef(jobspec.KeptGuards, name)
+	}
+	if ch.Preview.DryRun {
+		changes := cmp.Or(strings.Join(job.Differs(now), ", "), "nothing")
+		ch.report().DryRunf("%s goes back to version %d, which changes %s", name, old.Generation, changes)
+	}
+
+	w, err := ch.Store(ctx, c, preview.Write{Job: job, Old: now}, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
+	if err == nil && kept {
+		noteKeptCopies(ch.Session.Env, now, old.Copies)
+	}
+	return w, err
+}
+
+// restoreGuards calls [jobspec.RestoreGuards] with the versions after the given one that the node remembers.
+func restoreGuards(ctx context.Context, c console.Client, job *api.Job, now api.Job, version uint64) (bool, error) {
+	if len(job.Domains) == 0 {
+		return false, nil
+	}
+	history, err := c.History(ctx, job.Name)
+	if err != nil {
+		return false, err
+	}
+
+	later := []api.Job{now}
+	for _, g := range history {
+		if g.Generation <= version {
+			continue
+		}
+		spec, err := c.Generation(ctx, job.Name, g.ETag)
+		if err != nil && api.CodeOf(err) != api.JobNotFound {
+			return false, err
+		}
+		later = append(later, spec)
+	}
+	return jobspec.RestoreGuards(job, later), nil
+}
+
+// earlierVersion returns the version which of the named job or, for "", the last good one before the current.
+func earlierVersion(ctx context.Context, c console.Client, name, which string) (api.Job, error) {
+	if which != "" {
+		return c.Generation(ctx, name, which)
+	}
+
+	all, err := c.History(ctx, name)
+	if err != nil {
+		return api.Job{}, err
+	}
+
+	for _, g := range all {
+		if g.State == "replaced" && !g.Unproven {
+			return c.Generation(ctx, name, strconv.FormatUint(g.Generation, 10))
+		}
+	}
+
+	return api.Job{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it that has worked").
+		WithHint("orch history %s lists those it knows; other nodes may know more", name)
+}
+
+// checkReturn says what a rollback of the job now to its version old does not bring back. It fails if a file of old is gone, or if the
+// rollback would only give the job the secrets with which it has just failed.
+func checkReturn(ctx context.Context, env *console.Env, c console.Client, now, old api.Job) error {
+	notes, err := jobspec.CheckValues(ctx, c, old)
+	if err != nil {
+		return err
+	}
+
+	if now.RolledBack != nil && now.Template == old.Template {
+		if len(notes) > 0 {
+			return api.Errorf(api.Stale, "it has gone back to version %d by itself", old.Generation).WithHint("%s", notes[0])
+		}
+		env.Report().Notef("%s has gone back to version %d by itself. orch history %[1]s lists the others", now.Name, old.Generation)
+	}
+
+	for _, note := range notes {
+		env.Report().Notef("%s", note)
+	}
+	if warning := jobspec.UnpinnedWarning(old, now); warning != "" {
+		env.Report().Warnf("%s", warning)
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package jobops
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// insideAddress is how messages name the API of the agent in which a rollback runs.
+const insideAddress = "this node"
+
+// RollBackForAPI does a rollback inside an agent, for a client of its API such as the dashboard. It has the output and the exit code of
+// orch rollback. It gets nothing of the agent's environment, and reaches the cluster only through r.Dial, which checks the caller's rights.
+func RollBackForAPI(ctx context.Context, r rest.Rollback) int {
+	failures := console.ErrorsIn(rollBackInside(ctx, r))
+	if len(failures) == 0 {
+		return exit.Done
+	}
+
+	report := output.ReportTo(r.Stderr)
+	if ctx.Err() != nil {
+		report.Notef("interrupted: the agent of this node stops")
+		return exit.Interrupted
+	}
+
+	for _, err := range failures {
+		if errors.As(err, new(exit.Status)) {
+			continue
+		}
+		report.Errorf("%s", err)
+		if hint := exit.Hint(err); hint != "" {
+			report.Hintf("%s", hint)
+		}
+	}
+	return exit.Code(failures[0])
+}
+
+func rollBackInside(ctx context.Context, r rest.Rollback) error {
+	ch := Changer{
+		Session: insideSession(r), Results: output.NamesTo(r.Stdout),
+		Timeout: progress.Timeout{Limit: DefaultTimeout}, Preview: preview.Flags{DryRun: r.DryRun},
+	}
+	if r.Project == "" {
+		return ch.RollBack(ctx, r.Job, r.Version)
+	}
+	if r.Release < 0 {
+		return NotARelease(r.Project, strconv.Itoa(r.Release))
+	}
+
+	// As with --with-image, an entry may list several services.
+	withImage := strings.FieldsFunc(strings.Join(r.WithImage, ","), func(c rune) bool { return c == ',' })
+	return ch.RollBackProject(ctx, r.Project, r.Release, withImage)
+}
+
+func insideSession(r rest.Rollback) console.Session {
+	env := console.NewEnv([]string{"USER=api"})
+	env.Stderr = r.Stderr
+
+	connect := func(ctx context.Context, do func(context.Context, console.Client) error) error {
+		c, err := rest.NewClientWithDialers([]string{insideAddress}, "", map[string]rest.DialFunc{insideAddress: r.Dial})
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		defer console.WarnOfConnection(env.Report(), c)
+		return do(ctx, c)
+	}
+	return console.Session{Env: env, Connect: connect}
+}

@@ -1,0 +1,228 @@
+package jobops
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// The usual values of [Run.Timeout] and [Run.Stable].
+const (
+	DefaultRunTimeout = 10 * time.Minute
+	DefaultStable     = time.Second
+)
+
+// A Run creates a job. It then waits until the job runs, or attaches the user's streams to its program.
+type Run struct {
+	Session console.Session
+	Results output.Destination
+
+	Spec         *jobspec.Flags
+	Words        []string // the image and the command; with Like, only the command
+	WordsWarning string   // a warning about Words, which applies to a container that is not attended, or ""
+	Like         *api.Job // the job on which a one-off command is based, or nil
+	IfMatch      string   // replace the job of the same name if it has this ETag
+	DryRun       bool
+	WithoutData  bool
+
+	Detach      bool
+	WaitForRoom bool          // keep waiting if no node has capacity
+	Stable      time.Duration // how long all tasks must run before that counts
+	Timeout     progress.Timeout
+
+	Stdin, TTY, Remove     bool // as -i, -t and --rm of docker run
+	StdinChosen, TTYChosen bool // the user has decided on Stdin, or on TTY
+}
+
+func (r *Run) report() output.Reporter { return r.Session.Env.Report() }
+
+// Do runs the job. If the program of an attended one exits with a code other than 0, that is returned as an [exit.Status].
+func (r *Run) Do(ctx context.Context) error {
+	job, err := r.job(ctx)
+	if err != nil {
+		return err
+	}
+	r.report().WarnAll(r.Spec.Warnings())
+	r.report().WarnAll(r.Spec.BatchWarnings(job))
+
+	if job.Name == "" {
+		job.Name = jobspec.DefaultName(job, randomLetters(4))
+	}
+	if r.attended() {
+		return r.attend(ctx, job)
+	}
+
+	job.StdinOpen = job.StdinOpen || r.Stdin || r.TTY
+	job.TTY = job.TTY || r.TTY
+	if err := job.Validate(); err != nil {
+		return fmt.Errorf("cannot run %s: %w", output.Shorten(job.Name, 80), err)
+	}
+	if job.Driver == "docker" && r.WordsWarning != "" {
+		r.report().Warnf("%s", r.WordsWarning)
+	}
+	jobview.WarnOfDayFields(r.report(), job.Schedule)
+
+	if r.DryRun {
+		return r.plan(ctx, job)
+	}
+	return r.Session.Connect(ctx, func(ctx context.Context, c console.Client) error { return r.create(ctx, c, job) })
+}
+
+func (r *Run) job(ctx context.Context) (api.Job, error) {
+	if r.Like != nil {
+		return r.jobLike(ctx, *r.Like, r.Words)
+	}
+	return r.Spec.Job(r.Words)
+}
+
+// create stores job, waits for its tasks, and prints it.
+func (r *Run) create(ctx context.Context, c console.Client, job api.Job) error {
+	env, report := r.Session.Env, r.report()
+	if err := r.checkData(ctx, c, &job); err != nil {
+		return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
+	}
+	reportEgress := r.watchEgress(ctx, c, job)
+	defer reportEgress()
+
+	asked := env.Now()
+	written, old, err := r.submit(ctx, c, job)
+	if err != nil {
+		return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
+	}
+	jobview.WarnOfTwoWriters(ctx, report, c, "orch update %s --on-partition freeze", job)
+	jobview.WarnOfSplitVolumes(ctx, report, c, job)
+
+	j := &progress.Job{Waiter: console.NewWaiter(env, c, r.Timeout.Limit), Name: job.Name,
+		Stable: r.Stable, WaitForRoom: r.WaitForRoom, ShowPlacement: true, Healthy: true}
+	j.Stored(written, env.Now().Sub(asked))
+	if len(old) > 0 {
+		j.Timeout = r.Timeout.ForRollout(written.Job)
+	}
+
+	if job.Schedule != "" {
+		jobview.PrintNextRun(env, written.Job)
+	} else if !r.Detach {
+		if err := j.UntilReached(ctx, old); err != nil {
+			jobview.WarnOfBarePriority(ctx, report, c, jobview.ReserveByUpdate, job)
+			return err
+		}
+		jobview.WarnOfAnonymousVolumes(ctx, report, c, "mount it by name with -v %[2]s:%[1]s", job)
+		jobview.ShowDomains(ctx, report, c, job)
+	}
+
+	jobview.WarnOfBarePriority(ctx, report, c, jobview.ReserveByUpdate, job)
+	jobview.WarnOfPorts(ctx, report, c, job)
+	jobview.WarnOfOpenDomains(ctx, report, c, job)
+
+	l, err := jobview.ChangedJob(ctx, c, job, r.Results.Options.Format)
+	if err != nil {
+		return err
+	}
+	return jobview.Printer(env).Print(r.Results.To, r.Results.Options, l)
+}
+
+// checkData says what orch run would do to data with job, and may refuse that. If job replaces another one and names no copies, it
+// gets those of that job.
+func (r *Run) checkData(ctx context.Context, c console.Client, job *api.Job) (err error) {
+	w := preview.Write{NamesCopies: r.Spec.Given("copies") || job.Copies > 0}
+	if r.IfMatch != "" {
+		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+		defer cancel()
+		w.Old, err = c.Job(limited, job.Name)
+		if err != nil && api.CodeOf(err) != api.JobNotFound {
+			return err
+		}
+		if !(api.WriteOptions{IfMatch: r.IfMatch}).Meets(w.Old.ETag) { // the node refuses the write, and says why
+			return nil
+		}
+	}
+
+	if !w.NamesCopies && jobspec.KeepCopies(job, w.Old) {
+		noteKeptCopies(r.Session.Env, w.Old, 0)
+	}
+
+	w.Job = *job
+	return preview.Check(ctx, r.report(), c, preview.Flags{DryRun: r.DryRun, WithoutData: r.WithoutData}, w)
+}
+
+// submit creates the job or, with --if-match, replaces it. After a replacement, old has the template hashes of the tasks that have
+// to be replaced.
+func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.Written, old map[string]bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	if r.IfMatch == "" {
+		w, err = c.Submit(ctx, job, api.WriteOptions{})
+		return w, nil, err
+	}
+
+	before, err := progress.StatusOf(ctx, c, job.Name)
+	if err != nil {
+		return w, nil, err
+	}
+
+	w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: r.IfMatch})
+	if err == nil {
+		jobview.WarnOfLostGuards(ctx, r.report(), c, before.Job)
+	}
+
+	old = before.Templates()
+	delete(old, w.Job.Template)
+	return w, old, err
+}
+
+func (r *Run) nameTaken(err error, job api.Job) error {
+	image := ""
+	if job.Image != "" {
+		image = " --image " + job.Image
+	}
+	return jobview.NameTaken(err, r.Session.Env.Now(),
+		fmt.Sprintf("orch update %s%s changes that job; orch rm %s removes it; --name gives this one another name",
+			job.Name, image, job.Name))
+}
+
+// plan does orch run --dry-run: it prints where the tasks of job would run, and returns exit code 5 if one would find no node.
+func (r *Run) plan(ctx context.Context, job api.Job) error {
+	return r.Session.Query(ctx, func(ctx context.Context, c console.Client) error {
+		if err := r.checkData(ctx, c, &job); err != nil {
+			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
+		}
+		planned, err := c.Plan(ctx, job, r.IfMatch == "", api.WriteOptions{IfMatch: r.IfMatch})
+		if err != nil {
+			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
+		}
+		if err := printPlan(r.Session.Env, r.Results, planned); err != nil {
+			return err
+		}
+		return jobview.CheckPlaced(r.report(), planned.Plan.Slots)
+	})
+}
+
+// letters is the alphabet of random job names. It has 32 characters, so that a random byte picks each equally often, and none that
+// look alike.
+const letters = "abcdefghijkmnpqrstuvwxyz23456789"
+
+func randomLetters(n int) string {
+	b := make([]byte, n)
+	_, _ = rand.Read(b) // never fails
+	for i, v := range b {
+		b[i] = letters[int(v)%len(letters)]
+	}
+	return string(b)
+}
+
+// watchEgress is [jobview.WatchEgress]. It spares the request for a new job that marks no network as internal.
+func (r *Run) watchEgress(ctx context.Context, c console.Client, job api.Job) (report func()) {
+	if r.IfMatch == "" && len(job.InternalNetworks()) == 0 {
+		return func() {}
+	}
+	return jobview.WatchEgress(ctx, r.report(), c)
+}

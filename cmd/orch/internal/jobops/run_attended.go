@@ -1,0 +1,90 @@
+package jobops
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// attended reports whether the program gets the user's terminal or standard streams, as with docker run without -d.
+func (r *Run) attended() bool {
+	asked := r.Stdin || r.TTY || r.Remove || r.Like != nil
+	return asked && !r.Detach && !r.DryRun
+}
+
+// attend runs job as a single task that is attached to the user's standard streams, and removes the job afterwards. It returns the
+// program's exit code as an error unless that is 0.
+func (r *Run) attend(ctx context.Context, job api.Job) error {
+	runOnce(&job)
+	job.Attended = true
+	if r.Like != nil && !r.TTYChosen { // as with docker compose run
+		r.TTY = r.Session.Env.IsTerminal(r.Session.Env.Stdin) && r.Session.Env.IsTerminal(r.Session.Env.Stdout)
+		r.Stdin = r.Stdin || r.TTY
+	}
+
+	job.TTY, job.StdinOpen = r.TTY, r.Stdin
+	if job.Driver != "docker" {
+		return exit.Usagef("-i, -t and --rm are for containers: orch logs -f JOB follows the output of a process")
+	}
+
+	if err := job.Validate(); err != nil {
+		return fmt.Errorf("cannot run %s: %w", output.Shorten(job.Name, 80), err)
+	}
+
+	streams := attachment{env: r.Session.Env, exec: api.Exec{Main: true, Stdin: r.Stdin, TTY: r.TTY}}
+	return r.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
+		if err := r.checkData(ctx, c, &job); err != nil {
+			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
+		}
+		if _, _, err := r.submit(ctx, c, job); err != nil {
+			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
+		}
+		defer r.discard(ctx, c, job.Name)
+		j := &progress.Job{Waiter: console.NewWaiter(r.Session.Env, c, r.Timeout.Limit), Name: job.Name, Short: true}
+		if err := j.UntilAttended(ctx); err != nil {
+			return err
+		}
+
+		if !r.Stdin && !r.StdinChosen {
+			defer warnOfUnreadInput(r.Session.Env, "orch run")
+		}
+
+		err := streams.inTask(ctx, c, job.Name)
+		if why := pastTimeLimit(ctx, c, job); why != "" {
+			r.report().Errorf("%s was stopped: %s", job.Name, why)
+			if err == nil { // the program has caught the signal
+				return exit.Status(exit.NoExec)
+			}
+		}
+		return err
+	})
+}
+
+// pastTimeLimit returns the reason of the task of job if it is known to have been stopped at its time limit, or else "".
+func pastTimeLimit(ctx context.Context, c console.Client, job api.Job) string {
+	if job.TimeLimit == 0 {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	t, err := c.Task(ctx, api.TaskID{Job: job.Name}.Slot())
+	if err != nil || !strings.Contains(t.Reason, "its time limit") { // the API has no code for this reason
+		return ""
+	}
+	return t.Reason
+}
+
+// discard removes the job of an attached orch run, even if ctx was cancelled by Ctrl-C. A failure is only a warning.
+func (r *Run) discard(ctx context.Context, c console.Client, name string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
+	defer cancel()
+	if _, err := c.Remove(ctx, name, api.WriteOptions{Force: true}); err != nil {
+		r.report().Warnf("cannot remove %s: %s. orch rm %s does that", name, err.Error(), name)
+	}
+}

@@ -1,0 +1,6 @@
+package jobops
+
+import "golang.org/x/sys/unix"
+
+// ioctlUnreadBytes is FIONREAD.
+const ioctlUnreadBytes = unix.TIOCINQ
