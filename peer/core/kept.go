@@ -26,7 +26,7 @@ func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kep
 		if isReplaced(w, j, k) {
 			return nil
 		}
-		isDown = isDown && capacity.Queueing(w).IsDown(j)
+		isDown = isDown && w.IsDown(j)
 	}
 
 	q := capacity.Queueing(w).QueueForBid(bd.waitingJobs(), k.Job)

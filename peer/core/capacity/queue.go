@@ -2,7 +2,6 @@ package capacity
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 	"time"
 
@@ -33,12 +32,12 @@ type QueueRules struct {
 
 // queueFacts is what [QueueRules] ask of a [world.World].
 type queueFacts interface {
-	Condition(j *record.Job, k record.SlotKey) world.Condition
-	Earlier(j *record.Job, k record.SlotKey) *record.Earlier
+	AppendAwaitingNode(slots []int, j *record.Job, limit int) []int
+	AwaitsNode(j *record.Job, k record.SlotKey) bool
+	IsDown(j *record.Job) bool
 	Node(id api.NodeID) *world.Node
 	Suits(n *world.Node, j *record.Job, k record.SlotKey) bool
 	VacancyOf(k record.SlotKey) *world.Vacancy
-	Wanted(j *record.Job) iter.Seq[int]
 	WhyNoSecret(j *record.Job) *reason.Reason
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
@@ -134,16 +133,19 @@ func (r QueueRules) QueueForBid(jobs []string, own string) *Queue {
 
 func (r QueueRules) queue(jobs []string, own string) *Queue {
 	q := &Queue{first: make(map[string]*Waiter, len(jobs)), ready: map[string]bool{}}
+	var slots []int // one buffer for all jobs, since each tick and bid makes a queue
 	for _, name := range jobs {
 		j := r.index.Job(name)
-		if j == nil {
+		if j == nil || !r.mayStart(j) {
 			continue
 		}
 
-		waiters := r.waitersOf(j)
-		if len(waiters) == 0 || name != own && r.IsSkipped(waiters[0].Key) {
+		slots = r.facts.AppendAwaitingNode(slots[:0], j, maxWaiters)
+		if len(slots) == 0 || name != own && r.IsSkipped(j.Slot(slots[0])) {
 			continue
 		}
+
+		waiters := r.waitersOf(j, slots)
 		waiters[0].last = name == own && waiters[0].Class == ClassDown
 		q.first[name] = waiters[0]
 		q.Waiters = append(q.Waiters, waiters...)
@@ -181,36 +183,15 @@ func (r QueueRules) IsSkipped(k record.SlotKey) bool {
 	return v != nil && r.now.Before(v.SkippedUntil)
 }
 
-// IsDown reports whether j is a service none of whose tasks runs or starts.
-func (r QueueRules) IsDown(j *record.Job) bool {
-	if j.Lifecycle().Batch {
-		return false
-	}
-	for i := range r.facts.Wanted(j) {
-		if k := j.Slot(i); r.facts.Condition(j, k) == world.Served || r.facts.Earlier(j, k) != nil {
-			return false
-		}
-	}
-	return true
-}
-
-// waitersOf returns the slots of j that wait for a node, in ascending order.
-func (r QueueRules) waitersOf(j *record.Job) (waiters []*Waiter) {
-	if !r.mayStart(j) {
-		return nil
-	}
-
+// waitersOf returns the waiters for these slots of j. There is at least one slot.
+func (r QueueRules) waitersOf(j *record.Job, slots []int) []*Waiter {
 	class := ClassOf(&j.Spec)
-	for i := range r.facts.Wanted(j) {
-		if len(waiters) == maxWaiters {
-			break
-		}
-		if k := j.Slot(i); r.awaitsNode(j, k) {
-			waiters = append(waiters, &Waiter{Job: j.ForSlot(i), Key: k, Class: class})
-		}
+	waiters := make([]*Waiter, len(slots))
+	for i, slot := range slots {
+		waiters[i] = &Waiter{Job: j.ForSlot(slot), Key: j.Slot(slot), Class: class}
 	}
 
-	if len(waiters) > 0 && class == ClassService && r.IsDown(j) {
+	if class == ClassService && r.facts.IsDown(j) {
 		waiters[0].Class = ClassDown
 	}
 	return waiters
@@ -225,17 +206,7 @@ func (r QueueRules) mayStart(j *record.Job) bool {
 // IsInQueue reports whether slot k of j would start if a node took it, and its last attempt has not failed.
 func (r QueueRules) IsInQueue(j *record.Job, k record.SlotKey) bool {
 	a := r.slotRecord(k)
-	return (a == nil || a.State != api.Failed) && r.awaitsNode(j, k) && r.mayStart(j)
-}
-
-// awaitsNode reports whether nothing serves slot k of j, and it does not pause after a failure.
-func (r QueueRules) awaitsNode(j *record.Job, k record.SlotKey) bool {
-	if r.facts.Condition(j, k) != world.Unserved || r.facts.Earlier(j, k) != nil {
-		return false
-	}
-	a := r.slotRecord(k)
-	pauses := a != nil && a.State == api.Failed && a.IsCurrent(j) && r.now.Sub(r.changed(k)) < bidding.Backoff(a.Failures, 0.5)
-	return !pauses
+	return (a == nil || a.State != api.Failed) && r.facts.AwaitsNode(j, k) && r.mayStart(j)
 }
 
 // A projectLoad is what the batch tasks of a project have of the cluster. Jobs without a project count as one.

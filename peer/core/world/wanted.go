@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -86,4 +87,40 @@ func (w *World) nodeOfGlobalSlot(i int) *Node {
 func (w *World) IsToRun(j *record.Job, k record.SlotKey) bool {
 	condition := w.Condition(j, k)
 	return w.Wants(j, k.Slot) && condition != Done && condition != Spent
+}
+
+// IsDown reports whether j is a service none of whose tasks runs or starts.
+func (w *World) IsDown(j *record.Job) bool {
+	if j.Lifecycle().Batch {
+		return false
+	}
+	for i := range w.Wanted(j) {
+		if k := j.Slot(i); w.Condition(j, k) == Served || w.Earlier(j, k) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// AwaitsNode reports whether nothing serves slot k of j, and it does not pause after a failure.
+func (w *World) AwaitsNode(j *record.Job, k record.SlotKey) bool {
+	if w.Condition(j, k) != Unserved || w.Earlier(j, k) != nil {
+		return false
+	}
+	a := w.Slots(k)
+	pauses := a != nil && a.State == api.Failed && a.IsCurrent(j) && w.Now.Sub(w.Changed(k)) < bidding.Backoff(a.Failures, 0.5)
+	return !pauses
+}
+
+// AppendAwaitingNode appends the numbers of the slots of j that await a node, in ascending order, until there are limit.
+func (w *World) AppendAwaitingNode(slots []int, j *record.Job, limit int) []int {
+	for i := range w.Wanted(j) {
+		if len(slots) >= limit {
+			break
+		}
+		if w.AwaitsNode(j, j.Slot(i)) {
+			slots = append(slots, i)
+		}
+	}
+	return slots
 }
