@@ -11,8 +11,10 @@ import (
 
 // Timeouts of an auction.
 const (
-	// MaxDeadline is the longest time that an auction waits for bids.
+	// MaxDeadline is how long an auction waits for missing bids if those that it has do not cover all slots.
 	MaxDeadline = time.Second
+	// OverloadDeadline replaces MaxDeadline while most of a full shortlist has not answered.
+	OverloadDeadline = 10 * time.Second
 	// BidDeadline is how long an auction waits for missing bids if those that it has cover all slots, unless
 	// [Lot.Deadline] is set.
 	BidDeadline = 250 * time.Millisecond
@@ -294,7 +296,7 @@ func (a *Auction) Next() time.Time {
 		return time.Time{}
 	case a.biddingClosed.IsZero():
 		if a.extended {
-			return a.called.Add(MaxDeadline)
+			return a.called.Add(a.lastDeadline())
 		}
 		return a.called.Add(a.lot.Deadline)
 	}

@@ -408,3 +408,37 @@ func TestAuctionAsksMore(t *testing.T) {
 		t.Errorf("the sheet says that %d nodes were not asked, want 4", got)
 	}
 }
+
+func TestAuctionWaitsInAnOverloadedCluster(t *testing.T) {
+	for name, test := range map[string]struct {
+		asked, full int
+		want        time.Duration
+	}{
+		"most of many are late": {asked: 18, full: 8, want: bidding.OverloadDeadline},
+		"half of many are late": {asked: 18, full: 9, want: bidding.MaxDeadline},
+		"most of few are late":  {asked: 5, full: 1, want: bidding.MaxDeadline},
+	} {
+		var nodes []api.NodeID
+		for i := range test.asked {
+			nodes = append(nodes, api.NodeID(fmt.Sprint("n", i)))
+		}
+		l := lot(false, 1, nodes...)
+		l.More = []bidding.Candidate{{ID: "further"}}
+
+		a := bidding.NewAuction(l, &bidding.Sequence{})
+		for _, e := range a.Start(start)[:test.full] {
+			a.Bid(e.To, bidding.MakeBid(*e.Call, node(e.To, api.Resources{})), nil, start)
+		}
+
+		almost := after(test.want - time.Millisecond)
+		if got := a.Tick(almost); len(got) > 0 {
+			t.Errorf("%s: got %+v before the deadline, want no message", name, got)
+		}
+		if got := a.Next().Sub(start); got != test.want {
+			t.Errorf("%s: got the deadline %v, want %v", name, got, test.want)
+		}
+
+		last := nodes[len(nodes)-1]
+		only(t, a.Bid(last, bidOf(.5), nil, almost), last, 5)
+	}
+}

@@ -40,12 +40,12 @@ func (a *Auction) advance(now time.Time) []Effect {
 
 // shouldCloseBidding reports whether the auction has waited long enough for bids: everybody
 // has answered, or the lot's deadline has passed and the bids cover all slots well, or
-// [MaxDeadline] has passed.
+// the last deadline has passed.
 func (a *Auction) shouldCloseBidding(now time.Time) bool {
 	waiting := slices.ContainsFunc(a.order, func(b *bidder) bool { return !b.answered })
 	elapsed := now.Sub(a.called)
 	switch {
-	case len(a.open) == 0, !waiting, elapsed >= MaxDeadline:
+	case len(a.open) == 0, !waiting, elapsed >= a.lastDeadline():
 		return true
 	case elapsed < a.lot.Deadline:
 		return false
@@ -53,6 +53,22 @@ func (a *Auction) shouldCloseBidding(now time.Time) bool {
 	placements := a.allocate()
 	a.extended = len(placements) < len(a.open) || a.awaitsBetterFit(placements)
 	return !a.extended
+}
+
+// lastDeadline returns how long the auction waits for missing bids at most. If most of many bidders are late, the cluster is overloaded.
+// Calling further nodes, or repeating the auction, would then discard the bids that are under way and add to the load.
+func (a *Auction) lastDeadline() time.Duration {
+	missing := 0
+	for _, b := range a.order {
+		if !b.answered {
+			missing++
+		}
+	}
+
+	if len(a.order) >= ShortlistBest && missing > len(a.order)/2 {
+		return OverloadDeadline
+	}
+	return MaxDeadline
 }
 
 // allocate places the open slots with the offers that remain.

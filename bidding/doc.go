@@ -85,7 +85,8 @@
 // # A slow node is not a lost node
 //
 // Bidding closes when all have answered, or at a deadline of at most [MaxDeadline], so that
-// one silent node does not delay the others. An award is different: the node has bid a moment
+// one silent node does not delay the others. If most bidders of a large cluster are late, it stays open until
+// the bids cover all slots, for up to [OverloadDeadline]. An award is different: the node has bid a moment
 // ago, so it is probably busy. Placing its slots elsewhere would start them twice when the
 // cluster has the least room for it. So the auctioneer waits up to [AwardTimeout] while the
 // node is alive.

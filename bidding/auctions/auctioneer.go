@@ -21,7 +21,7 @@ import (
 const (
 	// callTimeout limits one call for a bid. It is longer than bidding is open, since a late bid is still of use
 	// for a slot that another node refuses.
-	callTimeout = 3 * time.Second
+	callTimeout = bidding.OverloadDeadline + 2*time.Second
 	// awardTimeout limits the RPC of one award. It is longer than bidding.AwardTimeout, so that the auction
 	// decides when to give up, and not the stream.
 	awardTimeout = bidding.AwardTimeout + 5*time.Second
