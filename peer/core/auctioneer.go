@@ -116,3 +116,8 @@ func (au *Auctioneer) forgetMemory(gone func(record.SlotKey) bool) {
 
 // waitingJobs returns the sorted names of the jobs that had unserved slots at the last tick.
 func (au *Auctioneer) waitingJobs() []string { return au.waiting.jobs }
+
+// wasUncontested reports whether, at the last tick, the named job competed with no other waiter for this node's capacity.
+func (au *Auctioneer) wasUncontested(job string) bool {
+	return au.waiting.queue != nil && au.waiting.queue.IsUncontested(job, au.cfg.ID)
+}

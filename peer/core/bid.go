@@ -31,17 +31,18 @@ const (
 // recent calls and awards, by which it recognizes late awards and rival auctioneers.
 type Bidder struct {
 	*basis
-	table       *Table
-	machine     *Machine
-	phase       *Phase
-	failures    *failureMemory
-	ledger      *Ledger
-	mounts      *Mounts
-	usage       *Usage
-	prefetcher  *Prefetcher
-	volumes     *volumes.Manager
-	view        viewFunc
-	waitingJobs func() []string // the jobs for which room may have to be kept
+	table          *Table
+	machine        *Machine
+	phase          *Phase
+	failures       *failureMemory
+	ledger         *Ledger
+	mounts         *Mounts
+	usage          *Usage
+	prefetcher     *Prefetcher
+	volumes        *volumes.Manager
+	view           viewFunc
+	waitingJobs    func() []string       // the jobs for which room may have to be kept
+	wasUncontested func(job string) bool // whether none had to be kept from a job at the last tick
 
 	awards  *bidding.LatestSeq   // the latest awards that this node has received
 	callers map[caller]time.Time // when each auctioneer last called for bids for a job that must not run twice
@@ -83,7 +84,9 @@ func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now t
 	if knowsUse {
 		b.Use = use
 	}
-	if !call.Dry && len(call.Slots) > 0 {
+
+	// Computing the queue for each bid would be a third of a large repair's work. The award always checks the current queue.
+	if !call.Dry && len(call.Slots) > 0 && !bd.wasUncontested(call.Job.Name) {
 		b.Kept = bd.keptFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
 	}
 

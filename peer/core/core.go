@@ -208,7 +208,8 @@ func (c *Core) makeSchedulingParts() {
 	c.Bidder = &Bidder{
 		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, failures: c.failures, ledger: c.Ledger,
 		mounts: c.Mounts, usage: c.Usage, prefetcher: c.Prefetcher, volumes: c.Volumes, view: c.view,
-		waitingJobs: c.Auctioneer.waitingJobs, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
+		waitingJobs: c.Auctioneer.waitingJobs, wasUncontested: c.Auctioneer.wasUncontested,
+		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 	}
 
 	c.Tasks = &Tasks{

@@ -289,8 +289,14 @@ func (p *Peers) GoneSince(id api.NodeID) time.Time {
 // IsResponsive reports whether it is worth waiting for a node's answer to an award: the node is alive, and has lately been reached by more
 // than gossip.
 func (p *Peers) IsResponsive(id api.NodeID, now time.Time) bool {
-	n := p.nodes(now)[id]
-	return n != nil && n.Alive && !n.GossipOnly
+	m, known := p.cfg.Cluster.Newest()[string(id)]
+	if !known {
+		return false
+	}
+
+	n := *p.tagCache.node(&m)
+	p.completeGossiped(&n, &m, now)
+	return n.Alive && !n.GossipOnly
 }
 
 // A tagCache has the parsed tags of each node. Each view of the nodes needs them, and they seldom change.

@@ -35,6 +35,7 @@ const (
 // waiting is what a node remembers of the tasks that wait for a node.
 type waiting struct {
 	jobs     []string         // those that had unserved slots at the last tick, sorted
+	queue    *capacity.Queue  // of the last tick; nil before the first
 	seated   []record.SlotKey // the slots that had a seat at the last tick
 	probesAt time.Time        // when the probes so far are paid off, at one in probeEvery
 }
@@ -64,6 +65,7 @@ func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 
 	au.waiting.jobs = slices.Sorted(maps.Keys(jobs))
 	q := capacity.Queueing(w).Queue(au.waiting.jobs)
+	au.waiting.queue = q
 
 	before := au.waiting.seated
 	au.waiting.seated = nil

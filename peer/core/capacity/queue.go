@@ -165,6 +165,21 @@ func (r QueueRules) queue(jobs []string, own string) *Queue {
 	return q
 }
 
+// IsUncontested reports whether the named job is in the queue, every waiter has free capacity, and the node has no seat that the job would
+// have to leave to a more urgent one.
+func (q *Queue) IsUncontested(job string, node api.NodeID) bool {
+	own := q.first[job]
+	if own == nil {
+		return false
+	}
+
+	seatable := q.Waiters[:min(len(q.Waiters), maxWaiters)]
+	return !slices.ContainsFunc(seatable, func(t *Waiter) bool {
+		isMoreUrgent := t.Job.Spec.Priority > own.Job.Spec.Priority || t.Class <= ClassDown
+		return !t.Seat.Fits || t.Seat.Node == node && t.Key.Job != job && isMoreUrgent
+	})
+}
+
 // Blocks reports whether the named job waits in the queue, and none of its tasks can have capacity now.
 func (q *Queue) Blocks(job string) bool { return q.first[job] != nil && !q.ready[job] }
 

@@ -32,8 +32,9 @@ type seating struct {
 	free    map[api.NodeID]api.Resources // what the seats so far leave; negative where one counts on tasks to end
 	most    api.Resources                // no node has more free
 	seated  map[jobOnNode]int
-	coming  map[int]*comingRoom // by the priority of the waiter
-	hasHead bool                // a waiter has had its turn to reserve a node
+	rights  map[*record.Job][]string // what the tasks of a job need of --allow
+	coming  map[int]*comingRoom      // by the priority of the waiter
+	hasHead bool                     // a waiter has had its turn to reserve a node
 }
 
 type jobOnNode struct {
@@ -53,7 +54,10 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 		return false
 	}
 
-	s := &seating{rules: r, free: map[api.NodeID]api.Resources{}, seated: map[jobOnNode]int{}, coming: map[int]*comingRoom{}}
+	s := &seating{
+		rules: r, free: make(map[api.NodeID]api.Resources, len(r.nodes)), seated: map[jobOnNode]int{},
+		rights: map[*record.Job][]string{}, coming: map[int]*comingRoom{},
+	}
 	for id, n := range r.nodes {
 		if n.Alive {
 			s.free[id] = n.Capacity.Sub(r.index.Reserved[id].Resources)
@@ -106,6 +110,9 @@ func (s *seating) seat(t *Waiter) bool {
 	var node api.NodeID
 	if need.Fits(s.most) {
 		node = s.bestNode(t, nil)
+		if node == "" {
+			s.updateMost() // spares the later waiters a search that would fail too
+		}
 	}
 
 	fits := node != ""
@@ -129,7 +136,6 @@ func (s *seating) seat(t *Waiter) bool {
 
 	s.free[node] = s.free[node].Sub(need)
 	s.seated[jobOnNode{t.Key.Job, node}]++
-	s.updateMost()
 	return true
 }
 
@@ -175,7 +181,7 @@ func (s *seating) bestNode(t *Waiter, coming map[api.NodeID]api.Resources) (best
 // suits reports whether the table shows nothing but capacity that would keep n from taking t.
 func (s *seating) suits(n *world.Node, t *Waiter) bool {
 	r, j := s.rules, t.Job
-	if !r.facts.Suits(n, j, t.Key) || api.Lacks(j.Spec.Access().Needs(), n.Allow) != "" || r.facts.WhyPortTaken(n, j) != nil {
+	if !r.facts.Suits(n, j, t.Key) || api.Lacks(s.rightsOf(j), n.Allow) != "" || r.facts.WhyPortTaken(n, j) != nil {
 		return false
 	}
 	most := j.Spec.MaxPerNode
@@ -183,6 +189,16 @@ func (s *seating) suits(n *world.Node, t *Waiter) bool {
 		most = 1
 	}
 	return most == 0 || s.tasksOf(j, n.ID) < most
+}
+
+// rightsOf returns what a node must allow for the tasks of j. The result is cached, since computing it copies the whole job.
+func (s *seating) rightsOf(j *record.Job) []string {
+	rights, known := s.rights[j]
+	if !known {
+		rights = j.Spec.Access().Needs()
+		s.rights[j] = rights
+	}
+	return rights
 }
 
 // tasksOf counts the tasks of j that a node has, or has seats for.
