@@ -54,7 +54,7 @@ func (m *Membership) openRoutes(t *transport) {
 	m.router = routes.Open(routes.Config{
 		Host: m.cfg.Host, Boot: m.cfg.Boot, Addr: m.cfg.Advertise, Filter: m.cfg.Filter, Relay: m.relay, Log: m.log,
 		ProbeUDP: m.probeUDP, ProbeTCP: m.probeTCP, OnPacket: t.deliver, OnStream: t.gate.accept,
-		Overloaded: m.isLate, OnDelay: m.noteDelay, OnChange: m.routeChanged, Rejoin: m.rejoin,
+		Overloaded: m.IsOverloaded, OnDelay: m.noteDelay, OnChange: m.routeChanged, Rejoin: m.rejoin,
 	})
 	t.router = m.router
 	t.filter = m.cfg.Filter

@@ -41,8 +41,8 @@ func (m *Membership) lateThreshold() time.Duration {
 	return m.cfg.Profile.memberlist().ProbeTimeout / 4
 }
 
-// isLate reports whether this node is overloaded: one of its timers recently fired later than lateThreshold.
-func (m *Membership) isLate() bool { return m.overload.Lateness() > m.lateThreshold() }
+// IsOverloaded reports whether this node is overloaded: one of its timers recently fired later than lateThreshold.
+func (m *Membership) IsOverloaded() bool { return m.overload.Lateness() > m.lateThreshold() }
 
 // keepAlive reports whether a member that Serf has just declared failed still counts as alive, because this node has to ping it first.
 // It does so if it is overloaded, or if the member is not silent: after a stall, that may just have missed the suspicion. Across NAT,

@@ -40,7 +40,7 @@ func (m *Membership) Isolated() bool {
 	if m.serf == nil {
 		return false
 	}
-	if m.serf.Memberlist().GetHealthScore() >= isolatedScore && !m.isLate() && m.hearsNobody() {
+	if m.serf.Memberlist().GetHealthScore() >= isolatedScore && !m.IsOverloaded() && m.hearsNobody() {
 		return true
 	}
 	known := map[string]bool{}

@@ -108,6 +108,13 @@ func (w *worker) askCoordinates(ctx context.Context, e *effect.AskCoordinates) e
 	ctx, cancel := context.WithTimeout(ctx, e.Within)
 	defer cancel()
 	resp, err := rpc.Coordinates.Call(ctx, w.state.RPC, e.Node, rpc.JobRequest{Job: e.Job, Incarnation: e.Incarnation})
+
+	// On an overloaded node, a timeout says nothing about the coordinator. Stepping in would start its tasks twice.
+	if err != nil && w.state.Membership.IsOverloaded() && w.state.RPC.Connected(e.Node) {
+		e.Coordinates = true
+		return nil
+	}
+
 	e.Coordinates = resp.Coordinates
 	return err
 }

@@ -8,7 +8,9 @@ import (
 )
 
 // Watch runs only the watchdog of a node.
-func (l *Loop) Watch(ctx context.Context) error { return l.watchdog(ctx) }
+func (l *Loop) Watch(ctx context.Context, overloaded bool) error {
+	return l.watchTicks(ctx, func() bool { return overloaded })
+}
 
 // Ticked tells the watchdog that the loop has ticked once.
 func (l *Loop) Ticked() { l.ticks.Add(1) }

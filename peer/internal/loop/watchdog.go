@@ -21,15 +21,15 @@ type watchdogState struct {
 }
 
 // check is called once a second with how often the loop has ticked, and how often the core was locked, until now. It reports once that
-// the node is stuck.
-func (s *watchdogState) check(ticks, locks uint64) (stuck bool) {
+// the node is stuck. On an overloaded node, the holder of the lock may only be waiting for a processor, so the longer limit applies.
+func (s *watchdogState) check(ticks, locks uint64, overloaded bool) (stuck bool) {
 	if ticks != s.ticks {
 		*s = watchdogState{ticks: ticks, locks: locks}
 		return false
 	}
 	s.still++
 	s.held++
-	if locks != s.locks {
+	if locks != s.locks || overloaded {
 		s.locks, s.held = locks, 0
 	}
 	return s.held == stuckAfter || s.still == stillAfter && s.held < stuckAfter
@@ -38,11 +38,16 @@ func (s *watchdogState) check(ticks, locks uint64) (stuck bool) {
 // watchdog calls Config.Stuck when the node is stuck, until ctx ends. It counts its own checks and not time: a machine that slept, or has
 // no processor for this process, is not stuck.
 func (l *Loop) watchdog(ctx context.Context) error {
+	return l.watchTicks(ctx, l.state.Membership.IsOverloaded)
+}
+
+// watchTicks is the watchdog with a given test for overload.
+func (l *Loop) watchTicks(ctx context.Context, isOverloaded func() bool) error {
 	seen := watchdogState{ticks: l.ticks.Load(), locks: l.state.LockCount()}
 	tick := timing.NewTicker(time.Second)
 	defer tick.Stop()
 	for await(ctx, tick) {
-		if seen.check(l.ticks.Load(), l.state.LockCount()) && l.cfg.Stuck != nil {
+		if seen.check(l.ticks.Load(), l.state.LockCount(), isOverloaded()) && l.cfg.Stuck != nil {
 			l.cfg.Stuck()
 		}
 	}

@@ -21,25 +21,27 @@ import (
 // is merely slow.
 func TestWatchdog(t *testing.T) {
 	for name, c := range map[string]struct {
-		others bool // other goroutines take the lock
-		slow   time.Duration
-		stuck  time.Duration
+		others     bool // other goroutines take the lock
+		overloaded bool
+		slow       time.Duration
+		stuck      time.Duration
 	}{
-		"the lock is held":    {false, 9500 * time.Millisecond, 10 * time.Second},
-		"others get the lock": {true, 55 * time.Second, time.Minute},
+		"the lock is held":       {false, false, 9500 * time.Millisecond, 10 * time.Second},
+		"others get the lock":    {true, false, 55 * time.Second, time.Minute},
+		"the node is overloaded": {false, true, 55 * time.Second, time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { watchdogCalls(t, c.others, c.slow, c.stuck) })
+			synctest.Test(t, func(t *testing.T) { watchdogCalls(t, c.others, c.overloaded, c.slow, c.stuck) })
 		})
 	}
 }
 
-func watchdogCalls(t *testing.T, others bool, slow, after time.Duration) {
+func watchdogCalls(t *testing.T, others, overloaded bool, slow, after time.Duration) {
 	var stuck []time.Time
 	p, s := still(t, func() { stuck = append(stuck, time.Now()) })
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	go func() { _ = p.Watch(ctx) }() // ends with ctx
+	go func() { _ = p.Watch(ctx, overloaded) }() // ends with ctx
 	if others {
 		go func() {
 			for ctx.Err() == nil {
