@@ -126,7 +126,7 @@ func report(b *testing.B, figure float64, unit string) {
 // startLarge starts a cluster with the timing of real ones, one node at a time: they share the cores of one machine. The APIs are on Unix
 // sockets, so that the loopback interface carries only what nodes send to each other.
 func startLarge(b *testing.B, nodes int) (context.Context, *lab.Lab) {
-	_, l := newLab(b, lab.Config{Profile: "lan", Sockets: true, Env: []string{"ORCH_JOIN_TIMEOUT=2m"}})
+	_, l := newLab(b, lab.Config{Profile: "lan", Sockets: true, NormalPriority: true, Env: []string{"ORCH_JOIN_TIMEOUT=2m"}})
 	ctx := deadline(b, 15*time.Minute)
 	for range nodes {
 		_, err := l.AddNode(ctx, api.Resources{CPUs: 4 * api.Core, Memory: 4 << 30})

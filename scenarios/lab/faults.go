@@ -157,29 +157,6 @@ func (n *Node) end(ctx context.Context) error {
 	}
 }
 
-// endHost kills the agent, the process groups of pids, and all other tasks of the node that
-// the process table or an engine shows.
-func (n *Node) endHost(ctx context.Context, pids []int) error {
-	if err := n.signalIfRunning(syscall.SIGKILL); err != nil {
-		return err
-	}
-	for _, pid := range pids {
-		killGroup(pid)
-	}
-	_, err := sweepUntil(ctx, func() ([]int, error) {
-		tasks, err := taskPIDs(n.lab.dir, func(p Proc) bool { return p.Node == n.ID() || below(p.Dir, n.DataDir) })
-		if err != nil {
-			return nil, err
-		}
-		agents, err := agentsIn(n.dir) // a task that is being started still looks like the agent
-		return append(tasks, agents...), err
-	})
-	if len(n.lab.engines) > 0 {
-		err = errors.Join(err, killContainers(ctx, n.lab.engines, n.DataDir))
-	}
-	return errors.Join(err, n.end(ctx))
-}
-
 // pidsByAPI returns the PIDs of the node's process tasks according to its own API, or none if it does not answer. They are needed on
 // systems that hide the environments of processes, by which tasks are found otherwise.
 func (n *Node) pidsByAPI(ctx context.Context) []int {

@@ -37,7 +37,7 @@ func (l *Lab) Heal(ctx context.Context, victim *Node, job string, want int) (Rep
 	pids := victim.pidsByAPI(ctx)
 	began := time.Now()
 	killed := make(chan error, 1)
-	go func() { killed <- victim.endHost(ctx, pids) }()
+	go func() { killed <- l.endHosts(ctx, pids, victim) }()
 	err := r.watch(ctx, began, victim.ID(), api.TaskFilter{Job: job}, want)
 	if killErr := <-killed; killErr != nil {
 		return r, killErr

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
@@ -12,23 +13,72 @@ import (
 // KillHosts is like [Lab.KillHost] for several nodes at the same instant. It calls began just before the kill, so that the caller
 // can start a clock.
 func (l *Lab) KillHosts(ctx context.Context, began func(), nodes ...*Node) error {
-	pids := make([][]int, len(nodes))
-	for i, n := range nodes {
-		pids[i] = n.pidsByAPI(ctx)
+	var pids []int
+	for _, n := range nodes {
+		pids = append(pids, n.pidsByAPI(ctx)...)
+		l.logf("%s: kill the agent and its tasks", n.Name)
 	}
-	began()
 
+	began()
+	return l.endHosts(ctx, pids, nodes...)
+}
+
+// endHosts kills the agents of the nodes, the process groups of pids, and all other tasks of these nodes that the process table or an
+// engine shows.
+func (l *Lab) endHosts(ctx context.Context, pids []int, nodes ...*Node) error {
 	// All agents die before anything else happens, since the survivors' reaction to the first death can starve this process.
 	for _, n := range nodes {
-		_ = n.signalIfRunning(syscall.SIGKILL) // endHost repeats it, and reports an error
+		if err := n.signalIfRunning(syscall.SIGKILL); err != nil {
+			return err
+		}
+	}
+	for _, pid := range pids {
+		killGroup(pid)
 	}
 
+	_, err := sweepUntil(ctx, func() ([]int, error) { return l.processesOf(nodes) })
+
 	var g errgroup.Group
-	for i, n := range nodes {
-		l.logf("%s: kill the agent and its tasks", n.Name)
-		g.Go(func() error { return n.endHost(ctx, pids[i]) })
+	for _, n := range nodes {
+		g.Go(func() error {
+			var err error
+			if len(l.engines) > 0 {
+				err = killContainers(ctx, l.engines, n.DataDir)
+			}
+			return errors.Join(err, n.end(ctx))
+		})
 	}
-	return g.Wait()
+	return errors.Join(err, g.Wait())
+}
+
+// processesOf returns the PIDs of the agents and tasks of the nodes. It reads the process table only once: with a thousand tasks, that
+// competes with the repair that is being measured.
+func (l *Lab) processesOf(nodes []*Node) ([]int, error) {
+	all, err := processes(l.dir)
+	if err != nil {
+		return nil, err
+	}
+
+	var pids []int
+	for _, p := range all {
+		if slices.ContainsFunc(nodes, func(n *Node) bool { return n.owns(p) }) {
+			pids = append(pids, p.pid)
+		}
+	}
+	return pids, nil
+}
+
+// owns reports whether p is the node's agent or belongs to one of its tasks. A task that is being started still looks like the agent.
+func (n *Node) owns(p process) bool {
+	if p.isAgentIn(n.dir) {
+		return true
+	}
+
+	task, isTask := taskProc(p)
+	if !isTask || !below(task.Dir, n.lab.dir) {
+		return false
+	}
+	return (task.Node == n.ID() || below(task.Dir, n.DataDir)) && runs(task.PID, task.Started)
 }
 
 // FreezeHost suspends the agent and its tasks, as closing a laptop does. The agent is suspended first, so that

@@ -45,6 +45,9 @@ type Config struct {
 	// BinaryOf returns the orch for the next start of a node, such as one of another release.
 	// Nil, or "", is Binary.
 	BinaryOf func(node string) string
+	// NormalPriority keeps agents from raising their priority. A hundred of them would otherwise starve their own tasks, the kernel's
+	// workers and this process.
+	NormalPriority bool
 	// Flags returns further flags for the agents of a node. Nil is none.
 	Flags func(node string) []string
 	Env   []string // further variables for all agents, NAME=VALUE

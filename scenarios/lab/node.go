@@ -245,6 +245,9 @@ func (n *Node) Run(ctx context.Context, verb ...string) error {
 		binary = cmp.Or(n.lab.cfg.BinaryOf(n.Name), binary)
 	}
 	args := append(append([]string{binary}, verb...), n.flags()...)
+	if n.lab.cfg.NormalPriority {
+		args = append([]string{"nice", "-n", "1"}, args...) // an agent keeps a nice value that it was given
+	}
 	cmd := n.Command(context.WithoutCancel(ctx), n.withResolvers(args)...)
 	cmd.Stdout = log
 	cmd.Stderr = log

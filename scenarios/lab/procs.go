@@ -86,13 +86,21 @@ func agentsIn(dir string) ([]int, error) {
 	}
 	var pids []int
 	for _, p := range all {
-		for i, word := range p.args {
-			if word == "--data-dir" && i+1 < len(p.args) && below(p.args[i+1], dir) {
-				pids = append(pids, p.pid)
-			}
+		if p.isAgentIn(dir) {
+			pids = append(pids, p.pid)
 		}
 	}
 	return pids, nil
+}
+
+// isAgentIn reports whether p is an agent whose data directory is below dir.
+func (p process) isAgentIn(dir string) bool {
+	for i, word := range p.args {
+		if word == "--data-dir" && i+1 < len(p.args) && below(p.args[i+1], dir) {
+			return true
+		}
+	}
+	return false
 }
 
 // below reports whether path is inside dir.
@@ -107,7 +115,7 @@ func sweep(ctx context.Context, dir string, engines []*client.Client) (int, erro
 	if err != nil {
 		return agents, fmt.Errorf("end the agents in %s: %w", dir, err)
 	}
-	tasks, err := sweepUntil(ctx, func() ([]int, error) { return taskPIDs(dir, nil) })
+	tasks, err := sweepUntil(ctx, func() ([]int, error) { return taskPIDs(dir) })
 	if err != nil {
 		return agents + tasks, fmt.Errorf("end the tasks in %s: %w", dir, err)
 	}
@@ -124,17 +132,15 @@ func sweep(ctx context.Context, dir string, engines []*client.Client) (int, erro
 	return agents + tasks + containers, err
 }
 
-// taskPIDs returns the process IDs of tasks below dir. If match is not nil, it selects them.
-func taskPIDs(dir string, match func(Proc) bool) ([]int, error) {
+// taskPIDs returns the process IDs of the tasks below dir.
+func taskPIDs(dir string) ([]int, error) {
 	procs, err := procsIn(dir)
 	if err != nil {
 		return nil, err
 	}
 	var pids []int
 	for _, p := range procs {
-		if match == nil || match(p) {
-			pids = append(pids, p.PID)
-		}
+		pids = append(pids, p.PID)
 	}
 	return pids, nil
 }

@@ -42,7 +42,7 @@ func (l *Lab) UnplugHosts(ctx context.Context, began func(), nodes ...*Node) err
 		if err := l.reloadFirewalls(ctx); err != nil {
 			return err
 		}
-		stop = func(n *Node) error { return n.endHost(ctx, nil) }
+		stop = func(n *Node) error { return l.endHosts(ctx, nil, n) }
 	}
 
 	var g errgroup.Group
@@ -66,7 +66,7 @@ func (n *Node) restorePower(ctx context.Context) error {
 	if n.lab.CanUnplug() {
 		return n.lab.reloadFirewalls(ctx)
 	}
-	return n.endHost(ctx, nil) // the node was only frozen, and no process survives a power cut
+	return n.lab.endHosts(ctx, nil, n) // the node was only frozen, and no process survives a power cut
 }
 
 // reloadFirewalls applies a change of which nodes are unplugged.
