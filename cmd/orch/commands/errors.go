@@ -3,7 +3,6 @@ package commands
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,7 +18,7 @@ import (
 func report(ctx context.Context, env *console.Env, cmd *cobra.Command, err error) int {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		if errors.Is(err, rest.ErrOutcomeUnknown) {
-			fmt.Fprintf(env.Stderr, "interrupted: %s\n", output.Clean(err.Error()))
+			env.Report().Notef("interrupted: %s", err.Error())
 		}
 		return exit.Interrupted
 	}
@@ -47,18 +46,18 @@ func report(ctx context.Context, env *console.Env, cmd *cobra.Command, err error
 func printError(env *console.Env, cmd *cobra.Command, err error) {
 	if wantsJSON(cmd) {
 		if b, failed := rest.ProblemJSON(exit.Problem(err)); failed == nil {
-			fmt.Fprintf(env.Stderr, "%s\n", b)
+			output.Verbatim(env.Stderr, string(b)+"\n")
 			return
 		}
 	}
-	for i, line := range strings.Split(err.Error(), "\n") { // a file can have several faults
-		if i == 0 {
-			line = "error: " + line
-		}
-		fmt.Fprintln(env.Stderr, output.Clean(line))
+
+	lines := strings.Split(err.Error(), "\n") // a file can have several faults
+	env.Report().Errorf("%s", lines[0])
+	for _, line := range lines[1:] {
+		env.Report().Notef("%s", line)
 	}
 	if hint := exit.Hint(err); hint != "" {
-		fmt.Fprintf(env.Stderr, "hint: %s\n", output.Clean(hint))
+		env.Report().Hintf("%s", hint)
 	}
 }
 

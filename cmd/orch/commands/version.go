@@ -99,7 +99,7 @@ func printVersions(env *console.Env, node server, o output.Options) error {
 	case failed != nil || err == nil:
 		return failed
 	case errors.Is(err, rest.ErrUnreachable), errors.Is(err, context.DeadlineExceeded), errors.Is(err, cli.ErrContexts):
-		fmt.Fprintf(env.Stderr, "no server: %s\n", output.Clean(err.Error()))
+		env.Report().Notef("no server: %s", err.Error())
 		return nil
 	}
 	return fmt.Errorf("cannot ask for the server's version: %w", err)

@@ -1,7 +1,6 @@
 package agentcmd
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -20,7 +19,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
@@ -145,7 +143,7 @@ func warnUnknown(env *console.Env) {
 	}
 	for _, v := range env.Environ() {
 		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "ORCH_") && !known[name] {
-			fmt.Fprintf(env.Stderr, "warning: the environment variable %s means nothing to orch (orch start --help lists the flags; --data-dir is ORCH_DATA_DIR)\n", output.Clean(name))
+			env.Report().Warnf("the environment variable %s means nothing to orch (orch start --help lists the flags; --data-dir is ORCH_DATA_DIR)", name)
 		}
 	}
 }

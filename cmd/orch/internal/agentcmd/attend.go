@@ -2,7 +2,6 @@ package agentcmd
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 const (
@@ -64,7 +64,7 @@ func replaceBy(words []string) error {
 	if err == nil || errors.Is(err, exec.ErrDot) {
 		err = syscall.Exec(path, words, os.Environ())
 	}
-	fmt.Fprintf(os.Stderr, "cannot run %q: %v\n", words[0], err)
+	output.ReportTo(os.Stderr).Notef("cannot run %q: %v", words[0], err)
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
 		return exit.Status(api.ExitNoCommand)
 	}

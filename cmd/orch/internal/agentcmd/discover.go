@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -33,23 +32,24 @@ func findPeers(ctx context.Context, env *console.Env, f *agentFlags) ([]string, 
 	if err != nil {
 		return nil, fmt.Errorf("%w: name a node instead: orch join HOST", err)
 	}
-	return tellFound(env.Stderr, secret.ClusterID(), nodes), nil
+	return tellFound(env.Report(), secret.ClusterID(), nodes), nil
 }
 
 // tellFound prints the nodes that mDNS has found, and returns the addresses to join through: at most as many as a join request may
 // name.
-func tellFound(w io.Writer, cluster string, nodes []discover.Found) (peers []string) {
-	fmt.Fprintf(w, "found %s of cluster %s on the local network", output.Count(len(nodes), "node"), cluster)
+func tellFound(report output.Reporter, cluster string, nodes []discover.Found) (peers []string) {
+	choice := ""
 	if len(nodes) > 1 {
-		fmt.Fprint(w, ", joining through whichever answers")
+		choice = ", joining through whichever answers"
 	}
-	fmt.Fprintln(w, ":")
+	report.Notef("found %s of cluster %s on the local network%s:", output.Count(len(nodes), "node"), cluster, choice)
+
 	for _, n := range nodes {
 		closed := ""
 		if !n.Reached {
 			closed = "  (accepts no connection from here)"
 		}
-		fmt.Fprintf(w, "  %s  %s%s\n", n.Addr, output.Clean(n.Name), closed)
+		report.Notef("  %s  %s%s", n.Addr, n.Name, closed)
 		if len(peers) < api.MaxJoinPeers {
 			peers = append(peers, n.Addr.String())
 		}

@@ -67,8 +67,8 @@ be the agent of --data-dir.`,
 				f.Seeds, err = findPeers(cmd.Context(), env, &f)
 			}
 			if err == nil && running == nil {
-				fmt.Fprintf(env.Stderr, "no agent runs here (%s): this command becomes it, in the foreground\n", f.API)
-				fmt.Fprintf(env.Stderr, "to have systemd run it: %s, then orch join again\n", enableCommand())
+				env.Report().Notef("no agent runs here (%s): this command becomes it, in the foreground", f.API)
+				env.Report().Notef("to have systemd run it: %s, then orch join again", enableCommand())
 				return agent.Run(cmd.Context(), f.Config)
 			}
 			if err == nil {
@@ -91,8 +91,7 @@ be the agent of --data-dir.`,
 func askToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags, running console.Client) error {
 	for _, flag := range []string{"name", "bind", "advertise", "label", "cpus", "memory", "drivers", "allow", "discover"} {
 		if cmd.Flags().Changed(flag) {
-			fmt.Fprintf(env.Stderr,
-				"warning: --%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)\n", flag, flag)
+			env.Report().Warnf("--%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)", flag, flag)
 		}
 	}
 	joined, err := sendJoin(cmd.Context(), env, f, running)
@@ -100,7 +99,7 @@ func askToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags, running cons
 		return err
 	}
 	if joined.Note != "" {
-		fmt.Fprintln(env.Stderr, "note: "+output.Clean(joined.Note))
+		env.Report().Notef("note: %s", joined.Note)
 	}
 	what := "joined cluster " + output.Clean(joined.Cluster.ID)
 	if joined.Already {
@@ -124,7 +123,7 @@ func sendJoin(ctx context.Context, env *console.Env, f *agentFlags, running cons
 		switch {
 		case code == api.Invalid: // agents of earlier releases want the token
 		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !console.HasTokenVariable(env):
-			fmt.Fprintln(env.Stderr, output.Clean(err.Error()))
+			env.Report().Notef("%s", err.Error())
 		default:
 			return joined, err
 		}

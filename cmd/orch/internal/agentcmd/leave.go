@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewLeaveCommand returns the command orch leave.
@@ -49,16 +48,16 @@ If ORCH_API has several addresses, only the first is asked.`,
 					return fmt.Errorf("cannot leave: %w", err)
 				}
 				if !force && node.Tasks > 0 && isLastNode(limited, c, node) {
-					fmt.Fprintf(env.Stderr, "no other node is ready to take the tasks of %s: remove their jobs, or run orch leave --force. "+
-						"orch node resume %[1]s calls the leave off\n", output.Clean(node.Name))
+					env.Report().Notef("no other node is ready to take the tasks of %s: remove their jobs, or run orch leave --force. "+
+						"orch node resume %[1]s calls the leave off", node.Name)
 				}
 				if err := console.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil {
 					return err
 				}
-				fmt.Fprintf(env.Stderr, "%s has left. It deletes its containers and their logs, the cluster's secret, and its copy of the jobs "+
-					"and secrets; orch join makes it a member again\n", output.Clean(node.Name))
+				env.Report().Notef("%s has left. It deletes its containers and their logs, the cluster's secret, and its copy of the jobs "+
+					"and secrets; orch join makes it a member again", node.Name)
 				if len(stay) > 0 {
-					fmt.Fprintf(env.Stderr, "on this machine stay the volumes %s, with their data\n", strings.Join(stay, ", "))
+					env.Report().Notef("on this machine stay the volumes %s, with their data", strings.Join(stay, ", "))
 				}
 				return nil
 			})

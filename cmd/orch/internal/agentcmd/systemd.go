@@ -62,8 +62,8 @@ would hide theirs.`,
 				return exit.Usagef("--binary %q: want the absolute path of the program, without spaces and quotes", binary)
 			}
 			if isPackaged() {
-				fmt.Fprintf(env.Stderr, "note: the package has this unit in %s, and /etc/systemd/system/orch.service would hide it. "+
-					"To change settings: systemctl edit orch\n", packageUnit)
+				env.Report().Notef("note: the package has this unit in %s, and /etc/systemd/system/orch.service would hide it. "+
+					"To change settings: systemctl edit orch", packageUnit)
 			}
 			_, err := fmt.Fprint(env.Stdout, strings.ReplaceAll(unit, packageBinary, binary))
 			return err

@@ -110,7 +110,7 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 			if err != nil {
 				return fmt.Errorf("the backup is saved, but this release could not restore it: %w", err)
 			}
-			printBackup(env.Stderr, b.Cluster(), report, passphrase != "")
+			printBackup(env.Report(), b.Cluster(), report, passphrase != "")
 			return nil
 		},
 	}, "encrypt the backup")
@@ -184,7 +184,7 @@ An old machine joins only after its old containers have stopped.`,
 				}
 			}
 			printRestore(env.Stdout, cluster, b, report, start)
-			printLeftOut(env.Stderr, "is not restored, and stays in the file", report)
+			printLeftOut(env.Report(), "is not restored, and stays in the file", report)
 			return nil
 		},
 	}), "decrypt the backup")

@@ -19,7 +19,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
@@ -47,7 +46,7 @@ func tryInTurn(env *console.Env, cmd *cobra.Command, try func(t console.Target, 
 		if !canGoOn || i == len(addresses)-1 {
 			return err
 		}
-		fmt.Fprintf(env.Stderr, "%s; trying %s\n", output.Clean(err.Error()), output.Clean(addresses[i+1]))
+		env.Report().Notef("%s; trying %s", err.Error(), addresses[i+1])
 	}
 	return nil
 }
@@ -91,8 +90,8 @@ func checkSameCluster(ctx context.Context, env *console.Env, t console.Target, a
 		return api.Errorf(api.OtherCluster, "%s is a node of cluster %s, but this command reads %s, which has cluster %s",
 			address, named.ID, dataDir, secret.ClusterID()).WithHint("%s", advice)
 	case isUnreachable && mayServe(env, address, dataDir) && isStopped(dataDir):
-		fmt.Fprintf(env.Stderr, "warning: nothing answers at %s, which is taken for the stopped agent of %s\n",
-			output.Clean(address), dataDir)
+		env.Report().Warnf("nothing answers at %s, which is taken for the stopped agent of %s",
+			address, dataDir)
 		return nil
 	case isUnreachable:
 		return fmt.Errorf("cannot tell whether %s is of the cluster in %s (to use that anyway, give --data-dir in its place): %w",

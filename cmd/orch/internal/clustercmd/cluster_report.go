@@ -12,11 +12,11 @@ import (
 )
 
 // printBackup says what a backup of the cluster has, and what it lacks.
-func printBackup(w io.Writer, cluster string, r *backup.Report, encrypted bool) {
-	fmt.Fprintf(w, "Saved and read back: %s, %s and the key of cluster %s.\n",
+func printBackup(report output.Reporter, cluster string, r *backup.Report, encrypted bool) {
+	report.Notef("Saved and read back: %s, %s and the key of cluster %s.",
 		output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"), cluster)
 	if !encrypted {
-		fmt.Fprintln(w, "Whoever has the file can read the secrets and join the cluster; --passphrase-file encrypts it.")
+		report.Notef("Whoever has the file can read the secrets and join the cluster; --passphrase-file encrypts it.")
 	}
 	var lacks []string
 	for _, v := range r.Volumes {
@@ -31,8 +31,8 @@ func printBackup(w io.Writer, cluster string, r *backup.Report, encrypted bool) 
 	for _, image := range r.Images {
 		lacks = append(lacks, "image "+image+", which no registry is known to have")
 	}
-	printSection(w, "Not in the backup:", lacks)
-	printLeftOut(w, "is saved, but this release cannot restore it", r)
+	printSection(report, "Not in the backup:", lacks)
+	printLeftOut(report, "is saved, but this release cannot restore it", r)
 }
 
 func describeVolume(v backup.Data) string {
@@ -47,12 +47,12 @@ func describeVolume(v backup.Data) string {
 func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start []string) {
 	fmt.Fprintf(w, "Made the new cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
 		output.Timestamp(b.Time), output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"))
-	printSection(w, "Jobs that were bound to an old machine:", output.Texts(r.Bound, func(b backup.Binding) string {
+	printSection(output.ReportTo(w), "Jobs that were bound to an old machine:", output.Texts(r.Bound, func(b backup.Binding) string {
 		return b.Job + ": " + b.What
 	}))
-	printSection(w, "Jobs that do not wait for their data, since they are global or use network storage:", r.Unheld)
-	printSection(w, "Images that no registry is known to have; orch deploy or orch image push brings them:", r.Images)
-	printSection(w, "API tokens work only with the old cluster. To make them again:", output.Texts(r.Tokens, tokenCommand))
+	printSection(output.ReportTo(w), "Jobs that do not wait for their data, since they are global or use network storage:", r.Unheld)
+	printSection(output.ReportTo(w), "Images that no registry is known to have; orch deploy or orch image push brings them:", r.Images)
+	printSection(output.ReportTo(w), "API tokens work only with the old cluster. To make them again:", output.Texts(r.Tokens, tokenCommand))
 	next := slices.Clone(start)
 	if len(r.Volumes) > 0 {
 		next = append(next, "orch volume create NAME --node NODE takes a volume that lies on a node; orch status says where they lie")
@@ -64,7 +64,7 @@ func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Repor
 	for _, ip := range r.Addresses {
 		next = append(next, "orch address add "+ip+" switches this floating address on again")
 	}
-	printSection(w, "Next:", next)
+	printSection(output.ReportTo(w), "Next:", next)
 }
 
 // tokenCommand returns the command that makes an API token with the rights of t.
@@ -83,18 +83,19 @@ func tokenCommand(t api.Token) string {
 }
 
 // printLeftOut warns of each record that a restore leaves out. Fate says what that means here.
-func printLeftOut(w io.Writer, fate string, r *backup.Report) {
+func printLeftOut(report output.Reporter, fate string, r *backup.Report) {
 	for _, line := range r.LeftOut {
-		fmt.Fprintf(w, "warning: a record %s: %s\n", fate, output.Clean(line))
+		report.Warnf("a record %s: %s", fate, line)
 	}
 }
 
 // printSection prints a heading and its lines, or nothing if there are none.
-func printSection(w io.Writer, heading string, lines []string) {
+func printSection(report output.Reporter, heading string, lines []string) {
 	if len(lines) > 0 {
-		fmt.Fprintf(w, "\n%s\n", heading)
+		report.Notef("")
+		report.Notef("%s", heading)
 	}
 	for _, line := range lines {
-		fmt.Fprintf(w, "  %s\n", output.Clean(line))
+		report.Notef("  %s", line)
 	}
 }

@@ -48,12 +48,12 @@ func takeBackup(env *console.Env, cmd *cobra.Command, dataDir string) (*backup.B
 		return nil, err
 	}
 	if age := env.Now().Sub(synced); !synced.IsZero() && age > staleAfter {
-		fmt.Fprintf(env.Stderr, "warning: this node last synced with another member %s ago, and lacks what has changed since\n",
+		env.Report().Warnf("this node last synced with another member %s ago, and lacks what has changed since",
 			output.Span(age))
 		return b, nil
 	}
 	if !synced.IsZero() && isStopped(dataDir) {
-		fmt.Fprintln(env.Stderr, "warning: the agent of this node does not run, so it lacks what has changed on other members since")
+		env.Report().Warnf("the agent of this node does not run, so it lacks what has changed on other members since")
 		return b, nil
 	}
 	if address := agentAddress(env, cmd, dataDir); address != "" {
@@ -62,7 +62,7 @@ func takeBackup(env *console.Env, cmd *cobra.Command, dataDir string) (*backup.B
 			c.Nodes.Alive = 1
 		}
 		if err == nil && c.ID == b.Cluster() && isCutOff(c.Nodes) {
-			fmt.Fprintln(env.Stderr, cutOffWarning(c.Nodes))
+			env.Report().Warnf("%s", cutOffWarning(c.Nodes))
 		}
 	}
 	return b, nil
@@ -85,7 +85,7 @@ func agentAddress(env *console.Env, cmd *cobra.Command, dataDir string) string {
 
 // takeOverSSH returns a backup that the machine at an ssh:// address has made, and passes on its warnings.
 func takeOverSSH(ctx context.Context, env *console.Env, address string) (*backup.Backup, error) {
-	machines, err := machine.Parse([]string{address}, machine.NewLog(env.Stderr))
+	machines, err := machine.Parse([]string{address}, machine.NewLog(env.Report()))
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func takeOverSSH(ctx context.Context, env *console.Env, address string) (*backup
 		b.Floor = new(int64)
 	} else if nodes := countMembers(m.Agent.Nodes); isCutOff(nodes) {
 		b.Floor = new(int64)
-		m.Say("%s", cutOffWarning(nodes))
+		m.Warnf("%s", cutOffWarning(nodes))
 	}
 	return b, nil
 }
@@ -125,6 +125,6 @@ func countMembers(nodes []api.Node) (count api.NodeCount) {
 func isCutOff(nodes api.NodeCount) bool { return 2*nodes.Alive <= nodes.Known }
 
 func cutOffWarning(nodes api.NodeCount) string {
-	return fmt.Sprintf("warning: this node is cut off from %d of the %d members, and lacks what has changed there",
+	return fmt.Sprintf("this node is cut off from %d of the %d members, and lacks what has changed there",
 		nodes.Known-nodes.Alive, nodes.Known)
 }

@@ -70,7 +70,7 @@ that nobody restores is deleted after 30 days, or when its node leaves the clust
 
 // completions returns the names that orch recover takes: those of the quarantined jobs and of their files, sorted.
 func (r *recoverCommand) completions(ctx context.Context, c console.Client) (names []string) {
-	l, _ := readQuarantined(ctx, io.Discard, c, "") // a shell cannot show errors
+	l, _ := readQuarantined(ctx, output.ReportTo(io.Discard), c, "") // a shell cannot show errors
 	for _, item := range l.Items {
 		if item.Value.Spec != nil {
 			names = append(names, item.Value.Job, item.Value.File)
@@ -98,7 +98,7 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 		return err
 	}
 	return cli.WithTimeout(r.env, cmd, func(ctx context.Context, c console.Client) error {
-		all, err := readQuarantined(ctx, r.env.Stderr, c, r.node)
+		all, err := readQuarantined(ctx, r.env.Report(), c, r.node)
 		if err != nil && len(all.Items) == 0 {
 			return err
 		}
@@ -108,7 +108,7 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 
 // readQuarantined returns the jobs that are quarantined ("set aside") on all nodes or, if the argument only is not "", on that node.
 // If some nodes do not answer, it returns the jobs of the others together with the error.
-func readQuarantined(ctx context.Context, warnings io.Writer, c console.Client, only string) (output.List[api.Aside], error) {
+func readQuarantined(ctx context.Context, report output.Reporter, c console.Client, only string) (output.List[api.Aside], error) {
 	var all output.List[api.Aside]
 	nodes, err := c.Nodes(ctx)
 	if only != "" {
@@ -122,7 +122,7 @@ func readQuarantined(ctx context.Context, warnings io.Writer, c console.Client, 
 	var errs console.ErrorList
 	for _, n := range nodes {
 		if !check.IsAlive(n) {
-			fmt.Fprintf(warnings, "warning: %s is %s: what it may have set aside is not known\n", output.Clean(n.Name), n.Status)
+			report.Warnf("%s is %s: what it may have set aside is not known", n.Name, n.Status)
 			continue
 		}
 		one, err := console.ReadList[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)
@@ -143,7 +143,7 @@ func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 	}
 	return cli.WithClient(r.env, cmd, func(ctx context.Context, c console.Client) error {
 		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-		all, err := readQuarantined(limited, r.env.Stderr, c, r.node)
+		all, err := readQuarantined(limited, r.env.Report(), c, r.node)
 		cancel()
 		if err != nil && len(all.Items) == 0 {
 			return err
@@ -203,7 +203,7 @@ func (r *recoverCommand) restoreJob(ctx context.Context, c console.Client, a api
 	j := &progress.Job{Waiter: console.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: a.Job, ShowPlacement: true}
 	j.Stored(w, r.env.Now().Sub(asked))
 	if a.Stopped {
-		fmt.Fprintf(r.env.Stderr, "%s was stopped, and stays so. orch restart %s starts it\n", a.Job, a.Job)
+		r.env.Report().Notef("%s was stopped, and stays so. orch restart %s starts it", a.Job, a.Job)
 	}
 	return j, nil
 }

@@ -58,7 +58,7 @@ func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, er
 		return nil, false, err
 	}
 	for {
-		fmt.Fprint(r.env.Stderr, "Which of them may be in the wrong hands? Write their names, all or none: ")
+		output.Prompt(r.env.Stderr, "Which of them may be in the wrong hands? Write their names, all or none: ")
 		answer, end := r.answers.ReadString('\n')
 		names = strings.FieldsFunc(answer, func(c rune) bool { return strings.ContainsRune(", \t\r\n", c) })
 		unknown := slices.IndexFunc(names, func(name string) bool { return !slices.Contains(known, name) })

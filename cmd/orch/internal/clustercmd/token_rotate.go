@@ -125,7 +125,7 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 	for _, n := range stay {
 		r.say("  %s  %s  %s  %s", n.Name, n.ID.Short(), n.Address, n.Status)
 	}
-	fmt.Fprint(r.env.Stderr, "Do you know all of them? Whoever took a machine may have added others. [y/N] ")
+	output.Prompt(r.env.Stderr, "Do you know all of them? Whoever took a machine may have added others. [y/N] ")
 	answer, _ := r.answers.ReadString('\n') // without an answer, it is no
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes", nil
@@ -221,7 +221,7 @@ func (r *rotateCommand) exposedSecrets(ctx context.Context, c console.Client) (s
 func (r *rotateCommand) say(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); text != "" {
 		for line := range strings.Lines(text) {
-			fmt.Fprintln(r.env.Stderr, output.Clean(strings.TrimSuffix(line, "\n")))
+			r.env.Report().Notef("%s", strings.TrimSuffix(line, "\n"))
 		}
 	}
 }

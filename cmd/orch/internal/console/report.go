@@ -3,10 +3,12 @@ package console
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"strings"
+
+	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -27,7 +29,7 @@ func (env *Env) ReportOnce() output.Reporter {
 // Confirm asks the user at the terminal a question, and returns nil if the answer is yes.
 func Confirm(ctx context.Context, env *Env, question string) error {
 	env.AnnounceContext()
-	fmt.Fprint(env.Stderr, question, " [y/N] ")
+	output.Prompt(env.Stderr, question+" [y/N] ")
 	answered := make(chan string, 1)
 	go func() {
 		answer, _ := bufio.NewReader(env.Stdin).ReadString('\n') // without an answer, it is no
@@ -42,6 +44,13 @@ func Confirm(ctx context.Context, env *Env, question string) error {
 		}
 		return nil
 	}
+}
+
+// ReadHidden prompts for a line on terminal, and reads it without echo.
+func ReadHidden(env *Env, terminal *os.File, prompt string) ([]byte, error) {
+	output.Prompt(env.Stderr, prompt)
+	defer output.Verbatim(env.Stderr, "\n") // the Enter key has no echo either
+	return term.ReadPassword(int(terminal.Fd()))
 }
 
 // CanRedraw reports whether stream is a terminal that can move the cursor.

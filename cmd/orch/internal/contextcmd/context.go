@@ -80,10 +80,10 @@ func newUseCommand(env *console.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(env.Stderr, "the current context is now %s\n", name)
+			env.Report().Notef("the current context is now %s", name)
 			for _, variable := range []string{"ORCH_API", "ORCH_CONTEXT"} {
 				if value := env.Getenv(variable); value != "" && value != name {
-					fmt.Fprintf(env.Stderr, "warning: %s comes before it in this shell: run unset %[1]s\n", variable)
+					env.Report().Warnf("%s comes before it in this shell: run unset %[1]s", variable)
 				}
 			}
 			_, err = fmt.Fprintln(env.Stdout, name)

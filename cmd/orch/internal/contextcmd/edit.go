@@ -119,7 +119,7 @@ ORCH_TOKEN_FILE are never sent to the cluster of a context, since they may be of
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(env.Stderr, "to use it: orch context use %s\n", name)
+			env.Report().Notef("to use it: orch context use %s", name)
 			_, err = fmt.Fprintln(env.Stdout, name)
 			return err
 		},

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -98,8 +99,9 @@ func (pc *placer) offerToAllow(ctx context.Context, c console.Client, node api.N
 		risk = ""
 	}
 
-	fmt.Fprintf(pc.env.Stderr, "%s does not allow %s yet.%s Allow it? The agent restarts, and tasks go on. [y/N] ",
+	question := fmt.Sprintf("%s does not allow %s yet.%s Allow it? The agent restarts, and tasks go on. [y/N] ",
 		node.Name, strings.Join(lacks, ", "), risk)
+	output.Prompt(pc.env.Stderr, question)
 	answer, _ := bufio.NewReader(pc.env.Stdin).ReadString('\n') // without an answer, it is no
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	if answer != "y" && answer != "yes" {

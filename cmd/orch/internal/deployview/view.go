@@ -39,7 +39,7 @@ func (v *view) Observe(event deploy.Event) {
 	case deploy.Notice:
 		v.reporter()(e.Message)
 	case deploy.StepOutput:
-		fmt.Fprintf(v.stderr(), "%s  | %s\n", e.Step, output.CleanLine(e.Line))
+		output.Verbatim(v.stderr(), e.Step+"  | "+output.CleanLine(e.Line)+"\n")
 	case deploy.Summary:
 		reportSummary(v.reporter(), e)
 

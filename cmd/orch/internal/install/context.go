@@ -17,26 +17,26 @@ import (
 func (c *command) keepContext(cmd *cobra.Command) {
 	name, err := c.storeContext(cmd.Context())
 	if err != nil {
-		c.log.Say("warning: the cluster gets no context: %v", err)
-		c.log.Say("to use it from here: export ORCH_API=%s%s", ssh.Scheme, c.machines[0].Name)
+		c.log.Warnf("the cluster gets no context: %v", err)
+		c.log.Notef("to use it from here: export ORCH_API=%s%s", ssh.Scheme, c.machines[0].Name)
 		return
 	}
 	next, _ := cli.FindTarget(c.env, &cobra.Command{}) // of a later command, which lacks the flags of this one
 	switch {
 	case next.Context != nil && next.Context.Name == name:
-		c.log.Say("context %s has the cluster, and commands here ask it: try orch nodes", name)
+		c.log.Notef("context %s has the cluster, and commands here ask it: try orch nodes", name)
 	case next.From == "ORCH_API":
-		c.log.Say("context %s has the cluster; to use it from here: unset ORCH_API; orch context use %[1]s", name)
+		c.log.Notef("context %s has the cluster; to use it from here: unset ORCH_API; orch context use %[1]s", name)
 	case c.env.Getenv("ORCH_CONTEXT") != "":
-		c.log.Say("context %s has the cluster; to use it from here: export ORCH_CONTEXT=%[1]s", name)
+		c.log.Notef("context %s has the cluster; to use it from here: export ORCH_CONTEXT=%[1]s", name)
 	case next.Context != nil:
-		c.log.Say("context %s has the cluster; to use it from here: orch context use %[1]s", name)
-		c.log.Say("until then, commands ask another cluster: that of %s", next.From)
+		c.log.Notef("context %s has the cluster; to use it from here: orch context use %[1]s", name)
+		c.log.Notef("until then, commands ask another cluster: that of %s", next.From)
 		if m := c.machines[0]; len(m.Agent.Others()) == 0 {
-			c.log.Say("if the machine was meant for that one: orch --context %s install %s", next.Context.Name, m.Name)
+			c.log.Notef("if the machine was meant for that one: orch --context %s install %s", next.Context.Name, m.Name)
 		}
 	case c.seed.Name != machine.Here:
-		c.log.Say("context %s has the cluster; to use it from here: orch context use %[1]s", name)
+		c.log.Notef("context %s has the cluster; to use it from here: orch context use %[1]s", name)
 	}
 }
 
@@ -66,7 +66,7 @@ func (c *command) storeContext(ctx context.Context) (name string, err error) {
 		return "", err
 	}
 	for _, other := range slices.DeleteFunc(removed, func(other string) bool { return other == name }) {
-		c.log.Say("context %s is removed: its machines are in this cluster now", other)
+		c.log.Notef("context %s is removed: its machines are in this cluster now", other)
 	}
 	return name, nil
 }

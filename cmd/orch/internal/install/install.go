@@ -79,7 +79,7 @@ If you have no other context, and this machine has no agent, commands ask it fro
   orch install --from dist --env ORCH_ALLOW=host-mounts root@pi`,
 		Args: machine.SomeMachines,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			c := &command{env: env, log: machine.NewLog(env.Stderr), source: machine.NewSource(version, from), isolate: isolate}
+			c := &command{env: env, log: machine.NewLog(env.Report()), source: machine.NewSource(version, from), isolate: isolate}
 			c.settings, err = parseSettings(cmd, settings, len(args))
 			if err != nil {
 				return err
@@ -165,7 +165,7 @@ func (c *command) check(ctx context.Context, named *machine.NamedAPI, isNew bool
 			return m.Fail(fmt.Errorf("cannot find out what its cluster has: %w", err), "journalctl -u orch, there, says more")
 		}
 		for _, warning := range warnings(m.Facts, c.settings) {
-			m.Say("%s", warning)
+			m.Warnf("%s", warning)
 		}
 		p, wrong := decide(cand, c.seed.Facts, c.settings)
 		if p.Send {
@@ -320,7 +320,7 @@ func (c *command) install(ctx context.Context) error {
 		if err := m.AwaitUp(ctx, readyTimeout, ids...); err != nil {
 			return m.Fail(err, "orch nodes and journalctl -u orch, there, say more. Then run orch install again")
 		}
-		m.Say("node %s is %s", m.Agent.Self.Name, m.Agent.Self.Status)
+		m.Notef("node %s is %s", m.Agent.Self.Name, m.Agent.Self.Status)
 		return nil
 	})
 	if err != nil {
@@ -376,13 +376,13 @@ func (c *command) start(ctx context.Context, m *machine.Machine) error {
 		if p.Start {
 			keys, lines = append(keys, key), lines+key+"="+c.settings[key]+"\n"
 		} else if m.Settings[key] != c.settings[key] {
-			m.Say("warning: its agent runs already, and does not get %s: write it into %s there, and run %s",
+			m.Warnf("its agent runs already, and does not get %s: write it into %s there, and run %s",
 				key, machine.SettingsPath, m.ReloadCommand())
 		}
 	}
 	m.Settings = effective(m.Facts, c.settings)
 	if p.Start {
-		m.Say("starting the agent")
+		m.Notef("starting the agent")
 	}
 	variables := machine.Assign("unit", unit, "file", machine.SettingsPath, "keys", strings.Join(keys, "|"), "lines", lines,
 		"linked", m.LinkedDir)
@@ -425,7 +425,7 @@ func (c *command) join(ctx context.Context, m, through *machine.Machine) error {
 	}
 	var failures []error
 	for _, peer := range peersOf(through.Facts, m.Facts, c.settings) {
-		m.Say("joining %s at %s", through.Agent.Self.Name, peer)
+		m.Notef("joining %s at %s", through.Agent.Self.Name, peer)
 		if _, err = m.Run(ctx, m.Shell()+machine.Assign("peer", peer)+joinScript, token); err == nil {
 			return nil
 		}
@@ -444,10 +444,10 @@ func (c *command) printResult() error {
 	for _, m := range c.machines {
 		self := m.Agent.Self
 		if v := m.Agent.Version; v.Version != c.source.Version.Version {
-			m.Say("warning: it runs orch %s, and this is %s: see orch upgrade", machine.Describe(v), machine.Describe(c.source.Version))
+			m.Warnf("it runs orch %s, and this is %s: see orch upgrade", machine.Describe(v), machine.Describe(c.source.Version))
 		}
 		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == self.Name && n.ID != self.ID }) {
-			m.Say("warning: another node is called %s too: to rename one, set ORCH_NAME in %s there, and run %s",
+			m.Warnf("another node is called %s too: to rename one, set ORCH_NAME in %s there, and run %s",
 				self.Name, machine.SettingsPath, console.ReloadCommand(self.Version))
 		}
 	}

@@ -37,7 +37,7 @@ func (c *command) finishIsolation(ctx context.Context) error {
 	switch {
 	case list.Isolated:
 		if _, err := c.seed.Run(ctx, c.seed.Shell()+`"$orch" network isolate --dry-run`, nil); err != nil {
-			c.log.Say("warning: a node runs containers only if it can enforce their networks: %v", err)
+			c.log.Warnf("a node runs containers only if it can enforce their networks: %v", err)
 		}
 	case c.isolate:
 		if err := c.checkIsolate(ctx); err != nil {
@@ -48,10 +48,10 @@ func (c *command) finishIsolation(ctx context.Context) error {
 		}
 	default:
 		if err == nil { // an earlier release has no such command
-			c.log.Say("note: the cluster is open: every container reaches every service. To keep projects apart: orch network isolate")
+			c.log.Notef("note: the cluster is open: every container reaches every service. To keep projects apart: orch network isolate")
 		}
 		return nil
 	}
-	c.log.Say("the cluster is isolated: a container reaches only services with which it shares a network")
+	c.log.Notef("the cluster is isolated: a container reaches only services with which it shares a network")
 	return nil
 }

@@ -131,11 +131,11 @@ func warnings(f machine.Facts, given machine.Settings) (all []string) {
 		return all
 	}
 	if f.Docker.NoMemoryLimit {
-		all = append(all, "warning: its kernel has no memory cgroup, so Docker ignores --memory there. Add cgroup_enable=memory "+
+		all = append(all, "its kernel has no memory cgroup, so Docker ignores --memory there. Add cgroup_enable=memory "+
 			"to the kernel's command line (on Raspberry Pi OS, in /boot/firmware/cmdline.txt), and reboot")
 	}
 	if f.Docker.NoCPULimit {
-		all = append(all, "warning: Docker cannot limit the CPU of tasks there: its kernel needs the cpu cgroup, with CONFIG_CFS_BANDWIDTH")
+		all = append(all, "Docker cannot limit the CPU of tasks there: its kernel needs the cpu cgroup, with CONFIG_CFS_BANDWIDTH")
 	}
 	return all
 }

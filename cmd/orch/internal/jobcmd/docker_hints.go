@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 const (
@@ -49,7 +51,7 @@ var DockerFlagHints = map[string]string{
 func helpOfRun(run *cobra.Command, args []string) {
 	run.Root().HelpFunc()(run, args)
 	if run.Flags().NArg() > 1 {
-		run.PrintErrln("warning: nothing was run, since -h asks for this help: --hostname NAME sets the host name")
+		output.ReportTo(run.ErrOrStderr()).Warnf("nothing was run, since -h asks for this help: --hostname NAME sets the host name")
 	}
 }
 

@@ -83,20 +83,16 @@ func (o *outdatedCommand) conclude() (err error) {
 		case api.ImageCurrent:
 			current++
 		case api.ImageOutdated:
-			o.say("to update %s: %s", j.Job, j.Hint)
+			o.env.Report().Notef("to update %s: %s", j.Job, j.Hint)
 		default:
-			o.say("warning: cannot tell whether %s is outdated: %s", j.Job, j.Reason)
+			o.env.Report().Warnf("cannot tell whether %s is outdated: %s", j.Job, j.Reason)
 			err = exit.Status(exit.Waiting)
 		}
 	}
 	if current == len(o.jobs) {
-		o.say("%s checked, and none is outdated", output.Count(current, "job"))
+		o.env.Report().Notef("%s checked, and none is outdated", output.Count(current, "job"))
 	}
 	return err
-}
-
-func (o *outdatedCommand) say(format string, args ...any) {
-	o.env.Report().Notef(format, args...)
 }
 
 func (o *outdatedCommand) printer() output.Printer[api.JobImage] {

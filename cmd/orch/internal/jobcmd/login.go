@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // NewLoginCommand returns the command orch login.
@@ -85,16 +85,14 @@ func readLogin(env *console.Env, l *api.Login, fromStdin bool) error {
 		l.Password = strings.TrimRight(string(b), "\r\n")
 	default:
 		if l.Username == "" {
-			fmt.Fprint(env.Stderr, "Username: ")
+			output.Prompt(env.Stderr, "Username: ")
 			line, err := bufio.NewReader(stdin).ReadString('\n')
 			if err != nil {
 				return fmt.Errorf("read the username: %w", err)
 			}
 			l.Username = strings.TrimSpace(line)
 		}
-		fmt.Fprint(env.Stderr, "Password: ")
-		b, err := term.ReadPassword(int(stdin.Fd()))
-		fmt.Fprintln(env.Stderr)
+		b, err := console.ReadHidden(env, stdin, "Password: ")
 		if err != nil {
 			return fmt.Errorf("read the password: %w", err)
 		}

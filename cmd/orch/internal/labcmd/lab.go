@@ -68,7 +68,7 @@ func sendAndPrint(env *console.Env, cmd *cobra.Command, o daemon.Request) error 
 
 	frozen := func(n daemon.Node) bool { return n.State == "frozen" && slices.Contains(o.Nodes, n.Name) }
 	if o.Do == "unplug" && slices.ContainsFunc(nodes, frozen) {
-		fmt.Fprintln(env.Stderr, "warning:", lab.FreezeWarning)
+		env.Report().Warnf("%s", lab.FreezeWarning)
 	}
 	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, nodes)
 }
@@ -141,12 +141,12 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 				return fmt.Errorf("the lab did not come up: %w", err)
 			}
 			apis := output.Texts(nodes, func(n daemon.Node) string { return n.API })
-			fmt.Fprintf(env.Stderr, "a cluster of %d is up; orch lab down ends it\n", len(nodes))
+			env.Report().Notef("a cluster of %d is up; orch lab down ends it", len(nodes))
 			if profile == "fast" {
-				fmt.Fprintln(env.Stderr, "Profile fast detects failures sooner than real nodes do. For real timing: --profile lan")
+				env.Report().Notef("Profile fast detects failures sooner than real nodes do. For real timing: --profile lan")
 			}
 			if driver == "docker" {
-				fmt.Fprintf(env.Stderr, "Ingress ports are at %s on n1. For all nodes: orch lab ls\n", nodes[0].Address)
+				env.Report().Notef("Ingress ports are at %s on n1. For all nodes: orch lab ls", nodes[0].Address)
 			}
 			fmt.Fprintf(env.Stdout, "export ORCH_API=%s\n", strings.Join(apis, ","))
 			return nil

@@ -73,7 +73,7 @@ so few runs. A warning is printed if the results have different faults or profil
 				}
 			}
 			for _, warning := range results.Mismatches(both[0], both[1]) {
-				fmt.Fprintln(env.Stderr, "warning:", output.Clean(warning))
+				env.Report().Warnf("%s", warning)
 			}
 			return printDifferences(env, f.Options, results.Compare(both[0], both[1]))
 		},
@@ -133,9 +133,9 @@ func printDifferences(env *console.Env, o output.Options, all []results.Differen
 
 	switch {
 	case slices.ContainsFunc(all, func(d results.Difference) bool { return d.TooFew }):
-		fmt.Fprintf(env.Stderr, "Too few runs to compare. Run both scenarios with --repeat %d or more.\n", quickRuns)
+		env.Report().Notef("Too few runs to compare. Run both scenarios with --repeat %d or more.", quickRuns)
 	case !slices.ContainsFunc(all, func(d results.Difference) bool { return d.Differs }):
-		fmt.Fprintln(env.Stderr, "no difference found")
+		env.Report().Notef("no difference found")
 	}
 	return nil
 }

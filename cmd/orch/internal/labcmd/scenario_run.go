@@ -118,9 +118,10 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 	if s.verbose {
 		cfg.Log = s.env.Stderr
 	}
-	fmt.Fprintf(s.env.Stderr, "%s\n%s; the results go to %s\n", output.Clean(r.File.Question), output.Count(r.Planned, "run"), s.dir)
+	s.env.Report().Notef("%s", r.File.Question)
+	s.env.Report().Notef("%s; the results go to %s", output.Count(r.Planned, "run"), s.dir)
 	if r.File.Has("unplug") && !live.UsesNetwork(cmd.Context(), r.File) {
-		fmt.Fprintln(s.env.Stderr, "warning:", lab.FreezeWarning)
+		s.env.Report().Warnf("%s", lab.FreezeWarning)
 	}
 	err = live.Experiment(cmd.Context(), cfg, r, s.dir, func(run results.Run) { s.tell(r, run) })
 	var step *live.StepError
@@ -194,7 +195,7 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 	if run.Failed != "" {
 		line += " (" + run.Failed + ")"
 	}
-	fmt.Fprintln(s.env.Stderr, output.Clean(line))
+	s.env.Report().Notef("%s", line)
 }
 
 // conclude prints the summary statistics of all runs and the verdict on each expectation. It returns exit code 6 if an expectation
@@ -203,9 +204,10 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 	if err := figurePrinter().PrintAll(s.env.Stdout, s.format.Options, r.Figures()); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.env.Stderr, "%s\n%s\n", r.Summary(), r.Conditions())
+	s.env.Report().Notef("%s", r.Summary())
+	s.env.Report().Notef("%s", r.Conditions())
 	for _, w := range r.Warnings() {
-		fmt.Fprintln(s.env.Stderr, "warning:", output.Clean(w))
+		s.env.Report().Warnf("%s", w)
 	}
 	failed := false
 	for _, v := range r.Verdicts() {
@@ -213,11 +215,11 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 		if !v.Held {
 			word, failed = "NOT as expected", true
 		}
-		fmt.Fprintf(s.env.Stderr, "%s: %s, it is %s\n",
-			output.Clean(strings.TrimSpace(word+" "+v.Case)), output.Clean(v.Text), results.ShowMeasure(v.Got, v.Measure))
+		s.env.Report().Notef("%s: %s, it is %s",
+			strings.TrimSpace(word+" "+v.Case), v.Text, results.ShowMeasure(v.Got, v.Measure))
 	}
 	if abs, err := filepath.Abs(s.dir); err == nil {
-		fmt.Fprintf(s.env.Stderr, "results: %s, after %s\n", abs, time.Duration(r.Took*float64(time.Second)).Round(time.Second))
+		s.env.Report().Notef("results: %s, after %s", abs, time.Duration(r.Took*float64(time.Second)).Round(time.Second))
 	}
 	if failed {
 		return exit.Status(exit.Failed)

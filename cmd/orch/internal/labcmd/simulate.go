@@ -64,15 +64,15 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 			if cfg.Rate < 0 || cfg.Gossip < 0 {
 				return exit.Usagef("--rate and --gossip cannot be negative")
 			}
-			if err := compare.parse(cmd, env.Stderr); err != nil {
+			if err := compare.parse(cmd, env.Report()); err != nil {
 				return err
 			}
 
-			on, err := readTrace(env.Stderr, nodes, trace.ReadNodes)
+			on, err := readTrace(env.Report(), nodes, trace.ReadNodes)
 			if err != nil {
 				return err
 			}
-			these, err := readTrace(env.Stderr, tasks, trace.ReadTasks)
+			these, err := readTrace(env.Report(), tasks, trace.ReadTasks)
 			if err != nil {
 				return err
 			}
@@ -104,7 +104,7 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 }
 
 // readTrace opens a CSV file of nodes or tasks and parses it with read. Any failure is a usage error.
-func readTrace[T any](warnings io.Writer, name string, read func(io.Reader) ([]T, []string, error)) ([]T, error) {
+func readTrace[T any](report output.Reporter, name string, read func(io.Reader) ([]T, []string, error)) ([]T, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, &exit.UsageError{Text: err.Error(), Hint: "name a CSV file"}
@@ -116,7 +116,7 @@ func readTrace[T any](warnings io.Writer, name string, read func(io.Reader) ([]T
 	}
 
 	if len(ignored) > 0 {
-		fmt.Fprintln(warnings, output.Clean(fmt.Sprintf("warning: %s: ignoring columns: %.200s", name, strings.Join(ignored, ", "))))
+		report.Warnf("%s: ignoring columns: %.200s", name, strings.Join(ignored, ", "))
 	}
 	return all, nil
 }

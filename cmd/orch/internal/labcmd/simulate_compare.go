@@ -31,7 +31,7 @@ type comparison struct {
 }
 
 // parse checks the flags, and warns about those that cannot have the intended effect.
-func (c *comparison) parse(cmd *cobra.Command, warnings io.Writer) error {
+func (c *comparison) parse(cmd *cobra.Command, report output.Reporter) error {
 	switch {
 	case !cmd.Flags().Changed("repeat"):
 		if len(c.texts) > 0 {
@@ -40,7 +40,7 @@ func (c *comparison) parse(cmd *cobra.Command, warnings io.Writer) error {
 	case c.runs < 1 || c.runs > maxSimulations:
 		return exit.Usagef("--repeat must be from 1 to %d", maxSimulations)
 	case c.runs < quickRuns:
-		fmt.Fprintf(warnings, "warning: confidence intervals need --repeat %d or more\n", quickRuns)
+		report.Warnf("confidence intervals need --repeat %d or more", quickRuns)
 	}
 
 	for _, text := range c.texts {
@@ -52,7 +52,7 @@ func (c *comparison) parse(cmd *cobra.Command, warnings io.Writer) error {
 
 		for _, term := range slices.Sorted(maps.Keys(weights)) {
 			if !slices.Contains(trace.VaryingTerms, term) {
-				fmt.Fprintf(warnings, "warning: --weights: the term %s is the same on all simulated nodes\n", term)
+				report.Warnf("--weights: the term %s is the same on all simulated nodes", term)
 			}
 		}
 	}

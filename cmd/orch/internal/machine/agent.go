@@ -164,7 +164,7 @@ func Indent(text string) (indented string) {
 // program go to the log; the rest of its report is about a file that the user does not get. It closes m.
 func (m *Machine) Backup(ctx context.Context) ([]byte, error) {
 	defer m.Close()
-	m.Say("checking")
+	m.Notef("checking")
 	if err := m.Inspect(ctx); err != nil {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (m *Machine) Backup(ctx context.Context) ([]byte, error) {
 	}
 	for line := range strings.Lines(string(out.Stderr)) {
 		if strings.HasPrefix(line, "warning: ") {
-			m.Say("%s", strings.TrimSpace(line))
+			m.Notef("%s", strings.TrimSpace(line))
 		}
 	}
 	return out.Stdout, nil

@@ -126,7 +126,7 @@ func (f Facts) HidesPackage() string {
 		return ""
 	}
 	program := cmp.Or(f.Program, ProgramPath)
-	warning := fmt.Sprintf("warning: %s runs %s, and not the program of the package. ", f.Unit, program)
+	warning := fmt.Sprintf("%s runs %s, and not the program of the package. ", f.Unit, program)
 	if path.Base(program) != "orch" { // it may be a wrapper, such as env
 		return warning + "To use that, have the unit run /usr/bin/orch with the same flags"
 	}
@@ -200,7 +200,7 @@ func (m *Machine) Inspect(ctx context.Context) error {
 func InspectAll(ctx context.Context, all []*Machine) error {
 	var errs console.ErrorList
 	for _, m := range all {
-		m.Say("checking")
+		m.Notef("checking")
 		if err := m.Inspect(ctx); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {

@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os/exec"
 	"strings"
 	"sync"
@@ -36,24 +35,21 @@ type Machine struct {
 }
 
 // A Log prints the progress of several machines, one whole line at a time. It is safe for concurrent use.
-type Log struct {
-	mu sync.Mutex
-	w  io.Writer
-}
+type Log struct{ output.Reporter }
 
-// NewLog returns a log that writes to w.
-func NewLog(w io.Writer) *Log { return &Log{w: w} }
-
-// Say prints a line, with control characters escaped.
-func (l *Log) Say(format string, args ...any) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	fmt.Fprintln(l.w, output.Clean(fmt.Sprintf(format, args...)))
+// NewLog returns a log that passes its messages to report.
+func NewLog(report output.Reporter) *Log {
+	var mu sync.Mutex
+	return &Log{func(m output.Message) {
+		mu.Lock()
+		defer mu.Unlock()
+		report(m)
+	}}
 }
 
 // Unchanged says that the checks have stopped a command before its first change, and returns their error err.
 func (l *Log) Unchanged(err error) error {
-	l.Say("nothing was changed")
+	l.Notef("nothing was changed")
 	return err
 }
 
@@ -106,9 +102,14 @@ func CloseAll(all []*Machine) {
 	closing.Wait()
 }
 
-// Say prints a line of progress after the name of m.
-func (m *Machine) Say(format string, args ...any) {
-	m.log.Say("%s: %s", m.Name, fmt.Sprintf(format, args...))
+// Notef prints a line of progress after the name of m.
+func (m *Machine) Notef(format string, args ...any) {
+	m.log.Notef("%s: %s", m.Name, fmt.Sprintf(format, args...))
+}
+
+// Warnf prints a warning after the name of m.
+func (m *Machine) Warnf(format string, args ...any) {
+	m.Notef("%s", output.Message{Level: output.Warning, Text: fmt.Sprintf(format, args...)})
 }
 
 // prelude makes a script independent of the user's settings.

@@ -31,7 +31,7 @@ type NamedAPI struct {
 func NewNamedAPI(env *console.Env, cmd *cobra.Command, log *Log) (*NamedAPI, error) {
 	t, err := cli.ChosenTarget(env, cmd)
 	if errors.Is(err, cli.ErrContexts) {
-		log.Say("warning: %v; going on without a context", err)
+		log.Warnf("%v; going on without a context", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -210,7 +210,7 @@ func (n *NamedAPI) CheckMembers(ctx context.Context, machines []*Machine) error 
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		n.log.Say("warning: cannot tell whether the machines are in the cluster of %s: %v", n.From, console.ErrorsIn(err)[0])
+		n.log.Warnf("cannot tell whether the machines are in the cluster of %s: %v", n.From, console.ErrorsIn(err)[0])
 		return nil
 	case c.Machine != nil && c.Machine.Cluster == "": // as after an uninstall that was interrupted
 		return nil

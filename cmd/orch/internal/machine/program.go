@@ -199,7 +199,7 @@ mv -f "$part" "$to"
 
 // Send stores p on m under the path to, and tries whether it runs there. The file is replaced in one step, or not at all.
 func (m *Machine) Send(ctx context.Context, p *Program, to string) error {
-	m.Say("sending the program (%d MB)", (len(p.packed)+1e6-1)/1e6)
+	m.Notef("sending the program (%d MB)", (len(p.packed)+1e6-1)/1e6)
 	if _, err := m.Run(ctx, Assign("to", to, "digest", p.Digest)+sendScript, p.packed); err != nil {
 		return fmt.Errorf("cannot send the program: %w", err)
 	}

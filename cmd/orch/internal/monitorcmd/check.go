@@ -74,7 +74,7 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 				if err := printFindings(env, f.Options, found, alerts); err != nil {
 					return err
 				}
-				fmt.Fprintln(env.Stderr, summary(s, found))
+				env.Report().Notef("%s", summary(s, found))
 				switch {
 				case check.Has(found, check.Violation):
 					return exit.Status(exit.Failed)
@@ -95,7 +95,7 @@ func checkAlerts(ctx context.Context, env *console.Env, c console.Client) []api.
 	defer cancel()
 	alerts, err := readAlerts(ctx, c)
 	if err != nil && !errors.Is(err, errNoAlerts) {
-		fmt.Fprintf(env.Stderr, "warning: cannot tell what needs attention: %s\n", output.Clean(err.Error()))
+		env.Report().Warnf("cannot tell what needs attention: %s", err.Error())
 	}
 	return alerts
 }
@@ -135,7 +135,7 @@ func checkCluster(ctx context.Context, env *console.Env, c console.Client, wait 
 			return s, t.Verdict(now), nil
 		}
 		if t.Rounds == 1 {
-			fmt.Fprintf(env.Stderr, "%s; looking again for up to %s\n", output.Count(len(t.Found), "finding"), wait)
+			env.Report().Notef("%s; looking again for up to %s", output.Count(len(t.Found), "finding"), wait)
 		}
 		if !timing.Sleep(ctx, checkPause) {
 			return s, nil, ctx.Err()

@@ -143,7 +143,7 @@ func (e *eventsCommand) print(event api.Event) error {
 	case event.Type == api.EventMark:
 		return nil
 	case event.Type == api.EventReset:
-		fmt.Fprintf(e.env.Stderr, "# %s\n", output.Clean(event.Message))
+		e.env.Report().Notef("# %s", event.Message)
 		return nil
 	case e.format == "json":
 		e.list = append(e.list, event)

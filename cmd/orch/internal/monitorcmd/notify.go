@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
@@ -107,9 +106,7 @@ func completeReceivers(env *console.Env, all []api.ReceiverRequest) (err error) 
 func readURL(env *console.Env) (url string, err error) {
 	var b []byte
 	if stdin, ok := env.Stdin.(*os.File); ok && env.IsTerminal(env.Stdin) {
-		fmt.Fprint(env.Stderr, "URL: ")
-		b, err = term.ReadPassword(int(stdin.Fd()))
-		fmt.Fprintln(env.Stderr)
+		b, err = console.ReadHidden(env, stdin, "URL: ")
 	} else {
 		b, err = io.ReadAll(io.LimitReader(env.Stdin, api.MaxSecretSize))
 	}
@@ -144,7 +141,7 @@ func addReceivers(ctx context.Context, env *console.Env, n api.Notifier, all []a
 			gets = "gets JSON; for ntfy, Slack, Discord or Gotify, add it again with --format"
 		}
 		fmt.Fprintln(env.Stdout, output.Clean(r.Name))
-		fmt.Fprintf(env.Stderr, "%s %s. Try it: orch notify test %s\n", output.Clean(r.Host), output.Clean(gets), output.Clean(r.Name))
+		env.Report().Notef("%s %s. Try it: orch notify test %s", r.Host, gets, r.Name)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ that the node could not tell.`,
 					Hint: "orch ps " + output.Clean(args[0]) + " shows the tasks of one job"}
 			}
 			if target, _ := cli.FindTarget(env, cmd); target.Context != nil && s.format.Format == "table" {
-				fmt.Fprintf(env.Stderr, "Using context %q\n", target.Context.Name)
+				env.Report().Notef("Using context %q", target.Context.Name)
 			}
 			return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error { return s.run(ctx, c, args) })
 		},
@@ -123,7 +123,7 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c console.Client, ale
 		}
 	}
 	if len(ids) == 0 {
-		fmt.Fprintln(s.env.Stderr, "no alert is about a past update or run")
+		s.env.Report().Notef("no alert is about a past update or run")
 		return alerts, nil
 	}
 	alerter, err := console.As[api.Alerter](c)
@@ -135,7 +135,7 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c console.Client, ale
 		return nil, err
 	}
 	for _, a := range dismissed {
-		fmt.Fprintf(s.env.Stderr, "dismissed: %s\n", output.Clean(a.About+": "+a.Message))
+		s.env.Report().Notef("dismissed: %s", a.About+": "+a.Message)
 	}
 	return slices.DeleteFunc(alerts, func(a api.Alert) bool { return slices.Contains(ids, a.ID) }), nil
 }
@@ -150,8 +150,8 @@ func (s *statusCommand) printScreen(ctx context.Context, c console.Client, alert
 		return fmt.Errorf("cannot list jobs: %w", err)
 	}
 	if newer := newerThanSelf(nodes); newer != "" {
-		fmt.Fprintf(s.env.Stderr, "warning: %s runs a later release than the node that answers, and may have more alerts: ask it with --api\n",
-			output.Clean(newer))
+		s.env.Report().Warnf("%s runs a later release than the node that answers, and may have more alerts: ask it with --api",
+			newer)
 	}
 	limit := screenAlerts
 	if s.all {

@@ -16,7 +16,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type uiCommand struct {
@@ -136,7 +135,7 @@ func (u *uiCommand) open(at string) {
 		return
 	}
 	if err := exec.Command(opener, at).Start(); err != nil {
-		fmt.Fprintf(u.env.Stderr, "open it in a browser: %s\n", output.Clean(err.Error()))
+		u.env.Report().Notef("open it in a browser: %s", err.Error())
 	}
 }
 
@@ -147,6 +146,6 @@ func (u *uiCommand) tunnel(at, host string) {
 	if err != nil || page.Hostname() != "127.0.0.1" && page.Hostname() != "localhost" {
 		return
 	}
-	fmt.Fprintf(u.env.Stderr, "On the machine with your browser, run this first:\n  ssh -NL %s:%s %s@%s\n",
-		page.Port(), page.Host, cmp.Or(u.env.Getenv("USER"), "root"), host)
+	u.env.Report().Notef("On the machine with your browser, run this first:")
+	u.env.Report().Notef("  ssh -NL %s:%s %s@%s", page.Port(), page.Host, cmp.Or(u.env.Getenv("USER"), "root"), host)
 }

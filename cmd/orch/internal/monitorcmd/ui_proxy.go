@@ -23,7 +23,7 @@ func (u *uiCommand) proxy(ctx context.Context, node console.APIDialer, fragment 
 	secret := "/" + rand.Text()
 	s := &http.Server{Handler: http.StripPrefix(secret, toNode(node)), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // it only ends connections
-	fmt.Fprintln(u.env.Stderr, "The dashboard works until Ctrl-C.")
+	u.env.Report().Notef("The dashboard works until Ctrl-C.")
 	u.open("http://" + l.Addr().String() + secret + "/" + fragment)
 	if err := s.Serve(l); ctx.Err() == nil {
 		return fmt.Errorf("cannot go on to show the dashboard: %w", err)

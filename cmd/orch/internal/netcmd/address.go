@@ -63,14 +63,14 @@ func printAddedAddress(env *console.Env, a api.FloatingAddress) {
 	standbys := output.Texts(nodesIn(a, api.AddressStandsBy), func(n api.AddressNode) string { return n.Node })
 	switch len(standbys) {
 	case 0:
-		fmt.Fprintln(env.Stderr, "warning: no node stands by to take it over; orch address ls says why")
+		env.Report().Warnf("no node stands by to take it over; orch address ls says why")
 	case 1:
 		parts = append(parts, standbys[0]+" stands by")
 	default:
 		parts = append(parts, strings.Join(standbys, ", ")+" stand by")
 	}
 	fmt.Fprintln(env.Stdout, output.Clean(strings.Join(parts, "; ")))
-	fmt.Fprintln(env.Stderr, "keep it out of the range of your DHCP server")
+	env.Report().Notef("keep it out of the range of your DHCP server")
 }
 
 func nodesIn(a api.FloatingAddress, state api.AddressState) []api.AddressNode {
@@ -160,7 +160,7 @@ func newAddressRemoveCommand(env *console.Env) *cobra.Command {
 			remove := func(ctx context.Context, name string) (addressRow, error) {
 				a, err := askKeeper(c, func(k api.AddressKeeper) (api.FloatingAddress, error) { return k.RemoveAddress(ctx, name) })
 				if len(nodesIn(a, api.AddressUnknown)) > 0 {
-					fmt.Fprintf(env.Stderr, "warning: a node that does not answer may hold %s until it hears of this\n", output.Clean(name))
+					env.Report().Warnf("a node that does not answer may hold %s until it hears of this", name)
 				}
 				return addressRow{Address: a.Address}, err
 			}

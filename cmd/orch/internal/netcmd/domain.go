@@ -114,7 +114,7 @@ time that the CA names. A certificate that lasts less than a month gets shorter 
 			}
 			err := cli.ShowList(env, cmd, &flags, domainPrinter(env), "list domains", read)
 			for _, warning := range warnings {
-				fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(warning))
+				env.Report().Warnf("%s", warning)
 			}
 			return ifWithoutDomains(err)
 		},

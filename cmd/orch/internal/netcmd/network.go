@@ -83,7 +83,7 @@ func newNetworkListCommand(env *console.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := cli.ShowList(env, cmd, &l, printer, "list networks", read)
 			if err == nil && (l.Format == "table" || l.Format == "wide") {
-				fmt.Fprintln(env.Stderr, isolationText(isolated))
+				env.Report().Notef("%s", isolationText(isolated))
 			}
 			return err
 		},
@@ -143,7 +143,7 @@ func reportIsolation(ctx context.Context, env *console.Env, c console.Client) (i
 		fmt.Fprintln(env.Stdout, output.Clean(line))
 	}
 	for _, why := range report.Obstacles {
-		fmt.Fprintln(env.Stderr, "error:", output.Clean(why))
+		env.Report().Errorf("%s", why)
 	}
 	if len(report.Obstacles) > 0 {
 		return report.Isolated, exit.Status(exit.Refused)

@@ -18,7 +18,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -116,7 +115,9 @@ func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 		for _, port := range ports {
 			fmt.Fprintf(p.env.Stdout, "forwarding %s to port %d of %s\n", port.Addr(), port.remote, name)
 			if !port.Addr().(*net.TCPAddr).IP.IsLoopback() {
-				p.tell("warning: whoever reaches %s reaches %s, without a token\n", port.Addr(), name)
+				p.printing.Lock()
+				p.env.Report().Warnf("whoever reaches %s reaches %s, without a token", port.Addr(), name)
+				p.printing.Unlock()
 			}
 			serving.Go(func() { p.serve(ctx, forwarder, name, port) })
 		}
@@ -178,17 +179,13 @@ func (p *portForwardCommand) serve(ctx context.Context, c portForwarder, name st
 
 // tellFault prints an error that does not end the command, with its hint.
 func (p *portForwardCommand) tellFault(err error) {
-	hint := exit.Hint(err)
-	if hint != "" {
-		hint = "hint: " + output.Clean(hint) + "\n"
-	}
-	p.tell("error: %s\n%s", output.Clean(err.Error()), hint)
-}
-
-func (p *portForwardCommand) tell(format string, args ...any) {
 	p.printing.Lock()
 	defer p.printing.Unlock()
-	fmt.Fprintf(p.env.Stderr, format, args...)
+
+	p.env.Report().Errorf("%s", err)
+	if hint := exit.Hint(err); hint != "" {
+		p.env.Report().Hintf("%s", hint)
+	}
 }
 
 // parsePortPairs reads arguments of the forms REMOTE, LOCAL:REMOTE and :REMOTE.

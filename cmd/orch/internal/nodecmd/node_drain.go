@@ -2,7 +2,6 @@ package nodecmd
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 func newDrainCommand(env *console.Env) *cobra.Command {
@@ -51,9 +49,9 @@ self is the node that is asked.`,
 		}
 		node, err := c.DrainNode(ctx, name, d)
 		if len(node.OnlyRelayFor) > 0 {
-			fmt.Fprintf(env.Stderr, "warning: node %s is the only relay between %s. It goes on relaying, but once it is off they are "+
-				"partitioned, and run tasks twice: first join another machine that they can all dial\n",
-				output.Clean(node.Name), output.Clean(strings.Join(node.OnlyRelayFor, ", ")))
+			env.Report().Warnf("node %s is the only relay between %s. It goes on relaying, but once it is off they are "+
+				"partitioned, and run tasks twice: first join another machine that they can all dial",
+				node.Name, strings.Join(node.OnlyRelayFor, ", "))
 		}
 		return node, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 func newLabelCommand(env *console.Env) *cobra.Command {
@@ -85,6 +84,6 @@ func sayKept(env *console.Env, node api.Node, change api.LabelChange) {
 	}
 	slices.Sort(kept)
 	if len(kept) > 0 {
-		fmt.Fprintln(env.Stderr, output.Clean(fmt.Sprintf("%s keeps %s, with which it was started", node.Name, strings.Join(kept, ", "))))
+		env.Report().Notef("%s keeps %s, with which it was started", node.Name, strings.Join(kept, ", "))
 	}
 }

@@ -2,7 +2,6 @@ package nodecmd
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +25,7 @@ func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 			return node, err
 		}
 		if listErr != nil {
-			fmt.Fprintf(env.Stderr, "warning: cannot say which volumes %s had: %v\n", node.Name, listErr)
+			env.Report().Warnf("cannot say which volumes %s had: %v", node.Name, listErr)
 		}
 		preview.RemovedNode(env.Report(), volumes, node.ID)
 		return node, nil

@@ -35,7 +35,7 @@ func NewNodesCommand(env *console.Env) *cobra.Command {
 					list, err := console.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
 					forPeople := (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr)
 					if v, ok := c.View(); ok && err == nil && forPeople && !l.Watch {
-						fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
+						env.Report().Notef("# seen from %s, %d of %d alive", v.Name, v.Alive, v.Known)
 					}
 					return list, err
 				})

@@ -70,7 +70,7 @@ func (r *rebalanceCommand) plan(ctx context.Context, c console.Client) error {
 		return cannotRebalance(c, err)
 	}
 	if !slices.ContainsFunc(all, func(m api.TaskMove) bool { return m.State == api.MovePlanned }) {
-		fmt.Fprintln(r.env.Stderr, nothingToMove)
+		r.env.Report().Notef("%s", nothingToMove)
 	}
 	if r.format.Format != "table" {
 		return r.print(all)
@@ -120,7 +120,7 @@ func (r *rebalanceCommand) move(ctx context.Context, c console.Client) error {
 		if m.State == api.MoveFailed {
 			line = fmt.Sprintf("%s: not moved to %s: %s", m.Task, m.ToName, m.Reason)
 		}
-		fmt.Fprintln(r.env.Stderr, output.Clean(line))
+		r.env.Report().Notef("%s", line)
 		begun = true
 		if m.State != api.MoveBegun {
 			ended = append(ended, m)
@@ -129,12 +129,12 @@ func (r *rebalanceCommand) move(ctx context.Context, c console.Client) error {
 	})
 	switch {
 	case err != nil && begun:
-		fmt.Fprintln(r.env.Stderr, "the nodes finish the moves that have begun; orch rebalance makes the rest")
+		r.env.Report().Notef("the nodes finish the moves that have begun; orch rebalance makes the rest")
 		return fmt.Errorf("the rebalance was broken off: %w", err)
 	case err != nil:
 		return cannotRebalance(c, err)
 	case !begun:
-		fmt.Fprintln(r.env.Stderr, nothingToMove)
+		r.env.Report().Notef("%s", nothingToMove)
 	}
 	err = r.print(ended)
 	if err == nil && slices.ContainsFunc(ended, func(m api.TaskMove) bool { return m.State == api.MoveFailed }) {

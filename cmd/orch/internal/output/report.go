@@ -73,3 +73,10 @@ func (r Reporter) WarnAll(texts []string) {
 		r(Message{Warning, text})
 	}
 }
+
+// Prompt prints a question to w, and leaves the cursor after it.
+func Prompt(w io.Writer, question string) { fmt.Fprint(w, question) }
+
+// Verbatim prints text to w unchanged, in a single write. It is for what cannot be a [Message], such as a JSON document or a block with
+// the log lines of a task. The caller escapes control characters, and ends the last line.
+func Verbatim(w io.Writer, text string) { fmt.Fprint(w, text) }

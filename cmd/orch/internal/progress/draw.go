@@ -155,5 +155,7 @@ func (j *Job) end(s Status, next string, args ...any) {
 	for _, why := range s.reasons() {
 		fmt.Fprintln(&b, " ", output.Clean(why))
 	}
-	fmt.Fprintln(j.Stderr, b.String()+j.lastLines+output.Clean(fmt.Sprintf(next, args...)))
+	b.WriteString(j.lastLines)
+	fmt.Fprintln(&b, output.Clean(fmt.Sprintf(next, args...)))
+	output.Verbatim(j.Stderr, b.String())
 }

@@ -96,6 +96,6 @@ func (w *Waiter) PrintFailure(ctx context.Context, job string) {
 	defer cancel()
 	tasks, _ := w.Service.Tasks(ctx, api.TaskFilter{Job: job}) // without an answer, only the lines are missing
 	if i := slices.IndexFunc(tasks, hasFailed); i >= 0 {
-		fmt.Fprint(w.Stderr, w.output(ctx, tasks[i].Attempt))
+		output.Verbatim(w.Stderr, w.output(ctx, tasks[i].Attempt))
 	}
 }

@@ -32,18 +32,18 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 			return nil
 		}
 		told[one.Node] = w.Now()
-		_, err := fmt.Fprintf(w.Stderr, "%s %s\n", output.Clean(one.NodeName), output.Clean(text))
-		return err
+		w.Report().Notef("%s %s", one.NodeName, text)
+		return nil
 	})
 	switch {
 	case err != nil:
 		return fmt.Errorf("push %s: %w", push.Image, err)
 	case failed > 0:
-		fmt.Fprintf(w.Stderr, "%d of %s did not get %s: push it again, and only what is missing is sent\n",
+		w.Report().Notef("%d of %s did not get %s: push it again, and only what is missing is sent",
 			failed, output.Count(done+failed, "node"), push.Image)
 		return exit.Status(exit.Failed)
 	case done == 0 && !push.Temporary:
-		fmt.Fprintf(w.Stderr, "there is no other node that runs containers\n")
+		w.Report().Notef("there is no other node that runs containers")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // A RollingRestart restarts the tasks of a service in their containers, as many at a time as the job updates. It goes on to the next task
@@ -189,6 +190,6 @@ func (r *RollingRestart) printFailure(ctx context.Context) {
 	}
 
 	i := slices.IndexFunc(r.active, func(before restartingTask) bool { return before.ID == t.ID })
-	fmt.Fprint(j.Stderr, j.output(ctx, r.active[i].Attempt))
+	output.Verbatim(j.Stderr, j.output(ctx, r.active[i].Attempt))
 	j.Report().Notef("%s has failed after its restart (%s). orch logs %s · orch explain %[1]s", t.ID, taskText(t), j.Name)
 }

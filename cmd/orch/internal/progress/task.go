@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // UntilRestarted waits until a single task runs again. Restarted is the task from the response to the restart request. If the task
@@ -40,7 +41,7 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 		w.Report().Notef("%s was left as it is: %s", id, refused)
 		return exit.Status(exit.Failed)
 	case errors.Is(err, ErrTimeout):
-		fmt.Fprint(w.Stderr, w.output(ctx, failed))
+		output.Verbatim(w.Stderr, w.output(ctx, failed))
 		w.Report().Notef("%s does not run yet after %s; this goes on without being watched. orch explain %s", id, w.Timeout, id)
 		return exit.Status(exit.Waiting)
 	case err != nil:
@@ -96,7 +97,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	switch {
 	case err == nil && stuck.why != "":
 		w.Report().Notef("%s %s", moved.ID, stuck.why)
-		fmt.Fprint(w.Stderr, w.output(ctx, failed))
+		output.Verbatim(w.Stderr, w.output(ctx, failed))
 		w.Report().Notef("orch goes on trying without being watched. orch explain %s", moved.ID)
 		return exit.Status(exit.Waiting)
 	case err == nil && quiet.why != "":
@@ -105,7 +106,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
 		w.Report().Notef("%s does not run there yet after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
-		fmt.Fprint(w.Stderr, w.output(ctx, failed))
+		output.Verbatim(w.Stderr, w.output(ctx, failed))
 		return exit.Status(exit.Waiting)
 	case err != nil:
 		return fmt.Errorf("cannot watch %s, which is being moved: %w", moved.ID, err)

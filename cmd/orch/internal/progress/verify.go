@@ -20,6 +20,7 @@ const (
 // with a line now and then.
 type Verifying struct {
 	screen *Screen
+	report output.Reporter // prints above the bars
 	redraw bool
 	now    func() time.Time
 	last   []api.Verification // each node's latest report, in the order in which they began
@@ -28,7 +29,8 @@ type Verifying struct {
 
 // NewVerifying returns a Verifying that writes to out. Redraw says that this is a terminal on which lines can be drawn over.
 func NewVerifying(out io.Writer, redraw bool, now func() time.Time) *Verifying {
-	return &Verifying{screen: NewScreen(out, "bars"), redraw: redraw, now: now, told: map[api.NodeID]time.Time{}}
+	screen := NewScreen(out, "bars")
+	return &Verifying{screen: screen, report: output.ReportTo(screen), redraw: redraw, now: now, told: map[api.NodeID]time.Time{}}
 }
 
 // Show displays a new progress report of one node. It lists the damaged files when the node first reports some.
@@ -46,7 +48,7 @@ func (p *Verifying) Show(v api.Verification) {
 		p.screen.Show("bars", p.bars())
 	case !v.State.Final() && v.Size > 0 && p.now().Sub(p.told[v.Node]) >= lineEvery:
 		p.told[v.Node] = p.now()
-		p.say("%s: %s", v.NodeName, howFar(v))
+		p.report.Notef("%s: %s", v.NodeName, howFar(v))
 	}
 }
 
@@ -57,12 +59,12 @@ func (p *Verifying) End() []api.Verification {
 }
 
 func (p *Verifying) nameFiles(v api.Verification) {
-	p.say("%s: checksums do not match for %s. What differs is fetched again:", v.NodeName, output.Count(v.Damaged, "file"))
+	p.report.Notef("%s: checksums do not match for %s. What differs is fetched again:", v.NodeName, output.Count(v.Damaged, "file"))
 	for _, file := range v.Files {
-		p.say("  %s", file)
+		p.report.Notef("  %s", file)
 	}
 	if more := v.Damaged - len(v.Files); more > 0 {
-		p.say("  and %d more", more)
+		p.report.Notef("  and %d more", more)
 	}
 }
 
@@ -73,10 +75,6 @@ func (p *Verifying) bars() []string {
 		t.Add(v.NodeName, "["+strings.Repeat("=", full)+strings.Repeat(" ", barWidth-full)+"]", howFar(v))
 	}
 	return t.Lines()
-}
-
-func (p *Verifying) say(format string, args ...any) {
-	fmt.Fprintln(p.screen, output.Clean(fmt.Sprintf(format, args...)))
 }
 
 func howFar(v api.Verification) string {

@@ -75,7 +75,7 @@ func (w *Waiter) Poll(ctx context.Context, once func(context.Context) (bool, err
 
 // log prints a line to stderr with a timestamp before it.
 func (w *Waiter) log(format string, args ...any) {
-	fmt.Fprintf(w.Stderr, "%s %s\n", w.Now().UTC().Format(time.RFC3339), output.Clean(fmt.Sprintf(format, args...)))
+	w.Report().Notef("%s %s", w.Now().UTC().Format(time.RFC3339), fmt.Sprintf(format, args...))
 }
 
 // Report returns the reporter for messages among the progress that w shows.

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
@@ -54,7 +55,7 @@ func (s Source) Join(ctx context.Context) (token string, err error) {
 		token, err = readFile(file)
 		return token, readFrom("--token-file", err)
 	case s.Value != "":
-		fmt.Fprintln(s.Stderr, "warning: a token on the command line is seen by ps and kept in the shell's history: prefer --token-file")
+		output.ReportTo(s.Stderr).Warnf("a token on the command line is seen by ps and kept in the shell's history: prefer --token-file")
 		token, err = find(text.Decode([]byte(s.Value)))
 		return token, readFrom("--token", err)
 	case file != "", s.Getenv("ORCH_TOKEN") != "":
@@ -169,8 +170,8 @@ func (s Source) prompt(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", readFrom("the terminal", err)
 	}
-	fmt.Fprint(s.Stderr, "join token: ")
-	defer fmt.Fprintln(s.Stderr)
+	output.Prompt(s.Stderr, "join token: ")
+	defer output.Verbatim(s.Stderr, "\n")
 	var typed []byte
 	done := make(chan error, 1)
 	go func() {

@@ -33,10 +33,10 @@ func (c *command) dropFromContexts(m *machine.Machine) {
 		return nil
 	})
 	if err != nil {
-		m.Say("warning: contexts keep its address: %v", err)
+		m.Warnf("contexts keep its address: %v", err)
 		return
 	}
 	for _, name := range removed {
-		m.Say("context %s is removed with its last machine", name)
+		m.Notef("context %s is removed with its last machine", name)
 	}
 }

@@ -58,7 +58,7 @@ settings, the node's key, and its network. The command can be run again.`,
   orch uninstall --yes root@first root@second    # the whole cluster`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c.log = machine.NewLog(env.Stderr)
+			c.log = machine.NewLog(env.Report())
 			machines, err := machine.Parse(args, c.log)
 			if err != nil {
 				return err
@@ -125,11 +125,11 @@ func (c *command) confirm(ctx context.Context, end *ending) error {
 	if !c.yes && !c.env.IsTerminal(c.env.Stdin) {
 		return &exit.UsageError{Text: end.warning(), Hint: end.advice() + ". Then add --yes, since nobody can be asked here"}
 	}
-	c.log.Say("%s.", end.warning())
+	c.log.Notef("%s.", end.warning())
 	if c.yes {
 		return nil
 	}
-	c.log.Say("hint: %s", end.advice())
+	c.log.Hintf("%s", end.advice())
 	return console.Confirm(ctx, c.env, "End the cluster?")
 }
 
@@ -176,9 +176,9 @@ func (c *command) leave(ctx context.Context, m *machine.Machine, flag string) er
 		return nil
 	}
 	if m.Agent.Self.Tasks > 0 && flag == "" {
-		m.Say("leaving the cluster; %s to move first", output.Count(m.Agent.Self.Tasks, "task"))
+		m.Notef("leaving the cluster; %s to move first", output.Count(m.Agent.Self.Tasks, "task"))
 	} else {
-		m.Say("leaving the cluster")
+		m.Notef("leaving the cluster")
 	}
 	out, err := m.Run(ctx, m.Shell()+fmt.Sprintf(`"$orch" leave --timeout %s %s 2>&1`, c.timeout, flag), nil)
 	if err != nil {
@@ -217,7 +217,7 @@ func (c *command) remove(ctx context.Context, m *machine.Machine, ends bool) err
 	}
 	_, err = fmt.Fprint(c.env.Stdout, text)
 	if slices.ContainsFunc(left, func(l leftover) bool { return l.Kind == "copy" }) {
-		m.Say("to Docker a copy is an unused volume, so docker volume prune --all deletes it")
+		m.Notef("to Docker a copy is an unused volume, so docker volume prune --all deletes it")
 	}
 	return err
 }

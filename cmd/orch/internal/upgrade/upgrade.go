@@ -69,7 +69,7 @@ this command reloads the agents in turn. Settings stay as they are.`,
   orch upgrade --from dist admin@pi`,
 		Args: machine.SomeMachines,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			c.log, c.source = machine.NewLog(env.Stderr), machine.NewSource(version, from)
+			c.log, c.source = machine.NewLog(env.Report()), machine.NewSource(version, from)
 			c.machines, err = machine.Parse(args, c.log)
 			if err != nil {
 				return err
@@ -126,23 +126,23 @@ func (c *command) upgradeAll(ctx context.Context) error {
 	var ids []api.NodeID
 	for _, m := range c.machines {
 		ids = append(ids, m.Agent.Self.ID)
-		m.Say("node %s (%s), with orch %s", m.Agent.Self.Name, m.Agent.Self.ID.Short(), machine.Describe(m.Agent.Version))
+		m.Notef("node %s (%s), with orch %s", m.Agent.Self.Name, m.Agent.Self.ID.Short(), machine.Describe(m.Agent.Version))
 		if warning := m.HidesPackage(); warning != "" {
-			m.Say("%s", warning)
+			m.Warnf("%s", warning)
 		}
 	}
 	alive, away := leftOut(machine.FactsOf(c.machines))
 	if len(alive) > 0 {
-		c.log.Say("warning: these members were not given, and keep their version: %s", machine.Names(alive))
+		c.log.Warnf("these members were not given, and keep their version: %s", machine.Names(alive))
 	}
 	if len(away) > 0 {
-		c.log.Say("warning: these members are away, and keep their version: %s", machine.Names(away))
+		c.log.Warnf("these members are away, and keep their version: %s", machine.Names(away))
 	}
 	for i, m := range c.machines {
 		result, err := c.upgrade(ctx, m, ids)
 		if err != nil {
 			if rest := len(c.machines) - i - 1; rest > 0 {
-				c.log.Say("stopping at %s, with %s to go", m.Name, output.Count(rest, "machine"))
+				c.log.Notef("stopping at %s, with %s to go", m.Name, output.Count(rest, "machine"))
 			}
 			return err
 		}
@@ -259,7 +259,7 @@ func (c *command) prepare(ctx context.Context, m *machine.Machine, s step) (vari
 			return "", m.Fail(fmt.Errorf("cannot keep the old program: %w", err), untouched)
 		}
 	}
-	m.Say("replacing the agent with orch %s", machine.Describe(tried.Client))
+	m.Notef("replacing the agent with orch %s", machine.Describe(tried.Client))
 	return m.Shell() + files, nil
 }
 
@@ -289,14 +289,14 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 	names := machine.Assign("work", workDir, "unit", unit, "size", fmt.Sprint(len(script))) + result
 	out, err := m.Run(ctx, names+beginScript+"set +e\n"+awaitScript, []byte(script))
 	if errors.Is(err, ssh.ErrConnection) {
-		m.Say("the connection broke; the machine goes on by itself")
+		m.Notef("the connection broke; the machine goes on by itself")
 		err = machine.Retry(ctx, patience, func() (err error) {
 			out, err = m.Run(ctx, names+awaitScript, nil)
 			return err
 		})
 	}
 	if ctx.Err() != nil {
-		m.Say("the machine goes on by itself, and orch upgrade can be run again")
+		m.Notef("the machine goes on by itself, and orch upgrade can be run again")
 		return ctx.Err()
 	}
 	var o outcome
@@ -310,7 +310,7 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 	log := machine.Indent(o.Log)
 	switch o.Word {
 	case "up":
-		m.Say("the agent was ready after %.1fs", gap)
+		m.Notef("the agent was ready after %.1fs", gap)
 		return nil
 	case "ended", "late":
 		how := map[string]string{"ended": "has ended", "late": "was not ready in time"}[o.Word]

@@ -154,7 +154,7 @@ one from a backup, and start its jobs only when that has succeeded, as in the se
 			}
 			for _, r := range records {
 				if r.Reason != "" {
-					fmt.Fprintf(env.Stderr, "%s on %s: %s\n", v.Name, output.Clean(r.NodeName), output.Clean(r.Reason))
+					env.Report().Notef("%s on %s: %s", v.Name, r.NodeName, r.Reason)
 				}
 			}
 			_, err = fmt.Fprintln(env.Stdout, v.Name)

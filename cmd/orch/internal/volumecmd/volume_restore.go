@@ -44,7 +44,7 @@ that week, or than half of the free disk. The moment before a large loss goes la
 				}
 				past := snapshotTimes(records.Items)
 				if len(past) == 0 && !l.Watch {
-					fmt.Fprintln(env.Stderr, output.Clean(whyNoSnapshots(names[0], records.Items)))
+					env.Report().Notef("%s", whyNoSnapshots(names[0], records.Items))
 				}
 				return output.All(past)
 			})
@@ -126,8 +126,8 @@ the copy, until orch move takes them elsewhere.`,
 				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
 			}
 			if m := made[0]; m.Shows != nil {
-				fmt.Fprintf(env.Stderr, "%s has the data of %s, on %s\n",
-					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), output.Clean(m.NodeName))
+				env.Report().Notef("%s has the data of %s, on %s",
+					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), m.NodeName)
 			}
 			_, err = fmt.Fprintln(env.Stdout, v.Name)
 			return err
