@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contextcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploycmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/inspect"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/install"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
@@ -74,7 +73,7 @@ func newRoot(env *console.Env) *cobra.Command {
 		upgrade.NewCommand(env, env.Version),
 		uninstall.NewCommand(env),
 		nodecmd.NewNodesCommand(env),
-		nodecmd.NewNodeCommand(env),
+		nodecmd.NewNodeCommand(env, monitorcmd.NewNodeInspectCommand(env)),
 		nodecmd.NewRebalanceCommand(env),
 		clustercmd.NewClusterCommand(env),
 	)
@@ -108,7 +107,7 @@ func newRoot(env *console.Env) *cobra.Command {
 		netcmd.NewNetworkCommand(env),
 		netcmd.NewDomainCommand(env),
 		netcmd.NewAddressCommand(env),
-		inspect.NewCommand(env),
+		monitorcmd.NewInspectCommand(env),
 		jobcmd.NewExplainCommand(env),
 		jobcmd.NewHistoryCommand(env),
 		jobcmd.NewLogsCommand(env),
@@ -149,6 +148,5 @@ func newRoot(env *console.Env) *cobra.Command {
 	}
 	contextcmd.CompleteFlag(env, root)
 	cli.RegisterCompletion(env, root)
-	jobcmd.TakeServiceNames(env, root)
 	return cli.Parent(root)
 }

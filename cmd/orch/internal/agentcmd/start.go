@@ -41,6 +41,7 @@ Every flag can also be given as an environment variable: ORCH_DATA_DIR for --dat
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			warnOfStartInProject(env, cmd)
 			if err := f.parse(cmd, env); err != nil {
 				return err
 			}
@@ -53,4 +54,14 @@ Every flag can also be given as an environment variable: ORCH_DATA_DIR for --dat
 		"`HOST[:PORT]` of the gossip of a member, or several; or dns:NAME, for all nodes that the A, AAAA and SRV records of NAME give")
 	cmd.Flags().BoolVar(&f.Isolate, "isolate", false, "in a new cluster, let containers reach only services with which they share a network")
 	return cmd
+}
+
+// warnOfStartInProject prints a warning if orch start is typed without flags in the directory of a project.
+func warnOfStartInProject(env *console.Env, cmd *cobra.Command) {
+	if cmd.Flags().NFlag() > 0 || !env.IsTerminal(env.Stderr) {
+		return
+	}
+	if project := cli.LocalProject(cmd.Context(), env); project != "" {
+		env.Report().Warnf("this makes the machine a node. For the services of the project %s: orch compose start", project)
+	}
 }

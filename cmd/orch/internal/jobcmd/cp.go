@@ -49,7 +49,7 @@ func runCopy(env *console.Env, cmd *cobra.Command, request taskcopy.Request, arg
 	if err != nil {
 		return err
 	}
-	request.Target, err = cli.TaskOrJob(env, cmd, jobOfService(env, cmd, request.From.Name+request.To.Name))
+	request.Target, err = cli.TaskOrJob(env, cmd, cli.JobOfService(env, cmd, request.From.Name+request.To.Name))
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,15 @@
 package jobcmd
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -79,4 +83,38 @@ func flagsAfterImage(run *cobra.Command, words []string) string {
 		return ""
 	}
 	return strings.Join(late, " and ") + " after the image is part of the command: write flags of orch run before " + words[0]
+}
+
+// warnOfServiceAsImage prints a warning if the image in args, the arguments of orch run, is the name of a service in this directory.
+func warnOfServiceAsImage(env *console.Env, cmd *cobra.Command, args []string) {
+	hasImage := len(args) > 0 && !cmd.Flags().Changed("like") && cmd.Flag("driver").Value.String() == "docker"
+	if !hasImage || strings.ContainsAny(args[0], ":/") {
+		return
+	}
+	if !slices.Contains(cli.FileServices(cmd.Context(), compose.Source{Environ: env.Environ()}), args[0]) {
+		return
+	}
+	env.Report().Warnf("%s is taken as the name of an image, as with docker run. For the service of the Compose file: %s",
+		args[0], composeRunLine(cmd, args))
+}
+
+// composeRunLine returns the command line of orch compose run for that of orch run. FLAGS stands for the other flags, whose values may be
+// secret.
+func composeRunLine(cmd *cobra.Command, args []string) string {
+	line := []string{"orch compose run"}
+	hasOthers := false
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		switch f.Name {
+		case "rm", "detach", "dry-run":
+			line = append(line, "--"+f.Name)
+		case "interactive", "tty": // it has these by default
+		default:
+			hasOthers = true
+		}
+	})
+	if hasOthers {
+		line = append(line, "FLAGS")
+	}
+	line = append(line, output.Texts(args, cli.ShellWord)...)
+	return strings.Join(line, " ")
 }

@@ -65,6 +65,7 @@ A plain process (driver process) has no users and rights of its own, so --user a
 }
 
 func (e *execCommand) run(cmd *cobra.Command, args []string) error {
+	args = cli.ResolveFirstService(e.env, cmd, args)
 	if len(args) > 1 && args[1] == "--" { // as with kubectl
 		args = append(args[:1:1], args[2:]...)
 	}

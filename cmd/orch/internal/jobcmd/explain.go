@@ -61,6 +61,7 @@ With --to, it says whether the job may connect to that service, and exits with 4
 }
 
 func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
+	args = cli.ResolveFirstService(e.env, cmd, args)
 	if cmd.Flags().Changed("to") {
 		return e.runTo(cmd, args)
 	}

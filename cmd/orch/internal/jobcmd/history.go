@@ -41,34 +41,39 @@ With -p and no JOB, it lists the last ten releases of a project, which all nodes
 		Example: `  orch history web
   orch history web -o json
   orch history -p shop`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if project != "" {
-				return cli.NoArguments(cmd, args)
-			}
-			if len(args) > 1 {
-				return cli.NoArguments(cmd, args[1:])
-			}
-			return cli.JobNames(cmd, args)
-		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if project != "" {
-				return showReleases(env, cmd, &l, project)
+			if project == "" {
+				return showVersions(env, cmd, &l, cli.ResolveFirstService(env, cmd, args))
 			}
-			releases := map[string]string{}
-			return cli.ShowList(env, cmd, &l, generationPrinter(env, releases), "show the history of "+args[0],
-				func(ctx context.Context, c console.Client) (output.List[api.Generation], error) {
-					noteReleases(ctx, c, args[0], releases)
-					return console.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
-				})
+			if err := cli.NoArguments(cmd, args); err != nil {
+				return err
+			}
+			return showReleases(env, cmd, &l, project)
 		},
 	}
 	projectFlag(env, cmd, &project, "list the releases of this `PROJECT`")
-	return cli.WithAnyList(cmd, &l, func() error {
-		if project != "" {
-			return cli.CheckFormat[api.ProjectRelease](&l.FormatFlags, env, cmd)
-		}
-		return cli.CheckFormat[api.Generation](&l.FormatFlags, env, cmd)
-	})
+	l.RegisterList(cmd)
+	return cmd
+}
+
+// showVersions is orch history JOB.
+func showVersions(env *console.Env, cmd *cobra.Command, l *cli.ListFlags, args []string) error {
+	if len(args) > 1 {
+		return cli.NoArguments(cmd, args[1:])
+	}
+	if err := cli.JobNames(cmd, args); err != nil {
+		return hintAtAllServices(env, cmd, err)
+	}
+	if err := cli.CheckList[api.Generation](l, env, cmd); err != nil {
+		return err
+	}
+
+	releases := map[string]string{}
+	return cli.ShowList(env, cmd, l, generationPrinter(env, releases), "show the history of "+args[0],
+		func(ctx context.Context, c console.Client) (output.List[api.Generation], error) {
+			noteReleases(ctx, c, args[0], releases)
+			return console.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
+		})
 }
 
 // imageText returns the name of an image with the first 12 digits of its digest, which are enough to tell two images of that name

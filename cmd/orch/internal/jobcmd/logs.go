@@ -14,6 +14,7 @@ import (
 // NewLogsCommand returns the command orch logs.
 func NewLogsCommand(env *console.Env) *cobra.Command {
 	var l jobops.Logs
+	var project string
 	cmd := &cobra.Command{
 		Use:   "logs JOB|TASK...",
 		Short: "Print the output of tasks",
@@ -38,7 +39,16 @@ colours are left out, and other control characters are shown as escapes.`,
   orch logs -n all --since 10m web.0
   orch logs -f -p shop --grep "connection refused"
   orch logs --requests -f web`,
-		RunE: func(cmd *cobra.Command, names []string) error { return runLogs(env, cmd, l, names) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			names, err := resolveNames(env, cmd, project, args)
+			if err != nil {
+				return err
+			}
+			if len(args) == 0 {
+				l.Project = project
+			}
+			return hintAtAllServices(env, cmd, runLogs(env, cmd, l, names))
+		},
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&l.Follow, "follow", "f", false, "go on with new lines, and new attempts of the tasks, until Ctrl-C")
@@ -51,10 +61,15 @@ colours are left out, and other control characters are shown as escapes.`,
 	f.BoolVar(&l.NoPrefix, "no-prefix", false, "do not print the task before each line (also --no-log-prefix)")
 	cli.AliasFlags(cmd, map[string]string{"no-log-prefix": "no-prefix"})
 	f.BoolVar(&l.Requests, "requests", false, "print the requests at domains instead; only these have -o")
-	return withProject(env, cli.WithOutput(cmd, &l.Format))
+	cli.OutputFlag(cmd, &l.Format)
+	cli.ProjectFlag(env, cmd, &project)
+	return cmd
 }
 
 func runLogs(env *console.Env, cmd *cobra.Command, l jobops.Logs, names []string) (err error) {
+	if err := cli.CheckOutput(l.Format); err != nil {
+		return err
+	}
 	if _, err := l.Options(env.Now()); err != nil { // a wrong flag is reported before a wrong name
 		return err
 	}
@@ -70,8 +85,5 @@ func runLogs(env *console.Env, cmd *cobra.Command, l jobops.Logs, names []string
 		}
 	}
 
-	if cmd.Flags().NArg() == 0 {
-		l.Project = cmd.Flag("project").Value.String()
-	}
 	return l.Print(cmd.Context(), cli.NewSession(env, cmd), names)
 }

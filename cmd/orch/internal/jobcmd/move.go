@@ -68,16 +68,12 @@ After orch cluster restore, a task that waits for a volume starts without it onl
   orch move pg.0                                    # its node is lost: start with a copy, if there is one
   orch move pg.0 vps3 --without-data                # start empty, although there is a copy
   orch stop pg && ssh vps1 rsync -a /srv/pg/ vps2:/srv/pg/ && orch move pg.0 vps2 && orch restart pg`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case len(args) == 0 || !console.IsTask(args[0]):
-				return exit.Usagef("a task is missing, as pg.0: %s TASK [NODE]", cmd.CommandPath())
-			case len(args) > 2:
-				return exit.Usagef("%q is one word too many: one task moves to one node", args[2])
-			}
-			return nil
-		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			args = cli.ResolveFirstService(env, cmd, args)
+			if err := checkMoveArguments(cmd, args); err != nil {
+				return err
+			}
+
 			if len(args) > 1 {
 				to.Node = args[1]
 			}
@@ -113,6 +109,16 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the task runs there")
 	cli.DryRunFlag(cmd, &to.DryRun)
 	return cmd
+}
+
+func checkMoveArguments(cmd *cobra.Command, args []string) error {
+	switch {
+	case len(args) == 0 || !console.IsTask(args[0]):
+		return exit.Usagef("a task is missing, as pg.0: %s TASK [NODE]", cmd.CommandPath())
+	case len(args) > 2:
+		return exit.Usagef("%q is one word too many: one task moves to one node", args[2])
+	}
+	return nil
 }
 
 // previewMove does orch move --dry-run.

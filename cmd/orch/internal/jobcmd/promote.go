@@ -37,6 +37,7 @@ order of depends_on.`,
 }
 
 func (p *promoteCommand) run(cmd *cobra.Command, names []string) error {
+	names = cli.ResolveServices(p.env, cmd, names)
 	if p.project == "" {
 		if err := cli.JobNames(cmd, names); err != nil {
 			return err

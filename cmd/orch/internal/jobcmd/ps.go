@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +37,7 @@ last known state, and the reason in the field unknown.`,
   orch ps -f node=vps1 -f state=running
   orch ps -q -f state=pending`,
 		RunE: func(cmd *cobra.Command, jobs []string) error {
+			jobs = cli.ResolveServices(env, cmd, jobs)
 			jobs = append(jobs, l.Filters["job"]...)
 			if len(jobs) > 0 {
 				if err := cli.JobNames(cmd, jobs); err != nil {
@@ -159,4 +161,19 @@ func changedAt(t api.Task) time.Time {
 		return *t.StartedAt
 	}
 	return t.CreatedAt
+}
+
+// warnOfOtherProjects prints a warning if this is the directory of a project, and tasks has some that do not belong to it.
+func warnOfOtherProjects(ctx context.Context, env *console.Env, c console.Client, tasks []output.Item[api.Task]) {
+	project := cli.LocalProject(ctx, env)
+	if project == "" {
+		return
+	}
+	own, err := console.InProject(ctx, c, project, nil)
+	if err != nil && api.CodeOf(err) != api.JobNotFound {
+		return
+	}
+	if slices.ContainsFunc(tasks, func(t output.Item[api.Task]) bool { return !slices.Contains(own, t.Value.Job) }) {
+		env.Report().Warnf("these are the tasks of the whole cluster. For those of the project %s: orch compose ps", project)
+	}
 }

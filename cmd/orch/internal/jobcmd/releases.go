@@ -18,14 +18,12 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// projectFlag adds to cmd the flag --project, with a help text of its own.
-func projectFlag(env *console.Env, cmd *cobra.Command, to *string, usage string) {
-	cli.ProjectFlag(env, cmd, to)
-	cmd.Flags().Lookup("project").Usage = usage
-}
-
 // showReleases is orch history -p.
 func showReleases(env *console.Env, cmd *cobra.Command, l *cli.ListFlags, project string) error {
+	if err := cli.CheckList[api.ProjectRelease](l, env, cmd); err != nil {
+		return err
+	}
+
 	return cli.ShowList(env, cmd, l, releasePrinter(env), "show the releases of "+project,
 		func(ctx context.Context, c console.Client) (output.List[api.ProjectRelease], error) {
 			all, err := deploy.Releases(ctx, c, project, api.ReleaseQuery{Check: !l.Watch}) // registries limit how often they are asked

@@ -1,10 +1,13 @@
 package jobcmd
 
 import (
+	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
@@ -14,6 +17,7 @@ import (
 // NewRestartCommand returns the command orch restart.
 func NewRestartCommand(env *console.Env) *cobra.Command {
 	var options jobops.RestartOptions
+	var project string
 	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:   "restart JOB|TASK...",
@@ -29,32 +33,65 @@ has what its last three runs before wrote, for a day, and orch ps --all how they
 So does a job with a schedule: it runs now, unless --no-run is given, and then at its times again.`,
 		Example: "  orch restart web\n  orch restart --in-place web\n  orch restart web.2\n  orch restart -p shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			tasks := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !console.IsTask(arg) })
-			jobs := slices.DeleteFunc(slices.Clone(args), console.IsTask)
-			if len(tasks) == 0 || len(jobs) > 0 {
-				if err := cli.JobNames(cmd, jobs); err != nil {
-					return err
-				}
+			names, err := resolveNames(env, cmd, project, args)
+			if err == nil && project != "" && len(args) == 0 {
+				names, err = withoutSteps(env, cmd, names)
 			}
-			if len(tasks) > 0 && ch.format.Format != "name" {
-				return exit.Usagef("-o %s is not for tasks: orch inspect %s shows one", ch.format.Format, tasks[0])
-			}
-			if len(tasks) > 0 {
-				if err := ch.changer(cmd).RestartTasks(cmd.Context(), tasks); err != nil {
-					return err
-				}
-			}
-			if len(jobs) == 0 {
-				return nil
-			}
-
-			if err := ch.checkFormat(cmd); err != nil {
+			if err != nil {
 				return err
 			}
-			return ch.changer(cmd).Restart(cmd.Context(), jobs, options)
+			return hintAtAllServices(env, cmd, restart(cmd, ch, names, options))
 		},
 	})
 	cmd.Flags().BoolVar(&options.NoRun, "no-run", false, "let the schedule of a stopped job go on, and begin no run now")
 	cmd.Flags().BoolVar(&options.InPlace, "in-place", false, "keep the containers of running tasks, and so their files outside volumes")
-	return withProject(env, ch.withStopTimeout(cmd))
+	cli.ProjectFlag(env, cmd, &project)
+	return ch.withStopTimeout(cmd)
+}
+
+// restart restarts the tasks among names, and then the jobs.
+func restart(cmd *cobra.Command, ch *changeFlags, names []string, options jobops.RestartOptions) error {
+	tasks := slices.DeleteFunc(slices.Clone(names), func(arg string) bool { return !console.IsTask(arg) })
+	jobs := slices.DeleteFunc(slices.Clone(names), console.IsTask)
+	if len(tasks) == 0 || len(jobs) > 0 {
+		if err := cli.JobNames(cmd, jobs); err != nil {
+			return err
+		}
+	}
+
+	if len(tasks) > 0 && ch.format.Format != "name" {
+		return exit.Usagef("-o %s is not for tasks: orch inspect %s shows one", ch.format.Format, tasks[0])
+	}
+	if len(tasks) > 0 {
+		if err := ch.changer(cmd).RestartTasks(cmd.Context(), tasks); err != nil {
+			return err
+		}
+	}
+	if len(jobs) == 0 {
+		return nil
+	}
+
+	if err := ch.checkFormat(cmd); err != nil {
+		return err
+	}
+	return ch.changer(cmd).Restart(cmd.Context(), jobs, options)
+}
+
+// withoutSteps returns the names of jobs without those of steps of pre_start, which only a deploy runs.
+func withoutSteps(env *console.Env, cmd *cobra.Command, names []string) ([]string, error) {
+	c, err := cli.Dial(env, cmd)
+	if err != nil {
+		return nil, err
+	}
+	defer console.CloseClient(c)
+
+	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
+	defer cancel()
+	jobs, err := c.Jobs(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list jobs: %w", err)
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == name && j.Labels[api.LabelPreStartOf] != "" })
+	}), nil
 }

@@ -12,6 +12,7 @@ import (
 func NewRemoveCommand(env *console.Env) *cobra.Command {
 	var options jobops.RemoveOptions
 	var dryRun bool
+	var project string
 	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:        "rm JOB...",
@@ -21,29 +22,29 @@ func NewRemoveCommand(env *console.Env) *cobra.Command {
 		Example: `  orch rm web
   orch rm -p shop --volumes                              # all that orch deploy made, with its data
   orch jobs -q -f label=stage=test | xargs orch rm`,
-		Args: cli.JobNames,
 	})
 	cmd.Flags().BoolVarP(&options.Force, "force", "f", false, "kill the tasks at once, without a stop signal")
 	cmd.Flags().BoolVarP(&options.Volumes, "volumes", "v", false,
 		"also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
 	cli.DryRunFlag(cmd, &dryRun)
+	cli.ProjectFlag(env, cmd, &project)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		names, err := resolveJobs(env, cmd, project, args)
+		if err != nil {
+			return err
+		}
+		if len(args) == 0 {
+			options.Project = project
+		}
+
 		if dryRun {
-			return ch.changer(cmd).PreviewRemoval(cmd.Context(), args, options)
+			return ch.changer(cmd).PreviewRemoval(cmd.Context(), names, options)
 		}
 		if err := ch.checkFormat(cmd); err != nil {
 			return err
 		}
-		return ch.changer(cmd).Remove(cmd.Context(), args, options)
-	}
-
-	// withProject turns no arguments into all jobs of the project, which hides that the whole project is meant.
-	run := withProject(env, cmd).RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			options.Project = cmd.Flag("project").Value.String()
-		}
-		return run(cmd, args)
+		return ch.changer(cmd).Remove(cmd.Context(), names, options)
 	}
 	return cmd
 }

@@ -43,7 +43,7 @@ with --with-image. Services that were added since are stopped.`,
 			if r.project != "" {
 				return r.runForProject(cmd, args)
 			}
-			return r.runForJob(cmd, args)
+			return hintAtAllServices(env, cmd, r.runForJob(cmd, args))
 		},
 	})
 
@@ -54,6 +54,7 @@ with --with-image. Services that were added since are stopped.`,
 }
 
 func (r *rollbackCommand) runForJob(cmd *cobra.Command, args []string) error {
+	args = cli.ResolveFirstService(r.env, cmd, args)
 	if len(r.withImage) > 0 {
 		return exit.Usagef("--with-image needs -p: the image of a single job always goes back")
 	}

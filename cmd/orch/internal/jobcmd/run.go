@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
@@ -85,10 +86,17 @@ In the directory of a Compose file, --like also takes a job of that file, or a s
 	f.BoolVar(&r.request.Remove, "rm", false, "wait for the end of the program, print its output, and remove the job")
 	f.StringVar(&r.like, "like", "", "run a command in a task like those of this `JOB`")
 	f.StringVar(&r.request.IfMatch, "if-match", "", "replace the job of that name if it has this `ETAG`; * is any")
-	return cli.WithFormat[api.Job](env, cmd, &r.format, "name")
+	r.format.Register(cmd, "name")
+	completeLike(env, cmd)
+	return cmd
 }
 
 func (r *runCommand) run(cmd *cobra.Command, args []string) error {
+	warnOfServiceAsImage(r.env, cmd, args)
+	if err := cli.CheckFormat[api.Job](&r.format, r.env, cmd); err != nil {
+		return err
+	}
+
 	run := &r.request
 	if run.Remove && run.Detach {
 		return &exit.UsageError{Text: "--rm has no use with -d", Hint: DockerFlagHints["rm"]}
@@ -105,7 +113,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 	run.TTYChosen = cmd.Flags().Changed("tty")
 
 	if r.like != "" {
-		like, err := run.FindLike(cmd.Context(), jobOfService(r.env, cmd, r.like))
+		like, err := run.FindLike(cmd.Context(), cli.JobOfService(r.env, cmd, r.like))
 		if err != nil {
 			return err
 		}
@@ -150,4 +158,17 @@ var attendedFlags = []string{"interactive", "tty", "rm", "like"}
 func RunsCommand(cmd *cobra.Command) bool {
 	return cmd.Name() == "exec" || cmd.Name() == "run" && !cmd.Flags().Changed("detach") &&
 		slices.ContainsFunc(attendedFlags, cmd.Flags().Changed)
+}
+
+// completeLike has a shell offer for --like of cmd the services of the Compose file, deployed or not, and the jobs of the cluster.
+func completeLike(env *console.Env, cmd *cobra.Command) {
+	if env.NoCompletion {
+		return
+	}
+	complete := func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		services := cli.CompleteServices(cmd.Context(), compose.Source{Environ: env.Environ()}, nil, typed)
+		jobs, how := cli.CompleteNames(env, cli.JobName)(cmd, services, typed)
+		return append(services, jobs...), how
+	}
+	_ = cmd.RegisterFlagCompletionFunc("like", complete) // fails only if there is no such flag
 }

@@ -27,6 +27,7 @@ With a sign, N is how many to add or to take away.`,
   orch scale web 5
   orch scale web=+1 api=-1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			args = cli.ResolveServices(env, cmd, args)
 			sizes, err := parseScale(cmd, args)
 			if err != nil {
 				return err

@@ -9,19 +9,24 @@ import (
 
 // NewStopCommand returns the command orch stop.
 func NewStopCommand(env *console.Env) *cobra.Command {
+	var project string
 	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:     "stop JOB...",
 		Short:   "Stop the tasks of jobs and keep the jobs",
 		Long:    "Stop the tasks of jobs, and wait until they have ended. The jobs are kept: orch restart starts them again.\nA schedule is paused until then.",
 		Example: "  orch stop web\n  orch stop -t 60 db\n  orch stop -p shop",
-		Args:    cli.JobNames,
-		RunE: func(cmd *cobra.Command, names []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			names, err := resolveJobs(env, cmd, project, args)
+			if err != nil {
+				return err
+			}
 			if err := ch.checkFormat(cmd); err != nil {
 				return err
 			}
 			return ch.changer(cmd).Stop(cmd.Context(), names)
 		},
 	})
-	return withProject(env, ch.withStopTimeout(cmd))
+	cli.ProjectFlag(env, cmd, &project)
+	return ch.withStopTimeout(cmd)
 }

@@ -101,13 +101,16 @@ exit code 4 and overwrites nothing.`,
 		changing = append(changing, one.Name)
 		one.DefValue = "" // what is not given stays as it is
 	})
-	cmd.Args = func(cmd *cobra.Command, args []string) error {
+
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		args = cli.ResolveServices(env, cmd, args)
 		if len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
 			return exit.Usagef("%q: write the new command after --, the image as --image", args[1])
 		}
-		return cli.JobNames(cmd, args[:min(1, len(args))])
-	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := cli.JobNames(cmd, args[:min(1, len(args))]); err != nil {
+			return err
+		}
+
 		u.command = args[1:]
 		if err := u.checkFlags(); err != nil {
 			return err

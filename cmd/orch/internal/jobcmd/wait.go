@@ -28,8 +28,11 @@ By default it waits only until a job runs, and for ten minutes. A step that need
 of a batch job has to follow --for complete --timeout 0.`,
 		Example: `  orch run -d --type batch --name import -- import.sh && orch wait --for complete --timeout 0 import
   orch wait --for gone --timeout 30s web`,
-		Args: cli.JobNames,
 		RunE: func(cmd *cobra.Command, names []string) error {
+			names = cli.ResolveServices(env, cmd, names)
+			if err := cli.JobNames(cmd, names); err != nil {
+				return err
+			}
 			if err := cli.CheckChoice("--for", goal, goals...); err != nil {
 				return err
 			}

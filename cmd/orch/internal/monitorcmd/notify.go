@@ -167,15 +167,22 @@ func ifEarlierRelease(err error) error {
 }
 
 func newNotifyListCommand(env *console.Env) *cobra.Command {
-	cmd := cli.ListCommand(env, &cobra.Command{
+	var l cli.ListFlags
+	read := func(ctx context.Context, c console.Client) (output.List[api.Receiver], error) {
+		return console.ReadList(ctx, c, "/v1/receivers", func(api.Receiver) bool { return true })
+	}
+
+	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List receivers, and say which of them fail",
 		Example: "  orch notify ls",
-	}, "/v1/receivers", receiverPrinter(env), nil)
-	list := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return ifEarlierRelease(list(cmd, args)) }
-	return cmd
+		Args:    cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return ifEarlierRelease(cli.ShowList(env, cmd, &l, receiverPrinter(env), "list receivers", read))
+		},
+	}
+	return cli.WithList[api.Receiver](env, cmd, &l)
 }
 
 func receiverPrinter(env *console.Env) output.Printer[api.Receiver] {

@@ -36,6 +36,7 @@ have failed at the canaries, and at its old tasks.`,
   orch stats -p shop -f node=vps1
   orch stats -w -o ndjson`,
 		RunE: func(cmd *cobra.Command, names []string) error {
+			names = cli.ResolveServices(env, cmd, names)
 			if noStream && l.Watch {
 				return exit.Usagef("--no-stream and -w do not go together")
 			}

@@ -50,6 +50,7 @@ that the node could not tell.`,
   orch status --dismiss nightly-backup
   orch status -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			args = cli.ResolveServices(env, cmd, args)
 			if len(args) > 0 && !s.dismiss {
 				return &exit.UsageError{Text: "orch status shows the whole cluster, and takes names only with --dismiss",
 					Hint: "orch ps " + output.Clean(args[0]) + " shows the tasks of one job"}

@@ -87,6 +87,7 @@ joins. A node serves 4,096 such connections and streams of logs together.`,
 }
 
 func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
+	args = cli.ResolveFirstService(p.env, cmd, args)
 	if len(args) < 2 {
 		return exit.Usagef("a job or a port is missing: %s", cmd.UseLine())
 	}

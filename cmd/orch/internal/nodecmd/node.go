@@ -11,19 +11,18 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/inspect"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// NewNodeCommand returns the command orch node with its subcommands.
-func NewNodeCommand(env *console.Env) *cobra.Command {
+// NewNodeCommand returns the command orch node with its subcommands. Inspect is orch node inspect, a variant of orch inspect.
+func NewNodeCommand(env *console.Env, inspect *cobra.Command) *cobra.Command {
 	list := NewNodesCommand(env)
 	list.Use, list.Aliases = "ls", []string{"list"}
 	cmd := &cobra.Command{
 		Use:   "node",
 		Short: "Manage machines",
 	}
-	return cli.Parent(cmd, list, inspect.NewNodeCommand(env), newDrainCommand(env), newCordonCommand(env),
+	return cli.Parent(cmd, list, inspect, newDrainCommand(env), newCordonCommand(env),
 		newResumeCommand(env), newLabelCommand(env), newNodeRemoveCommand(env))
 }
 
@@ -39,12 +38,9 @@ type nodeChange struct {
 	reread bool
 }
 
-// register adds the flags for output to cmd, and returns it. If cmd has no RunE, its arguments become the nodes to change.
+// register adds the flags for output to cmd, and returns it.
 func (n *nodeChange) register(cmd *cobra.Command) *cobra.Command {
 	n.format.Register(cmd, "name")
-	if cmd.RunE == nil {
-		cmd.Args, cmd.RunE = cli.NodeNames, n.run
-	}
 	return cmd
 }
 
@@ -72,5 +68,31 @@ func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
 			return l, nil
 		}
 		return console.ChangeAll(ctx, n.verb, names, out, write, finish)
+	})
+}
+
+func newCordonCommand(env *console.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "cordon", write: console.Client.CordonNode}
+	return n.register(&cobra.Command{
+		Use:   "cordon NODE...|self",
+		Short: "Give nodes no new tasks, and leave them those they have",
+		Long: `Give nodes no new tasks until orch node resume, even after they restart. The tasks that
+they have go on; orch node drain moves them away.`,
+		Example: `  orch node cordon vps2
+  orch node cordon self`,
+		Args: cli.NodeNames,
+		RunE: n.run,
+	})
+}
+
+func newResumeCommand(env *console.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "resume", reread: true, write: console.Client.ResumeNode}
+	return n.register(&cobra.Command{
+		Use:        "resume NODE...",
+		SuggestFor: []string{"undrain", "uncordon"},
+		Short:      "Give drained or cordoned nodes tasks again",
+		Example:    "  orch node resume vps2",
+		Args:       cli.NodeNames,
+		RunE:       n.run,
 	})
 }

@@ -8,12 +8,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 func newDrainCommand(env *console.Env) *cobra.Command {
 	var timeout time.Duration
 	var detach, force bool
+	n := &nodeChange{env: env, verb: "drain", reread: true}
 	cmd := &cobra.Command{
 		Use:   "drain NODE...|self",
 		Short: "Move the tasks of nodes away, and give them no new ones",
@@ -37,8 +39,10 @@ self is the node that is asked.`,
 		Example: `  orch node drain vps2
   orch node drain self --timeout 10m
   orch node drain vps2 --force --timeout 10m                             # empty in ten minutes, whatever it takes`,
+		Args: cli.NodeNames,
+		RunE: n.run,
 	}
-	n := &nodeChange{env: env, verb: "drain", reread: true}
+
 	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) {
 		var d api.Draining
 		if force {

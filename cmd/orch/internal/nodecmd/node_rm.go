@@ -40,6 +40,8 @@ Nodes are named by their names, their short ids or any unique beginning of their
 machine was installed anew under its old name, the name stands for the dead node.`,
 		Example: `  orch node rm vps2
   orch node rm Jk29`,
+		Args: cli.NodeNames,
+		RunE: n.run,
 	})
 	cli.DryRunFlag(cmd, &dryRun)
 	return cmd

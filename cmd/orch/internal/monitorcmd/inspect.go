@@ -1,4 +1,4 @@
-package inspect
+package monitorcmd
 
 import (
 	"bytes"
@@ -15,13 +15,19 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// types are the kinds of objects that orch inspect prints, in the order in which it looks a name up.
-var types = []string{"task", "job", "node"}
+// inspectTypes are the kinds of objects that orch inspect prints, in the order in which it looks a name up.
+var inspectTypes = []string{"task", "job", "node"}
 
-// NewCommand returns the command orch inspect.
-func NewCommand(env *console.Env) *cobra.Command {
-	only := ""
-	cmd := inspectCommand(env, &only, &cobra.Command{
+type inspectCommand struct {
+	env    *console.Env
+	format cli.FormatFlags
+	only   string // the one of inspectTypes to look for, or "" for any
+}
+
+// NewInspectCommand returns the command orch inspect.
+func NewInspectCommand(env *console.Env) *cobra.Command {
+	i := &inspectCommand{env: env}
+	cmd := i.register(&cobra.Command{
 		Use:   "inspect NAME...",
 		Short: "Print all that is known of jobs, tasks and nodes",
 		Long: `Print all that is known of jobs, tasks and nodes, as a JSON array in the order of
@@ -31,62 +37,75 @@ prints the node.`,
 		Example: `  orch inspect web
   orch inspect web.0 vps1
   orch inspect --format '{{json .Ports}}' web`,
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if err := cli.SomeNames(cmd, names); err != nil {
+				return err
+			}
+			return i.run(cmd, cli.ResolveServices(env, cmd, names))
+		},
 	})
-	cmd.Flags().StringVar(&only, "type", "", "look only for a `TYPE`: job, task or node")
-	cli.CompleteFlag(cmd, "type", types...)
+	cmd.Flags().StringVar(&i.only, "type", "", "look only for a `TYPE`: job, task or node")
+	cli.CompleteFlag(cmd, "type", inspectTypes...)
 	return cmd
 }
 
-// NewNodeCommand returns the command orch node inspect.
-func NewNodeCommand(env *console.Env) *cobra.Command {
-	only := "node"
-	return inspectCommand(env, &only, &cobra.Command{
+// NewNodeInspectCommand returns the command orch node inspect.
+func NewNodeInspectCommand(env *console.Env) *cobra.Command {
+	i := &inspectCommand{env: env, only: "node"}
+	return i.register(&cobra.Command{
 		Use:     "inspect NODE...|self",
 		Short:   "Print all that is known of nodes",
 		Long:    "Print all that is known of nodes, as a JSON array. self is the node that is asked.",
 		Example: "  orch node inspect self --format '{{.Free.Memory}}'",
+		Args:    cli.SomeNames,
+		RunE:    i.run,
 	})
 }
 
-// inspectCommand completes cmd as a command that prints the objects which its arguments name. When it runs, *only is the one kind to
-// look for: "task", "job", "node", or "" for any.
-func inspectCommand(env *console.Env, only *string, cmd *cobra.Command) *cobra.Command {
-	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
-	cmd.Args = cli.SomeNames
-	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if *only != "" {
-			if err := cli.CheckChoice("--type", *only, types...); err != nil {
-				return err
-			}
-		}
-		return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
-			var found output.List[any]
-			var errs console.ErrorList
-			for _, name := range names {
-				item, err := find(ctx, c, *only, name)
-				if err != nil {
-					errs = append(errs, fmt.Errorf("cannot inspect %.80q: %w", name, err))
-					continue
-				}
-				found.Items = append(found.Items, item)
-			}
-			if f.Format == "json" && !cmd.Flags().Changed("output") {
-				var b bytes.Buffer
-				if err := json.Indent(&b, found.JSON(), "", "    "); err != nil {
-					return err
-				}
-				found.Body = b.Bytes()
-			}
-			if err := (output.Printer[any]{Name: nameOf}).Print(env.Stdout, f.Options, found); err != nil {
-				return err
-			}
-			return errs.OrNil()
-		})
-	}
-	return cli.WithFormat[any](env, cmd, f, "json")
+// register adds the flags for output to cmd, and returns it.
+func (i *inspectCommand) register(cmd *cobra.Command) *cobra.Command {
+	i.format.Allowed = []string{"json", "ndjson", "name"}
+	i.format.Register(cmd, "json")
+	return cmd
 }
 
-func nameOf(v any) string {
+func (i *inspectCommand) run(cmd *cobra.Command, names []string) error {
+	if err := cli.CheckFormat[any](&i.format, i.env, cmd); err != nil {
+		return err
+	}
+	if i.only != "" {
+		if err := cli.CheckChoice("--type", i.only, inspectTypes...); err != nil {
+			return err
+		}
+	}
+
+	return cli.WithTimeout(i.env, cmd, func(ctx context.Context, c console.Client) error {
+		var found output.List[any]
+		var errs console.ErrorList
+		for _, name := range names {
+			item, err := findObject(ctx, c, i.only, name)
+			if err != nil {
+				errs = append(errs, fmt.Errorf("cannot inspect %.80q: %w", name, err))
+				continue
+			}
+			found.Items = append(found.Items, item)
+		}
+
+		if i.format.Format == "json" && !cmd.Flags().Changed("output") {
+			var b bytes.Buffer
+			if err := json.Indent(&b, found.JSON(), "", "    "); err != nil {
+				return err
+			}
+			found.Body = b.Bytes()
+		}
+		if err := (output.Printer[any]{Name: nameOfObject}).Print(i.env.Stdout, i.format.Options, found); err != nil {
+			return err
+		}
+		return errs.OrNil()
+	})
+}
+
+func nameOfObject(v any) string {
 	switch v := v.(type) {
 	case api.Task:
 		return v.ID
@@ -98,9 +117,9 @@ func nameOf(v any) string {
 	return ""
 }
 
-// find returns the task, or else the job, or else the node with the given name. If only is not "", it looks for that kind alone. It
+// findObject returns the task, or else the job, or else the node with the given name. If only is not "", it looks for that kind alone. It
 // skips the kinds for which the name is not valid.
-func find(ctx context.Context, c console.Client, only, name string) (output.Item[any], error) {
+func findObject(ctx context.Context, c console.Client, only, name string) (output.Item[any], error) {
 	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").
 		WithHint("orch jobs, orch ps --all and orch nodes list what there is")
 	for _, one := range []struct {

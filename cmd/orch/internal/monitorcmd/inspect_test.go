@@ -1,4 +1,4 @@
-package inspect_test
+package monitorcmd_test
 
 import (
 	"encoding/json"

@@ -1,2 +1,0 @@
-// Package inspect has the commands orch inspect and orch node inspect.
-package inspect
