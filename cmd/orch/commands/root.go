@@ -10,14 +10,14 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contextcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploycmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/install"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/hostcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/imagecmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/monitorcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/netcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/nodecmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/uninstall"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/upgrade"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/secretcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/volumecmd"
 )
 
@@ -37,7 +37,7 @@ func newRoot(env *console.Env) *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().String("api", "",
 		"node to ask, or several to try in turn: `HOST:PORT,...`, ssh://USER@HOST or unix:///PATH "+
-			"(default $ORCH_API, then a context, then "+cli.DefaultAPI+")")
+			"(default $ORCH_API, then a context, then "+console.DefaultAPI+")")
 	root.PersistentFlags().String("context", "",
 		"ask the cluster of the context `NAME` (default $ORCH_CONTEXT, then that of orch context show)")
 	root.PersistentFlags().String("color", "auto", "colour states `WHEN`: auto, always or never")
@@ -69,9 +69,9 @@ func newRoot(env *console.Env) *cobra.Command {
 		cli.ForThisMachine(agentcmd.NewSystemdCommand(env)),
 	)
 	group("nodes", "NODES: the machines of the cluster",
-		install.NewCommand(env, env.Version),
-		upgrade.NewCommand(env, env.Version),
-		uninstall.NewCommand(env),
+		hostcmd.NewInstallCommand(env, env.Version),
+		hostcmd.NewUpgradeCommand(env, env.Version),
+		hostcmd.NewUninstallCommand(env),
 		nodecmd.NewNodesCommand(env),
 		nodecmd.NewNodeCommand(env, monitorcmd.NewNodeInspectCommand(env)),
 		nodecmd.NewRebalanceCommand(env),
@@ -93,10 +93,10 @@ func newRoot(env *console.Env) *cobra.Command {
 		jobcmd.NewRemoveCommand(env),
 		jobcmd.NewWaitCommand(env),
 		volumecmd.NewVolumeCommand(env),
-		jobcmd.NewImageCommand(env),
-		jobcmd.NewSecretCommand(env),
-		jobcmd.NewLoginCommand(env),
-		jobcmd.NewLogoutCommand(env),
+		imagecmd.NewImageCommand(env),
+		secretcmd.NewSecretCommand(env),
+		secretcmd.NewLoginCommand(env),
+		secretcmd.NewLogoutCommand(env),
 	)
 	group("look", "LOOK: what runs where, and why",
 		monitorcmd.NewStatusCommand(env),
@@ -130,7 +130,7 @@ func newRoot(env *console.Env) *cobra.Command {
 		newVersionCommand(env),
 	)
 	root.AddCommand( // hidden
-		jobcmd.NewImagesCommand(env),
+		imagecmd.NewImagesCommand(env),
 		agentcmd.NewGatewayCommand(),
 		agentcmd.NewUnfilterCommand(),
 		agentcmd.NewAttendCommand(),

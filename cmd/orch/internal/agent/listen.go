@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 const unixScheme = "unix://"
@@ -44,12 +46,9 @@ func ParseAddress(s string) (string, error) {
 	return addr, nil
 }
 
-// DefaultAPI is where the API listens, and where commands look for it, unless they are told another address.
-const DefaultAPI = "127.0.0.1:7070"
-
 // apiPorts returns the TCP ports to which commands on this machine may send API tokens: the default port, and that of address.
 func apiPorts(address string) (ports []int) {
-	for _, at := range []string{DefaultAPI, address} {
+	for _, at := range []string{console.DefaultAPI, address} {
 		_, text, _ := net.SplitHostPort(at) // a socket has none
 		if port, err := strconv.Atoi(text); err == nil {
 			ports = append(ports, port)
@@ -176,4 +175,26 @@ func removeDeadSocket(path string) error {
 		return os.Remove(path)
 	}
 	return err
+}
+
+// localSocketMode lets only root and the agent's user connect to [console.LocalSocket]. They can read the token beside it anyway.
+const localSocketMode = 0o600
+
+// listenLocal opens the API's Unix socket in the data directory. It returns nil if the API is on loopback and so needs none, or if
+// the socket cannot be opened, since the node works without it.
+func (a *agent) listenLocal() net.Listener {
+	path := a.dir.File(console.LocalSocket)
+	if a.API == unixScheme+path {
+		return nil
+	}
+	if IsLocalOnly(a.API) && !strings.HasPrefix(a.API, unixScheme) {
+		_ = removeDeadSocket(path) // commands ignore one that stays
+		return nil
+	}
+	l, err := listenWithMode(path, localSocketMode)
+	if err != nil {
+		a.Log.WithError(err).WithField("file", path).Warn("the socket for commands on this machine cannot be opened: give them ORCH_API and ORCH_TOKEN, or choose another --data-dir")
+		return nil
+	}
+	return l
 }

@@ -167,7 +167,7 @@ func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *console.Env) error 
 		}
 	}
 	if f.API == "" {
-		f.API = cli.DefaultAPI
+		f.API = console.DefaultAPI
 	}
 	from := "--api"
 	if !changed("api") && env.Getenv("ORCH_API") != "" {

@@ -19,13 +19,6 @@ func NoArguments(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// Parent adds subcommands to cmd and returns it. Run by itself, cmd prints its help, and refuses any argument as an unknown command.
-func Parent(cmd *cobra.Command, below ...*cobra.Command) *cobra.Command {
-	cmd.Args, cmd.RunE = NoSuchCommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
-	cmd.AddCommand(below...)
-	return cmd
-}
-
 // OneName is a [cobra.PositionalArgs] that requires exactly one argument.
 func OneName(cmd *cobra.Command, names []string) error {
 	if len(names) != 1 {

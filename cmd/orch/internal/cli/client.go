@@ -6,12 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
-
-// DefaultAPI is the address at which a node serves its API by default.
-const DefaultAPI = agent.DefaultAPI
 
 // Dial returns a client for the cluster of [FindTarget], with its token. It sends no request. The caller releases the client with
 // [console.CloseClient].

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,7 +10,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
@@ -69,4 +74,28 @@ func KeepTargetInHints(env *console.Env, cmd *cobra.Command) {
 	}
 
 	env.AddFlagToHints(flag, names)
+}
+
+// adviseOnContext replaces the hint of an error that is about the address or the token, if those come from a context.
+func adviseOnContext(env *console.Env, cmd *cobra.Command, err error) error {
+	if list, ok := errors.AsType[console.ErrorList](err); ok { // each is printed with its own hint
+		for i, one := range list {
+			list[i] = adviseOnContext(env, cmd, one)
+		}
+		return err
+	}
+	isUnreachable := errors.Is(err, rest.ErrUnreachable)
+	if !isUnreachable && api.CodeOf(err) != api.Unauthorized {
+		return err
+	}
+	t, _ := targetOf(env, cmd)
+	if t.Context == nil {
+		return err
+	}
+	hint := fmt.Sprintf("orch context update %s --token-file FILE stores a token for it (orch api-token create makes one)", t.Context.Name)
+	if isUnreachable {
+		hint = fmt.Sprintf("these are the addresses of %s: orch context update %s ADDRESS... changes them; orch context ls lists others",
+			t.From, t.Context.Name)
+	}
+	return &exit.Fault{Err: err, Code: exit.Code(err), Hint: hint}
 }

@@ -4,19 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
-	"net"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
@@ -74,32 +67,6 @@ func findTarget(env *console.Env, cmd *cobra.Command, stored func(contexts.Set) 
 func namedContext(env *console.Env, cmd *cobra.Command) string {
 	flag, _ := cmd.Flags().GetString("context")
 	return cmp.Or(flag, env.Getenv("ORCH_CONTEXT"))
-}
-
-// hasOwnAgent reports whether this machine is a node, also one whose agent is stopped, or has a tunnel at the default address.
-func hasOwnAgent(env *console.Env) bool {
-	switch {
-	case env.Getenv(FlagVariable("data-dir")) != "":
-		return true
-	case env.Connect != nil: // a test's cluster is not on this machine
-		return false
-	case slices.ContainsFunc([]string{systemDataDir, DefaultDataDir(env)}, mayHaveCluster), AgentSocket(env, "") != "":
-		return true
-	}
-	conn, err := net.DialTimeout("tcp", DefaultAPI, time.Second)
-	if err == nil {
-		_ = conn.Close() // nothing was sent
-	}
-	return err == nil
-}
-
-// mayHaveCluster reports whether a data directory has the secret of a cluster, or is there and closed to this user.
-func mayHaveCluster(dataDir string) bool {
-	if _, err := os.Stat(dataDir); err != nil {
-		return false
-	}
-	_, err := os.Stat(filepath.Join(dataDir, "secret"))
-	return err == nil || errors.Is(err, fs.ErrPermission)
 }
 
 // thisMachine is the annotation of the commands of [ForThisMachine].
@@ -190,28 +157,4 @@ func SendsToken(env *console.Env, cmd *cobra.Command) bool {
 		return t.Context.Token != ""
 	}
 	return console.HasTokenVariable(env)
-}
-
-// adviseOnContext replaces the hint of an error that is about the address or the token, if those come from a context.
-func adviseOnContext(env *console.Env, cmd *cobra.Command, err error) error {
-	if list, ok := errors.AsType[console.ErrorList](err); ok { // each is printed with its own hint
-		for i, one := range list {
-			list[i] = adviseOnContext(env, cmd, one)
-		}
-		return err
-	}
-	isUnreachable := errors.Is(err, rest.ErrUnreachable)
-	if !isUnreachable && api.CodeOf(err) != api.Unauthorized {
-		return err
-	}
-	t, _ := targetOf(env, cmd)
-	if t.Context == nil {
-		return err
-	}
-	hint := fmt.Sprintf("orch context update %s --token-file FILE stores a token for it (orch api-token create makes one)", t.Context.Name)
-	if isUnreachable {
-		hint = fmt.Sprintf("these are the addresses of %s: orch context update %s ADDRESS... changes them; orch context ls lists others",
-			t.From, t.Context.Name)
-	}
-	return &exit.Fault{Err: err, Code: exit.Code(err), Hint: hint}
 }

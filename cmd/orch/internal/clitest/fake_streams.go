@@ -47,3 +47,20 @@ func (f *Fake) Exec(_ context.Context, name string, e api.Exec, c api.ExecClient
 	code, err := strconv.Atoi(e.Command[len(e.Command)-1])
 	return api.ExecEnd{ExitCode: code}, err
 }
+
+func (f *Fake) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
+	if f.OnLogs == nil {
+		return nil
+	}
+	return f.OnLogs(ctx, names, o, each)
+}
+
+func (f *Fake) Events(_ context.Context, filter api.EventFilter, each func(api.Event) error) error {
+	f.did("events %+v", filter)
+	for _, e := range f.EventList {
+		if err := each(e); err != nil {
+			return err
+		}
+	}
+	return f.Err
+}

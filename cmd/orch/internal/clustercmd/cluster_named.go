@@ -64,7 +64,7 @@ func mayServe(env *console.Env, address, dataDir string) bool {
 	if err != nil {
 		return false
 	}
-	_, port, _ := net.SplitHostPort(cli.DefaultAPI)
+	_, port, _ := net.SplitHostPort(console.DefaultAPI)
 	return strings.HasSuffix(listen, ":"+port) || strings.HasPrefix(listen, "unix://") || dataDir != cli.DefaultDataDir(env)
 }
 

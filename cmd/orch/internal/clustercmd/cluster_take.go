@@ -78,7 +78,7 @@ func agentAddress(env *console.Env, cmd *cobra.Command, dataDir string) string {
 		return named[i]
 	}
 	if dataDir == cli.DefaultDataDir(env) {
-		return cli.DefaultAPI
+		return console.DefaultAPI
 	}
 	return ""
 }

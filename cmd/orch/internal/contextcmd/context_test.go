@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -88,7 +88,7 @@ prod *   shop                       a:1,b:1,c:1
 	u.run("context rm prod old").Want(t, exit.Refused, "context prod is in use").WantOut(t, "old\n")
 	u.must("context rm -f prod never")
 	u.run("context ls -q").WantOut(t, "default\n")
-	u.asks("jobs", cli.DefaultAPI, "")
+	u.asks("jobs", console.DefaultAPI, "")
 }
 
 func TestWhatIsRefused(t *testing.T) {
@@ -133,20 +133,20 @@ func TestWhatIsRefused(t *testing.T) {
 func TestWhichClusterIsAsked(t *testing.T) {
 	u := newUser(t)
 	u.must("context create prod p:1 p:2", "context create test t:1")
-	u.asks("jobs", cli.DefaultAPI, "")
+	u.asks("jobs", console.DefaultAPI, "")
 	u.must("context use prod")
 	for line, want := range map[string]string{
 		"jobs":                                  "p:1,p:2",
 		"ORCH_DATA_DIR=/agent jobs":             "p:1,p:2",
 		"ORCH_CONTEXT=test jobs":                "t:1",
-		"ORCH_CONTEXT=default jobs":             cli.DefaultAPI,
+		"ORCH_CONTEXT=default jobs":             console.DefaultAPI,
 		"ORCH_CONTEXT=test --context prod jobs": "p:1,p:2",
 		"ORCH_CONTEXT=test ORCH_API=e:1 jobs":   "e:1",
 		"ORCH_API=e:1 --api f:1 jobs":           "f:1",
-		"HOME= jobs":                            cli.DefaultAPI,
-		"XDG_CONFIG_HOME=/nowhere jobs":         cli.DefaultAPI,
+		"HOME= jobs":                            console.DefaultAPI,
+		"XDG_CONFIG_HOME=/nowhere jobs":         console.DefaultAPI,
 		"leave":                                 "",
-		"leave --context default":               cli.DefaultAPI,
+		"leave --context default":               console.DefaultAPI,
 	} {
 		u.cluster.Err = clitest.Unreachable()
 		u.asks(line, want, "")
@@ -163,12 +163,12 @@ func TestContextOfInstallIsNotChosen(t *testing.T) {
 	u.asks("jobs", "f:1", "")
 	u.run("context show").WantOut(t, "first\n")
 	for _, line := range []string{"ORCH_DATA_DIR=/agent jobs", "leave", "node drain self"} {
-		u.asks(line, cli.DefaultAPI, "")
+		u.asks(line, console.DefaultAPI, "")
 	}
 	u.must("context use default")
-	u.asks("jobs", cli.DefaultAPI, "")
+	u.asks("jobs", console.DefaultAPI, "")
 	u.must("context use other", "context rm -f other")
-	u.asks("jobs", cli.DefaultAPI, "") // and not the cluster of first
+	u.asks("jobs", console.DefaultAPI, "") // and not the cluster of first
 }
 
 func TestATokenStaysWithItsCluster(t *testing.T) {
@@ -179,7 +179,7 @@ func TestATokenStaysWithItsCluster(t *testing.T) {
 	u.asks("jobs", "p:1", secret.APIToken())
 	u.asks("--api e:1 jobs", "e:1", "")
 	u.asks("ORCH_TOKEN=other --context test jobs", "t:1", "").Want(t, exit.Done, "is not sent to context test")
-	u.asks("ORCH_TOKEN=other --context default jobs", cli.DefaultAPI, "other")
+	u.asks("ORCH_TOKEN=other --context default jobs", console.DefaultAPI, "other")
 
 	stored, _ := os.ReadFile(u.file())
 	info, _ := os.Stat(u.file())

@@ -56,7 +56,7 @@ func readRows(env *console.Env, cmd *cobra.Command) ([]row, error) {
 	own.Addresses, own.Description = cli.NamedAPI(env, cmd)
 	if len(own.Addresses) == 0 {
 		own.Description = "the agent of this machine"
-		own.Addresses = []string{cmp.Or(cli.AgentSocket(env, env.Getenv(cli.FlagVariable("data-dir"))), cli.DefaultAPI)}
+		own.Addresses = []string{cmp.Or(cli.AgentSocket(env, env.Getenv(cli.FlagVariable("data-dir"))), console.DefaultAPI)}
 	}
 	rows := []row{own}
 	for _, c := range s.Contexts {

@@ -2,6 +2,7 @@ package jobcmd_test
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -308,5 +309,23 @@ func TestStopWarnsOfASilentNode(t *testing.T) {
 		f.JobList[0].Type = api.ServiceJob
 		f.NodeList = []api.Node{{Name: "n4", Status: api.NodeReady, Silent: true}}
 		clitest.Waited(t, f, line).Want(t, exit.Done, "warning: node n4 is silent")
+	}
+}
+
+// A project that is removed with its data takes along what orch deploy has stored for it.
+func TestRemoveWithValues(t *testing.T) {
+	f := clitest.ExampleCluster()
+	f.JobList[0].Labels = map[string]string{api.LabelProject: "shop"}
+	f.JobList[0].Secrets = []api.SecretFile{{Secret: "shop_key"}, {Secret: "shared"}}
+	f.SecretValues = map[string]string{"shop_key": "x", "shared": "y"}
+	f.JobList[0].Volumes = []api.Volume{{Type: "volume", Source: "theirs", Target: "/theirs", External: true},
+		{Type: "volume", Source: "own", Target: "/own"}}
+	f.VolumeList = []api.VolumeCopy{{Name: "own", Jobs: []string{f.JobList[0].Name}}, {Name: "theirs", Jobs: []string{f.JobList[0].Name}}}
+	got := clitest.Call(f, clitest.Setup{Args: []string{"rm", "-d", "--volumes", f.JobList[0].Name}})
+	if want := map[string]string{"shared": "y"}; got.Code != exit.Done || !maps.Equal(f.SecretValues, want) {
+		t.Errorf("got %s, and the secrets %q are left, want %q", got.Text(), f.SecretValues, want)
+	}
+	if len(f.VolumeList) != 1 || f.VolumeList[0].Name != "theirs" || !strings.Contains(got.Err, "theirs stays: it is external") {
+		t.Errorf("got %s, and the volumes %+v are left, want only the external one", got.Text(), f.VolumeList)
 	}
 }

@@ -171,9 +171,6 @@ func (m *Machine) Fail(err error, hint string) error {
 	return api.Errorf(code, "%s: %v", m.Name, err).WithHint("%s", hint)
 }
 
-// IsUnreachable reports whether err, of [Machine.Fail], says that ssh could not log in, or has lost its connection.
-func IsUnreachable(err error) bool { return exit.Code(err) == exit.Unreachable }
-
 // login returns the arguments with which a person reaches m by ssh.
 func (m *Machine) login() string {
 	if m.target.Port != "" {

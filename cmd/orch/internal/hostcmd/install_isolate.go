@@ -1,0 +1,57 @@
+package hostcmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
+)
+
+// readNetworks asks the seed for the networks of its cluster.
+func (c *installCommand) readNetworks(ctx context.Context) (list api.NetworkList, _ error) {
+	err := c.seed.Ask(ctx, machine.Question{Command: "network ls", Answer: &list})
+	return list, err
+}
+
+// checkIsolate refuses --isolate for an open cluster with jobs, whose owner has to see first what would be cut. It can tell only once the
+// agent of the seed runs.
+func (c *installCommand) checkIsolate(ctx context.Context) error {
+	if !c.isolate || c.seed.Agent == nil {
+		return nil
+	}
+	list, err := c.readNetworks(ctx)
+	if err != nil {
+		return machine.Refuse(c.seed.Name, "--isolate needs orch 0.5.0 there: see orch upgrade", "cannot list its networks: %v", err)
+	}
+	if !list.Isolated && len(list.Jobs) > 0 {
+		return machine.Refuse(c.seed.Name, "leave out --isolate. Then run orch network isolate, which first reports what it would cut",
+			"its cluster is open, and has jobs")
+	}
+	return nil
+}
+
+// finishIsolation acts on --isolate once all machines are members, and says whether the cluster is isolated.
+func (c *installCommand) finishIsolation(ctx context.Context) error {
+	list, err := c.readNetworks(ctx)
+	switch {
+	case list.Isolated:
+		if _, err := c.seed.Run(ctx, c.seed.Shell()+`"$orch" network isolate --dry-run`, nil); err != nil {
+			c.log.Warnf("a node runs containers only if it can enforce their networks: %v", err)
+		}
+	case c.isolate:
+		if err := c.checkIsolate(ctx); err != nil {
+			return err
+		}
+		if _, err := c.seed.Run(ctx, c.seed.Shell()+`"$orch" network isolate --yes`, nil); err != nil {
+			return c.seed.Fail(fmt.Errorf("the cluster runs, but is not isolated: %w", err), "mend that, and run orch install again")
+		}
+	default:
+		if err == nil { // an earlier release has no such command
+			c.log.Notef("note: the cluster is open: every container reaches every service. To keep projects apart: orch network isolate")
+		}
+		return nil
+	}
+	c.log.Notef("the cluster is isolated: a container reaches only services with which it shares a network")
+	return nil
+}

@@ -1,0 +1,117 @@
+package hostcmd
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
+)
+
+var members = []api.Node{
+	{ID: "a", Name: "a", Status: api.NodeReady}, {ID: "b", Name: "b", Status: api.NodeDrained},
+	{ID: "c", Name: "c", Status: api.NodeReady}, {ID: "d", Name: "d", Status: api.NodeFailed},
+}
+
+func member(i int) machine.Facts {
+	return machine.Facts{Name: members[i].Name, Hostname: members[i].Name, Unit: "unit", Program: "orch", PID: 1, Cluster: "ours",
+		Agent: &machine.Agent{Self: members[i], Nodes: members}}
+}
+
+func TestCheckUpgrade(t *testing.T) {
+	for want, change := range map[string]func(*machine.Facts){
+		"":                                 func(*machine.Facts) {},
+		"b: it has no unit orch":           func(f *machine.Facts) { f.Unit = "" },
+		"b: its agent does not run":        func(f *machine.Facts) { f.PID, f.Agent = 0, nil },
+		"b: its agent does not answer":     func(f *machine.Facts) { f.Agent = nil },
+		"b: node d is failed":              func(f *machine.Facts) { f.Agent.Self = members[3] },
+		"b: it is not in the cluster of a": func(f *machine.Facts) { f.Cluster = "other" },
+		"b: it is the same machine as a":   func(f *machine.Facts) { f.Hostname = "a" },
+	} {
+		all := []machine.Facts{member(0), member(1)}
+		change(&all[1])
+		if got := checkUpgrade(all).OrNil(); (got == nil) != (want == "") || !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("got %v, want %q", got, want)
+		}
+	}
+}
+
+func TestLeftOut(t *testing.T) {
+	alive, away := leftOut([]machine.Facts{member(0), member(1)})
+	if machine.Names(alive) != "c" || machine.Names(away) != "d" {
+		t.Errorf("got %q alive and %q away, want c and d", machine.Names(alive), machine.Names(away))
+	}
+}
+
+func TestStepOf(t *testing.T) {
+	for _, tt := range []struct {
+		file, running string
+		packaged      bool
+		want          step
+	}{
+		{"old", "old", false, replace}, {"new", "old", false, replace}, {"old", "new", false, replace}, {"new", "new", false, none},
+		{"old", "old", true, none}, {"any", "old", true, restart},
+	} {
+		if got := stepOf(tt.packaged, tt.file, tt.running, "new"); got != tt.want {
+			t.Errorf("%+v: got %d", tt, got)
+		}
+	}
+}
+
+func TestCheckVersions(t *testing.T) {
+	from := api.Version{Version: "0.4.0", Wire: [2]int{2, 3}}
+	for _, tt := range []struct {
+		to            api.Version
+		downgrade, ok bool
+	}{
+		{api.Version{Version: "0.10.0", Wire: [2]int{3, 4}}, false, true}, {from, false, true},
+		{api.Version{Version: "0.9.0", Wire: [2]int{4, 4}}, true, false},
+		{api.Version{Version: "0.3.0", Wire: [2]int{1, 2}}, false, false},
+		{api.Version{Version: "0.3.0", Wire: [2]int{1, 2}}, true, true},
+	} {
+		if err := checkVersions("m", from, tt.to, tt.downgrade); (err == nil) != tt.ok {
+			t.Errorf("%+v: got %v", tt, err)
+		}
+	}
+}
+
+func TestCompareTasks(t *testing.T) {
+	was := api.Task{ID: "web.0", Attempt: "web.0@1", Node: "a", State: api.Running, Desired: "running", ContainerID: "c1",
+		Health: "healthy"}
+	for _, tt := range []struct {
+		change func(*api.Task)
+		want   string // what has stopped, and what is not sure
+	}{
+		{func(*api.Task) {}, "[] []"},
+		{func(t *api.Task) { t.Restarts++ }, "[web.0 has started again] []"},
+		{func(t *api.Task) { t.Node, t.Attempt = "b", "web.0@2" }, "[web.0 has started again] []"},
+		{func(t *api.Task) { t.State, t.Reason = api.Failed, "exit 1" }, "[web.0 is failed: exit 1] []"},
+		{func(t *api.Task) { t.Unknown = "no answer" }, "[] [web.0 is unknown (no answer)]"},
+		{func(t *api.Task) { t.Health = "starting" }, "[] [web.0 is not healthy]"},
+		{func(t *api.Task) { t.State = api.Complete }, "[] []"},
+		{func(t *api.Task) { t.State, t.Desired = api.Stopped, "stopped" }, "[] []"},
+		{func(t *api.Task) { t.TemplateHash, t.ContainerID = "updated", "c2" }, "[] []"},
+		{func(t *api.Task) { t.ID = "other.0" }, "[] []"},
+	} {
+		now := was
+		tt.change(&now)
+		if got := fmt.Sprint(compareTasks("a", []api.Task{was}, []api.Task{now})); got != tt.want {
+			t.Errorf("%+v: got %s, want %s", now, got, tt.want)
+		}
+		if got := fmt.Sprint(compareTasks("b", []api.Task{was}, []api.Task{now})); got != "[] []" {
+			t.Errorf("%+v, of another node: got %s, want nothing", now, got)
+		}
+	}
+}
+
+func TestParseOutcome(t *testing.T) {
+	want := outcome{"ended", 1230 * time.Millisecond, "why\n"}
+	if got, err := parseOutcome("ended 123\nwhy\n"); got != want || err != nil {
+		t.Errorf("got %+v and %v, want %+v", got, err, want)
+	}
+	if got, err := parseOutcome(""); err == nil {
+		t.Errorf("got %+v of an empty file, want an error", got)
+	}
+}

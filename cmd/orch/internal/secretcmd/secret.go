@@ -1,0 +1,136 @@
+// Package secretcmd has orch secret, and orch login and logout, which store registry credentials as secrets.
+package secretcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewSecretCommand returns the command orch secret.
+func NewSecretCommand(env *console.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "secret",
+		Aliases: []string{"secrets"},
+		Short:   "Manage secrets and configs",
+		Long: `Manage secrets and configs: values that the cluster keeps, and that tasks read from
+files. orch run --secret NAME gives the tasks of a job the file /run/secrets/NAME.
+
+Nobody can read a value back through orch. All nodes have it on disk, encrypted with a
+key that is on the same disk: who can read the data directory of a node can read it.`,
+	}
+	return cli.Parent(cmd, newSecretCreateCommand(env), newSecretListCommand(env), newSecretRemoveCommand(env))
+}
+
+func newSecretCreateCommand(env *console.Env) *cobra.Command {
+	f := &cli.FormatFlags{}
+	cmd := &cobra.Command{
+		Use:     "create SECRET [FILE|-]",
+		Aliases: []string{"set"},
+		Short:   "Create a secret, or give it another value",
+		Long: `Create a secret, or give it another value. The value comes from a file or, without one,
+from standard input. If a secret of that name has another value, the tasks that use it
+are replaced step by step.`,
+		Example: `  openssl rand -hex 16 | orch secret create db-password
+  orch secret create site.conf ./nginx.conf`,
+	}
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveDefault // files
+		}
+		return cli.CompleteNames(env, cli.SecretName)(cmd, args, typed)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 || len(args) > 2 {
+			return exit.Usagef("write: %s", cmd.UseLine())
+		}
+		if err := api.CheckSecretName(args[0]); err != nil {
+			return exit.Usagef("%s", err)
+		}
+		value, err := readValue(env, strings.Join(args[1:], ""))
+		if err != nil {
+			return err
+		}
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
+			if err := c.SetSecret(ctx, args[0], value); err != nil {
+				return err
+			}
+			s, err := c.Secret(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return secretPrinter(env).PrintAll(env.Stdout, f.Options, []api.Secret{s})
+		})
+	}
+	return cli.WithFormat[api.Secret](env, cmd, f, "name")
+}
+
+// readValue reads the value of a secret from a file, or from standard input if that is "" or "-".
+func readValue(env *console.Env, file string) ([]byte, error) {
+	from := env.Stdin
+	if file != "" && file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, exit.Usagef("%s", err)
+		}
+		defer f.Close()
+		from = f
+	} else if env.IsTerminal(env.Stdin) {
+		env.Report().Notef("type the value, and end it with Ctrl-D on a new line")
+	}
+	value, err := io.ReadAll(io.LimitReader(from, api.MaxSecretSize+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read the value: %w", err)
+	case len(value) > api.MaxSecretSize:
+		return nil, exit.Usagef("the value has more than %d bytes", api.MaxSecretSize)
+	case len(value) == 0:
+		return nil, exit.Usagef("the value is empty: pipe it to this command, or name a file")
+	}
+	return value, nil
+}
+
+func newSecretListCommand(env *console.Env) *cobra.Command {
+	return cli.ListCommand(env, &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List secrets, and the jobs that use them",
+		Example: "  orch secret ls",
+	}, "/v1/secrets", secretPrinter(env), nil)
+}
+
+func secretPrinter(env *console.Env) output.Printer[api.Secret] {
+	return output.Printer[api.Secret]{
+		Name: func(s api.Secret) string { return s.Name },
+		Columns: []output.Column[api.Secret]{
+			{Head: "SECRET", Key: "name", Cell: func(s api.Secret) string { return s.Name }},
+			{Head: "JOBS", Key: "jobs", Cell: func(s api.Secret) string { return cmp.Or(strings.Join(s.Jobs, ","), "-") }},
+			{Head: "BYTES", Key: "size", Cell: func(s api.Secret) string { return strconv.Itoa(s.Size) }},
+			{Head: "CHANGED", Key: "updated_at", Age: true, Cell: func(s api.Secret) string { return output.Ago(env.Now(), s.UpdatedAt) },
+				Value: func(s api.Secret) string { return output.Timestamp(s.UpdatedAt) }},
+			{Head: "VERSION", Key: "version", Wide: true, Cell: func(s api.Secret) string { return s.Version }},
+		},
+	}
+}
+
+func newSecretRemoveCommand(env *console.Env) *cobra.Command {
+	return cli.RemoveCommand(env, &cobra.Command{
+		Use:     "rm SECRET...",
+		Aliases: []string{"remove"},
+		Short:   "Remove secrets that no job uses",
+		Args:    cli.SomeNames,
+		Example: "  orch secret rm db-password",
+	}, secretPrinter(env), console.Client.RemoveSecret)
+}
