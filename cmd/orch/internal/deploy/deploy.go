@@ -2,9 +2,7 @@ package deploy
 
 import (
 	"context"
-	"slices"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
@@ -46,6 +44,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 		return err
 	}
 	op.planner.warn(ctx, c)
+	op.check(ctx, c, jobview.Specified|jobview.Accepted)
 	if op.opts.DryRun {
 		return op.dryRun(ctx, c)
 	}
@@ -56,8 +55,9 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 	op.plan.finish()
 
 	err := op.applyAsRelease(ctx, c)
-	op.warnOfResult(ctx, c, err == nil)
+	op.checkResult(ctx, c, err)
 	if err != nil {
+		op.preparer.values.warnOfNewPasswords()
 		return err
 	}
 	return op.applier.showCanaries(ctx, c)
@@ -65,7 +65,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 
 // dryRun shows what the checked plan would change.
 func (op *operation) dryRun(ctx context.Context, c console.Client) error {
-	jobview.WarnOfBarePriority(ctx, op.report, c, reserveAdvice, op.plan.Jobs()...)
+	op.check(ctx, c, jobview.Previewed)
 
 	// This stores nothing in a dry run, but gives the jobs the versions of their files, by which they may differ.
 	if err := op.preparer.values.send(ctx, c); err != nil {
@@ -93,30 +93,4 @@ func (op *operation) applyAsRelease(ctx context.Context, c console.Client) error
 		return append(console.ErrorsIn(err), console.ErrorsIn(op.undo(ctx, c))...)
 	}
 	return err
-}
-
-const reserveAdvice = "write mem_reservation: %[2]s below its service"
-
-// warnOfResult reports what shows only once the jobs are written.
-func (op *operation) warnOfResult(ctx context.Context, c console.Client, succeeded bool) {
-	before, jobs := op.plan.storedJobs(), op.plan.Jobs()
-	if op.opts.Prune {
-		jobview.WarnOfLostLogins(ctx, op.report, c, before...)
-	}
-	jobview.WarnOfBarePriority(ctx, op.report, c, reserveAdvice, jobs...)
-
-	if !succeeded {
-		jobview.WarnOfLostGuards(ctx, op.report, c, before...)
-		op.preparer.values.warnOfNewPasswords()
-		return
-	}
-
-	jobview.WarnOfPorts(ctx, op.report, c, jobs...)
-	jobview.WarnOfOpenDomains(ctx, op.report, c, jobs...)
-	if !op.opts.Detach {
-		jobview.ShowDomains(ctx, op.report, c, jobs...)
-	}
-
-	added := slices.DeleteFunc(jobs, func(j api.Job) bool { return op.plan.stored[j.Name].Name != "" })
-	jobview.WarnOfAnonymousVolumes(ctx, op.report, c, "add a volume for %[1]s to the file, with name: %[2]s", added...)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -99,4 +100,32 @@ func (op *operation) showJobs(ctx context.Context, c console.Client) error {
 		return fmt.Errorf("cannot show %s: %w", op.plan.Project, err)
 	}
 	return op.deployer.Observer.ShowJobs(jobs)
+}
+
+// checkedAs maps each purpose that writes jobs to its name in the checklist.
+var checkedAs = map[purpose]jobview.Command{
+	toDeploy:   jobview.ByDeploy,
+	toRollBack: jobview.ByProjectRollback,
+	toPromote:  jobview.ByProjectPromote,
+}
+
+// check runs a stage of the checklist for the jobs of the plan.
+func (op *operation) check(ctx context.Context, c console.Client, at jobview.Stage) {
+	write := jobview.Write{
+		By: checkedAs[op.plan.purpose], Jobs: op.plan.Jobs(), Before: op.plan.storedJobs(), Detached: op.opts.Detach, Report: op.report,
+	}
+	write.Check(ctx, c, at)
+}
+
+// checkResult runs the checklist after the plan was applied with the result err.
+func (op *operation) checkResult(ctx context.Context, c console.Client, err error) {
+	if op.opts.Prune { // otherwise no service has ended
+		op.check(ctx, c, jobview.Ended)
+	}
+
+	if err != nil {
+		op.check(ctx, c, jobview.Failed)
+	} else {
+		op.check(ctx, c, jobview.Succeeded)
+	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
 
 // warn reports what the user may not expect of the checked plan.
@@ -20,12 +19,6 @@ func (pl *planner) warn(ctx context.Context, c console.Client) {
 	pl.warnOfDowntime()
 	pl.warnOfAccess()
 	pl.warnOfMissingImages(ctx, c)
-
-	for _, job := range pl.plan.Jobs() {
-		jobview.WarnOfDayFields(pl.report, job.Schedule)
-	}
-	jobview.WarnOfTwoWriters(ctx, pl.report, c,
-		"write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", pl.plan.Jobs()...)
 }
 
 // noteCopies names the files and directories that tasks get a copy of instead of a live mount, so that nobody expects a local

@@ -57,7 +57,7 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 
 	op.releases.kept = KeptImages{Services: rp.keptImages, Command: rp.withImageCommand(rp.keptImages)}
 	op.deployer.Observer.Observe(RollbackStarted{Project: op.plan.Project, Release: op.plan.target.Number})
-	defer jobview.WarnOfLostGuards(ctx, op.report, c, op.plan.storedJobs()...)
+	defer op.check(ctx, c, jobview.Ended)
 	return op.applyAsRelease(ctx, c)
 }
 

@@ -120,7 +120,8 @@ exit code 4 and overwrites nothing.`,
 		}
 		env.Report().WarnAll(u.spec.Warnings())
 		schedule, _ := f.GetString("schedule") // "" unless it is given
-		jobview.WarnOfDayFields(env.Report(), schedule)
+		given := jobview.Write{By: jobview.ByUpdate, Jobs: []api.Job{{Schedule: schedule}}, Report: env.Report()}
+		given.Check(cmd.Context(), nil, jobview.Specified)
 		if err := u.checkFormat(cmd); err != nil {
 			return err
 		}
@@ -213,7 +214,6 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 		return w, err
 	}
 	u.noteNoCanaries(w.Job)
-	jobview.WarnOfLostGuards(ctx, u.env.Report(), c, old)
 	if u.changed("image") && w.Refused != "" {
 		if w.Existed {
 			return w, errors.New(w.Refused)

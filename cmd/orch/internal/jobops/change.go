@@ -2,7 +2,6 @@ package jobops
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -42,6 +41,17 @@ const (
 	verbScale    Verb = "scale"
 	verbStop     Verb = "stop"
 )
+
+// checkedAs maps each kind of change to its name in the checklist.
+var checkedAs = map[Verb]jobview.Command{
+	VerbUpdate:   jobview.ByUpdate,
+	verbPromote:  jobview.ByPromote,
+	verbRemove:   jobview.ByRemove,
+	verbRestart:  jobview.ByRestart,
+	verbRollBack: jobview.ByRollback,
+	verbScale:    jobview.ByScale,
+	verbStop:     jobview.ByStop,
+}
 
 // A Change has the steps in which one kind of change differs from the others.
 type Change struct {
@@ -93,7 +103,7 @@ func (ch Changer) Apply(ctx context.Context, change Change, names []string) erro
 		}
 
 		err := console.ChangeAll(ctx, string(change.Verb), names, out, write, finish)
-		ch.warnOfAccess(ctx, c, change, before)
+		jobview.Write{By: checkedAs[change.Verb], Before: before, Report: ch.report()}.Check(ctx, c, jobview.Ended)
 		return err
 	})
 }
@@ -118,6 +128,7 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 	if err != nil {
 		return w, err
 	}
+	ch.check(ctx, c, change, w, jobview.Accepted)
 
 	w.job.Timeout = ch.Timeout.ForRollout(w.Job) + ch.timeToStop(w.before)
 	if w.restart == nil {
@@ -138,20 +149,17 @@ func (ch Changer) finish(ctx context.Context, c console.Client, change Change, w
 		return output.One(w.Job)
 	}
 
-	if change.Verb == VerbUpdate && w.Job.Priority != w.before.Job.Priority {
-		jobview.WarnOfBarePriority(ctx, ch.report(), c, jobview.ReserveByUpdate, w.Job)
-	}
-	if change.Verb == verbScale && !ch.Detach {
-		jobview.WarnOfOneNode(ctx, ch.report(), c, w.Job.Name)
-	}
-	jobview.WarnOfPorts(ctx, ch.report(), c, w.Job)
-	jobview.WarnOfOpenDomains(ctx, ch.report(), c, w.Job)
-
-	if !ch.Detach {
-		jobview.ShowDomains(ctx, ch.report(), c, w.Job)
-	}
+	ch.check(ctx, c, change, w, jobview.Succeeded)
 	ch.showCanaries(ctx, c, change, w.Job)
 	return jobview.ChangedJob(ctx, c, w.Job, ch.Results.Options.Format)
+}
+
+// check runs a stage of the checklist for one changed job.
+func (ch Changer) check(ctx context.Context, c console.Client, change Change, w pendingChange, at jobview.Stage) {
+	write := jobview.Write{
+		By: checkedAs[change.Verb], Jobs: []api.Job{w.Job}, Before: []api.Job{w.before.Job}, Detached: ch.Detach, Report: ch.report(),
+	}
+	write.Check(ctx, c, at)
 }
 
 // await waits for the tasks of a changed job, as far as the command does that.
@@ -165,17 +173,6 @@ func (ch Changer) await(ctx context.Context, change Change, w pendingChange) err
 		return change.Wait(ctx, w.job, w.before)
 	}
 	return nil
-}
-
-// warnOfAccess warns of the domains that the command has opened or locked, even if it has failed to wait for the tasks. Before has the
-// changed jobs as they were.
-func (ch Changer) warnOfAccess(ctx context.Context, c console.Client, change Change, before []api.Job) {
-	if change.Verb == verbRemove || change.Verb == verbRollBack {
-		jobview.WarnOfLostGuards(ctx, ch.report(), c, before...)
-	}
-	if len(before) > 0 && slices.Contains([]Verb{verbRemove, verbStop, verbScale}, change.Verb) {
-		jobview.WarnOfLostLogins(ctx, ch.report(), c, before...)
-	}
 }
 
 // showCanaries says how to go on if the changed job has canaries. After an update it first watches their requests.

@@ -45,6 +45,12 @@ type Run struct {
 
 func (r *Run) report() output.Reporter { return r.Session.Env.Report() }
 
+// write describes the run of job to the checklist. Before has the job that it replaces, if any.
+func (r *Run) write(job api.Job, before ...api.Job) jobview.Write {
+	detached := r.Detach || job.Schedule != ""
+	return jobview.Write{By: jobview.ByRun, Jobs: []api.Job{job}, Before: before, Detached: detached, Report: r.report()}
+}
+
 // Do runs the job. If the program of an attended one exits with a code other than 0, that is returned as an [exit.Status].
 func (r *Run) Do(ctx context.Context) error {
 	job, err := r.job(ctx)
@@ -69,7 +75,7 @@ func (r *Run) Do(ctx context.Context) error {
 	if job.Driver == "docker" && r.WordsWarning != "" {
 		r.report().Warnf("%s", r.WordsWarning)
 	}
-	jobview.WarnOfDayFields(r.report(), job.Schedule)
+	r.write(job).Check(ctx, nil, jobview.Specified)
 
 	if r.DryRun {
 		return r.plan(ctx, job)
@@ -86,7 +92,7 @@ func (r *Run) job(ctx context.Context) (api.Job, error) {
 
 // create stores job, waits for its tasks, and prints it.
 func (r *Run) create(ctx context.Context, c console.Client, job api.Job) error {
-	env, report := r.Session.Env, r.report()
+	env := r.Session.Env
 	if err := r.checkData(ctx, c, &job); err != nil {
 		return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 	}
@@ -98,8 +104,6 @@ func (r *Run) create(ctx context.Context, c console.Client, job api.Job) error {
 	if err != nil {
 		return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 	}
-	jobview.WarnOfTwoWriters(ctx, report, c, "orch update %s --on-partition freeze", job)
-	jobview.WarnOfSplitVolumes(ctx, report, c, job)
 
 	j := &progress.Job{Waiter: console.NewWaiter(env, c, r.Timeout.Limit), Name: job.Name,
 		Stable: r.Stable, WaitForRoom: r.WaitForRoom, ShowPlacement: true, Healthy: true}
@@ -112,16 +116,12 @@ func (r *Run) create(ctx context.Context, c console.Client, job api.Job) error {
 		jobview.PrintNextRun(env, written.Job)
 	} else if !r.Detach {
 		if err := j.UntilReached(ctx, old); err != nil {
-			jobview.WarnOfBarePriority(ctx, report, c, jobview.ReserveByUpdate, job)
+			r.write(job).Check(ctx, c, jobview.Failed)
 			return err
 		}
-		jobview.WarnOfAnonymousVolumes(ctx, report, c, "mount it by name with -v %[2]s:%[1]s", job)
-		jobview.ShowDomains(ctx, report, c, job)
 	}
 
-	jobview.WarnOfBarePriority(ctx, report, c, jobview.ReserveByUpdate, job)
-	jobview.WarnOfPorts(ctx, report, c, job)
-	jobview.WarnOfOpenDomains(ctx, report, c, job)
+	r.write(job).Check(ctx, c, jobview.Succeeded)
 
 	l, err := jobview.ChangedJob(ctx, c, job, r.Results.Options.Format)
 	if err != nil {
@@ -161,6 +161,9 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 	defer cancel()
 	if r.IfMatch == "" {
 		w, err = c.Submit(ctx, job, api.WriteOptions{})
+		if err == nil {
+			r.write(job).Check(ctx, c, jobview.Accepted)
+		}
 		return w, nil, err
 	}
 
@@ -171,7 +174,7 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 
 	w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: r.IfMatch})
 	if err == nil {
-		jobview.WarnOfLostGuards(ctx, r.report(), c, before.Job)
+		r.write(job, before.Job).Check(ctx, c, jobview.Accepted)
 	}
 
 	old = before.Templates()

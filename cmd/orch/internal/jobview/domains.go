@@ -17,15 +17,15 @@ const (
 	fewDomains      = 10 // of more, only those that need attention are named
 )
 
-// ShowDomains says on stderr where the domains of the jobs are served, and what is wrong with them. It first waits up to a
+// showDomains says on stderr where the domains of the jobs are served, and what is wrong with them. It first waits up to a
 // minute for their certificates. If the request fails, it prints nothing.
-func ShowDomains(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
+func showDomains(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	if names := domainNames(jobs); len(names) > 0 {
 		AwaitDomains(ctx, report, c, names)
 	}
 }
 
-// AwaitDomains is like [ShowDomains] for the named domains. It reports whether all have the certificate that was due.
+// AwaitDomains is like [showDomains] for the named domains. It reports whether all have the certificate that was due.
 func AwaitDomains(ctx context.Context, report output.Reporter, c console.Client, names []string) bool {
 	server, err := console.As[api.DomainServer](c)
 	if err != nil {

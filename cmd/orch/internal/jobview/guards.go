@@ -14,9 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// WarnOfOpenDomains says on stderr how clients may get to domains of the jobs that are not meant for them. If the request fails, it
+// warnOfOpenDomains says on stderr how clients may get to domains of the jobs that are not meant for them. If the request fails, it
 // prints nothing.
-func WarnOfOpenDomains(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
+func warnOfOpenDomains(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	names := domainNames(jobs)
 	server, err := console.As[api.DomainServer](c)
 	if err != nil || len(names) == 0 {
@@ -35,9 +35,9 @@ func WarnOfOpenDomains(ctx context.Context, report output.Reporter, c console.Cl
 	}
 }
 
-// WarnOfLostGuards warns of each path that is now served without a guard that it had. Before has the changed jobs as they were. It reads
+// warnOfLostGuards warns of each path that is now served without a guard that it had. Before has the changed jobs as they were. It reads
 // all jobs, since a domain can move to another job, or inherit the guards of one. If that fails, it prints nothing.
-func WarnOfLostGuards(ctx context.Context, report output.Reporter, c console.Client, before ...api.Job) {
+func warnOfLostGuards(ctx context.Context, report output.Reporter, c console.Client, before ...api.Job) {
 	if len(domainNames(before)) == 0 {
 		return
 	}
@@ -132,9 +132,9 @@ func domainNames(jobs []api.Job) (names []string) {
 	return names
 }
 
-// WarnOfLostLogins warns of each domain whose login service is one of the given jobs, as they were before a write, and is now stopped or
+// warnOfLostLogins warns of each domain whose login service is one of the given jobs, as they were before a write, and is now stopped or
 // removed. If the request fails, it prints nothing.
-func WarnOfLostLogins(ctx context.Context, report output.Reporter, c console.Client, before ...api.Job) {
+func warnOfLostLogins(ctx context.Context, report output.Reporter, c console.Client, before ...api.Job) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, err := c.Jobs(ctx)

@@ -10,12 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// ReserveByUpdate is the advice of [WarnOfBarePriority] for a job that has no Compose file.
-const ReserveByUpdate = "orch update %[1]s --reserve-memory %[2]s"
-
-// WarnOfBarePriority warns on stderr of jobs that have a priority and reserve no more than the default, since tasks are stopped only for
+// warnOfBarePriority warns on stderr of jobs that have a priority and reserve no more than the default, since tasks are stopped only for
 // reservations. Advice is a format with the name of the job and an amount of memory.
-func WarnOfBarePriority(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
+func warnOfBarePriority(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
 	for _, job := range jobs {
 		if job.Priority == 0 || !hasDefaultReservation(job) {
 			continue

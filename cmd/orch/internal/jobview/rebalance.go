@@ -40,8 +40,8 @@ func WhySpread(job api.Job, moves []api.TaskMove) string {
 		job.Status.Running, job.Name, output.Clean(job.Status.OnlyNode))
 }
 
-// WarnOfOneNode suggests a rebalance if one node runs all tasks of the named job.
-func WarnOfOneNode(ctx context.Context, report output.Reporter, c console.Client, name string) {
+// warnOfOneNode suggests a rebalance if one node runs all tasks of the named job.
+func warnOfOneNode(ctx context.Context, report output.Reporter, c console.Client, name string) {
 	job, err := c.Job(ctx, name)
 	if err != nil || !IsOnOneNode(job) {
 		return

@@ -12,10 +12,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// WarnOfDayFields warns on stderr if a schedule selects other days in orch than in a crontab. If both the day of the month and the
+// warnOfDayFields warns on stderr if a schedule selects other days in orch than in a crontab. If both the day of the month and the
 // day of the week are restricted, orch runs on days that match either. Cron requires both to match if one of the fields begins with
 // a star, as */2 does.
-func WarnOfDayFields(report output.Reporter, schedule string) {
+func warnOfDayFields(report output.Reporter, schedule string) {
 	fields := strings.Fields(schedule)
 	if len(fields) != 5 {
 		return
@@ -28,10 +28,10 @@ func WarnOfDayFields(report output.Reporter, schedule string) {
 	}
 }
 
-// WarnOfTwoWriters warns on stderr of services whose only task writes to a network volume, such as NFS. If the task's node becomes
+// warnOfTwoWriters warns on stderr of services whose only task writes to a network volume, such as NFS. If the task's node becomes
 // unreachable, another node starts the task, and both may write to the same files. Advice tells how to prevent that, and has one %s
 // for the job's name.
-func WarnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
+func warnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
 		return j.Type != api.ServiceJob || j.Replicas != 1 || j.Frozen() || len(j.WrittenVolumes()) == 0
 	})
@@ -53,9 +53,9 @@ func WarnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Cli
 	}
 }
 
-// WarnOfSplitVolumes warns on stderr if the first task of job cannot start, since its volumes are on different machines. If the request
+// warnOfSplitVolumes warns on stderr if the first task of job cannot start, since its volumes are on different machines. If the request
 // for the volumes fails, it prints nothing.
-func WarnOfSplitVolumes(ctx context.Context, report output.Reporter, c console.Client, job api.Job) {
+func warnOfSplitVolumes(ctx context.Context, report output.Reporter, c console.Client, job api.Job) {
 	needed := job.BindingVolumes(0)
 	if len(needed) < 2 {
 		return
@@ -75,9 +75,9 @@ func WarnOfSplitVolumes(ctx context.Context, report output.Reporter, c console.C
 		job.Name, a.Name, a.NodeName, b.Name, b.NodeName)
 }
 
-// WarnOfPorts warns on stderr of ingress ports of the jobs that some node cannot open. If the request for the services fails, it
+// warnOfPorts warns on stderr of ingress ports of the jobs that some node cannot open. If the request for the services fails, it
 // prints nothing.
-func WarnOfPorts(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
+func warnOfPorts(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool {
 		return slices.ContainsFunc(j.Ports, func(p api.Port) bool { return p.Mode == api.PortIngress })
 	}) {
@@ -122,10 +122,10 @@ func movable(jobs []api.Job) []api.Job {
 	})
 }
 
-// WarnOfAnonymousVolumes warns on stderr of jobs whose image keeps data in an anonymous volume, which is lost with the task's
+// warnOfAnonymousVolumes warns on stderr of jobs whose image keeps data in an anonymous volume, which is lost with the task's
 // node. Advice tells how to make that a named volume: %[1]s is its path in the container, and %[2]s its name. If the request for the
 // volumes fails, it prints nothing.
-func WarnOfAnonymousVolumes(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
+func warnOfAnonymousVolumes(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
 	jobs = movable(jobs)
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Image != "" && j.Type != api.BatchJob }) {
 		return

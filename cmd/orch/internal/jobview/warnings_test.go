@@ -11,7 +11,7 @@ func TestWarnOfDays(t *testing.T) {
 	for schedule, want := range map[string]bool{"0 3 */2 * 1": true, "0 3 1 * */2": true, "0 3 */2 * *": false,
 		"0 3 1 * 1": false, "@daily": false, "": false} {
 		var said strings.Builder
-		WarnOfDayFields(output.ReportTo(&said), schedule)
+		warnOfDayFields(output.ReportTo(&said), schedule)
 		if strings.Contains(said.String(), "Cron would run it only") != want {
 			t.Errorf("%q: got %q, want a warning: %v", schedule, said.String(), want)
 		}

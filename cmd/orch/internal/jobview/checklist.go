@@ -1,0 +1,187 @@
+package jobview
+
+import (
+	"context"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// A Command is a set of the commands that write jobs. The steps of orch compose count as the commands that they stand for.
+type Command uint
+
+// The commands that write jobs.
+const (
+	ByRun Command = 1 << iota
+	ByUpdate
+	ByRollback
+	ByScale
+	ByStop
+	ByRestart
+	ByPromote
+	ByRemove
+	ByDeploy
+	ByProjectRollback
+	ByProjectPromote
+
+	byAny = ^Command(0)
+)
+
+// A Stage is a set of the points in a write at which the checklist runs.
+type Stage uint
+
+// The stages of a write.
+const (
+	Specified Stage = 1 << iota // the user's input is parsed; the checks of this stage need no client
+	Accepted                    // the cluster has accepted the jobs, for real or in a dry run
+	Previewed                   // a dry run ends
+	Succeeded                   // the tasks are as requested, or the command does not wait for them
+	Failed                      // the jobs may be stored, but their tasks are not as requested
+	Ended                       // the command has made all its writes, with any outcome
+)
+
+// checklist has the warnings around every write of a job, in the order in which they are printed. None of them fails a command: package
+// preview has the checks that refuse a write.
+var checklist = []struct {
+	at    Stage
+	by    Command
+	check func(Write, context.Context, console.Client)
+}{
+	{Specified, byAny, Write.dayFields},
+
+	{Accepted, ByRun | ByUpdate, Write.lostGuards},
+	{Accepted, ByRun | ByDeploy, Write.twoWriters},
+	{Accepted, ByRun, Write.splitVolumes},
+
+	{Succeeded, ByRun, Write.anonymousVolumesOfRun},
+	{Succeeded, ByRun, Write.domains},
+	{Previewed | Succeeded | Failed, ByRun | ByUpdate | ByDeploy, Write.barePriority},
+	{Succeeded, ByScale, Write.oneNode},
+	{Succeeded, byAny, Write.closedPorts},
+	{Succeeded, byAny, Write.openDomains},
+	{Succeeded, byAny &^ ByRun, Write.domains},
+	{Succeeded, ByDeploy, Write.anonymousVolumesOfDeploy},
+
+	{Failed, ByDeploy, Write.lostGuards}, // its plan has predicted those of a successful deploy
+	{Ended, ByRemove | ByRollback | ByProjectRollback, Write.lostGuards},
+	{Ended, ByRemove | ByStop | ByScale | ByDeploy, Write.lostLogins},
+}
+
+// A Write describes to the checklist what a command does to jobs.
+type Write struct {
+	By       Command
+	Jobs     []api.Job // as the command writes them
+	Before   []api.Job // the stored jobs that it may change or remove
+	Detached bool      // it does not wait for the tasks
+	Report   output.Reporter
+}
+
+// Check reports the warnings that apply to w at a stage.
+func (w Write) Check(ctx context.Context, c console.Client, at Stage) {
+	for _, item := range checklist {
+		if item.at&at != 0 && item.by&w.By != 0 {
+			item.check(w, ctx, c)
+		}
+	}
+}
+
+// setting returns the jobs in which w sets one of the fields with these JSON names. A run and a deploy specify all fields. Other commands
+// set only what they change, and so do not repeat the warnings about the rest.
+func (w Write) setting(fields ...string) []api.Job {
+	if w.By == ByRun || w.By == ByDeploy {
+		return w.Jobs
+	}
+
+	isWatched := func(field string) bool { return slices.Contains(fields, field) }
+	return slices.DeleteFunc(slices.Clone(w.Jobs), func(job api.Job) bool {
+		old, existed := w.before(job.Name)
+		return existed && !slices.ContainsFunc(job.Differs(old), isWatched)
+	})
+}
+
+func (w Write) before(name string) (api.Job, bool) {
+	i := slices.IndexFunc(w.Before, func(old api.Job) bool { return old.Name == name })
+	if i < 0 {
+		return api.Job{}, false
+	}
+	return w.Before[i], true
+}
+
+func (w Write) dayFields(context.Context, console.Client) {
+	for _, job := range w.Jobs {
+		warnOfDayFields(w.Report, job.Schedule)
+	}
+}
+
+func (w Write) twoWriters(ctx context.Context, c console.Client) {
+	advice := "orch update %s --on-partition freeze"
+	if w.By == ByDeploy {
+		advice = "write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s"
+	}
+	warnOfTwoWriters(ctx, w.Report, c, advice, w.setting("volumes", "replicas", "on_partition")...)
+}
+
+func (w Write) splitVolumes(ctx context.Context, c console.Client) {
+	for _, job := range w.setting("volumes") {
+		if !job.Attended {
+			warnOfSplitVolumes(ctx, w.Report, c, job)
+		}
+	}
+}
+
+func (w Write) barePriority(ctx context.Context, c console.Client) {
+	advice := "orch update %[1]s --reserve-memory %[2]s"
+	if w.By == ByDeploy {
+		advice = "write mem_reservation: %[2]s below its service"
+	}
+	warnOfBarePriority(ctx, w.Report, c, advice, w.setting("priority")...)
+}
+
+func (w Write) oneNode(ctx context.Context, c console.Client) {
+	if w.Detached {
+		return
+	}
+	for _, job := range w.Jobs {
+		warnOfOneNode(ctx, w.Report, c, job.Name)
+	}
+}
+
+func (w Write) anonymousVolumesOfRun(ctx context.Context, c console.Client) {
+	if !w.Detached {
+		warnOfAnonymousVolumes(ctx, w.Report, c, "mount it by name with -v %[2]s:%[1]s", w.Jobs...)
+	}
+}
+
+func (w Write) anonymousVolumesOfDeploy(ctx context.Context, c console.Client) {
+	added := slices.DeleteFunc(slices.Clone(w.Jobs), func(job api.Job) bool {
+		_, existed := w.before(job.Name)
+		return existed
+	})
+	warnOfAnonymousVolumes(ctx, w.Report, c, "add a volume for %[1]s to the file, with name: %[2]s", added...)
+}
+
+func (w Write) domains(ctx context.Context, c console.Client) {
+	if !w.Detached {
+		showDomains(ctx, w.Report, c, w.Jobs...)
+	}
+}
+
+func (w Write) closedPorts(ctx context.Context, c console.Client) {
+	warnOfPorts(ctx, w.Report, c, w.Jobs...)
+}
+
+func (w Write) openDomains(ctx context.Context, c console.Client) {
+	warnOfOpenDomains(ctx, w.Report, c, w.Jobs...)
+}
+
+func (w Write) lostGuards(ctx context.Context, c console.Client) {
+	warnOfLostGuards(ctx, w.Report, c, w.Before...)
+}
+
+func (w Write) lostLogins(ctx context.Context, c console.Client) {
+	if len(w.Before) > 0 {
+		warnOfLostLogins(ctx, w.Report, c, w.Before...)
+	}
+}
