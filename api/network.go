@@ -43,6 +43,10 @@ type NamedService struct {
 	ClosedPorts []ClosedPort `json:"closed_ports,omitempty"`
 	// Denials are the clients that an isolated cluster has refused, and that still share no network with the service.
 	Denials []Denial `json:"denials,omitempty"`
+	// Fault is the part of Reason that still applies. Earlier releases send only Reason.
+	Fault string `json:"fault,omitempty"`
+	// LastRefusal is the rest of Reason: when and why the node that answers has recently refused a connection to the service.
+	LastRefusal string `json:"last_refusal,omitempty"`
 }
 
 // ClosedPort is an ingress port that one node cannot open, so that clients do not reach the service there.

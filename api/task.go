@@ -71,6 +71,7 @@ const (
 	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was awarded to a node, whose answer has not come yet
 	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is making room for the task
 	ReasonLacksPort      ReasonCode = "lacks_port"       // the task has replaced an old one, and does not listen where that has served
+	ReasonTimeLimit      ReasonCode = "time_limit"       // the task was stopped at the time limit of its job
 )
 
 // The codes of Task.Unknown.

@@ -39,6 +39,9 @@ type VolumeCopy struct {
 	LateWrites    bool     `json:"late_writes,omitempty"`
 	Directory     string   `json:"directory,omitempty"`      // the directory of the node that has the files, and outlasts the volume
 	DirectoryJobs []string `json:"directory_jobs,omitempty"` // the jobs that mount Directory by its path
+	// SetAside says that the volume preserves data that was set aside, such as the late writes of a former primary. It is false while
+	// a job mounts the volume, or its node is unreachable.
+	SetAside bool `json:"set_aside,omitempty"`
 
 	// Copy says that the node has a copy of the volume that tasks use, in case that is lost. Shows is the moment that the copy
 	// shows; null if its node does not say so, or if the copy is not whole. When CreateVolume returns, it is the moment whose data

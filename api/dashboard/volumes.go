@@ -32,6 +32,9 @@ type place struct {
 	Size string // "" if it is not known
 }
 
+// isInUse reports whether tasks use the data on the disk of this node.
+func (p place) isInUse() bool { return !p.Copy && !p.Shared && p.Used && len(p.Jobs) > 0 }
+
 // Word says what the data on this node are for.
 func (p place) Word() string {
 	switch {
@@ -39,7 +42,7 @@ func (p place) Word() string {
 		return "copy"
 	case p.Shared:
 		return "on the network"
-	case p.Used && len(p.Jobs) > 0:
+	case p.isInUse():
 		return "in use"
 	}
 	return "not in use"
@@ -55,7 +58,7 @@ func (p place) Oldest() time.Time {
 
 // Uncopied reports whether tasks use the volume on a node, and no other node has a copy.
 func (v volume) Uncopied() bool {
-	return slices.ContainsFunc(v.Places, func(p place) bool { return p.Word() == "in use" }) &&
+	return slices.ContainsFunc(v.Places, place.isInUse) &&
 		!slices.ContainsFunc(v.Places, func(p place) bool { return p.Copy })
 }
 

@@ -28,6 +28,28 @@ var _ api.Service = (*Client)(nil)
 // been sent at all. For a read it also means that the connection broke.
 var ErrUnreachable = errors.New("no orch API can be reached")
 
+// An UnreachableError is an [ErrUnreachable] that says why each address has failed.
+type UnreachableError struct {
+	Attempts []FailedRequest // in the order in which they were made
+}
+
+// A FailedRequest says why one address of a Client has not answered.
+type FailedRequest struct {
+	Address string
+	Err     error
+}
+
+func (e *UnreachableError) Error() string {
+	var parts []string
+	for _, a := range e.Attempts {
+		parts = append(parts, a.Address+": "+a.Err.Error())
+	}
+	return ErrUnreachable.Error() + ": " + strings.Join(parts, "; ")
+}
+
+// Unwrap returns ErrUnreachable, and not the errors of the attempts: a timeout at one address is not one of the request.
+func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
+
 // ErrOutcomeUnknown is wrapped by the error of a write if the connection broke after the request
 // was sent. The write may or may not have happened.
 var ErrOutcomeUnknown = errors.New("the connection broke after the request was sent, so it may or may not have happened")
@@ -189,7 +211,7 @@ func (q request) changesCluster() bool {
 // always a success.
 func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 	announce := sync.OnceFunc(func() { c.announce(q) })
-	var tried []string
+	var tried []FailedRequest
 	var unknown error // set once a write may have arrived
 	c.mu.Lock()
 	first := c.at
@@ -224,12 +246,12 @@ func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 		case ctx.Err() != nil && unknown == nil:
 			return nil, fmt.Errorf("ask %s: %w", e.name, ctx.Err())
 		}
-		tried = append(tried, e.name+": "+err.Error())
+		tried = append(tried, FailedRequest{Address: e.name, Err: err})
 	}
 	if unknown != nil {
 		return nil, unknown
 	}
-	return nil, fmt.Errorf("%w: %s", ErrUnreachable, strings.Join(tried, "; "))
+	return nil, &UnreachableError{Attempts: tried}
 }
 
 // announce calls the function of [Client.OnWrite] if q is a write.

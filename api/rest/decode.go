@@ -24,26 +24,26 @@ const maxFaults = 50
 // not have keep their value. decode is stricter than encoding/json: the names of fields must match
 // exactly, and unknown ones are faults. It finds all faults, each with its JSON pointer. A null
 // empties a list or map, and otherwise means the same as leaving out the field.
-func decode(body []byte, v any) error {
+func decode(body []byte, v any) error { return decodeAs("the body", body, v) }
+
+// decodeAs is [decode] with the subject by which its errors refer to the JSON.
+func decodeAs(subject string, body []byte, v any) error {
 	if !utf8.Valid(body) {
-		return api.Errorf(api.BadRequest, "the body is not UTF-8")
+		return api.Errorf(api.BadRequest, "%s is not UTF-8", subject)
 	}
 	var raw json.RawMessage
 	if err := json.Unmarshal(body, &raw); err != nil {
-		return api.Errorf(api.BadRequest, "the body is not JSON: %s", position(body, err))
+		return api.Errorf(api.BadRequest, "%s is not JSON: %s", subject, position(body, err))
 	}
 	var d decoder
 	d.value(raw, reflect.ValueOf(v).Elem(), "#")
-	return d.err()
+	return d.err(subject)
 }
 
 // DecodeJob decodes the JSON of a job as a Server decodes the body of a request. Its errors call the
 // JSON "it".
 func DecodeJob(saved []byte, job *api.Job) error {
-	err := decode(saved, job)
-	if e, ok := errors.AsType[*api.Error](err); ok {
-		e.Detail = strings.Replace(e.Detail, "the body", "it", 1)
-	}
+	err := decodeAs("it", saved, job)
 	*job = job.Spec()
 	return err
 }
@@ -77,17 +77,17 @@ func add(to *[]api.FieldError, at, format string, args ...any) {
 }
 
 // err returns an error with all faults, or nil. Its code is that of the worst kind of fault.
-func (d *decoder) err() error {
+func (d *decoder) err(subject string) error {
 	all := slices.Concat(d.wrong, d.unknown, d.planned)
 	if len(all) == 0 {
 		return nil
 	}
-	e := &api.Error{Code: api.NotSupported, Detail: "the body has fields that this version does not support yet"}
+	e := &api.Error{Code: api.NotSupported, Detail: subject + " has fields that this version does not support yet"}
 	if len(d.unknown) > 0 {
-		e.Code, e.Detail = api.UnknownField, "the body has fields that this version does not know"
+		e.Code, e.Detail = api.UnknownField, subject+" has fields that this version does not know"
 	}
 	if len(d.wrong) > 0 {
-		e.Code, e.Detail = api.BadRequest, "the body has fields that cannot be read"
+		e.Code, e.Detail = api.BadRequest, subject+" has fields that cannot be read"
 	}
 	slices.SortStableFunc(all, func(a, b api.FieldError) int { return strings.Compare(a.Pointer, b.Pointer) })
 	e.Fields = all[:min(len(all), maxFaults)]

@@ -162,6 +162,7 @@ func (m *Manager) checkDiverged(ctx context.Context, all []api.VolumeCopy) {
 		i := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Name == told.Name && v.Node == told.Node })
 		if i >= 0 && len(all[i].Jobs) == 0 {
 			all[i].Reason = told.Reason
+			all[i].SetAside = rpc.IsSetAside(told)
 		}
 	}
 }

@@ -52,7 +52,9 @@ func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc
 		default:
 			continue
 		}
-		resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: v.Key.Name, Node: m.state.ID, Engine: v.Key.Engine, Reason: why.String()})
+		resp.Volumes = append(resp.Volumes, api.VolumeCopy{
+			Name: v.Key.Name, Node: m.state.ID, Engine: v.Key.Engine, Reason: why.String(), SetAside: why.Is(reason.SetAside),
+		})
 	}
 	return resp, nil
 }

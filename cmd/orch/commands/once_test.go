@@ -44,6 +44,9 @@ func TestTimeLimit(t *testing.T) {
 		o.orch("run --type batch --name hangs --time-limit 5s v1", exit.Failed, "time limit of 5s", "orch restart hangs")
 		o.Pass(10 * time.Second)
 		o.WantStarts(began, 1, "a task that has passed its limit")
+		if got := o.orch("inspect hangs.0 --format {{.ReasonCode}}", exit.Done).Out; got != "time_limit\n" {
+			t.Errorf("got the reason code %q, want time_limit", got)
+		}
 		o.orch("restart hangs", exit.Failed, "time limit of 5s")
 		o.WantStarts(began, 2, "the same task after orch restart")
 		o.orch("rm hangs", exit.Done)

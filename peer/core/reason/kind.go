@@ -17,9 +17,9 @@ const (
 	KindAwaitsDisk    Kind = "awaits_disk"
 	KindAwaitsQuorum  Kind = "awaits_quorum"
 	KindPaused        Kind = "paused"
-	KindTimeLimit     Kind = "time_limit"
 	KindRestarted     Kind = "restarted"
 	KindAwaitsNetwork      = Kind(api.ReasonAwaitsNetwork)
+	KindTimeLimit          = Kind(api.ReasonTimeLimit)
 	KindNotRestarted       = Kind(api.ReasonNotRestarted)
 )
 
@@ -48,6 +48,7 @@ var publicCodes = map[Code]api.ReasonCode{
 	NotDecided:         api.ReasonAwaitsAnswer,
 	LacksPort:          api.ReasonLacksPort,
 	NotRestarted:       api.ReasonNotRestarted,
+	PastTimeLimit:      api.ReasonTimeLimit,
 	ReplacedSoon:       api.ReasonNotYetReplaced,
 	Migrating:          api.ReasonCopiesData,
 	OwnerSilent:        api.ReasonNodeSilent,
@@ -69,8 +70,6 @@ func (r *Reason) Kind() Kind {
 		return KindPreempted
 	case Paused:
 		return KindPaused
-	case PastTimeLimit:
-		return KindTimeLimit
 	case Restarted:
 		return KindRestarted
 	case FirstPlacement:

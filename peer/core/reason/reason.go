@@ -50,6 +50,24 @@ func (r *Reason) String() string {
 	return strings.TrimSuffix(fmt.Sprintf(string(r.code), r.facts...), ": ")
 }
 
+// Replace returns a copy of r in which the code from is replaced by to, also in the reasons among its facts. Both take the same facts.
+func (r *Reason) Replace(from, to Code) *Reason {
+	if r == nil {
+		return nil
+	}
+
+	out := &Reason{code: r.code, facts: slices.Clone(r.facts), kind: r.kind}
+	if out.code == from {
+		out.code = to
+	}
+	for i, fact := range out.facts {
+		if nested, ok := fact.(*Reason); ok {
+			out.facts[i] = nested.Replace(from, to)
+		}
+	}
+	return out
+}
+
 // Err returns r as an [Error].
 func (r *Reason) Err() error { return Error{r} }
 

@@ -19,6 +19,7 @@ func TestBeginningsThatReleasesRead(t *testing.T) {
 		reason.Restarted:          "restarted in place: ",
 		reason.NoneWhole:          "no copy is whole of ",
 		reason.AsFarAsKnown:       "still runs as far as is known: ",
+		reason.SetAside:           "set aside:",
 		reason.OwnerSilent:        "node ",
 		reason.OwnerFailed:        "%s failed",
 		reason.OwnerFailedAs:      "%s failed (",
@@ -29,9 +30,60 @@ func TestBeginningsThatReleasesRead(t *testing.T) {
 	}
 	for code, want := range map[reason.Code]string{
 		reason.Paused: "paused", reason.FirstPlacement: "first placement", reason.MoveCommand: "orch move ",
+		reason.InDirectory: "its files are in the directory %s", reason.MountedBy: "%s, mounted by %s",
+		reason.FilterFault: "networks cannot be isolated",
 	} {
 		if string(code) != want {
 			t.Errorf("%q is not %q", code, want)
+		}
+	}
+}
+
+// Released nodes and clients search these sentences for a phrase.
+func TestPhrasesThatReleasesRead(t *testing.T) {
+	for code, want := range map[reason.Code]string{
+		reason.LateWrites:        "may have writes that the new home lacks",
+		reason.PastTimeLimit:     "its time limit",
+		reason.RefusedConnection: " refused a connection at ",
+		reason.UnknownOperation:  "does not know the question",
+	} {
+		if !strings.Contains(string(code), want) {
+			t.Errorf("%q does not contain %q", code, want)
+		}
+	}
+
+	if got, want := reason.Join("a", "b"), "a; b"; got != want { // clients split the reason of a service there
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// A release would take these sentences for others if they had such a beginning.
+func TestBeginningsThatReleasesWouldMisread(t *testing.T) {
+	for code, taken := range map[reason.Code]string{
+		reason.EngineSilent: "node ", reason.DataSilent: "node ", reason.ToSetAside: "set aside:",
+	} {
+		if strings.HasPrefix(string(code), taken) {
+			t.Errorf("%q begins with %q", code, taken)
+		}
+	}
+}
+
+// Released nodes derive the kind of a failed migration from the command in its advice.
+func TestAdviceThatReleasesRead(t *testing.T) {
+	for _, code := range []reason.Code{
+		reason.VolumeLost,
+		reason.PrimaryBehind,
+		reason.MountsStay,
+		reason.UseReplica,
+		reason.UseReplicaOfTime,
+		reason.ReplicaDamaged,
+		reason.StartsEmpty,
+		reason.StartsOld,
+		reason.StartsFree,
+		reason.OnlyOldData,
+	} {
+		if !strings.Contains(string(code), "orch move ") {
+			t.Errorf("%q does not name orch move", code)
 		}
 	}
 }

@@ -118,3 +118,6 @@ const FilterFault = "networks cannot be isolated"
 
 // NotIsolated is the alert about containers that the filter of an isolated cluster does not cover.
 const NotIsolated Code = "tasks of %s on %s are not isolated, because they run on Docker's default bridge. Restart these jobs"
+
+// UnknownOperation is the error of a node that does not serve an operation. Released nodes look for these words.
+const UnknownOperation Code = "node %s does not know the question %.40q"

@@ -27,15 +27,17 @@ const (
 
 // Why only some nodes can run a slot: what ties the slot to them.
 const (
-	OwnTask     Code = "it is the task of %s"
-	StillRuns   Code = "it still runs on %s"
-	HasData     Code = "%s has its data (%s)"
-	HasVolume   Code = "%s has its volume %s"
-	MayWrite    Code = "%s may still run the task of the job that was removed, which writes to its volume"
-	HasNetwork  Code = "%s runs %s, whose network it uses"
-	SidecarHas  Code = "%s uses its network, and %s"
-	Both        Code = "%s, %s"
-	OneAndOther Code = "%s; %s"
+	OwnTask          Code = "it is the task of %s"
+	StillRuns        Code = "it still runs on %s"
+	HasData          Code = "%s has its data (%s)"
+	HasVolume        Code = "%s has its volume %s"
+	MayWrite         Code = "%s may still run the task of the job that was removed, which writes to its volume"
+	HasNetwork       Code = "%s runs %s, whose network it uses"
+	SidecarHas       Code = "%s uses its network, and %s"
+	HasSidecarData   Code = "%s has the data (%s)"
+	HasSidecarVolume Code = "%s has the volume %s"
+	Both             Code = "%s, %s"
+	OneAndOther      Code = "%s; %s"
 )
 
 // Why a slot is not placed on any node, and what a user can do about that.

@@ -66,6 +66,7 @@ const (
 	NobodyAnswers Code = "nobody answers: %s %s"
 
 	NotListening      Code = "listens on no port, or only on 127.0.0.1 in its container"
+	RefusedConnection Code = "%s refused a connection at %s: %s" // released commands look for these words
 	NetworkOwnerPorts Code = "uses the network of %s: its ports are reached by that name"
 	NoPorts           Code = "names no port: -p PORT says on which one it listens"
 	NodeSilent        Code = "is on a node that does not answer: %s"

@@ -56,3 +56,18 @@ func TestWhichCopyIsSpare(t *testing.T) {
 		})
 	}
 }
+
+func TestVolumeIsSetAsideOnceItHasTheData(t *testing.T) {
+	c := nodetest.NewPrimary(t, 1, "3", nil)
+	w := c.World(c.Now)
+	aside := *w.PrimaryOf("data")
+	aside.Key.Name = "data.old"
+	w.Index.Volumes["data.old"] = []*record.Volume{&aside}
+
+	for _, filled := range []bool{false, true} {
+		aside.Aside = &record.Aside{Volume: "data", Filled: filled}
+		if got, err := status.Volumes(w, "data.old"); err != nil || got[0].SetAside != filled {
+			t.Errorf("got %+v and %v, want SetAside to be %t", got, err, filled)
+		}
+	}
+}

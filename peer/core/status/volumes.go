@@ -49,7 +49,10 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
 	}
-	out.Reason = cmp.Or(describePurpose(w, v, n, jobs), describeDisuse(v, primary, out), describeAbsence(v, n))
+
+	purpose := describePurpose(w, v, n, jobs)
+	out.SetAside = purpose.Is(reason.SetAside)
+	out.Reason = cmp.Or(purpose.String(), describeDisuse(v, primary, out), describeAbsence(v, n))
 	if v == primary && out.Reason == "" {
 		out.Reason = describePrimary(w, v, out.NodeName)
 	}
@@ -58,25 +61,25 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 }
 
 // describePurpose says that the volume v on node n, which the jobs mount, is no ordinary one: it is awaited, set
-// aside, or scratch space. It returns "" otherwise.
-func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []string) string {
+// aside, or scratch space. It returns nil otherwise.
+func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []string) *reason.Reason {
 	switch {
 	case v.Awaited():
-		return reason.New(reason.NotTakenYet, v.Key.Name).String()
+		return reason.New(reason.NotTakenYet, v.Key.Name)
 	case v.IsReplica() || !n.Up():
-		return ""
+		return nil
 	case v.Aside != nil && len(jobs) == 0:
-		return v.WhyAside(v.Aside.Filled).String()
+		return v.WhyAside(v.Aside.Filled)
 	case !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
 		if k, anonymous, ok := policy.Anonymous(w).SlotWith(v.Key.Name, v.Key.Engine); ok {
-			return reason.New(reason.AnonymousOfTask, anonymous.Path, k).String()
+			return reason.New(reason.AnonymousOfTask, anonymous.Path, k)
 		}
 		if isAnonymous(w, v.Key.Name, jobs) {
-			return ""
+			return nil
 		}
-		return reason.New(reason.OnlyScratch).String()
+		return reason.New(reason.OnlyScratch)
 	}
-	return ""
+	return nil
 }
 
 // isAnonymous reports whether one of the jobs has the named volume as an anonymous one.

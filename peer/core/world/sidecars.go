@@ -3,7 +3,6 @@ package world
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -79,7 +78,8 @@ func (w *World) withSidecars(j *record.Job, k record.SlotKey) (all *Holders) {
 		if h == nil || len(h.Nodes) == 0 {
 			continue
 		}
-		has := reason.New(reason.SidecarHas, slot, strings.ReplaceAll(h.Why.String(), " has its ", " has the "))
+		why := h.Why.Replace(reason.HasData, reason.HasSidecarData).Replace(reason.HasVolume, reason.HasSidecarVolume)
+		has := reason.New(reason.SidecarHas, slot, why.String())
 		if all == nil {
 			all = &Holders{Nodes: h.Nodes, Why: has, DataOf: slot}
 			continue

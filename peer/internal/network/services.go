@@ -3,7 +3,6 @@ package network
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -65,12 +64,13 @@ func (n *Network) addFaults(ctx context.Context, services []api.NamedService) {
 				s.ClosedPorts = append(s.ClosedPorts, c)
 			}
 		}
-		told := slices.Concat([]string{s.Reason}, s.ClosedPortsText(), own.InnerListenErrors)
+
+		s.Fault = reason.Join(slices.Concat([]string{s.Reason}, s.ClosedPortsText(), own.InnerListenErrors)...)
 		if own.Refusal != "" && !own.Recovered && time.Since(own.RefusedAt) < refusalTold {
-			told = append(told, fmt.Sprintf("%s refused a connection at %s: %s", n.cfg.Name, own.RefusedAt.UTC().Format(time.TimeOnly),
-				own.Refusal))
+			at := own.RefusedAt.UTC().Format(time.TimeOnly)
+			s.LastRefusal = reason.New(reason.RefusedConnection, n.cfg.Name, at, own.Refusal).String()
 		}
-		s.Reason = reason.Join(told...)
+		s.Reason = reason.Join(s.Fault, s.LastRefusal)
 	}
 }
 

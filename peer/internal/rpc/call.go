@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/protocol"
@@ -35,12 +34,6 @@ func AsError(err error) *api.Error {
 		return api.Errorf(api.TaskNotFound, "%v", err)
 	}
 	return api.Errorf(api.Internal, "%v", err)
-}
-
-// IsUnknown reports whether err comes from a node that does not know the operation, since it runs an earlier release. Those
-// releases have no code of its own for that, so only the sentence tells it from other bad requests.
-func IsUnknown(err error) bool {
-	return api.CodeOf(err) == api.BadRequest && strings.Contains(err.Error(), "does not know the question")
 }
 
 // unreachable returns the error for a call to a node that has failed with err on the way there or back.

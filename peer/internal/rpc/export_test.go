@@ -31,7 +31,7 @@ func (op Op[Req, Resp]) Request(req Req) any { return request{op.name, req} }
 
 // Response returns what is encoded for a response.
 func (op Op[Req, Resp]) Response(resp Resp, err *api.Error, last bool) any {
-	return response{responseHead{err, last}, resp}
+	return response{responseHead{Error: err, Last: last}, resp}
 }
 
 // ReadResponse decodes a response as the caller does. The result encodes to the frame that would pass it on.

@@ -59,7 +59,7 @@ func (op Op[Req, Resp]) Stream(ctx context.Context, e *Endpoint, to api.NodeID, 
 		case err != nil:
 			return false, e.unreachable(to, err)
 		case head.Error != nil:
-			return false, head.Error
+			return false, head.failure()
 		}
 		return head.Last, each(resp)
 	})
@@ -102,9 +102,23 @@ type response struct {
 
 // responseHead has the fields that all responses share.
 type responseHead struct {
-	Error *api.Error `json:"error,omitempty"`
-	Last  bool       `json:"last,omitempty"`
+	Error     *api.Error `json:"error,omitempty"`
+	Last      bool       `json:"last,omitempty"`
+	UnknownOp bool       `json:"unknown_op,omitempty"` // Error says that the node does not know the operation
 }
+
+// failure returns the error of a response that has one.
+func (h responseHead) failure() error {
+	if h.UnknownOp {
+		return unknownOpError{h.Error}
+	}
+	return h.Error
+}
+
+// An unknownOpError marks an error for [IsUnknown].
+type unknownOpError struct{ error }
+
+func (e unknownOpError) Unwrap() error { return e.error }
 
 // MarshalJSON implements json.Marshaler.
 func (r response) MarshalJSON() ([]byte, error) { return joinJSON(r.head, r.body) }

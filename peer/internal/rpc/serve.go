@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // Serve begins to serve the requests of other nodes. The handlers of all operations should be registered before.
@@ -75,7 +76,7 @@ func (e *Endpoint) serveRequest(ctx context.Context, s *p2p.Stream, req request)
 	}
 	last, err := e.dispatch(ctx, e.Caller(s), req.op,
 		req.body, func(resp any) error { return send(response{body: resp}) })
-	return send(response{responseHead{Error: err, Last: true}, last})
+	return send(response{responseHead{Error: err, Last: true, UnknownOp: req.body == nil}, last})
 }
 
 // readRequest reads the request on a stream. An operation that this node does not know is no error here: dispatch refuses it.
@@ -106,7 +107,7 @@ type handler struct {
 func (e *Endpoint) dispatch(ctx context.Context, from api.NodeID, op string, req any, send func(any) error) (any, *api.Error) {
 	h, known := e.handlers.Load(op)
 	if !known || req == nil {
-		return nil, api.Errorf(api.BadRequest, "node %s does not know the question %.40q", e.cfg.Name, op) // see IsUnknown
+		return nil, api.Errorf(api.BadRequest, "%s", reason.New(reason.UnknownOperation, e.cfg.Name, op))
 	}
 	last, err := h.(handler).serve(context.WithValue(ctx, fromKey{}, from), req, send)
 	return last, AsError(err)

@@ -2,6 +2,7 @@ package clitest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -307,7 +308,7 @@ func Recoverable() *Fake {
 
 // Unreachable returns the error of a client that no node answers.
 func Unreachable() error {
-	return fmt.Errorf("%w: 127.0.0.1:7070: connection refused", rest.ErrUnreachable)
+	return &rest.UnreachableError{Attempts: []rest.FailedRequest{{Address: "127.0.0.1:7070", Err: errors.New("connection refused")}}}
 }
 
 // NewCluster is an empty cluster. Tasks returns its tasks at each poll.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 
 	"github.com/exitae337/orchestergo/api"
@@ -79,8 +78,9 @@ func (env *Env) ClusterAt(ctx context.Context, address, token string) (string, e
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	cluster, err := c.Cluster(ctx)
-	if errors.Is(err, rest.ErrUnreachable) { // callers name the address themselves
-		return "", errors.New(strings.TrimPrefix(err.Error(), rest.ErrUnreachable.Error()+": "+address+": "))
+	if unreachable, ok := errors.AsType[*rest.UnreachableError](err); ok {
+		// Callers name the address themselves. The cause is not wrapped, since it must not decide the exit code.
+		return "", errors.New(unreachable.Attempts[0].Err.Error())
 	}
 	return cluster.ID, err
 }

@@ -117,7 +117,7 @@ func (pc *placer) localByNetwork(s *compose.Service) string {
 	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
 	for i := range pc.plan.Services {
 		if o := &pc.plan.Services[i]; o != s && network(o) == network(s) && o.Here() != "" {
-			return fmt.Sprintf("it shares its network with %s, which %s", o.Name, strings.TrimPrefix(o.Here(), "it "))
+			return fmt.Sprintf("it shares its network with %s, which mounts %s", o.Name, strings.Join(o.Mounts, ", "))
 		}
 	}
 	return ""

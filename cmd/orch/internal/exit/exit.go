@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 	"github.com/exitae337/orchestergo/gossip/presence"
 )
 
@@ -129,7 +131,7 @@ func Hint(err error) string {
 		return usage.Hint
 	case errors.Is(err, presence.ErrWrongToken):
 		return "orch token, on a member of that cluster, prints the right one"
-	case errors.Is(err, rest.ErrUnreachable) && strings.Contains(err.Error(), "ssh://"): // the client keeps only the text of each try
+	case isUnreachableOverSSH(err):
 		return "ssh://USER@HOST works where ssh USER@HOST orch nodes does; --api or ORCH_API names another node"
 	case errors.Is(err, rest.ErrUnreachable):
 		return "is a node running there? For a cluster elsewhere, run orch context create NAME ssh://USER@HOST " +
@@ -147,6 +149,12 @@ func Hint(err error) string {
 		return e.Hint
 	}
 	return refusalHint(e)
+}
+
+func isUnreachableOverSSH(err error) bool {
+	unreachable, ok := errors.AsType[*rest.UnreachableError](err)
+	usesSSH := func(a rest.FailedRequest) bool { return strings.HasPrefix(a.Address, ssh.Scheme) }
+	return ok && slices.ContainsFunc(unreachable.Attempts, usesSSH)
 }
 
 // refusalHint returns advice for an error of the API that has none, or "".

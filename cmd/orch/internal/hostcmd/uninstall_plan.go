@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 )
 
@@ -123,7 +124,7 @@ func (l leftover) remark(listed []api.VolumeCopy, ends bool) string {
 	switch {
 	case l.Kind != "volume" || i < 0:
 		return ""
-	case strings.HasPrefix(listed[i].Reason, "set aside:"): // the API has no field for that
+	case legacy.CompleteVolume(listed[i : i+1])[0].SetAside:
 		return " (data that were set aside)"
 	case !listed[i].Used:
 		return " (not the one that tasks last used)"

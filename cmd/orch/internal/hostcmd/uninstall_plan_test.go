@@ -69,7 +69,7 @@ func TestEndingOf(t *testing.T) {
 }
 
 func TestRemark(t *testing.T) {
-	listed := []api.VolumeCopy{{Name: "db", Used: true}, {Name: "moved"},
+	listed := []api.VolumeCopy{{Name: "db", Used: true}, {Name: "moved"}, {Name: "kept", Origin: api.OriginManual, SetAside: true},
 		{Name: "late", Used: true, Reason: reason.New(reason.SetAside, "late writes").String()}}
 	for _, tt := range []struct {
 		kind, name string
@@ -80,6 +80,7 @@ func TestRemark(t *testing.T) {
 		{"volume", "db", false, ""},
 		{"volume", "moved", true, " (not the one that tasks last used)"},
 		{"volume", "late", true, " (data that were set aside)"},
+		{"volume", "kept", true, " (data that were set aside)"},
 		{"volume", "unknown", true, ""},
 		{"copy", "moved", true, ""},
 	} {

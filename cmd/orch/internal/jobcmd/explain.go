@@ -275,7 +275,7 @@ func historyText(attempts []api.Attempt, now time.Time) string {
 func appendHistory(lines []string, history string) []string {
 	const column = 53
 	last := len(lines) - 1
-	if !strings.HasPrefix(lines[last], "not asked: ") || len(lines[last]) >= column {
+	if !strings.HasPrefix(lines[last], jobview.NotAskedLabel) || len(lines[last]) >= column {
 		return append(lines, history)
 	}
 	lines[last] = fmt.Sprintf("%-*s%s", column, lines[last], history)

@@ -3,11 +3,11 @@ package jobops
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
@@ -74,7 +74,7 @@ func pastTimeLimit(ctx context.Context, c console.Client, job api.Job) string {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	t, err := c.Task(ctx, api.TaskID{Job: job.Name}.Slot())
-	if err != nil || !strings.Contains(t.Reason, "its time limit") { // the API has no code for this reason
+	if err != nil || legacy.ReasonCode(t) != api.ReasonTimeLimit {
 		return ""
 	}
 	return t.Reason

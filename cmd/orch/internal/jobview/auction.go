@@ -14,6 +14,9 @@ import (
 // maxAwards is the largest number of awards that are listed one by one.
 const maxAwards = 30
 
+// NotAskedLabel begins the last of [AuctionLines] if the auction has left out some nodes.
+const NotAskedLabel = "not asked: "
+
 // AuctionLines formats an auction record as lines of text: a headline, a table of bids, and the awards. Task is the index of the task to
 // explain, or -1 for all tasks of the auction.
 func AuctionLines(s api.Sheet, task int) []string {
@@ -28,7 +31,7 @@ func AuctionLines(s api.Sheet, task int) []string {
 		not = append(not, cmp.Or(n.NodeName, n.Node.Short())+" "+n.Reason)
 	}
 	if len(not) > 0 {
-		lines = append(lines, "not asked: "+strings.Join(not, ", "))
+		lines = append(lines, NotAskedLabel+strings.Join(not, ", "))
 	}
 	return lines
 }

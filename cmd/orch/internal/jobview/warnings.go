@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -93,14 +94,12 @@ func warnOfPorts(ctx context.Context, report output.Reporter, c console.Client, 
 		for _, text := range s.ClosedPortsText() {
 			report.Warnf("%s", text)
 		}
-		// Nodes of earlier releases name their closed ports only in the service's reason, which also lists ports and names that
-		// other jobs hold. Refused connections are dropped from it, since the user can do nothing about them now.
-		parts := strings.Split(s.Reason, "; ")
-		parts = slices.DeleteFunc(parts, func(part string) bool { return strings.Contains(part, " refused a connection at ") })
-		s.Reason = strings.Join(parts, "; ")
+
+		// The fault lists ports and names that other jobs hold. Nodes of earlier releases also name their closed ports only there.
+		fault := legacy.ServiceFault(s)
 		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is "no task is ready"
-		if answers && len(s.ClosedPorts) == 0 && s.Reason != "" {
-			report.Warnf("%s runs, but %s", s.Job, s.Reason)
+		if answers && len(s.ClosedPorts) == 0 && fault != "" {
+			report.Warnf("%s runs, but %s", s.Job, fault)
 		}
 	}
 }

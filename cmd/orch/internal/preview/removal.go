@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 )
 
 // A Removal is a command that removes jobs together with their volumes: orch rm --volumes, or orch compose down -v.
@@ -60,7 +61,7 @@ func (r Removal) Decide(all []api.VolumeCopy) (verdicts []Verdict) {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		v := r.withUsers(Verdict{Name: name, Entries: complete(byName[name])})
+		v := r.withUsers(Verdict{Name: name, Entries: legacy.CompleteVolume(byName[name])})
 		if len(v.Users) > 0 || r.declares(name) || r.coversProjectOf(v.Entries[0]) {
 			v.Fate = r.fateOf(v)
 			verdicts = append(verdicts, v)

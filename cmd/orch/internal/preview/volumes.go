@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -81,7 +82,7 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 			return err
 		}
 
-		for _, v := range complete(own) {
+		for _, v := range legacy.CompleteVolume(own) {
 			if node != "" && setsAside(v) {
 				report.DryRunf("%s", describeAside(v))
 			} else {
@@ -94,7 +95,7 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 
 // RemovedVolume prints which data outlasts the entries that orch volume rm has removed from a node, or from all if that is "".
 func RemovedVolume(report output.Reporter, removed []api.VolumeCopy, node string) {
-	for _, v := range complete(removed) {
+	for _, v := range legacy.CompleteVolume(removed) {
 		switch {
 		case node != "" && setsAside(v):
 			report.Warnf("%s", describeAside(v))
@@ -157,4 +158,21 @@ func describe(v api.VolumeCopy) string {
 		return fmt.Sprintf("the copy of %s on %s", v.Name, v.NodeName)
 	}
 	return fmt.Sprintf("volume %s on %s", v.Name, v.NodeName)
+}
+
+// LacksOwners reports whether a list has unused volumes of which the node that answers cannot say for which project they were created.
+func LacksOwners(all []api.VolumeCopy) bool {
+	return slices.ContainsFunc(all, func(entry api.VolumeCopy) bool { return legacy.IsOldEntry(entry) && len(entry.Jobs) == 0 })
+}
+
+// CheckLateWrites refuses to remove the entries of a volume from one node if the node that answers would delete late writes with them.
+// An earlier release sets these aside only once the former primary has become a copy.
+func CheckLateWrites(entries []api.VolumeCopy) error {
+	for i, e := range legacy.CompleteVolume(entries) {
+		if legacy.IsOldEntry(entries[i]) && !e.Copy && setsAside(e) {
+			return refuse(describe(e)+" "+lateWrites+", and the node that answers would delete them",
+				"upgrade that node, or wait until "+e.NodeName+" is back and has set them aside")
+		}
+	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -129,7 +130,7 @@ func hasRestarted(before, t api.Task) bool {
 
 // hasFailed reports whether the task, which is now like t, has used up its restarts, or was not restarted by its node.
 func (before restartingTask) hasFailed(t api.Task) bool {
-	wasRefused := t.State == api.Running && !hasRestarted(before.Task, t) && reasonCode(t) == api.ReasonNotRestarted
+	wasRefused := t.State == api.Running && !hasRestarted(before.Task, t) && legacy.ReasonCode(t) == api.ReasonNotRestarted
 	return wasRefused || t.State == api.Failed || t.Epoch > before.Epoch && t.Failures > 0
 }
 
@@ -184,7 +185,7 @@ func (r *RollingRestart) giveUp(ctx context.Context, err error) error {
 // printFailure says what has become of r.failed, with its last log lines.
 func (r *RollingRestart) printFailure(ctx context.Context) {
 	j, t := r.job, *r.failed
-	if reasonCode(t) == api.ReasonNotRestarted {
+	if legacy.ReasonCode(t) == api.ReasonNotRestarted {
 		j.Report().Notef("%s was left as it is: %s", t.ID, t.Reason)
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 )
 
 // How long a wait goes on while the Docker engine that has to act does not answer.
@@ -27,7 +28,7 @@ func engineAway(ctx context.Context, c api.Service, driver string) (bool, error)
 
 // awaitsNode reports whether the state of t is unknown because its node is unreachable, rather than because the node's engine does
 // not answer. That ends by itself: the node comes back, or the task is declared lost and starts elsewhere.
-func awaitsNode(t api.Task) bool { return unknownCode(t) == api.ReasonNodeSilent }
+func awaitsNode(t api.Task) bool { return legacy.UnknownCode(t) == api.ReasonNodeSilent }
 
 // A silence tracks for how long the tasks of a wait have been unchanged while a Docker engine does not answer.
 type silence struct {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -36,7 +37,7 @@ func StatusOf(ctx context.Context, c api.Service, name string) (Status, error) {
 	all, err := c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 	for _, t := range all {
 		if t.Desired != "stopped" {
-			s.Tasks = append(s.Tasks, withUnknown(t))
+			s.Tasks = append(s.Tasks, legacy.WithUnknown(t))
 		} else if t.MayRun() {
 			s.Leaving = append(s.Leaving, t)
 		}
@@ -139,7 +140,7 @@ func (s Status) isRefused(t api.Task) bool {
 	if awaitsRoom(t) {
 		return s.roomIsLate
 	}
-	return t.State == api.Pending && t.Reason != "" && reasonCode(t) != api.ReasonAwaitsNetwork
+	return t.State == api.Pending && t.Reason != "" && legacy.ReasonCode(t) != api.ReasonAwaitsNetwork
 }
 
 // awaitsRoom reports whether a node keeps room for t, or fetches its image before it preempts.
@@ -285,4 +286,4 @@ func taskText(t api.Task) string {
 }
 
 // replacedLater reports whether t is replaced as soon as its next instance can start.
-func replacedLater(t api.Task) bool { return reasonCode(t) == api.ReasonNotYetReplaced }
+func replacedLater(t api.Task) bool { return legacy.ReasonCode(t) == api.ReasonNotYetReplaced }

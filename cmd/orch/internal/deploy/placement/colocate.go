@@ -113,7 +113,7 @@ func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) erro
 					continue
 				}
 				p.report().Notef("%s runs only on %s: a volume ties it to %s, which %s",
-					s.Name, p.Self.Name, g[i].Name, strings.TrimPrefix(g[i].Here(), "it "))
+					s.Name, p.Self.Name, g[i].Name, "mounts "+strings.Join(g[i].Mounts, ", "))
 			}
 		}
 	}
