@@ -1,6 +1,7 @@
 // Command arrows fails when a package imports what it must not. The pure cores
 // stay pure, and the program stays graspable, only while every import points the
-// way that layers.go says. Run it at the root of the module.
+// way that layers.go says. It also enforces the rules of commands.go for the command line.
+// Run it at the root of the module.
 package main
 
 import (
@@ -38,6 +39,8 @@ var topLevel = []string{
 // pkg is what go list says of a package, as far as it is needed here.
 type pkg struct {
 	ImportPath string
+	Dir        string
+	GoFiles    []string // in Dir, without tests
 	Imports    []string
 	Deps       []string // Imports, and what they import in turn
 }
@@ -66,7 +69,11 @@ func run() (faults []string, packages int, err error) {
 			return nil, 0, err
 		}
 		for _, p := range pkgs {
-			faults = append(faults, check(p)...)
+			inSource, err := checkCommandSource(p)
+			if err != nil {
+				return nil, 0, err
+			}
+			faults = slices.Concat(faults, check(p), checkCommandImports(p), inSource)
 		}
 		packages = max(packages, len(pkgs))
 	}
@@ -85,7 +92,7 @@ func run() (faults []string, packages int, err error) {
 
 // list asks the go command for the packages of the module.
 func list(goos string) ([]pkg, error) {
-	cmd := exec.Command("go", "list", "-json=ImportPath,Imports,Deps", "./...")
+	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,Deps", "./...")
 	cmd.Env = append(os.Environ(), "GOOS="+goos, "CGO_ENABLED=0")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
