@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Routes that go back to an earlier version. The rules of a rollback are those of the command orch rollback, which is a client of the
-// API. So the server has Config.RollBack run that command, with the rights of the caller, and passes on its output.
+// Routes that go back to an earlier version. The rules of a rollback are in a library that orch rollback uses too, and that is a client
+// of the API. The server calls it through Config.RollBack, with the rights of the caller, and passes on its output.
 var (
 	rollBackJob = route{
 		id: "rollBackJob", method: "POST", path: "/v1/jobs/{name}/rollback",
@@ -44,12 +44,12 @@ type projectRollback struct {
 	WithImage []string `json:"with_image,omitempty"` // the services whose images go back although they have data
 }
 
-// A Rollback is a call of orch rollback that a Server asks of Config.RollBack. It has either a Job or a Project.
+// A Rollback is a request that a Server passes to Config.RollBack. It has either a Job or a Project.
 type Rollback struct {
 	Job       string
-	Version   string // of the job; "" lets the command choose
+	Version   string // of the job; "" is the last good one before the current
 	Project   string
-	Release   int      // of the project; 0 lets the command choose
+	Release   int      // of the project; 0 is the last good one before the newest
 	WithImage []string // services of the project
 	DryRun    bool
 

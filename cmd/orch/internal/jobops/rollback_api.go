@@ -2,7 +2,9 @@ package jobops
 
 import (
 	"context"
+	"encoding/csv"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -51,13 +53,30 @@ func rollBackInside(ctx context.Context, r rest.Rollback) error {
 	if r.Project == "" {
 		return ch.RollBack(ctx, r.Job, r.Version)
 	}
+
+	withImage, err := splitServices(r.WithImage)
+	if err != nil {
+		return err
+	}
 	if r.Release < 0 {
 		return NotARelease(r.Project, strconv.Itoa(r.Release))
 	}
-
-	// As with --with-image, an entry may list several services.
-	withImage := strings.FieldsFunc(strings.Join(r.WithImage, ","), func(c rune) bool { return c == ',' })
 	return ch.RollBackProject(ctx, r.Project, r.Release, withImage)
+}
+
+// splitServices returns the services in the entries of with_image. Like a value of --with-image, each entry is a line of CSV.
+func splitServices(entries []string) (services []string, _ error) {
+	for _, entry := range entries {
+		if entry == "" {
+			continue
+		}
+		fields, err := csv.NewReader(strings.NewReader(entry)).Read()
+		if err != nil {
+			return nil, fmt.Errorf(`invalid argument %q for "--with-image" flag: %w`, entry, err)
+		}
+		services = append(services, fields...)
+	}
+	return services, nil
 }
 
 func insideSession(r rest.Rollback) console.Session {
