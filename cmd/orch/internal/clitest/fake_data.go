@@ -37,7 +37,9 @@ func (f *Fake) RemoveSecret(ctx context.Context, name string) (api.Secret, error
 	return s, err
 }
 
-func (f *Fake) Volumes(context.Context) ([]api.VolumeCopy, error) { return f.VolumeList, f.Err }
+func (f *Fake) Volumes(context.Context) ([]api.VolumeCopy, error) {
+	return slices.Clone(f.VolumeList), f.Err
+}
 
 func (f *Fake) Volume(_ context.Context, name string) ([]api.VolumeCopy, error) {
 	return slices.DeleteFunc(slices.Clone(f.VolumeList), func(v api.VolumeCopy) bool { return v.Name != name }), f.Err

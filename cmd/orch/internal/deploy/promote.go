@@ -30,7 +30,13 @@ func (d Deployer) Promote(ctx context.Context, project string, services []string
 				return err
 			}
 			defer op.releases.read(ctx, c)
-			return inOrder(ctx, c, op.applier.apply, op.showJobs)
+
+			err := op.applier.apply(ctx, c)
+			op.checkResult(ctx, c, err)
+			if err != nil {
+				return err
+			}
+			return op.showJobs(ctx, c)
 		})
 	})
 }

@@ -44,7 +44,9 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 	if err := op.planner.checkRollback(ctx, c); err != nil {
 		return err
 	}
+	op.check(ctx, c, jobview.Accepted)
 	if op.opts.DryRun {
+		op.check(ctx, c, jobview.Previewed)
 		return op.planner.preview(ctx, c)
 	}
 
@@ -57,8 +59,9 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 
 	op.releases.kept = KeptImages{Services: rp.keptImages, Command: rp.withImageCommand(rp.keptImages)}
 	op.deployer.Observer.Observe(RollbackStarted{Project: op.plan.Project, Release: op.plan.target.Number})
-	defer op.check(ctx, c, jobview.Ended)
-	return op.applyAsRelease(ctx, c)
+	err := op.applyAsRelease(ctx, c)
+	op.checkResult(ctx, c, err)
+	return err
 }
 
 // undo returns the project to its last good release after an atomic deploy has failed, without giving up the lock in between.

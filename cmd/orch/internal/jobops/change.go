@@ -143,6 +143,7 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 // finish waits for the tasks of a changed job, warns of what is amiss with it, and returns it for printing.
 func (ch Changer) finish(ctx context.Context, c console.Client, change Change, w pendingChange) (output.List[api.Job], error) {
 	if err := ch.await(ctx, change, w); err != nil {
+		ch.check(ctx, c, change, w, jobview.Failed)
 		return output.List[api.Job]{}, err
 	}
 	if change.Verb == verbRemove { // there is nothing left to ask for

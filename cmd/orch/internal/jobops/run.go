@@ -202,6 +202,8 @@ func (r *Run) plan(ctx context.Context, job api.Job) error {
 		if err != nil {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
+		r.write(job).Check(ctx, c, jobview.Accepted|jobview.Previewed)
+
 		if err := printPlan(r.Session.Env, r.Results, planned); err != nil {
 			return err
 		}

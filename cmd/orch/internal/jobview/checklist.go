@@ -52,21 +52,21 @@ var checklist = []struct {
 	{Specified, byAny, Write.dayFields},
 
 	{Accepted, ByRun | ByUpdate, Write.lostGuards},
-	{Accepted, ByRun | ByDeploy, Write.twoWriters},
-	{Accepted, ByRun, Write.splitVolumes},
+	{Accepted, byAny &^ ByRemove, Write.twoWriters},
+	{Accepted, ByRun | ByUpdate | ByRollback, Write.splitVolumes}, // a deploy plans where its volumes are
 
 	{Succeeded, ByRun, Write.anonymousVolumesOfRun},
 	{Succeeded, ByRun, Write.domains},
-	{Previewed | Succeeded | Failed, ByRun | ByUpdate | ByDeploy, Write.barePriority},
+	{Previewed | Succeeded | Failed, byAny, Write.barePriority},
 	{Succeeded, ByScale, Write.oneNode},
 	{Succeeded, byAny, Write.closedPorts},
 	{Succeeded, byAny, Write.openDomains},
-	{Succeeded, byAny &^ ByRun, Write.domains},
+	{Succeeded, byAny &^ (ByRun | ByProjectRollback | ByProjectPromote), Write.domains}, // it may wait a minute for certificates
 	{Succeeded, ByDeploy, Write.anonymousVolumesOfDeploy},
 
 	{Failed, ByDeploy, Write.lostGuards}, // its plan has predicted those of a successful deploy
 	{Ended, ByRemove | ByRollback | ByProjectRollback, Write.lostGuards},
-	{Ended, ByRemove | ByStop | ByScale | ByDeploy, Write.lostLogins},
+	{Ended, ByRemove | ByStop | ByScale | ByUpdate | ByRollback | ByDeploy | ByProjectRollback, Write.lostLogins},
 }
 
 // A Write describes to the checklist what a command does to jobs.
@@ -125,9 +125,7 @@ func (w Write) twoWriters(ctx context.Context, c console.Client) {
 
 func (w Write) splitVolumes(ctx context.Context, c console.Client) {
 	for _, job := range w.setting("volumes") {
-		if !job.Attended {
-			warnOfSplitVolumes(ctx, w.Report, c, job)
-		}
+		warnOfSplitVolumes(ctx, w.Report, c, job)
 	}
 }
 

@@ -1,0 +1,49 @@
+package commands_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+const barePriority = "has a priority but no reservation"
+
+func TestWritesOfAJobShareWarnings(t *testing.T) {
+	withReleases(t, 1, "", func(_ *testing.T, r *releaseRig) {
+		r.do("run --dry-run --name web --priority 5 app:1", exit.Done, barePriority)
+		r.do("run --name web --priority 5 app:1", exit.Done, barePriority)
+		r.do("update web --priority 0", exit.Done)
+		r.do("rollback web 1", exit.Done, barePriority)
+
+		r.do("run -d --name wiki --domain a.lan,forward-auth=web:80 app:1", exit.Done)
+		r.do("update -d web --replicas 0", exit.Done, "a.lan now rejects all requests")
+	})
+}
+
+func TestWritesOfAProjectShareWarnings(t *testing.T) {
+	const file = "name: shop\nservices:\n  web:\n    image: app:1\n    x-orch-priority: ${PRIORITY}\n"
+	withReleases(t, 1, file, func(_ *testing.T, r *releaseRig) {
+		r.do("PRIORITY=5 deploy", exit.Done, barePriority)
+		r.do("PRIORITY=0 deploy", exit.Done)
+		r.do("rollback -p shop", exit.Done, barePriority)
+	})
+}
+
+func TestChangesWarnOnlyOfWhatTheySet(t *testing.T) {
+	f := clitest.ExampleCluster()
+	f.VolumeList = []api.VolumeCopy{
+		{Name: "a", Used: true, Engine: "1", NodeName: "n1"}, {Name: "b", Used: true, Engine: "2", NodeName: "n2"},
+		{Name: "nfs", Shared: true},
+	}
+
+	clitest.Waited(t, f, "update -d web -v a:/a -v b:/b --replicas 2").Want(t, exit.Done, "the volume a is on n1 and b is on n2")
+	clitest.Waited(t, f, "update -d web -v nfs:/data").Want(t, exit.Done)
+	clitest.Waited(t, f, "scale -d web=1").Want(t, exit.Done, "two programs may write")
+
+	if got := clitest.Waited(t, f, "update -d web -e A=1").Want(t, exit.Done); strings.Contains(got.Err, "two programs may write") {
+		t.Errorf("got\n%swant no warning about the volume", got.Transcript())
+	}
+}
