@@ -103,7 +103,7 @@ exit code 4 and overwrites nothing.`,
 	})
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		args = cli.ResolveServices(env, cmd, args)
+		args = cli.ResolveFirstService(env, cmd, args)
 		if len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
 			return exit.Usagef("%q: write the new command after --, the image as --image", args[1])
 		}
