@@ -60,7 +60,7 @@ func (r Record) Check() error {
 	case len(r.Value) > MaxValue:
 		return fmt.Errorf("%w: %.80q has %d bytes (at most %d)", ErrShape, r.Key, len(r.Value), MaxValue)
 	case r.Stamp.Writer == "" || len(r.Stamp.Writer) > MaxKey || len(r.Stamp.Mid) > MaxKey:
-		return fmt.Errorf("%w: the stamp of %.80q has no writer, or one that is too long", ErrShape, r.Key)
+		return fmt.Errorf("%w: the writer in the stamp of %.80q is missing or too long", ErrShape, r.Key)
 	case !utf8.ValidString(r.Key) || !utf8.ValidString(r.Stamp.Mid) || !utf8.ValidString(r.Stamp.Writer):
 		// JSON would replace the invalid bytes, and so change the key.
 		return fmt.Errorf("%w: key or stamp of %.80q is not UTF-8", ErrShape, r.Key)

@@ -17,7 +17,7 @@ var ErrProtocol = errors.New("sync protocol")
 
 // errSyncInvalidated says that the table has changed during the sync in a way that makes its result wrong:
 // another sync has learned of removals, or a tombstone that was offered has been dropped.
-var errSyncInvalidated = errors.New("the table has changed meanwhile so that this cannot be judged: sync anew")
+var errSyncInvalidated = errors.New("the cluster state changed during the sync; another sync is required")
 
 // Limits of the keys that this node remembers for one sync. The peer may list all that it has.
 const (
@@ -160,7 +160,7 @@ func (s *Session) Step(now time.Time, m SyncMessage) (SyncOutput, error) {
 func (s *Session) step(now time.Time, m SyncMessage) (SyncOutput, error) {
 	var out SyncOutput
 	if m.Error != "" {
-		return out, fmt.Errorf("%w: the peer gave up: %.200s", ErrProtocol, m.Error)
+		return out, fmt.Errorf("%w: the peer aborted: %.200s", ErrProtocol, m.Error)
 	}
 	switch s.state {
 	case expectHello:
@@ -168,7 +168,7 @@ func (s *Session) step(now time.Time, m SyncMessage) (SyncOutput, error) {
 	case expectReply:
 		return s.handleReply(now, m)
 	case syncOver:
-		return out, fmt.Errorf("%w: a message after the end", ErrProtocol)
+		return out, fmt.Errorf("%w: unexpected message after the sync finished", ErrProtocol)
 	}
 	if s.generation != s.t.generation {
 		return out, errSyncInvalidated
@@ -183,7 +183,7 @@ func (s *Session) step(now time.Time, m SyncMessage) (SyncOutput, error) {
 // endTurn responds once the other side has sent the last frame of its turn; done is that frame's Done flag.
 func (s *Session) endTurn(now time.Time, done bool, out *SyncOutput) error {
 	if !done && (s.state == expectLastRecords || s.state == expectDone) {
-		return fmt.Errorf("%w: the last turn does not say that it is done", ErrProtocol)
+		return fmt.Errorf("%w: the last message is not marked as done", ErrProtocol)
 	}
 	var turn SyncMessage
 	switch s.state {
@@ -225,10 +225,12 @@ func (s *Session) checkHello(m SyncMessage) error {
 	case h == nil || !m.Last || h.Boot == "" || len(h.Boot) > MaxKey:
 		return fmt.Errorf("%w: no hello", ErrProtocol)
 	case !wire.SupportedVersions().Overlaps(wire.Versions{Min: h.Min, Max: h.Max}):
-		return fmt.Errorf("%w: the peer speaks versions %d to %d, this node %v: run one release of orch, or two that follow each other",
+		return fmt.Errorf("%w: the peer supports versions %d to %d, but this node supports %v: "+
+			"nodes must run the same or consecutive versions of orch",
 			ErrProtocol, h.Min, h.Max, wire.SupportedVersions())
 	case s.clocksDisagree(h.Now, h.Floor), s.clocksDisagree(h.Now, s.floor):
-		return fmt.Errorf("%w: here it is %s, and at the peer %s: they sync when both are right (chrony, systemd-timesyncd)",
+		return fmt.Errorf("%w: the time is %s on this node and %s on the peer; to resume syncing, correct the clocks (chrony, "+
+			"systemd-timesyncd)",
 			ErrClocksDiffer, time.UnixMilli(s.began).UTC().Format(time.DateTime), time.UnixMilli(h.Now).UTC().Format(time.DateTime))
 	}
 	s.theirHello = *m.Hello
@@ -269,7 +271,7 @@ func (s *Session) handleReply(now time.Time, m SyncMessage) (out SyncOutput, err
 		return out, err
 	}
 	if len(m.Sums) != bucketCount*8 {
-		return out, fmt.Errorf("%w: %d bytes of digests, want %d", ErrProtocol, len(m.Sums), bucketCount*8)
+		return out, fmt.Errorf("%w: %d bytes of digests, expected %d", ErrProtocol, len(m.Sums), bucketCount*8)
 	}
 	s.t.HideExpired(now)
 	for i, ours := range s.t.bucketHashes {
@@ -292,7 +294,7 @@ func (s *Session) receive(now time.Time, m SyncMessage, out *SyncOutput) error {
 	}
 	if s.state == expectHeads && m.Picked != nil {
 		if len(m.Picked) != len(s.differing) {
-			return fmt.Errorf("%w: %d bytes of bucket bits, want %d", ErrProtocol, len(m.Picked), len(s.differing))
+			return fmt.Errorf("%w: %d bytes of bucket bits, expected %d", ErrProtocol, len(m.Picked), len(s.differing))
 		}
 		s.differing = m.Picked
 	}

@@ -17,11 +17,11 @@ const DefaultRetention = 24 * time.Hour
 // Reasons why a record was not merged.
 var (
 	// ErrNotKept: Rules.Keep does not allow the record beside the current version of its parent.
-	ErrNotKept = errors.New("not kept beside its parent")
+	ErrNotKept = errors.New("the record is not valid for the current version of its parent record")
 	// ErrExpired: the record is an old tombstone that all members had, and have dropped since.
 	ErrExpired = errors.New("expired tombstone")
 	// ErrFull: the table has no room for a new key or for a larger value.
-	ErrFull = errors.New("the table is full")
+	ErrFull = errors.New("the cluster state is full")
 )
 
 // Default limits of the size of a table.

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrStale is wrapped by StaleError.
-var ErrStale = errors.New("the table has a newer version")
+var ErrStale = errors.New("the cluster state has a newer version")
 
 // StaleError says that nothing was written, because the table has versions with a greater or equal
 // stamp. Current has them.
@@ -54,7 +54,7 @@ func (t *Table) Write(now time.Time, recs ...Record) (Merged, error) {
 		}
 	}
 	if !t.hasRoom(recs...) {
-		return Merged{}, fmt.Errorf("write %s: %w: it has %d records of %d, and %d bytes of %d",
+		return Merged{}, fmt.Errorf("write %s: %w: %d of %d records and %d of %d bytes are used",
 			recs[0].Key, ErrFull, t.Len(), t.MaxRecords, t.size, t.MaxBytes)
 	}
 	return t.Load(now, recs...), nil

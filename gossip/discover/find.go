@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNobody is returned by Find if no node answers.
-var ErrNobody = errors.New("no node answered by mDNS")
+var ErrNobody = errors.New("no node responded to mDNS")
 
 const (
 	firstAnswerTimeout = 4 * time.Second        // how long Find waits for the first response
@@ -58,7 +58,7 @@ func Find(ctx context.Context, key []byte) ([]Found, error) {
 		return nil, ctx.Err()
 	case len(heard) == 0:
 		slices.Sort(asked)
-		return nil, fmt.Errorf("%w within %s (asked through %s)", ErrNobody, firstAnswerTimeout, strings.Join(asked, ", "))
+		return nil, fmt.Errorf("%w within %s (queried on %s)", ErrNobody, firstAnswerTimeout, strings.Join(asked, ", "))
 	}
 	return locate(ctx, heard), nil
 }

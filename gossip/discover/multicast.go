@@ -90,7 +90,7 @@ func openMulticast(ctx context.Context) (*multicast, error) {
 	// For a group address, Go listens on all addresses and lets other programs use the port too.
 	c, err := (&net.ListenConfig{}).ListenPacket(ctx, "udp4", group4.String())
 	if err != nil {
-		return nil, fmt.Errorf("mDNS: %w: does another program keep port %d/udp for itself?", err, port)
+		return nil, fmt.Errorf("mDNS: %w: is another program using port %d/udp exclusively?", err, port)
 	}
 	p4 := ipv4.NewPacketConn(c)
 	m := &multicast{sockets: []socket{socket4{p4}}}
@@ -159,7 +159,7 @@ func (m *multicast) send(packet []byte) (took []string, err error) {
 		return took, nil
 	}
 	if err == nil {
-		err = errors.New("this machine has no network interface for it")
+		err = errors.New("this host has no network interface that supports multicast")
 	}
 	return nil, fmt.Errorf("mDNS: %w", err)
 }

@@ -43,7 +43,7 @@ func ParseName(text string) (n Name, ok bool, err error) {
 	}
 	n.Host = host
 	if !validName.MatchString(host) {
-		return n, true, fmt.Errorf("%.300q: want dns:NAME or dns:NAME:PORT, as in dns:nodes.example.org", text)
+		return n, true, fmt.Errorf("%.300q: expected dns:NAME or dns:NAME:PORT, as in dns:nodes.example.org", text)
 	}
 	return n, true, nil
 }
@@ -90,7 +90,7 @@ func (n Name) explain(found []netip.AddrPort, err, srvErr error) error {
 	case err == nil:
 		err = errors.New("no usable address in the answer")
 	}
-	return fmt.Errorf("%s: %w: does the name have A, AAAA or SRV records of nodes?", n, err)
+	return fmt.Errorf("%s: %w: check that the name has A, AAAA or SRV records that point to nodes", n, err)
 }
 
 func lookupAddrs(ctx context.Context, r *net.Resolver, host string, port uint16) ([]netip.AddrPort, error) {

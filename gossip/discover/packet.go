@@ -76,7 +76,7 @@ func packAnswer(key []byte, n nonce, node Node) ([]byte, error) {
 	}
 	text := base64.RawStdEncoding.EncodeToString(box.Seal(nil, nil, plain, nil))
 	if len(text) > 255 {
-		return nil, fmt.Errorf("the answer of node %.80q is too long", node.Name)
+		return nil, fmt.Errorf("the mDNS response of node %.80q is too long", node.Name)
 	}
 	m := dns.Msg{MsgHdr: dns.MsgHdr{Response: true, Authoritative: true}, Answer: []dns.RR{&dns.TXT{
 		// nobody asks for that name again

@@ -29,6 +29,6 @@ func (a VersionConflict) String() string {
 	if a.With.Versions.Max < a.Node.Versions.Max {
 		older = a.With
 	}
-	return fmt.Sprintf("node %s speaks the protocol between nodes in the versions %s, node %s in %s: upgrade orch on node %s first",
+	return fmt.Sprintf("node %s supports protocol versions %s, but node %s supports %s: upgrade orch on node %s first",
 		a.Node.GossipAddr(), a.Node.Versions, a.With.GossipAddr(), a.With.Versions, older.GossipAddr())
 }

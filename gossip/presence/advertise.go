@@ -121,9 +121,9 @@ func chooseAddress(cfg AdvertiseConfig, source netip.Addr, ifaces []NetInterface
 	missing := cmp.Or(stored.Interface, stored.Addr.String())
 	a := fromNetwork(cfg.Peer, source, ifaces)
 	if a.Addr.IsLoopback() {
-		return Choice{Advertised: stored, Note: "as before, though " + missing + " is not there now", Temporary: true}, nil
+		return Choice{Advertised: stored, Note: "as before, though " + missing + " is currently unavailable", Temporary: true}, nil
 	}
-	return Choice{Advertised: a, Note: a.Reason + ", until " + missing + " is there again", Temporary: true}, nil
+	return Choice{Advertised: a, Note: a.Reason + ", until " + missing + " is available again", Temporary: true}, nil
 }
 
 // fromStored returns the address that an earlier run advertised if this machine still has it, or else the current
@@ -138,7 +138,7 @@ func fromStored(stored Advertised, ifaces []NetInterface) (now Advertised, note 
 	}
 	was := stored.Addr
 	stored.Addr = addressOfInterface(stored.Interface, was, ifaces)
-	return stored, fmt.Sprintf("which had %s before: %s", was, stored.Reason)
+	return stored, fmt.Sprintf("previously %s: %s", was, stored.Reason)
 }
 
 // fromNetwork chooses an address if neither the user nor an earlier run has.
@@ -166,7 +166,7 @@ func SplitAdvertise(flag string) (host string, port int, err error) {
 	host, p, err := net.SplitHostPort(flag)
 	n, perr := strconv.ParseUint(p, 10, 16)
 	if err != nil || perr != nil || n == 0 || host == "" {
-		return "", 0, fmt.Errorf("--advertise %q: want an address or an interface, with or without :PORT", flag)
+		return "", 0, fmt.Errorf("--advertise %q: expected an address or an interface, with an optional :PORT", flag)
 	}
 	return host, int(n), nil
 }
@@ -191,7 +191,7 @@ func fromFlag(flag string, used netip.Addr, ifaces []NetInterface) (a Advertised
 	for i, iface := range ifaces {
 		names[i] = iface.Name
 	}
-	return a, false, fmt.Errorf("--advertise %q: not an IP address, and no interface with an address (there are %s)",
+	return a, false, fmt.Errorf("--advertise %q: expected an IP address or an interface that has an address (available: %s)",
 		host, strings.Join(names, ", "))
 }
 

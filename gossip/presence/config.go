@@ -79,17 +79,17 @@ type Config struct {
 func checkConfig(cfg Config) error {
 	switch {
 	case !wire.ValidID(cfg.ID):
-		return fmt.Errorf("node ID %q: want 1 to 80 letters and digits", cfg.ID)
+		return fmt.Errorf("node ID %q: must be 1 to 80 letters and digits", cfg.ID)
 	case !validBoot(cfg.Boot):
-		return fmt.Errorf("boot %q: want 1 to 32 lower-case letters and digits", cfg.Boot)
+		return fmt.Errorf("boot %q: must be 1 to 32 lower-case letters and digits", cfg.Boot)
 	case cfg.Started.IsZero():
-		return errors.New("the time of the start is missing")
+		return errors.New("the start time is missing")
 	case len(cfg.Key) != 32:
-		return fmt.Errorf("the gossip key has %d bytes, want 32", len(cfg.Key))
+		return fmt.Errorf("the gossip key has %d bytes, expected 32", len(cfg.Key))
 	case cfg.Log == nil:
 		return errors.New("the log is missing")
 	case cfg.Host != nil && cfg.Host.ID().String() != cfg.ID:
-		return fmt.Errorf("the libp2p host is %s, the node %s", cfg.Host.ID(), cfg.ID)
+		return fmt.Errorf("libp2p host ID %s does not match node ID %s", cfg.Host.ID(), cfg.ID)
 	case cfg.Bind != "" && net.ParseIP(cfg.Bind) == nil:
 		return fmt.Errorf("bind address %q is not an IP address", cfg.Bind)
 	}

@@ -187,7 +187,7 @@ func (c *connector) updateAddresses(alive map[string]members.Member) (dead []pee
 		}
 		pid, addr, err := peerMultiaddr(m)
 		if err != nil {
-			c.log.WithError(err).WithField("node", id).Warn("a member has an unusable address")
+			c.log.WithError(err).WithField("node", id).Warn("a node has an unusable address")
 			continue
 		}
 		c.addresses[id] = peerAddress{pid, m.PeerAddr()}
@@ -236,7 +236,7 @@ func (c *connector) connect(ctx context.Context, id string) {
 		router = nil // a second node was refused too, so none could relay; and all nodes would ask at once
 	}
 	if err := router.Connect(ctx, m, since, direct); err != nil && ctx.Err() == nil {
-		c.log.WithError(err).WithField("node", id).Debug("cannot connect to a member yet")
+		c.log.WithError(err).WithField("node", id).Debug("cannot connect to a node yet")
 	}
 }
 

@@ -215,7 +215,7 @@ func (d *failureDetector) askHelper(ctx context.Context, helper, id string) memb
 	defer cancel()
 	var answer probeResponse
 	if err := p2p.Request(ctx, d.host, to, probeProtocol, frameLimits, probeRequest{ID: id}, &answer); err != nil {
-		d.log.WithError(err).WithField("node", d.nameOf(id)).Debug("a peer did not answer a request to dial another")
+		d.log.WithError(err).WithField("node", d.nameOf(id)).Debug("a peer did not respond to a probe request")
 		return members.ProbeUnclear
 	}
 	return answer.Result

@@ -57,13 +57,13 @@ func (m *Membership) CheckReachable(ctx context.Context, helper peer.ID) error {
 	}
 	if err := connectMember(ctx, m.cfg.Host, other); err != nil {
 		if back := m.cfg.Host.Network().Connectedness(helper); back != network.Connected {
-			return fmt.Errorf("this node %w %s/tcp, the peer port there: open TCP %d on that host: %w",
+			return fmt.Errorf("this node %w %s/tcp, the other node's peer port: open TCP %d on that host: %w",
 				ErrUnreachable, other.PeerAddr(), other.PeerPort, err)
 		}
 	}
 	answer, err := m.askDialback(ctx, helper)
 	if err != nil {
-		return fmt.Errorf("%s did not say in time whether it reaches this node (is one of the two very busy?): try again: %w",
+		return fmt.Errorf("timed out waiting for %s to confirm that it can reach this node (either node may be overloaded; try again): %w",
 			other.Addr, err)
 	}
 	return ExplainDialback(other.Addr.String(), m.Self(), answer)
@@ -91,7 +91,7 @@ func (m *Membership) CheckPeerPorts(ctx context.Context) error {
 		return err
 	}
 	slices.Sort(addrs)
-	return fmt.Errorf("this node %w the peer port of any member (tcp %s): open it on these hosts",
+	return fmt.Errorf("this node %w the peer port of any other node (tcp %s): open the port on these hosts",
 		ErrUnreachable, strings.Join(addrs, ", "))
 }
 
@@ -143,13 +143,13 @@ func ExplainDialback(from string, self members.Member, a DialbackResponse) error
 	case len(bad) == 0:
 		return nil
 	case len(bad) == len(ports):
-		return fmt.Errorf("%s %w this node at %s (%s): open %s or give --advertise", from, ErrNotDialable,
+		return fmt.Errorf("%s %w this node at %s (%s): open %s or set --advertise", from, ErrNotDialable,
 			self.Addr, strings.Join(says, ", "), strings.Join(open, ", "))
 	case len(bad) == 1 && bad[0].proto == "udp":
-		return fmt.Errorf("%s %w this node at %s/udp (tcp works): open UDP %d or give --advertise", from, ErrNotDialable,
+		return fmt.Errorf("%s %w this node at %s/udp (tcp works): open UDP %d or set --advertise", from, ErrNotDialable,
 			self.GossipAddr(), self.GossipPort)
 	}
-	return fmt.Errorf("%s %w this node at %s (%s; the rest works): open %s or give --advertise", from, ErrNotDialable,
+	return fmt.Errorf("%s %w this node at %s (%s; the other ports work): open %s or set --advertise", from, ErrNotDialable,
 		self.Addr, strings.Join(says, ", "), strings.Join(open, " and "))
 }
 

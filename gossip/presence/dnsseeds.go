@@ -31,7 +31,7 @@ func (m *Membership) resolveLoop(ctx context.Context) {
 		err := m.resolveNames(ctx, names)
 		if err != nil && alone && time.Since(warned) >= resolveWarnInterval && ctx.Err() == nil {
 			warned = time.Now()
-			m.log.WithError(err).Warn("this node is alone, and the DNS gives no other: it goes on asking")
+			m.log.WithError(err).Warn("this node has no peers and found no other node in DNS; retrying")
 		}
 		every := resolveInterval
 		if alone {
@@ -83,7 +83,7 @@ func (m *Membership) resolveNames(ctx context.Context, names []discover.Name) (e
 			wakeUp(m.redialNow)
 		}
 		if !slices.ContainsFunc(found, func(ap netip.AddrPort) bool { return !m.isSelf(ap) }) {
-			err = errors.Join(err, fmt.Errorf("%s gives only this node's own address, %s", name, found[0]))
+			err = errors.Join(err, fmt.Errorf("%s resolves only to this node's own address, %s", name, found[0]))
 		}
 	}
 	return err

@@ -52,7 +52,7 @@ func (m *Membership) Remove(id string) {
 		}
 		m.tasks.Go(func() { // Serf redials failed boots by itself, and blocks here until it has told the others
 			if err := m.serf.RemoveFailedNode(serfName(mem.ID, mem.Boot)); err != nil {
-				m.log.WithError(err).WithField("node", m.NameOf(id)).Debug("not all nodes were told to stop calling a removed node")
+				m.log.WithError(err).WithField("node", m.NameOf(id)).Debug("failed to tell all nodes to stop connecting to a removed node")
 			}
 		})
 	}

@@ -26,7 +26,7 @@ var (
 	ErrWrongToken = errors.New("wrong token")
 	// ErrUnreachable means that nothing answers at an address, or that it is not a node of orch.
 	ErrUnreachable = errors.New("cannot reach")
-	errOnlyMembers = errors.New("only living members or removed nodes are there")
+	errOnlyMembers = errors.New("found only nodes that have already joined or were removed")
 )
 
 const (
@@ -116,7 +116,7 @@ func (m *Membership) findListening(ctx context.Context, addr string, known map[n
 	defer cancel()
 	candidates, err := resolveTarget(ctx, target)
 	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%w %s: %w: is the name right?", ErrUnreachable, target, err)
+		return netip.AddrPort{}, fmt.Errorf("%w %s: %w: check the hostname", ErrUnreachable, target, err)
 	}
 	candidates = unknownAddresses(candidates, known)
 	if len(candidates) == 0 {
@@ -209,7 +209,8 @@ func gossipTarget(addr string) (string, error) {
 		port = strconv.Itoa(DefaultGossipPort)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || !hostName.MatchString(host) {
-		return "", fmt.Errorf("%w %q: not an address: want HOST or HOST:PORT, as in 192.0.2.7:%d", ErrUnreachable, addr, DefaultGossipPort)
+		return "", fmt.Errorf("%w %q: invalid address: expected HOST or HOST:PORT, as in 192.0.2.7:%d",
+			ErrUnreachable, addr, DefaultGossipPort)
 	}
 	return net.JoinHostPort(host, port), nil
 }
@@ -264,7 +265,8 @@ func joinError(addr string, err error) error {
 	case containsAny(text, "no installed keys could decrypt"):
 		return fmt.Errorf("%w: it does not belong to the cluster at %s", ErrWrongToken, addr)
 	case containsAny(text, "EOF", "reset by peer", "broken pipe", "remote state", "msgType"):
-		return fmt.Errorf("%w a node at %s: what listens there is not orch's gossip, or the network loses large packets: is %s its gossip port, and is the MTU right?", ErrUnreachable, addr, port)
+		return fmt.Errorf("%w a node at %s: another program is listening there, or the network drops large packets: "+
+			"check that %s is the gossip port and that the MTU is correct", ErrUnreachable, addr, port)
 	case containsAny(text, "timeout", "deadline"):
 		return fmt.Errorf("%w %s: it accepted a connection and did not answer", ErrUnreachable, addr)
 	}

@@ -163,7 +163,8 @@ func (m *Membership) Open(ctx context.Context) error {
 		return err
 	}
 	if movedTo != "" {
-		m.log.WithField("file", movedTo).Error("the peer book was damaged and has been moved aside: run orch join if this node stays alone")
+		m.log.WithField("file", movedTo).Error("the list of known peers was damaged and has been set aside; " +
+			"if this node does not reconnect, run: orch join PEER")
 	}
 	m.book = book
 	logger := serfLogger(m.log, m.NameOf)
@@ -226,7 +227,7 @@ func (m *Membership) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 	case <-m.serf.ShutdownCh():
-		err = errors.New("gossip stopped by itself")
+		err = errors.New("gossip stopped unexpectedly")
 	}
 	cancel()
 	return errors.Join(err, m.Close())
@@ -265,7 +266,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 	select {
 	case m.exitSlot <- struct{}{}:
 	default:
-		return errors.New("leave: the node is leaving or shutting down already")
+		return errors.New("leave: the node is already leaving or shutting down")
 	}
 	done := make(chan error, 1)
 	m.tasks.Go(func() {

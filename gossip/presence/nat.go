@@ -24,7 +24,7 @@ import (
 // This file connects Serf with packages routes and relay, by which members behind NAT are reached.
 
 // errPrivate is the error of a dial that Config.Filter forbids.
-var errPrivate = errors.New("it is a private address, and this machine is on the internet: that node has to call this one")
+var errPrivate = errors.New("the address is private and this host is on the internet, so the other node must open the connection")
 
 // filtered returns dial without the addresses that filter blocks.
 func filtered(dial DialFunc, filter *p2p.Filter) DialFunc {
@@ -124,7 +124,7 @@ func (m *Membership) rejoin(mem members.Member) {
 		return // the connection is with another boot, which joins by itself
 	}
 	if _, err := m.serf.Join([]string{serfName(mem.ID, mem.Boot) + "/" + mem.GossipAddr().String()}, true); err != nil {
-		m.log.WithError(err).WithField("node", m.NameOf(mem.ID)).Debug("cannot exchange the members with a node that has connected")
+		m.log.WithError(err).WithField("node", m.NameOf(mem.ID)).Debug("failed to exchange member lists with a newly connected node")
 	}
 }
 
@@ -184,14 +184,15 @@ func (m *Membership) CheckBehindNAT(err error) (note string, _ error) {
 	}
 	others := m.othersNotLeft()
 	if old := tooOldForNAT(others); len(old) > 0 {
-		return "", fmt.Errorf("%w. If this machine is behind NAT, first upgrade %s with orch upgrade: that release cannot reach such a node",
+		return "", fmt.Errorf("%w. If this host is behind NAT, first upgrade %s with orch upgrade: "+
+			"older versions of orch cannot reach nodes behind NAT",
 			err, m.describe(old))
 	}
 	isPublic := func(mem members.Member) bool { return p2p.IsPublic(mem.Addr) }
 	if p2p.IsPrivate(m.cfg.Advertise) && slices.ContainsFunc(slices.Collect(maps.Values(others)), isPublic) {
-		return fmt.Sprintf("this machine is behind NAT (%s): the others reach it over the connections that it opens", m.cfg.Advertise), nil
+		return fmt.Sprintf("this node is behind NAT (%s): other nodes reach it through its outbound connections", m.cfg.Advertise), nil
 	}
-	return fmt.Sprintf("%v. Until then the others reach it over the connections that it opens, and it cannot relay for them", err), nil
+	return fmt.Sprintf("%v. Until then, this node is reachable only through its outbound connections and cannot act as a relay", err), nil
 }
 
 // CheckOldMembers returns an error if this node is on the internet, and does not reach living members with private addresses that are
@@ -217,7 +218,7 @@ func (m *Membership) CheckOldMembers(ctx context.Context) error {
 	if len(old) == 0 {
 		return nil
 	}
-	return fmt.Errorf("this node %w %s, whose release cannot be a member from behind NAT: upgrade it first (orch upgrade)",
+	return fmt.Errorf("this node %w %s, whose version of orch does not work behind NAT: upgrade it first (orch upgrade)",
 		ErrUnreachable, m.describe(old))
 }
 
@@ -246,8 +247,8 @@ func (m *Membership) explainAnnounced() error {
 		announced = append(announced, mem.Addr.String())
 	}
 	slices.Sort(announced)
-	return fmt.Errorf("this node %w the members at the private addresses that they announce (%s). On the machine at %s, "+
-		"set ORCH_ADVERTISE=%[3]s in /etc/orch/env (or give orch start --advertise %[3]s), restart its agent, and join again",
+	return fmt.Errorf("this node %w the other nodes at the private addresses that they advertise (%s). On the host at %s, "+
+		"set ORCH_ADVERTISE=%[3]s in /etc/orch/env (or use orch start --advertise %[3]s), restart its agent, and join again",
 		ErrUnreachable, strings.Join(announced[:min(len(announced), 3)], ", "), reached.Addr())
 }
 
@@ -267,14 +268,15 @@ func (m *Membership) AwaitCall(ctx context.Context, addrs []string, err error) e
 	if m.Self().GossipPort == DefaultGossipPort {
 		self = m.cfg.Advertise.String()
 	}
-	m.log.Infof("no member answers: waiting for one to call, as after orch join %s there", self)
+	m.log.Infof("no node is responding; waiting for an inbound connection. To connect from another node, run: orch join %s", self)
 	look := time.NewTicker(50 * time.Millisecond)
 	defer look.Stop()
 	for len(m.livingOthers()) == 0 {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w (If that machine is behind NAT, it has to call this one: run this command again with --join-timeout 5m, "+
-				"and while it waits, run there: orch token | orch join %s --token-file -)", err, self)
+			return fmt.Errorf("%w (If that host is behind NAT, it must open the connection. "+
+				"Run this command again with --join-timeout 5m, and meanwhile run on that host: orch token | orch join %s --token-file -)",
+				err, self)
 		case <-look.C:
 		}
 	}
@@ -286,7 +288,7 @@ func (m *Membership) AwaitCall(ctx context.Context, addrs []string, err error) e
 func (m *Membership) tellLeft() {
 	if at := m.joinedAt.Load(); at != nil && m.router != nil && len(m.cfg.Host.Network().Peers()) == 0 && m.explainAnnounced() != nil {
 		if _, err := m.serf.Memberlist().Join([]string{at.String()}); err != nil {
-			m.log.WithError(err).Debug("the others will take this node for failed, and not for one that has left")
+			m.log.WithError(err).Debug("failed to announce that this node is leaving; other nodes will report it as failed")
 		}
 	}
 }

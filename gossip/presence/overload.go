@@ -59,7 +59,7 @@ func (m *Membership) keepAlive(mem members.Member) bool {
 	spared, round := m.overload.Failed(serfName(mem.ID, mem.Boot), threshold)
 	if round != 0 {
 		m.log.WithField("node", m.NameOf(mem.ID)).WithField("late", m.overload.Lateness()).
-			Info("a member seems to have failed: pinging it once more")
+			Info("a node appears to have failed; pinging it again")
 		m.tasks.Go(func() { m.pingUntilSilent(mem, round) })
 	}
 	return spared

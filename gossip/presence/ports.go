@@ -36,7 +36,7 @@ func CheckPort(ctx context.Context, network, bind string, port int, flag string)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%s is in use by another program: choose %s", what, flag)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%s needs more rights than this user has: choose %s above 1023", what, flag)
+		return fmt.Errorf("%s requires root privileges: choose %s above 1023", what, flag)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%s: this host has no address %s: choose another --bind", what, bind)
 	}

@@ -55,8 +55,10 @@ func (m *Membership) redialLoop(ctx context.Context) {
 		if alone && time.Since(logged) >= time.Minute && ctx.Err() == nil {
 			logged = time.Now()
 			m.log.WithError(err).WithField("known", len(missing)).
-				Warn("no known node answers: this node is alone, and goes on calling them. Check that orch runs there, and that the network lets its ports through, " +
-					"by default 7071 (TCP and UDP) and 7072 (TCP). If the others have new addresses, run orch join PEER with one of these")
+				Warn("cannot reach any known node; retrying. " +
+					"Check that orch is running on the other nodes and that their ports are open, " +
+					"by default 7071 (TCP and UDP) and 7072 (TCP). If their addresses have changed, " +
+					"rejoin with a new address: orch join PEER")
 		}
 		timer.Stop()
 		if !next.IsZero() {
@@ -137,7 +139,7 @@ func (m *Membership) updateBook() {
 // saveBook saves the book and logs an error. The caller holds bookMu.
 func (m *Membership) saveBook() {
 	if err := m.book.save(); err != nil {
-		m.log.WithError(err).Error("the peer book was not saved")
+		m.log.WithError(err).Error("failed to save the list of known peers")
 	}
 }
 

@@ -34,8 +34,9 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 		if addr := m.cloneOfSelf(); addr.IsValid() && time.Since(warned) >= time.Minute {
 			warned = time.Now()
 			m.log.WithField("addr", addr).
-				Error("another machine uses the key of this node, as after a machine was cloned or its data directory copied: the other nodes " +
-					"take the two for one. On the copy, stop the agent, move its data directory away, and run orch join PEER")
+				Error("another host is using this node's key, so the cluster treats both as one node. " +
+					"The host or its data directory was probably cloned. On the clone, stop the agent, move its data directory away, " +
+					"and run: orch join PEER")
 		}
 		m.mu.Lock()
 		version := m.version
@@ -107,7 +108,7 @@ func (m *Membership) readSerf() map[string]members.Member {
 	for _, s := range m.serf.Members() {
 		mem, ok := parseMember(s)
 		if !ok {
-			m.log.WithField("name", s.Name).Debug("ignored a member that is not a node of orch")
+			m.log.WithField("name", s.Name).Debug("ignored a gossip member that is not an orch node")
 			continue
 		}
 		if mem.Status == members.Left && m.cfg.HasLeft != nil && !m.cfg.HasLeft(mem.ID) {
@@ -170,7 +171,7 @@ func statusNews(mem members.Member, all map[string]members.Member) string {
 	if mem.Status == members.Failed {
 		for _, other := range all {
 			if other.ID == mem.ID && other.Status == members.Alive {
-				return "member goes on with another boot"
+				return "member has restarted"
 			}
 		}
 	}

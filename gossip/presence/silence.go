@@ -194,7 +194,7 @@ func (m *Membership) beginSilence(mem members.Member) bool {
 		answered := m.awaitAnswer(mem, m.cfg.Profile.DetectionTime(alive))
 		m.silences.End(mem.ID, answered, time.Now())
 		if answered {
-			log.Info("a silent node answers again")
+			log.Info("a silent node is responding again")
 		}
 		m.cfg.OnChange()
 	})

@@ -96,7 +96,7 @@ const maxTags = memberlist.MetaMaxSize
 func checkTags(tags map[string]string) error {
 	for k := range tags {
 		if k == "" || strings.HasPrefix(k, ".") {
-			return fmt.Errorf("tag %q: a name is not empty and does not begin with a dot", k)
+			return fmt.Errorf("tag %q: the name must not be empty or start with a dot", k)
 		}
 	}
 	// These are the longest possible values of this package's own tags.
@@ -113,7 +113,7 @@ func checkTags(tags map[string]string) error {
 // error, and the old tags stay.
 func (m *Membership) SetTags(tags map[string]string) error {
 	if err := checkTags(tags); err != nil {
-		m.log.WithError(err).Error("the tags of this node are not published")
+		m.log.WithError(err).Error("failed to publish this node's tags")
 		return fmt.Errorf("set tags: %w", err)
 	}
 	m.mu.Lock()
@@ -152,7 +152,7 @@ func (m *Membership) publishTags(ctx context.Context) {
 		published = tags
 		next := time.After(time.Second) // started now, because SetTags returns only when everything is sent
 		if err := m.serf.SetTags(padTags(tags, rand.IntN(maxPadding))); err != nil {
-			m.log.WithError(err).Debug("the new tags will spread only with the next exchange of states")
+			m.log.WithError(err).Debug("failed to broadcast the new tags; they will spread with the next sync")
 		}
 		select {
 		case <-ctx.Done():

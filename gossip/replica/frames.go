@@ -35,7 +35,7 @@ var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 16}
 // some.
 func decodeFrame(b []byte, v any) error {
 	if err := wire.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("%w: frame is not what it should be: %w", gossip.ErrProtocol, err)
+		return fmt.Errorf("%w: invalid frame: %w", gossip.ErrProtocol, err)
 	}
 	return nil
 }
@@ -43,10 +43,11 @@ func decodeFrame(b []byte, v any) error {
 // check returns an error if the sender speaks no version of the protocol that this node speaks.
 func (r pushRequest) check() error {
 	if !wire.SupportedVersions().Overlaps(wire.Versions{Min: r.Min, Max: r.Max}) {
-		return fmt.Errorf("%w: the peer speaks versions %d to %d, this node %v", gossip.ErrProtocol, r.Min, r.Max, wire.SupportedVersions())
+		return fmt.Errorf("%w: the peer supports versions %d to %d, but this node supports %v",
+			gossip.ErrProtocol, r.Min, r.Max, wire.SupportedVersions())
 	}
 	if r.Boot == "" || len(r.Boot) > gossip.MaxKey {
-		return fmt.Errorf("%w: no boot in a push", gossip.ErrProtocol)
+		return fmt.Errorf("%w: push has no boot ID", gossip.ErrProtocol)
 	}
 	return nil
 }

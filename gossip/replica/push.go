@@ -51,7 +51,7 @@ const (
 var (
 	errNotSynced      = errors.New("no sync has completed on this connection yet")
 	errBusy           = errors.New("the peer is busy")
-	errDiskNotCounted = errors.New("the disk of this node does not count: it is full, or the node is not a member yet")
+	errDiskNotCounted = errors.New("this node cannot confirm the write: its disk is full, or it has not joined the cluster yet")
 )
 
 // Ack is the result of a durable write: how many nodes have it on disk.

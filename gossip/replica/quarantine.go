@@ -83,7 +83,7 @@ func (a Quarantine) save() error {
 func (a Quarantine) Drop(which func(gossip.Record) bool) error {
 	a.Records = slices.DeleteFunc(slices.Clone(a.Records), which)
 	if err := a.save(); err != nil {
-		return fmt.Errorf("drop what was set aside: %w", err)
+		return fmt.Errorf("delete set-aside records: %w", err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (a Quarantine) Drop(which func(gossip.Record) bool) error {
 func (a Quarantine) KeepUntil(t time.Time) error {
 	a.Until = t.UTC()
 	if err := a.save(); err != nil {
-		return fmt.Errorf("keep what was set aside: %w", err)
+		return fmt.Errorf("save set-aside records: %w", err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func (a Quarantine) KeepUntil(t time.Time) error {
 func ListQuarantines(dir string) ([]Quarantine, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read what was set aside: %w", err)
+		return nil, fmt.Errorf("read set-aside records: %w", err)
 	}
 	var out []Quarantine
 	for _, e := range entries {
@@ -124,7 +124,7 @@ func readQuarantine(name string) Quarantine {
 	if err == nil {
 		return a
 	}
-	a = Quarantine{File: name, Damage: fmt.Errorf("read what was set aside in %s: %w", name, err)}
+	a = Quarantine{File: name, Damage: fmt.Errorf("read set-aside records in %s: %w", name, err)}
 	if info, err := os.Stat(name); err == nil {
 		a.Time = info.ModTime()
 	}

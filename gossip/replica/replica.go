@@ -100,7 +100,7 @@ func New(cfg Config) (*Replica, error) {
 	r.table.MaxBytes = cfg.MaxBytes
 	r.table.SetMeta(meta)
 	for _, no := range r.table.Load(cfg.Now(), recs...).Refused {
-		r.log.WithField("key", no.Key).WithError(no.Err).Warn("a record on disk is not kept in the table")
+		r.log.WithField("key", no.Key).WithError(no.Err).Warn("a record on disk was not loaded into the cluster state")
 	}
 	return r, nil
 }
@@ -229,7 +229,7 @@ func (r *Replica) noteFull() {
 	}
 	r.fullSince = r.cfg.Now()
 	r.log.WithFields(map[string]any{"records": r.table.Len(), "bytes": r.table.Size()}).
-		Error("the table is full: new records are refused")
+		Error("the cluster state is full: new records are refused")
 }
 
 // Digest returns the same string on two nodes that have the same records.

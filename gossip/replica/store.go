@@ -160,7 +160,7 @@ func (s *Store) recoverDamage(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
-			s.log.WithFields(logrus.Fields{"file": s.path, "panic": p}).Debugf("reading the table: %s", debug.Stack())
+			s.log.WithFields(logrus.Fields{"file": s.path, "panic": p}).Debugf("reading the cluster state: %s", debug.Stack())
 			err = ErrCorrupt
 		}
 	}()
@@ -175,14 +175,14 @@ func (s *Store) describeError(err error) error {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return fmt.Errorf("%w (%s is locked): stop it or choose another --data-dir", ErrInUse, s.path)
 	case errors.As(err, &pe) || errors.As(err, &no):
-		return fmt.Errorf("open table %s: %w", s.path, err)
+		return fmt.Errorf("open cluster state %s: %w", s.path, err)
 	case errors.Is(err, errFormat):
 		return err
 	}
 	if !errors.Is(err, ErrCorrupt) {
 		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	return fmt.Errorf("open table %s: %w", s.path, err)
+	return fmt.Errorf("open cluster state %s: %w", s.path, err)
 }
 
 // closeFiles closes what is open, even after a panic inside bolt.
@@ -281,7 +281,7 @@ func (s *Store) wait(ctx context.Context, b *storeBatch) error {
 	case <-b.done:
 		return b.err
 	case <-ctx.Done():
-		return fmt.Errorf("write table: %w", context.Cause(ctx))
+		return fmt.Errorf("write cluster state: %w", context.Cause(ctx))
 	}
 }
 
@@ -309,7 +309,8 @@ func (s *Store) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			err := s.commitPending()
 			if errors.Is(err, ErrDiskFull) {
-				s.log.WithError(err).Error("the last changes of the table are lost, unless other nodes have them")
+				s.log.WithError(err).Error("failed to save the latest changes to the cluster state; " +
+					"they are lost unless other nodes have them")
 				return nil
 			}
 			if err == nil && (scrub != nil || s.needsScrub) {
@@ -363,9 +364,9 @@ func (s *Store) commitPending() error {
 	}
 	if err == nil {
 		if err = s.recoverDamage(func() error { return s.write(b) }); isDiskFull(err) {
-			err = fmt.Errorf("write table %s: %w", s.path, ErrDiskFull)
+			err = fmt.Errorf("write cluster state %s: %w", s.path, ErrDiskFull)
 		} else if err != nil {
-			err = fmt.Errorf("write table %s: %w", s.path, err)
+			err = fmt.Errorf("write cluster state %s: %w", s.path, err)
 		}
 	}
 	s.mu.Lock()
@@ -380,7 +381,7 @@ func (s *Store) commitPending() error {
 		s.fail(err)
 	case s.full != nil:
 		s.full, s.needsScrub = nil, true
-		s.log.Info("all changes of the table are on disk again")
+		s.log.Info("all pending changes to the cluster state are now saved to disk")
 	}
 	return err
 }

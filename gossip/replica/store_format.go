@@ -16,7 +16,7 @@ import (
 
 // errFormat says that another release wrote the file in a format that this one cannot read. The
 // file is not damaged.
-var errFormat = errors.New("data file has another format")
+var errFormat = errors.New("data file has an unsupported format")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -31,10 +31,10 @@ func encodeDisk(v any) ([]byte, error) {
 
 func decodeDisk(b []byte, v any) error {
 	if len(b) < 4 {
-		return fmt.Errorf("%d bytes are too few", len(b))
+		return fmt.Errorf("too short (%d bytes)", len(b))
 	}
 	if sum := crc32.Checksum(b[4:], castagnoli); sum != binary.BigEndian.Uint32(b) {
-		return fmt.Errorf("checksum %08x, want %08x", sum, binary.BigEndian.Uint32(b))
+		return fmt.Errorf("checksum %08x, expected %08x", sum, binary.BigEndian.Uint32(b))
 	}
 	return wire.Unmarshal(b[4:], v)
 }
@@ -46,7 +46,7 @@ func decodeRecord(key, b []byte) (gossip.Record, error) {
 		return gossip.Record{}, err
 	}
 	if r.Key != string(key) {
-		return gossip.Record{}, fmt.Errorf("it says that its key is %.100q", r.Key)
+		return gossip.Record{}, fmt.Errorf("unexpected key %.100q in the record", r.Key)
 	}
 	return r, r.Check()
 }
@@ -67,7 +67,7 @@ func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 		}
 		if b := tx.Bucket(bucketMeta).Get(keyMeta); b != nil {
 			if err := decodeDisk(b, &meta); err != nil {
-				return fmt.Errorf("what the file remembers of other nodes: %w", err)
+				return fmt.Errorf("read stored information about other nodes: %w", err)
 			}
 		}
 		err := tx.Bucket(bucketRecords).ForEach(func(k, v []byte) error {
@@ -99,7 +99,7 @@ func (s *Store) checkFormat(meta *bolt.Bucket) error {
 	case f == nil:
 		return meta.Put(keyFormat, []byte(storeFormat))
 	case string(f) != storeFormat:
-		return fmt.Errorf("%w: %s is %.40q, this release reads %q: use the release that wrote it, or another --data-dir",
+		return fmt.Errorf("%w: %s is %.40q, but this version of orch reads %q: use the version that wrote the file, or another --data-dir",
 			errFormat, s.path, f, storeFormat)
 	}
 	return nil

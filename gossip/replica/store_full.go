@@ -52,7 +52,7 @@ func (s *Store) fillReserve() {
 // for the later changes get err. The caller holds s.mu.
 func (s *Store) requeue(b *storeBatch, err error) {
 	if s.full == nil {
-		s.log.WithError(err).Error("changes of the table are only in memory until the disk has room")
+		s.log.WithError(err).Error("changes to the cluster state are kept only in memory until disk space is available")
 	}
 	again := &storeBatch{records: b.records, size: b.size, meta: b.meta, values: b.values, done: make(chan struct{})}
 	if later := s.pending; later != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrBusy means that a data file has changed during each try to read it.
-var ErrBusy = errors.New("data file changes all the time")
+var ErrBusy = errors.New("data file keeps changing")
 
 const (
 	// headSize covers the two meta pages of a data file, whatever the size of a page. Each transaction ends by rewriting one of them.

@@ -68,6 +68,7 @@ func eachFreePage(tx *bolt.Tx, f func(id int) error) error {
 // disk works.
 func (s *Store) tryScrub() {
 	if err := s.recoverDamage(s.scrub); err != nil {
-		s.log.WithError(err).WithField("file", s.path).Warn("what was removed from the table can still be read in its file")
+		s.log.WithError(err).WithField("file", s.path).Warn("failed to erase deleted records; " +
+			"they can still be read from the cluster state file")
 	}
 }

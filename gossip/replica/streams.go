@@ -22,7 +22,7 @@ const (
 // handler returns the handler of a protocol, with limits for the streams of all peers and of each.
 // A peer above a limit gets a Busy reply, and tries again.
 func (r *Replica) handler(all, each int, timeout time.Duration, answer func(context.Context, *p2p.Stream) error) p2p.Handler {
-	busy := fmt.Sprintf("busy: %d streams at once with one peer, %d with all: try again", each, all)
+	busy := fmt.Sprintf("busy: too many concurrent streams (limit: %d per peer, %d in total): try again", each, all)
 	return p2p.Handler{
 		Streams: p2p.NewStreamLimit(all, each), Limits: frameLimits, Timeout: timeout, Serve: answer,
 		Refusal: pushReply{Busy: true, Error: busy}, RefusalStreams: r.refusalStreams, // a sync reads the Error of the same frame

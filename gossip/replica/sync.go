@@ -222,7 +222,7 @@ func (c *syncRun) step(session *gossip.Session, m gossip.SyncMessage) (gossip.Sy
 	}
 	if out.BothMissed {
 		r.log.WithField("peer", r.cfg.Name(c.peer)).
-			Warn("this node and a peer were both away and each missed removals: all records are kept, and removed ones may be back")
+			Warn("this node and a peer each missed deletions while disconnected: all records are kept, so deleted records may reappear")
 	}
 	if len(out.Quarantined) > 0 {
 		err = r.saveQuarantined(c.peer, out.Quarantined, out.Before)
@@ -235,7 +235,7 @@ func (c *syncRun) step(session *gossip.Session, m gossip.SyncMessage) (gossip.Sy
 func (r *Replica) logBlocked(id peer.ID, err error) {
 	if now := r.cfg.Now(); now.Sub(r.blockedLogged).Abs() >= time.Minute {
 		r.blockedLogged = now
-		r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Error("cannot sync the table with another node; will try again")
+		r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Error("failed to sync the cluster state with another node; retrying")
 	}
 }
 
@@ -260,7 +260,8 @@ func (r *Replica) saveQuarantined(id peer.ID, recs []gossip.Record, before gossi
 	r.store.Commit(Batch{Delete: keys})
 	r.requireNewSync(id)
 	r.log.WithFields(map[string]any{"peer": r.cfg.Name(id), "file": a.File, "keys": keys}).
-		Warn("records were removed on other nodes while this node was away: set aside in a file what only this node still had")
+		Warn("records were deleted on other nodes while this node was unreachable; " +
+			"records that only this node still had were set aside in a file")
 	return nil
 }
 

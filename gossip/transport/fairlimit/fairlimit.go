@@ -10,7 +10,7 @@ import (
 )
 
 // ErrOverLimit is the cause with which a context of [Limit.Begin] is canceled if its user is refused or evicted.
-var ErrOverLimit = errors.New("no more can be open at once, and this user has most of them")
+var ErrOverLimit = errors.New("the connection limit is reached, and this client has the most open connections")
 
 // Limit bounds the number of concurrent uses of a resource. It is safe for concurrent use.
 type Limit struct {

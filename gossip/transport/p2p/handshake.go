@@ -20,7 +20,7 @@ import (
 // know this name gets both ciphers without a further round trip.
 const noiseOnly protocol.ID = "/orch/noise-only/yamux/1"
 
-var errNoProof = errors.New("the peer has not proved that it has the key of the network")
+var errNoProof = errors.New("the peer did not prove that it has the network key")
 
 // handshaker is Noise, followed by what data connections need.
 type handshaker struct {

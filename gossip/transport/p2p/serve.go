@@ -95,7 +95,7 @@ func (s *Server) serve(st *Stream, h Handler) {
 	}
 	end(&err)
 	if err != nil {
-		log.WithError(err).Debug("a stream of another node ended with an error")
+		log.WithError(err).Debug("a stream from another node failed")
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 	maxGrowth = 256 << 20 // of all windows of a host together; when it is used up, windows stay as they are
 )
 
-var errNoGrowth = errors.New("the windows of all streams have grown as far as they may")
+var errNoGrowth = errors.New("the total stream window limit is reached")
 
 // muxer is yamux with a limit for the growth of all windows together.
 type muxer struct {

@@ -56,7 +56,7 @@ func Answer(c io.ReadWriter) error {
 		return err
 	}
 	if length > maxPadding {
-		return fmt.Errorf("a probe has %d bytes, want at most %d", length, maxPadding)
+		return fmt.Errorf("a probe has %d bytes, expected at most %d", length, maxPadding)
 	}
 	if _, err := io.CopyN(io.Discard, c, int64(length)); err != nil {
 		return err

@@ -29,9 +29,9 @@ func (r *Relay) serveRequest(ctx context.Context, s *p2p.Stream) error {
 	from := s.Conn().RemotePeer()
 	switch {
 	case p2p.RelayOf(s.Conn()) != "" || from == q.To || !p2p.HasDirect(r.cfg.Host, q.To):
-		return respond(s, ticket{}, errors.New("it has no direct connection with both nodes"))
+		return respond(s, ticket{}, errors.New("the relay is not directly connected to both nodes"))
 	case !r.circuits.Acquire(from):
-		return respond(s, ticket{}, errors.New("it relays too many connections already"))
+		return respond(s, ticket{}, errors.New("the relay has too many connections"))
 	case q.Dry:
 		r.circuits.Release(from)
 		return respond(s, ticket{}, nil)
@@ -89,7 +89,7 @@ func (r *Relay) Admit(c net.Conn) (take func(), err error) {
 	r.mu.Unlock()
 	socket, isTCP := c.(*net.TCPConn)
 	if p == nil || !isTCP {
-		return nil, errors.New("no circuit has that ticket")
+		return nil, errors.New("unknown relay ticket")
 	}
 	return func() {
 		select {

@@ -25,7 +25,7 @@ const (
 	circuitTimeout = 15 * time.Second
 )
 
-var errNoRelay = errors.New("no member can relay a connection to it")
+var errNoRelay = errors.New("no relay is available for the node")
 
 // Connect makes one attempt at a connection with a member, with which this node has had none since that time. The function direct dials
 // the member at its address, and returns when its context ends at the latest.
@@ -63,7 +63,7 @@ func (r *Router) Connect(ctx context.Context, m members.Member, since time.Time,
 // may need longer for its handshake.
 func (r *Router) dialUnlessSilent(ctx context.Context, m members.Member, direct func(context.Context) error) error {
 	if r.cfg.Filter.Blocks(m.Addr) {
-		return errors.New("its address is private, so it has to dial this node")
+		return errors.New("the other node has a private address, so it must open the connection")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	probed := make(chan struct{})

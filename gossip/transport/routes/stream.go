@@ -107,7 +107,7 @@ func (r *Router) needsStream(c network.Conn) bool {
 func (r *Router) closeIfSilent(c network.Conn, err error) {
 	var timeout net.Error
 	if (errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout()) && !c.IsClosed() {
-		r.cfg.Log.WithField("peer", c.RemotePeer()).Info("the connection with a node is silent: it is closed, and made again")
+		r.cfg.Log.WithField("peer", c.RemotePeer()).Info("the connection to a node is not responding; reconnecting")
 		_ = c.Close()
 	}
 }
@@ -150,7 +150,7 @@ func (r *Router) unlist(s *stream) {
 func (r *Router) servePackets(_ context.Context, raw *p2p.Stream) error {
 	s, id := &stream{Stream: raw}, raw.Conn().RemotePeer()
 	if p2p.IsData(id) {
-		return errors.New("a data connection carries no gossip")
+		return errors.New("gossip is not allowed on a data connection")
 	}
 	r.mu.Lock()
 	n := r.node(id)

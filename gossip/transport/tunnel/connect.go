@@ -23,7 +23,7 @@ const (
 	aliveTimeout   = 10 * time.Second // for the response to a liveness check; more than a slow, saturated link needs
 )
 
-var errClosed = errors.New("this node is about to stop")
+var errClosed = errors.New("this node is stopping")
 
 var frameLimits = wire.Limits{Bytes: 4 << 10, Elements: 64}
 
@@ -45,7 +45,7 @@ func (t *Tunnel) connect(ctx context.Context, node peer.ID) (network.Conn, error
 	if c := t.connection(node); c != nil {
 		return c, nil
 	}
-	return nil, errors.New("the data connection broke at once")
+	return nil, errors.New("the data connection closed immediately")
 }
 
 // shareAttempt runs attempt once for all concurrent callers with the same node. It returns when ctx ends, while
@@ -66,7 +66,7 @@ func (t *Tunnel) shareAttempt(
 	case r := <-done:
 		return r.Err
 	case <-ctx.Done():
-		return fmt.Errorf("no data connection in time: %w", context.Cause(ctx))
+		return fmt.Errorf("timed out waiting for a data connection: %w", context.Cause(ctx))
 	}
 }
 
@@ -100,16 +100,16 @@ func (t *Tunnel) establish(ctx context.Context, node peer.ID) error {
 	var answer callResponse
 	err := p2p.Request(noDial(ctx), t.main, node, callProtocol, frameLimits, struct{}{}, &answer)
 	if err != nil {
-		return fmt.Errorf("ask for a data connection: %w", err)
+		return fmt.Errorf("request a data connection: %w", err)
 	}
 	if answer.Connected {
 		return nil
 	}
 	if err := t.shareAttempt(ctx, &t.dialling, node, t.dial); err != nil {
 		if answer.Error != "" {
-			err = fmt.Errorf("%w; the other node could not either: %.200s", err, answer.Error)
+			err = fmt.Errorf("%w; the other node also failed to connect: %.200s", err, answer.Error)
 		}
-		return fmt.Errorf("make a data connection: %w", err)
+		return fmt.Errorf("open a data connection: %w", err)
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (t *Tunnel) dial(ctx context.Context, node peer.ID) error {
 	}
 	address := t.addressOf(node)
 	if address == nil {
-		return errors.New("this node did not dial the main connection, so it may not reach the other")
+		return errors.New("this node did not open the main connection, so it may be unable to reach the other node")
 	}
 	t.data.Peerstore().ClearAddrs(node) // the route of the main connection may have changed
 	if err := p2p.Redial(ctx, t.data, peer.AddrInfo{ID: node, Addrs: []ma.Multiaddr{address}}); err != nil {
@@ -236,7 +236,7 @@ func (t *Tunnel) closeIfDead(c network.Conn, within time.Duration) {
 		err := p2p.Request(noDial(ctx), t.hostOf(c), c.RemotePeer(), helloProtocol, frameLimits, t.hello, &helloResponse{})
 		if err != nil && t.ctx.Err() == nil && !c.IsClosed() {
 			t.cfg.Log.WithError(err).WithField("peer", c.RemotePeer()).
-				Warn("the data connection with a node does not answer: it is closed, and made again when it is needed")
+				Warn("closing an unresponsive data connection to a node; it will be reopened when needed")
 			_ = c.Close()
 		}
 		return nil, nil

@@ -28,7 +28,7 @@ const (
 // connection is reset to make room for another user.
 func (t *Tunnel) Dial(ctx context.Context, user string, node peer.ID, task string, port uint16) (Conn, error) {
 	if len(task) > maxTaskID {
-		return nil, fmt.Errorf("connect to task %.80q: an ID has at most %d bytes", task, maxTaskID)
+		return nil, fmt.Errorf("connect to task %.80q: the ID must be at most %d bytes", task, maxTaskID)
 	}
 	held, end := t.dialledTo(node).Begin(context.WithoutCancel(ctx), user)
 	if held.Err() != nil {
@@ -96,7 +96,7 @@ func (t *Tunnel) openTaskStream(ctx context.Context, conn network.Conn, as proto
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			go t.closeIfDead(conn, aliveTimeout)
 		}
-		return nil, fmt.Errorf("no answer in time: %w", context.Cause(ctx))
+		return nil, fmt.Errorf("timed out waiting for a response: %w", context.Cause(ctx))
 	case err != nil:
 		return nil, err
 	}

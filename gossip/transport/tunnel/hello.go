@@ -57,14 +57,14 @@ type helloResponse struct {
 func (t *Tunnel) sendHello(ctx context.Context, node peer.ID) error {
 	var answer helloResponse
 	if err := p2p.Request(noDial(ctx), t.data, node, helloProtocol, frameLimits, t.hello, &answer); err != nil {
-		return fmt.Errorf("say hello: %w", err)
+		return fmt.Errorf("send hello: %w", err)
 	}
 	if answer.Error != "" {
-		return fmt.Errorf("the other node refuses the connection: %.200s", answer.Error)
+		return fmt.Errorf("the other node refused the connection: %.200s", answer.Error)
 	}
 	conns := t.data.Network().ConnsToPeer(node)
 	if len(conns) == 0 {
-		return errors.New("the connection broke at once")
+		return errors.New("the connection closed immediately")
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,7 +85,7 @@ func (t *Tunnel) serveHello(_ context.Context, s *p2p.Stream) error {
 	data := s.Conn().RemotePeer()
 	node, err := h.verify(data)
 	if err == nil && !p2p.IsData(data) {
-		err = errors.New("this is no data connection")
+		err = errors.New("not a data connection")
 	}
 	if err != nil {
 		return s.Send(helloResponse{Error: err.Error()})

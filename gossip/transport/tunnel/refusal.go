@@ -27,11 +27,12 @@ func (r Refusal) Error() string {
 	case Refused:
 		return "the task does not listen on this port"
 	case Busy:
-		return fmt.Sprintf("too many connections between the tasks of two nodes: at most %d in each direction, and %d with all nodes; who has most of them is refused first", maxToNode, maxTotal)
+		return fmt.Sprintf("too many connections between the tasks of two nodes (limit: %d in each direction, %d across all nodes); "+
+			"the client with the most connections is refused first", maxToNode, maxTotal)
 	case Unreached:
-		return "the node did not reach its task in time"
+		return "the node timed out connecting to the task"
 	}
-	return fmt.Sprintf("the node refused the connection for a reason that this release does not know (%d)", byte(r))
+	return fmt.Sprintf("the node refused the connection for a reason unknown to this version of orch (%d)", byte(r))
 }
 
 // refusalOf returns the reason for an error of Accept.

@@ -86,7 +86,7 @@ func (t *Tunnel) askToRetire(c network.Conn, within time.Duration) error {
 func (t *Tunnel) serveRetire(ctx context.Context, s *p2p.Stream) error {
 	node, ok := t.admit(s.Conn())
 	if !ok {
-		return errors.New("only data connections are retired")
+		return errors.New("only data connections can be retired")
 	}
 	t.retire(node, s.Conn())
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout/2) // the response is also a sign of life

@@ -17,7 +17,7 @@ func (t *Tunnel) serveConnection(ctx context.Context, s *p2p.Stream) error {
 	return t.serve(ctx, s, "tcp", t.accepted, func(ctx context.Context, task net.Conn) error {
 		to, ok := task.(Conn)
 		if !ok {
-			return errors.Join(fmt.Errorf("a connection of type %T cannot be carried", task), task.Close())
+			return errors.Join(fmt.Errorf("cannot tunnel a connection of type %T", task), task.Close())
 		}
 		if err := answer(s, connected); err != nil {
 			reset(to)
@@ -50,14 +50,14 @@ func (t *Tunnel) serve(
 ) error {
 	from, ok := t.admit(s.Conn())
 	if !ok {
-		return errors.New("connections to tasks are only carried on data connections that belong to a node")
+		return errors.New("connections to tasks require a data connection from a known node")
 	}
 	askCtx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
 	stop := context.AfterFunc(askCtx, func() { interrupt(s) })
 	task, port, err := readRequest(s.Stream)
 	if !stop() || err != nil {
-		return fmt.Errorf("read which task is meant: %w", errors.Join(err, context.Cause(askCtx)))
+		return fmt.Errorf("read the target task: %w", errors.Join(err, context.Cause(askCtx)))
 	}
 	ctx, end := limit.Begin(ctx, from.String()+" "+task) // a service that many use leaves room for the others
 	defer end()
@@ -66,7 +66,7 @@ func (t *Tunnel) serve(
 	}
 	conn, err := t.cfg.Accept(askCtx, from, network, task, port)
 	if err != nil {
-		t.cfg.Log.WithError(err).WithField("peer", from).Debug("a node was not connected to a task")
+		t.cfg.Log.WithError(err).WithField("peer", from).Debug("failed to connect a node to a task")
 		return answer(s, refusalOf(err))
 	}
 	return proxy(ctx, conn)

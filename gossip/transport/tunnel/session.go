@@ -33,7 +33,7 @@ const maxDatagram = 1<<16 - 1
 // reset.
 func (t *Tunnel) DialSession(ctx context.Context, node peer.ID, task string, port uint16) (Session, error) {
 	if len(task) > maxTaskID {
-		return nil, fmt.Errorf("send to task %.80q: an ID has at most %d bytes", task, maxTaskID)
+		return nil, fmt.Errorf("send to task %.80q: the ID must be at most %d bytes", task, maxTaskID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -82,7 +82,7 @@ type socketSession struct {
 func NewSession(c net.Conn) (Session, error) {
 	udp, ok := c.(*net.UDPConn)
 	if !ok {
-		return nil, errors.Join(fmt.Errorf("a connection of type %T carries no datagrams", c), c.Close())
+		return nil, errors.Join(fmt.Errorf("a connection of type %T does not support datagrams", c), c.Close())
 	}
 	raw, err := udp.SyscallConn()
 	if err != nil {
