@@ -35,10 +35,10 @@ func (l Labels) Task() api.TaskID { return api.TaskID{Job: l.Job, Index: l.Slot,
 // Check fails unless l can be the labels of a task, whoever wrote them.
 func (l Labels) Check() error {
 	if !api.ValidJobName(l.Job) {
-		return fmt.Errorf("%.80q is not a job name", l.Job)
+		return fmt.Errorf("invalid job name %.80q", l.Job)
 	}
 	if l.Slot < 0 || l.Incarnation < 0 {
-		return fmt.Errorf("slot %d of life %d is not a task", l.Slot, l.Incarnation)
+		return fmt.Errorf("invalid task: slot %d, incarnation %d", l.Slot, l.Incarnation)
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func Environment(variables map[string]string) ([]string, error) {
 	env := make([]string, 0, len(variables))
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		if name == "" || strings.ContainsAny(name, "=\x00") {
-			return nil, fmt.Errorf("%.80q is not the name of an environment variable", name)
+			return nil, fmt.Errorf("invalid environment variable name %.80q", name)
 		}
 		if strings.ContainsRune(variables[name], 0) {
 			return nil, fmt.Errorf("the value of %s has a NUL byte", name)

@@ -12,13 +12,13 @@ import (
 var ErrNotFound = errors.New("no such container")
 
 // ErrBusy is returned by Start if a container of the same attempt exists.
-var ErrBusy = errors.New("a container of this attempt exists")
+var ErrBusy = errors.New("a container already exists for this attempt")
 
 // ErrNoNetworkOwner is returned by Start for a sidecar if the container whose network namespace it is to join does not run.
-var ErrNoNetworkOwner = errors.New("the container whose network it uses does not run")
+var ErrNoNetworkOwner = errors.New("the container whose network the task shares is not running")
 
 // ErrNoLease is returned by Start if Spec.Lease has returned it: the node has no lease from a quorum, so the task must not write.
-var ErrNoLease = errors.New("its node does not reach enough other machines")
+var ErrNoLease = errors.New("the task's node cannot reach enough other nodes")
 
 // ErrNoPlatform is returned by Start and Prepare if the registry has the image, but not for the
 // platform of this machine.

@@ -16,7 +16,7 @@ type Filterer interface {
 }
 
 // ErrNetworkNotOpen is the error of a Filterer until OpenNetwork has succeeded, or has found that the tasks get no network.
-var ErrNetworkNotOpen = errors.New("the network of the tasks is not open yet")
+var ErrNetworkNotOpen = errors.New("the task network is not ready yet")
 
 // A Filter says whom containers reach. The zero value restricts nothing.
 type Filter struct {

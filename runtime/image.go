@@ -38,16 +38,16 @@ func (i Image) For(arch string) bool { return i.Arch == "" || i.Arch == arch }
 
 // ErrNoImage is wrapped by the error of FindImage if the engine lacks the image, and by that of Start and
 // Prepare if no registry gives it either.
-var ErrNoImage = errors.New("the node lacks the image")
+var ErrNoImage = errors.New("image not found on the node")
 
 // Errors of LoadImage.
 var (
 	// ErrOtherImage means that the archive has another image, or more than the image.
-	ErrOtherImage = errors.New("this is not the image")
+	ErrOtherImage = errors.New("the archive does not match image")
 	// ErrIncomplete means that the engine which has saved the archive lacks layers of the image.
-	ErrIncomplete = errors.New("docker cannot export the image, because it did not download layers that it had unpacked already")
+	ErrIncomplete = errors.New("docker cannot export the image: some layers were never downloaded because they were already unpacked")
 	// ErrNeedsAllLayers means that layers were left out of the archive, and the engine cannot do without them after all.
-	ErrNeedsAllLayers = errors.New("the docker engine needs the layers that were left out")
+	ErrNeedsAllLayers = errors.New("the docker engine requires the omitted layers")
 )
 
 // ImageDriver is a Driver whose images can be transferred from one node to another, without a registry.
@@ -101,7 +101,7 @@ type CatalogDriver interface {
 
 // ErrRefused is wrapped by the errors of drivers if a registry denies access to an image with the node's credentials. Many registries
 // answer the same for an image that does not exist.
-var ErrRefused = errors.New("the registry refuses the node")
+var ErrRefused = errors.New("the registry refused the node's request")
 
 // RegistryDriver is a Driver that can ask registries about images.
 type RegistryDriver interface {

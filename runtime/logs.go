@@ -27,7 +27,7 @@ func CutLogLine(line []byte) int {
 func CheckStreams(o api.LogOptions) error {
 	for _, name := range o.Streams {
 		if name != "stdout" && name != "stderr" {
-			return fmt.Errorf("%.40q is not a stream: use stdout or stderr", name)
+			return fmt.Errorf("invalid stream %.40q: use stdout or stderr", name)
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ type NetworkDriver interface {
 
 // ErrNoNetwork is wrapped by the error of OpenNetwork if no later call can succeed, as with an engine
 // on another machine.
-var ErrNoNetwork = errors.New("tasks of this engine cannot reach services by name")
+var ErrNoNetwork = errors.New("tasks on this docker engine cannot reach services by name")
 
 // ErrNoGateway is wrapped by the error of OpenNetwork if the engine works, but cannot run the gateway. Later calls may
 // succeed.

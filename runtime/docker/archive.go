@@ -104,8 +104,8 @@ func (x copying) put(ctx context.Context, dir string, archive io.Reader) error {
 		case err != nil && !cerrdefs.IsNotFound(err):
 			return err
 		case err != nil || !in.State.Running:
-			return api.Errorf(api.NotRunning, "the task has stopped meanwhile, and may lack the files").
-				WithHint("copy them again once it runs")
+			return api.Errorf(api.NotRunning, "the task stopped during the copy, so files may be missing").
+				WithHint("copy the files again when the task is running")
 		case !in.State.Paused:
 			return nil
 		}
@@ -125,7 +125,7 @@ func (x copying) get(ctx context.Context, name string, c api.ExecClient) error {
 	defer content.Close()
 
 	for _, point := range x.mounts.memoryBelow(x.resolved) {
-		fmt.Fprintf(c.Stderr, "the files in %q are left out: Docker cannot copy from memory (tmpfs)\n", point)
+		fmt.Fprintf(c.Stderr, "skipping the files in %q: Docker cannot copy from a tmpfs\n", point)
 	}
 
 	from, to := tar.NewReader(content), tar.NewWriter(c.Stdout)
@@ -146,10 +146,10 @@ func (x copying) get(ctx context.Context, name string, c api.ExecClient) error {
 			return err
 		case copied:
 		case stat.Mode.IsDir():
-			fmt.Fprintf(c.Stderr, "%q is left out: it is a secret, a config or a file that was sent\n", path.Join(path.Dir(name), h.Name))
+			fmt.Fprintf(c.Stderr, "skipping %q: it is a secret, a config or an uploaded file\n", path.Join(path.Dir(name), h.Name))
 		default:
-			return api.Errorf(api.Invalid, "%s is a secret, a config or a file that was sent, which only the task can read", name).
-				WithHint("orch exec with cat prints it")
+			return api.Errorf(api.Invalid, "%s is a secret, a config or an uploaded file, which only the task can read", name).
+				WithHint("to print the file, run: orch exec TASK cat FILE")
 		}
 	}
 }

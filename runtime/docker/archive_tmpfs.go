@@ -50,7 +50,7 @@ func (t mountPoints) memoryBelow(dir string) []string {
 // errInMemory returns the error for a path in the file system in memory at point.
 func errInMemory(name, point string) error {
 	return api.Errorf(api.Invalid, "Docker cannot copy %s, since %s is in memory (tmpfs)", name, point).
-		WithHint("orch exec with cat or tar copies such files")
+		WithHint("to copy files in a tmpfs, run cat or tar with orch exec")
 }
 
 // locate returns where the path of a leads in the container in, and the mounts of that container.
@@ -128,7 +128,7 @@ func (x copying) forward(w io.Writer, c api.ExecClient) error {
 		if err != nil {
 			isCompressed := errors.Is(err, tar.ErrHeader) || errors.Is(err, io.ErrUnexpectedEOF) // or broken, which the engine reports
 			if isCompressed && c.Stderr != nil {
-				fmt.Fprintf(c.Stderr, "if the archive has files for %q, the task does not get them: Docker cannot copy into a tmpfs\n",
+				fmt.Fprintf(c.Stderr, "any files for %q in the archive will not reach the task: Docker cannot copy into a tmpfs\n",
 					x.mounts.memoryBelow(x.resolved))
 			}
 			_, err = io.Copy(w, c.Stdin)

@@ -35,7 +35,7 @@ func (d *Driver) attend(ctx context.Context, p *plan) error {
 		return err
 	}
 	if err := d.copyProgram(ctx, folder); err != nil {
-		return fmt.Errorf("hand the program that waits to the task: %w", err)
+		return fmt.Errorf("install the attach helper for the task: %w", err)
 	}
 	loader, err := loaderOf(filepath.Join(folder, waiterFile))
 	if err != nil {
@@ -53,7 +53,7 @@ func (d *Driver) attend(ctx context.Context, p *plan) error {
 // waiters returns the absolute path of the folder with the program that makes attended tasks wait for their client.
 func (d *Driver) waiters() (string, error) {
 	if d.cfg.Gateway == "" {
-		return "", errors.New("the agent shares no folder with containers, which attended tasks need")
+		return "", errors.New("attaching to a task requires a directory that the agent shares with containers")
 	}
 	return filepath.Abs(filepath.Join(d.cfg.Gateway, waiterFolder))
 }
@@ -124,7 +124,7 @@ func (d *Driver) putWaiter(ctx context.Context, conn *engine.Conn, p *plan) erro
 		entry = nil
 	}
 	if len(entry)+len(command) == 0 {
-		return api.Errorf(api.Invalid, "neither the job nor its image says which program to run")
+		return api.Errorf(api.Invalid, "no command specified in the job or its image")
 	}
 	config := *p.config
 	config.Entrypoint = p.waiter
@@ -137,7 +137,7 @@ func (d *Driver) putWaiter(ctx context.Context, conn *engine.Conn, p *plan) erro
 // container waits for. The caller closes the streams of the result and removes that file.
 func (d *Driver) startMain(ctx context.Context, in container.InspectResponse, e api.Exec) (*execution, error) {
 	if at := slices.Index(in.Config.Entrypoint, waiterWord); at < 0 || !strings.HasPrefix(in.Config.Entrypoint[0], waiterPath+"/") {
-		return nil, api.Errorf(api.Invalid, "the program of the task runs already")
+		return nil, api.Errorf(api.Invalid, "the task's command is already running")
 	}
 	folder, err := d.waiters()
 	if err != nil {

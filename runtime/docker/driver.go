@@ -87,11 +87,12 @@ func New(cfg Config) (*Driver, error) {
 	}
 	for _, what := range cfg.Allow {
 		if !slices.Contains(append(api.Allowances(), api.NoNetworkVolumes), what) {
-			return nil, fmt.Errorf("docker driver: cannot allow %.40q (there are: %s)", what, strings.Join(api.Allowances(), ", "))
+			return nil, fmt.Errorf("docker driver: cannot allow %.40q (valid values: %s)", what, strings.Join(api.Allowances(), ", "))
 		}
 	}
 	if strings.HasPrefix(cfg.Host, "ssh://") {
-		return nil, fmt.Errorf("docker driver: %s: engines cannot be reached by ssh: forward the engine's socket, and use that", cfg.Host)
+		return nil, fmt.Errorf("docker driver: %s: ssh is not supported: forward the engine's socket and use the forwarded socket",
+			cfg.Host)
 	}
 	if cfg.Log == nil {
 		quiet := logrus.New()
@@ -108,7 +109,7 @@ func New(cfg Config) (*Driver, error) {
 	d.fence = fence.New(cfg.FenceDir)
 	if cfg.FenceDir != "" {
 		if err := d.fence.Recover(); err != nil {
-			d.cfg.Log.WithError(err).Warn("the process that ends containers without the agent could not be started")
+			d.cfg.Log.WithError(err).Warn("failed to start the fence process, which stops containers when the agent is down")
 		}
 	}
 	return d, nil

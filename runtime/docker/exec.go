@@ -44,7 +44,7 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	case err != nil:
 		return api.ExecEnd{}, fmt.Errorf("exec: %w", err)
 	case box.State != runtime.Running:
-		return api.ExecEnd{}, fmt.Errorf("exec: %s has ended: %w", box.Labels.Task(), runtime.ErrNotFound)
+		return api.ExecEnd{}, fmt.Errorf("exec: %s has exited: %w", box.Labels.Task(), runtime.ErrNotFound)
 	}
 	if err := d.permit(api.Access{Privileged: e.Privileged}); err != nil {
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "a privileged command cannot run: %v", err)
@@ -165,7 +165,7 @@ func (x *execution) control(ctx context.Context, e api.Exec, from <-chan api.Exe
 		}
 		if c.Signal != "" {
 			if err := x.signal(ctx, c.Signal); err != nil {
-				x.d.cfg.Log.WithError(err).WithField("container", x.container).Warn("a command in a container did not get a signal")
+				x.d.cfg.Log.WithError(err).WithField("container", x.container).Warn("failed to send a signal to a command in a container")
 			}
 		}
 		select {
@@ -279,7 +279,7 @@ func (x *execution) awaitEnd(ctx context.Context) (api.ExecEnd, error) {
 		case err != nil:
 			return api.ExecEnd{}, err
 		case x.neverRan(ctx, state):
-			return notRun("the docker engine did not run the command, and does not say why"), nil
+			return notRun("the docker engine failed to run the command and gave no reason"), nil
 		case !state.Running:
 			return api.ExecEnd{ExitCode: state.ExitCode}, nil
 		}
@@ -304,7 +304,7 @@ func (x *execution) inspect(ctx context.Context) (state container.ExecInspect, e
 		return err
 	})
 	if cerrdefs.IsNotFound(err) {
-		err = fmt.Errorf("the container ended before the command: %w", runtime.ErrNotFound)
+		err = fmt.Errorf("the container exited before the command finished: %w", runtime.ErrNotFound)
 	}
 	return state, err
 }

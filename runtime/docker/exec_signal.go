@@ -24,7 +24,7 @@ const (
 )
 
 // errNotHere is the error if the agent cannot see the processes of a container.
-var errNotHere = errors.New("the agent cannot see its processes: it must run on the machine of the docker engine")
+var errNotHere = errors.New("the agent cannot see the command's processes: the agent must run on the same host as the docker engine")
 
 // signal sends a signal such as "INT" to the process group of the command.
 func (x *execution) signal(ctx context.Context, name string) error {
@@ -94,7 +94,7 @@ func (x *execution) endSession(leader int) error {
 		left, err = x.signalSession(leader, unix.SIGKILL, killTime)
 	}
 	if err == nil && left > 0 {
-		err = fmt.Errorf("%d processes do not end", left)
+		err = fmt.Errorf("%d processes did not exit", left)
 	}
 	return err
 }

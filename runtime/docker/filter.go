@@ -45,7 +45,7 @@ func (f *filter) opened(n network.Inspect, subnet netip.Prefix, g runtime.Gatewa
 	f.gateway = g
 	f.obstacle = nil
 	if _, err := net.InterfaceByName(fmt.Sprintf("br-%.12s", n.ID)); err != nil {
-		f.obstacle = errors.New("the agent has to run in the network namespace of the docker engine")
+		f.obstacle = errors.New("the agent must run in the network namespace of the docker engine")
 	}
 }
 
@@ -127,7 +127,8 @@ func (d *Driver) tableFor(want runtime.Filter) bridgefilter.Table {
 		run := containerRun{m.ID, m.PID}
 		port, err := d.filter.portOf(run)
 		if err != nil {
-			d.cfg.Log.WithError(err).WithField("task", m.Labels.Task()).Debug("a container has no port on the bridge, and stays closed")
+			d.cfg.Log.WithError(err).WithField("task", m.Labels.Task()).Debug("a container has no bridge port, " +
+				"so its traffic stays blocked")
 			continue
 		}
 		ports[run] = port
@@ -153,7 +154,7 @@ func (f *filter) portOf(run containerRun) (bridgefilter.Port, error) {
 		return port, nil
 	}
 	if !inContainer(run.pid, run.id) {
-		return 0, errors.New("its process has ended")
+		return 0, errors.New("the container's process has exited")
 	}
 	return bridgefilter.PortOf(run.pid)
 }
@@ -177,6 +178,6 @@ func (d *Driver) limitForwarding(ctx context.Context, want runtime.Filter) error
 	default:
 		return nil // the gateway is being replaced or removed
 	}
-	d.cfg.Log.Warn("replacing the gateway of the tasks' network, which is too old for internal networks")
+	d.cfg.Log.Warn("replacing the task network gateway, which is too old for internal networks")
 	return d.removeGateway(ctx, d.cfg.Node)
 }

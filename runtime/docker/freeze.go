@@ -46,7 +46,7 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 	}
 	frozen.Processes = func() ([]int, error) {
 		if len(all) < len(before) {
-			return nil, errors.New("a container is paused, or has just ended")
+			return nil, errors.New("a container is paused or has just exited")
 		}
 		return processesOf(all)
 	}
@@ -57,7 +57,7 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 		}
 		after, err := d.writersOf(ctx, volumes)
 		if err == nil && slices.ContainsFunc(after, func(id string) bool { return !slices.Contains(before, id) }) {
-			err = errors.New("another container has begun to write meanwhile")
+			err = errors.New("another container has started writing")
 		}
 		return held, err
 	}
@@ -100,7 +100,7 @@ func (d *Driver) fenceContainers(ctx context.Context, ids []string, paused bool)
 				return err
 			}
 			if c.State == nil {
-				return fmt.Errorf("the engine does not say how container %.12s stands", id)
+				return fmt.Errorf("the docker engine did not report the state of container %.12s", id)
 			}
 			if c.State.Running && (paused || !c.State.Paused) {
 				out = append(out, fence.Find(c.ID, c.State.Pid, d.engine.Socket()))

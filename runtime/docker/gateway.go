@@ -82,9 +82,9 @@ func (d *Driver) openGateway(ctx context.Context, addresses netip.Prefix) (runti
 	if err == nil && !inContainer(in.State.Pid, in.ID) {
 		select {
 		case <-g.Done():
-			err = errors.New("the gateway has ended at once")
+			err = errors.New("the gateway exited immediately")
 		case <-time.After(time.Second): // the gateway runs, but the agent cannot see on which ports tasks listen
-			err = fmt.Errorf("%w: the agent does not see the processes of containers: run it in the host's PID namespace", runtime.ErrNoNetwork)
+			err = fmt.Errorf("%w: the agent cannot see container processes: run it in the host's PID namespace", runtime.ErrNoNetwork)
 			err = errors.Join(err, d.removeNetwork(ctx, d.cfg.Node))
 		}
 	}
@@ -115,7 +115,7 @@ func (d *Driver) runningGateway(ctx context.Context, addresses netip.Prefix) (ru
 	if err == nil {
 		g.Close()
 	}
-	d.cfg.Log.WithError(err).Warn("replacing the gateway of the tasks' network, which cannot be used")
+	d.cfg.Log.WithError(err).Warn("replacing the unusable task network gateway")
 	return nil, ctx.Err()
 }
 
@@ -132,7 +132,7 @@ func (d *Driver) newGateway(ctx context.Context, addresses netip.Prefix) (runtim
 	}
 	g, err := d.awaitGateway(ctx, firstTime)
 	if err != nil {
-		return nil, fmt.Errorf("%w: it does not answer, and docker logs %s may say why: %w",
+		return nil, fmt.Errorf("%w: the gateway is not responding (for details, run: docker logs %s): %w",
 			runtime.ErrNoGateway, gatewayName(networkName(d.cfg.Cluster, d.cfg.Node)), err)
 	}
 	return g, nil
@@ -143,7 +143,7 @@ func (d *Driver) inspectGateway(ctx context.Context, node api.NodeID) (container
 	name := gatewayName(networkName(d.cfg.Cluster, node))
 	in, err := d.inspectRaw(ctx, engine.CallTime, name)
 	if err == nil && !d.networkOf(node, in.Config.Labels) {
-		err = fmt.Errorf("the container name %s is taken by a container that is not of orch; remove or rename it", name)
+		err = fmt.Errorf("the container name %s is in use by a container not managed by orch; remove or rename it", name)
 	}
 	return in, err
 }
@@ -197,7 +197,7 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 	return d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) error {
 		image, err := d.gatewayImage(ctx, conn)
 		if err != nil {
-			return fmt.Errorf("make the image of the gateway: %w", err)
+			return fmt.Errorf("create the gateway image: %w", err)
 		}
 		config := &container.Config{
 			Image: image, Labels: d.networkLabels(), Env: []string{"GOMAXPROCS=1", "LD_LIBRARY_PATH=" + libraryFolder},
@@ -220,7 +220,7 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 			case err == nil:
 				return nil
 			case strings.Contains(err.Error(), noSource):
-				return fmt.Errorf("%w: the docker engine does not see the files of the agent", runtime.ErrNoNetwork)
+				return fmt.Errorf("%w: the docker engine cannot access the agent's files", runtime.ErrNoNetwork)
 			case withoutRefused(host.Sysctls, err):
 			case mayRefuseOOMScore(host.OomScoreAdj, err):
 				host.OomScoreAdj = 0
@@ -262,7 +262,8 @@ func (d *Driver) gatewayImage(ctx context.Context, conn *engine.Conn) (string, e
 	}
 	others, err := libraries(ctx, d.gatewayProgram())
 	if err != nil {
-		return "", fmt.Errorf("%w: it needs the dynamic libraries of orch (make build makes a static file): %w", runtime.ErrNoNetwork, err)
+		return "", fmt.Errorf("%w: the orch binary requires shared libraries (for a static binary, run: make build): %w",
+			runtime.ErrNoNetwork, err)
 	}
 	return name, tinyimage.ImportProgram(ctx, conn.Client, name, "orch", program, others)
 }

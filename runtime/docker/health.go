@@ -48,7 +48,7 @@ func healthOf(in container.InspectResponse) (runtime.Health, string) {
 	}
 	if h.Status != container.Healthy {
 		if program := missingProgram(in); program != "" {
-			return "", "its health check cannot run: the image has no " + program
+			return "", "the health check cannot run: the image has no " + program
 		}
 	}
 	report := ""
@@ -104,7 +104,7 @@ func (d *Driver) addHealth(all []container.Summary, found []*runtime.Container) 
 		}
 		if err != nil {
 			with.Health = ""
-			with.HealthReport = fmt.Sprintf("its health cannot be checked: %s", err)
+			with.HealthReport = fmt.Sprintf("the health check cannot run: %s", err)
 			continue
 		}
 		with.Health, with.HealthReport = d.checks.Of(c.ID)

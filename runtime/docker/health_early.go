@@ -42,7 +42,7 @@ func (d *Driver) probe(ctx context.Context, id string) error {
 	}
 	command := checkCommand(in.Config)
 	if len(command) == 0 {
-		return errors.New("it has no check")
+		return errors.New("the container has no health check")
 	}
 	end, err := d.Exec(ctx, id, api.Exec{Command: command}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
 	if err == nil && end.ExitCode != 0 {

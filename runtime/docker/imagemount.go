@@ -89,7 +89,7 @@ func readMountedFile(ctx context.Context, conn *engine.Conn, one imageMount) (ru
 		return runtime.SecretFile{}, err
 	}
 	if h.Size > maxFileInMemory {
-		return runtime.SecretFile{}, fmt.Errorf("it has more than %d MiB; mount its directory", maxFileInMemory>>20)
+		return runtime.SecretFile{}, fmt.Errorf("the file is larger than %d MiB; mount its directory instead", maxFileInMemory>>20)
 	}
 	value, err := io.ReadAll(in)
 	return runtime.SecretFile{Path: one.path, UID: h.Uid, GID: h.Gid, Mode: int(h.Mode), Value: value}, err
@@ -130,7 +130,7 @@ func copyMountedFiles(ctx context.Context, conn *engine.Conn, mounts []imageMoun
 		r, w := io.Pipe()
 		go func() { w.CloseWithError(placeAt(one.path, content, w)) }()
 		err = conn.CopyToContainer(ctx, to, "/", r, container.CopyToContainerOptions{})
-		r.CloseWithError(errors.New("the engine takes no more"))
+		r.CloseWithError(errors.New("the docker engine stopped reading"))
 		content.Close()
 		if err != nil {
 			return fmt.Errorf("copy %s into the container: %w", one.path, err)

@@ -57,8 +57,8 @@ func (d *Driver) followIPv6(ctx context.Context) (subnet netip.Prefix) {
 		return netip.Prefix{} // makeNetwork meets the same error, or makes the network
 	}
 	if err := d.removeNetwork(ctx, d.cfg.Node); err != nil {
-		d.cfg.Log.WithError(err).Warn("the network of the tasks does not follow the setting ipv6 of the docker engine yet: " +
-			"restart the engine, which restarts the tasks; with live-restore, drain this node and restart its agent")
+		d.cfg.Log.WithError(err).Warn("the task network does not match the docker engine's ipv6 setting yet: restart the engine, " +
+			"which restarts the tasks; with live-restore, drain this node and restart its agent")
 		return netip.Prefix{}
 	}
 	subnet, _ = subnetOf(n) // without one, the engine chooses

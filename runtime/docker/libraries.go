@@ -65,7 +65,7 @@ func readLibraries(loader, list string) (map[string]string, error) {
 				files[path.Join(libraryFolder, words[0])] = words[2]
 			}
 		case len(words) >= 3 && words[1] == "=>":
-			return nil, fmt.Errorf("the library %s is not there", words[0])
+			return nil, fmt.Errorf("library %s not found", words[0])
 		case len(words) > 0 && path.IsAbs(words[0]):
 			files[words[0]] = words[0]
 		}

@@ -66,7 +66,7 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 	for i, s := range all {
 		labels, err := readLabels(s.Labels)
 		if err != nil || labels.Cluster != d.cfg.Cluster || node != "" && labels.Node != node {
-			d.cfg.Log.WithError(err).WithField("container", s.ID).Warn("a container has labels that are not of orch, leaving it alone")
+			d.cfg.Log.WithError(err).WithField("container", s.ID).Warn("ignoring a container with invalid orch labels")
 			continue
 		}
 		group.Go(func() (err error) {
@@ -118,7 +118,7 @@ func (d *Driver) describe(ctx context.Context, s container.Summary, labels runti
 		d.listAgain()
 		return fromSummary(s, labels, k), nil
 	case cerrdefs.IsInternal(err): // as when its files are lost; List must still return the others
-		d.cfg.Log.WithError(err).WithField("container", s.ID).Warn("the docker engine cannot inspect a container, using what its list says")
+		d.cfg.Log.WithError(err).WithField("container", s.ID).Warn("failed to inspect a container; using the data from the container list")
 		c := fromSummary(s, labels, k)
 		learn(*c, s.State)
 		return c, nil
@@ -221,7 +221,7 @@ func (d *Driver) owns(l runtime.Labels) bool {
 func (d *Driver) inspect(ctx context.Context, id string) (container.InspectResponse, runtime.Container, error) {
 	in, c, err := d.inspectAny(ctx, id)
 	if err == nil && !d.owns(c.Labels) {
-		err = fmt.Errorf("%.12s: %w (its labels are of another node or cluster)", id, runtime.ErrNotFound)
+		err = fmt.Errorf("%.12s: %w (it belongs to another node or cluster)", id, runtime.ErrNotFound)
 	}
 	return in, c, err
 }
@@ -241,7 +241,7 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 	}
 	labels, err := readLabels(in.Config.Labels)
 	if err != nil {
-		return in, runtime.Container{}, fmt.Errorf("%.12s: %w (its labels are not of orch)", id, runtime.ErrNotFound)
+		return in, runtime.Container{}, fmt.Errorf("%.12s: %w (it is not managed by orch)", id, runtime.ErrNotFound)
 	}
 	c := containerOf(labels, in)
 	d.explainKill(ctx, in, &c)
@@ -258,7 +258,7 @@ func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name st
 			return err
 		}
 		if in.ContainerJSONBase == nil || in.State == nil || in.Config == nil {
-			return errors.New("the docker engine's answer does not describe the container")
+			return errors.New("the docker engine returned incomplete container details")
 		}
 		return nil
 	})
@@ -302,7 +302,7 @@ func reasonOf(s *container.State) string {
 	case s.Error != "":
 		return s.Error
 	case runtime.ExitReason(s.ExitCode) == "" && s.Status == container.StateDead:
-		return "the engine could not remove it"
+		return "the docker engine failed to remove the container"
 	}
 	return runtime.ExitReason(s.ExitCode)
 }

@@ -98,9 +98,9 @@ func explainUnreadable(in container.InspectResponse, err error) error {
 		return err
 	}
 	if in.HostConfig.LogConfig.Type == "none" {
-		return errors.New("the docker engine keeps no logs: its log driver is none " +
-			"(the owner of the node can set another log-driver in the engine's daemon.json)")
+		return errors.New("the docker engine keeps no logs: its log driver is none (to enable logs, " +
+			"set log-driver in daemon.json on the node)")
 	}
-	return fmt.Errorf("the docker engine sends them away with its log driver %s, and cannot read them back: "+
-		"read them where that driver sends them", in.HostConfig.LogConfig.Type)
+	return fmt.Errorf("the docker engine's log driver %s does not support reading: view the logs at the driver's destination",
+		in.HostConfig.LogConfig.Type)
 }

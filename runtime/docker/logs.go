@@ -170,9 +170,9 @@ func readFrame(in *bufio.Reader) (stream string, text []byte, err error) {
 	case 2:
 		return "stderr", text, nil
 	case 3:
-		return "", nil, fmt.Errorf("the engine says: %.400s", text)
+		return "", nil, fmt.Errorf("error from the docker engine: %.400s", text)
 	}
-	return "", nil, fmt.Errorf("the engine sent a frame of stream %d, which does not exist", head[0])
+	return "", nil, fmt.Errorf("the engine sent a frame for unknown stream %d", head[0])
 }
 
 // readRaw reads a line of what a program wrote to a terminal, which the engine sends without frames. It fails with

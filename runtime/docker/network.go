@@ -72,7 +72,7 @@ func (d *Driver) OpenNetwork(ctx context.Context) (runtime.Gateway, error) {
 	g, err := d.openNetwork(ctx)
 	if err != nil {
 		d.filter.notOpened(err)
-		return nil, fmt.Errorf("open the network of the tasks: %w", err)
+		return nil, fmt.Errorf("open the task network: %w", err)
 	}
 	return g, nil
 }
@@ -84,15 +84,15 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 	why := d.viewNetworks().noNetwork(goruntime.GOOS)
 	switch {
 	case d.cfg.Gateway == "":
-		why = "the agent has no folder for its gateway"
+		why = "the agent has no gateway directory"
 	case strings.Contains(d.cfg.Gateway, ":"):
-		why = "there is a colon in the path of the agent's data, " + d.cfg.Gateway
+		why = "the agent's data path contains a colon: " + d.cfg.Gateway
 	}
 	if why != "" {
 		return nil, fmt.Errorf("%w: %s", runtime.ErrNoNetwork, why)
 	}
 	if err := d.removeEarlier(ctx); err != nil {
-		d.cfg.Log.WithError(err).Warn("a network that this node had in another cluster is left behind")
+		d.cfg.Log.WithError(err).Warn("failed to remove a network from this node's previous cluster")
 	}
 	n, err := d.makeNetwork(ctx, d.followIPv6(ctx))
 	if err != nil {
@@ -117,11 +117,11 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 func (v *networkView) noNetwork(goos string) string {
 	switch {
 	case goos != "linux":
-		return "that needs an agent on Linux"
+		return "the agent is not running on Linux"
 	case v.rootless:
 		return "the docker engine is rootless"
 	case !v.here:
-		return "the docker engine is not on the machine of the agent, or has another hostname"
+		return "the docker engine is not on the agent's host, or has a different hostname"
 	}
 	return ""
 }
@@ -143,7 +143,7 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 			n, err = conn.NetworkInspect(ctx, name, network.InspectOptions{})
 			switch {
 			case err == nil && !d.networkOf(d.cfg.Node, n.Labels):
-				return fmt.Errorf("the network name %s is taken by one that is not of orch; remove it", name)
+				return fmt.Errorf("the network name %s is in use by a network not managed by orch; remove that network", name)
 			case !cerrdefs.IsNotFound(err):
 				return err
 			}
@@ -159,7 +159,7 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 			}
 			err = createNetwork(ctx, conn, name, subnet, usual, d.networkLabels())
 			if err != nil && try == networkTry && usual.EnableIPv6 { // services need no IPv6
-				d.cfg.Log.WithError(err).Warn("the network of the tasks cannot be made with IPv6: making it without")
+				d.cfg.Log.WithError(err).Warn("failed to create the task network with IPv6; using IPv4 only")
 				usual.EnableIPv6 = false
 				err = createNetwork(ctx, conn, name, subnet, usual, d.networkLabels())
 			}
@@ -180,9 +180,9 @@ func freeSubnet(ctx context.Context, conn *engine.Conn, probe string, labels map
 	}
 	if _, err := conn.NetworkCreate(ctx, probe, network.CreateOptions{Labels: labels}); err != nil {
 		if strings.Contains(err.Error(), "non-overlapping") || strings.Contains(err.Error(), "fully subnetted") {
-			err = fmt.Errorf("%w: the docker engine has no range of addresses left; "+
-				"remove networks that nobody needs (docker network prune), "+
-				"or give it more (default-address-pools), and restart the agent", runtime.ErrNoNetwork)
+			err = fmt.Errorf("%w: the docker engine has no free address ranges; "+
+				"remove unused networks (docker network prune) or add ranges (default-address-pools), then restart the agent",
+				runtime.ErrNoNetwork)
 		}
 		return netip.Prefix{}, err
 	}
@@ -201,7 +201,7 @@ func subnetOf(n network.Inspect) (netip.Prefix, error) {
 			return p.Masked(), nil
 		}
 	}
-	return netip.Prefix{}, fmt.Errorf("the network %s has no addresses of IPv4", n.Name)
+	return netip.Prefix{}, fmt.Errorf("network %s has no IPv4 addresses", n.Name)
 }
 
 // defaultNetwork returns the network that docker run uses, or the zero value if the engine has none.
@@ -250,7 +250,7 @@ func (d *Driver) RemoveNetwork(ctx context.Context) error {
 		err = os.RemoveAll(d.cfg.Gateway)
 	}
 	if err != nil {
-		return fmt.Errorf("remove the network of the tasks: %w", err)
+		return fmt.Errorf("remove the task network: %w", err)
 	}
 	return nil
 }
@@ -275,7 +275,7 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 	}
 	if exists && len(users) > 0 {
 		slices.Sort(users)
-		return fmt.Errorf("containers use it: %s", strings.Join(users, ", "))
+		return fmt.Errorf("in use by containers: %s", strings.Join(users, ", "))
 	}
 	if err := RemoveFilter(name); err != nil {
 		return err

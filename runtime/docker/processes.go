@@ -27,7 +27,7 @@ func processesOf(all []fence.Container) (pids []int, err error) {
 			return nil, err
 		}
 		if len(own) == 0 || slices.Contains(own, 0) { // 0 is one in another PID namespace
-			return nil, fmt.Errorf("the agent does not see the processes of container %.12s", c.ID)
+			return nil, fmt.Errorf("the agent cannot see the processes of container %.12s", c.ID)
 		}
 		pids = append(pids, own...)
 	}

@@ -17,7 +17,7 @@ const maxNoProxy = 64 << 10
 func (d *Driver) useProxies(p *plan, spec runtime.Spec) {
 	c, err := engine.ReadCLIConfig()
 	if err != nil {
-		d.cfg.Log.WithError(err).Warn("docker's configuration cannot be read, so tasks get no proxies from it")
+		d.cfg.Log.WithError(err).Warn("failed to read the Docker configuration, so its proxy settings are not applied to tasks")
 		return
 	}
 	use, ok := c.Proxies[d.engine.Host()]

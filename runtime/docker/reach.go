@@ -53,7 +53,7 @@ func (v *networkView) reach(s container.Summary, published []api.Port, port int)
 	target := strconv.Itoa(port)
 	if s.HostConfig.NetworkMode == "host" {
 		if v.rootless || v.host == "" || v.host == "localhost" && !v.here {
-			return "", errors.New("the host network of the docker engine is not that of this node; use --health-cmd")
+			return "", errors.New("the docker engine does not share this node's host network; use --health-cmd")
 		}
 		return net.JoinHostPort(v.host, target), nil
 	}
@@ -94,6 +94,6 @@ func (v *networkView) reachPublished(published []api.Port, port int) (string, er
 			return net.JoinHostPort(host, strconv.Itoa(p.Published)), nil
 		}
 	}
-	return "", errors.New("this node does not reach the networks of its docker engine; publish port " + strconv.Itoa(port) +
+	return "", errors.New("this node cannot reach the networks of its docker engine; publish port " + strconv.Itoa(port) +
 		" with -p, or use --health-cmd")
 }

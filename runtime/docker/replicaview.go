@@ -19,7 +19,7 @@ func (p *plan) mountReplicaViews(ctx context.Context, spec runtime.Spec) error {
 		return nil
 	}
 	if spec.View == nil {
-		return errors.New("this node cannot show copies of volumes to tasks")
+		return errors.New("this node cannot mount volume copies into tasks")
 	}
 	dirs, err := spec.View(ctx)
 	if err != nil {
@@ -32,7 +32,7 @@ func (p *plan) mountReplicaViews(ctx context.Context, spec runtime.Spec) error {
 			continue
 		}
 		if dirs[v.Source] == "" {
-			return fmt.Errorf("there is no view of the copy of volume %s", v.Source)
+			return fmt.Errorf("the copy of volume %s is not available for mounting", v.Source)
 		}
 		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeBind, Source: dirs[v.Source], Target: v.Target, ReadOnly: true})
 	}

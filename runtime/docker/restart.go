@@ -39,7 +39,7 @@ func (d *Driver) exited(ctx context.Context, p plan, again string) (*container.I
 	}
 	l, err := readLabels(in.Config.Labels)
 	if err != nil || !d.owns(l) || nameOf(l) != p.name || proofOf(p.name, in.Config.Labels, l) == runtime.Copied {
-		return nil, fmt.Errorf("the container name %s is taken by a container that is not of orch; remove or rename it", p.name)
+		return nil, fmt.Errorf("the container name %s is in use by a container not managed by orch; remove or rename it", p.name)
 	}
 	status := in.State.Status
 	switch {
@@ -126,6 +126,6 @@ func (d *Driver) renewResolvConf(in container.InspectResponse, dns netip.Addr) e
 func (d *Driver) kill(ctx context.Context, id string) {
 	defer d.forget(id)
 	if err := d.signal(ctx, id, "SIGKILL"); err != nil {
-		d.cfg.Log.WithError(err).WithField("container", id).Error("cannot end a container that was started too late")
+		d.cfg.Log.WithError(err).WithField("container", id).Error("failed to stop a container that started too late")
 	}
 }

@@ -93,7 +93,7 @@ func (d *Driver) renewSecrets(ctx context.Context, conn *engine.Conn, p plan, in
 	for name, target := range targets {
 		i := slices.IndexFunc(p.secrets, func(s runtime.SecretFile) bool { return strings.HasPrefix(target, s.Path+":") })
 		if i < 0 {
-			return nil, fmt.Errorf("its container mounts a secret that the job does not have: %s", target)
+			return nil, fmt.Errorf("the container mounts a secret that the job does not have: %s", target)
 		}
 		files[name] = p.secrets[i]
 	}
@@ -215,7 +215,7 @@ func (d *Driver) fillHelper(ctx context.Context, conn *engine.Conn, f *secretHel
 		err = conn.CopyToContainer(ctx, f.id, helperFolder, &archive, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
 	}
 	if err != nil {
-		return fmt.Errorf("give the engine the secrets: %w", plainError(err))
+		return fmt.Errorf("pass secrets to the docker engine: %w", plainError(err))
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 		return nil
 	case err != nil:
 	case !d.isSibling(now), now.Labels.Node != c.Labels.Node, nameOf(now.Labels) != nameOf(c.Labels):
-		err = errors.New("it is not another node's task in this cluster")
+		err = errors.New("not a task of another node in this cluster")
 	default:
 		err = d.remove(ctx, c.ID, true)
 	}
@@ -41,7 +41,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 		return fmt.Errorf("reap %.80s: %w", c.Labels.Task(), err)
 	}
 	if err := d.removeNetwork(ctx, c.Labels.Node); err != nil { // as long as other tasks of the node use it
-		d.cfg.Log.WithError(err).Debug("the network of a dead node stays")
+		d.cfg.Log.WithError(err).Debug("failed to remove the network of a dead node")
 	}
 	return nil
 }

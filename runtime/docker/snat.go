@@ -29,7 +29,7 @@ func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subne
 	var once sync.Once
 	n := &networkGateway{Gateway: g, listens: d.listens, snat: snat.New(subnet, subnet.Addr().Next()), warnNoSNAT: func(why error) {
 		once.Do(func() {
-			d.cfg.Log.WithError(why).Warn("servers in containers of this node do not see the addresses of their clients, but that of the gateway")
+			d.cfg.Log.WithError(why).Warn("containers on this node will see the gateway's address instead of client addresses")
 		})
 	}}
 	if err := n.probeSNAT(ctx); err != nil {
@@ -90,7 +90,7 @@ func (n *networkGateway) probeSNAT(ctx context.Context) error {
 	defer cancel()
 	c, err := n.snat.Dial(ctx, snatProbeClient, at)
 	if errors.Is(err, syscall.EPERM) {
-		return fmt.Errorf("the agent has to run as root, or with the capability CAP_NET_ADMIN: %w", err)
+		return fmt.Errorf("the agent must run as root or with CAP_NET_ADMIN: %w", err)
 	}
 	if err != nil {
 		return err

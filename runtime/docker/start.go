@@ -75,7 +75,7 @@ func (d *Driver) checkStart(ctx context.Context, spec runtime.Spec) error {
 		return err
 	}
 	if spec.Labels.Cluster != d.cfg.Cluster || spec.Labels.Node != d.cfg.Node {
-		return fmt.Errorf("its labels are of node %.80s in cluster %.80q, not of this node",
+		return fmt.Errorf("the task belongs to node %.80s in cluster %.80q, not to this node",
 			spec.Labels.Node, spec.Labels.Cluster)
 	}
 	if err := d.permit(spec.Access); err != nil {
@@ -272,7 +272,7 @@ func (d *Driver) started(ctx context.Context, id string, l runtime.Labels) (runt
 	_, learn := d.cached(id, "", true)
 	in, c, err := d.inspect(ctx, id)
 	if errors.Is(err, runtime.ErrNotFound) {
-		return runtime.Container{}, errors.New("its container was removed while it started")
+		return runtime.Container{}, errors.New("the container was removed while starting")
 	}
 	if err == nil && c.State == runtime.Exited {
 		c.Interrupted, err = d.interrupted(ctx, c)
@@ -313,7 +313,7 @@ func plainError(err error) error {
 // for those whose start has failed or came too late.
 func (d *Driver) discard(ctx context.Context, id string) {
 	if err := d.remove(ctx, id, true); err != nil {
-		d.cfg.Log.WithError(err).WithField("container", id).Error("cannot remove a container whose start has failed")
+		d.cfg.Log.WithError(err).WithField("container", id).Error("cannot remove a container that failed to start")
 	}
 }
 

@@ -95,7 +95,7 @@ func (d *Driver) checkEnded(ctx context.Context, id string, failed error) error 
 	case c.State == runtime.Exited:
 		return nil
 	}
-	return fmt.Errorf("cannot wait for the end of %.12s: %w", id, failed)
+	return fmt.Errorf("failed to wait for container %.12s to exit: %w", id, failed)
 }
 
 // Remove removes an exited container, its logs and those of its volumes that no other container of the task is to have. It also removes
@@ -105,9 +105,9 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 	switch {
 	case err != nil:
 	case c.State == runtime.Running:
-		err = errors.New("it runs; stop it first")
+		err = errors.New("the container is running; stop it first")
 	case d.isClaimed(strings.TrimPrefix(in.Name, "/")):
-		err = errors.New("it is being started")
+		err = errors.New("the container is starting")
 	default:
 		_, said := in.Config.Labels[labelKeep]
 		volumes := said || len(kept(in.Config.Labels, in.Mounts)) == 0 // an earlier release has left unnamed volumes of the task to Docker

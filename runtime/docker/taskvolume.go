@@ -85,7 +85,7 @@ func (d *Driver) RemoveTaskVolume(ctx context.Context, name string) error {
 		v, err := conn.VolumeInspect(ctx, name)
 		if err == nil && (v.Labels[labelCluster] != d.cfg.Cluster ||
 			v.Labels[labelNode] != string(d.cfg.Node) || v.Labels[labelPath] == "") {
-			return fmt.Errorf("volume %s is not of a task of this node", name)
+			return fmt.Errorf("volume %s does not belong to a task on this node", name)
 		}
 		if err == nil {
 			err = removeVolume(ctx, conn, d.cfg.Cluster, name)

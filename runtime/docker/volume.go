@@ -43,7 +43,7 @@ func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 		}
 		id = v.Labels[labelEngine]
 		if err == nil && id == "" {
-			err = fmt.Errorf("the volume %s has no label %s: remove it, and orch makes it again", runtime.EngineVolume, labelEngine)
+			err = fmt.Errorf("volume %s has no label %s: remove the volume so that orch can recreate it", runtime.EngineVolume, labelEngine)
 		}
 		return err
 	})
@@ -61,7 +61,7 @@ func (d *Driver) RenameEngine(ctx context.Context, id string) error {
 	}
 	got, err := d.EngineID(ctx, id)
 	if err == nil && got != id {
-		err = errors.New("another agent has given the engine its id back")
+		err = errors.New("another agent restored the docker engine's previous ID")
 	}
 	return err
 }
@@ -92,8 +92,9 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 		return err
 	})
 	if err == nil && !permitted {
-		err = errors.New("this node has a volume of that name that orch has not made: to let tasks use it, add " + api.AllowHostMounts +
-			" to its --allow or ORCH_ALLOW")
+		err = errors.New("a volume with this name exists on this node but was not created by orch: " +
+			"to let tasks use it, add " + api.AllowHostMounts +
+			" to the node's --allow or ORCH_ALLOW")
 	}
 	return out, err
 }
@@ -194,7 +195,7 @@ func (d *Driver) checkVolumes(ctx context.Context, a api.Access) error {
 	}
 	lost, err := d.LostVolumes(ctx, names)
 	if err == nil && len(lost) > 0 {
-		err = fmt.Errorf("this node does not have its volume %s any more", lost[0])
+		err = fmt.Errorf("volume %s no longer exists on this node", lost[0])
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 				return err
 			}
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
-			return runtime.HiddenError("volume " + name + " was made with a driver or options of its own")
+			return runtime.HiddenError("volume " + name + " was created with a custom driver or options")
 		}
 		writers, err := runningUsers(ctx, conn, name, out.BoundDir(), d.isOfOther)
 		for _, c := range writers {
@@ -128,11 +128,11 @@ func sharesVolumes(ctx context.Context, conn *engine.Conn) error {
 	case conn.SharesVolumes.Load():
 		return nil
 	case os.Geteuid() != 0:
-		return runtime.HiddenError("its agent does not run as root")
+		return runtime.HiddenError("the node's agent is not running as root")
 	case conn.Rootless:
-		return runtime.HiddenError("its docker engine is rootless")
+		return runtime.HiddenError("the node's docker engine is rootless")
 	case conn.RemapsUsers:
-		return runtime.HiddenError("its docker engine gives containers other user ids (userns-remap)")
+		return runtime.HiddenError("the node's docker engine remaps user IDs (userns-remap)")
 	}
 	probe, err := conn.VolumeCreate(ctx, volume.CreateOptions{Name: "orch-probe-" + strings.ToLower(rand.Text())})
 	if err != nil && strings.Contains(err.Error(), engine.DiskFull) && seesOneVolume(ctx, conn) { // a full disk must not block migrations
@@ -147,8 +147,8 @@ func sharesVolumes(ctx context.Context, conn *engine.Conn) error {
 		return err
 	}
 	if errors.Is(missing, fs.ErrNotExist) || errors.Is(missing, fs.ErrPermission) {
-		return runtime.HiddenError("its agent does not see the directory " + filepath.Join(conn.System.DockerRootDir, "volumes") +
-			" of its docker engine, which is on another machine, or the agent is in a container without that directory")
+		return runtime.HiddenError("the node's agent cannot access " + filepath.Join(conn.System.DockerRootDir, "volumes") +
+			": the docker engine is on another host, or the agent runs in a container without this directory")
 	}
 	if missing != nil {
 		return missing

@@ -143,7 +143,7 @@ func (c Container) kill() error {
 			return err
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("%d of its processes do not end", len(pids))
+			return fmt.Errorf("%d processes did not exit", len(pids))
 		}
 		for _, pid := range pids {
 			if err := syscall.Kill(pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {

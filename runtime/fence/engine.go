@@ -12,7 +12,7 @@ import (
 )
 
 // errConflict is the engine's answer if a container is in the wrong state for a call: it does not run, or is paused or resumed already.
-var errConflict = errors.New("its engine answers that it does not run")
+var errConflict = errors.New("the docker engine reports that the container is not running")
 
 // post asks the container's engine to apply a verb to it, such as "pause". It is no error if the container has ended, or is paused or
 // resumed already.
@@ -27,7 +27,7 @@ func (c Container) post(verb string) error {
 // for that, and nil if it was removed.
 func (c Container) ask(verb string) error {
 	if c.Engine == "" {
-		return errors.New("this agent sees neither its cgroup nor the socket of its engine")
+		return errors.New("the agent cannot access the container's cgroup or the docker engine's socket")
 	}
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
@@ -48,7 +48,7 @@ func (c Container) ask(verb string) error {
 		if bytes.Contains(text, []byte("is not paused")) { // Docker takes that for an error of its own
 			return errConflict
 		}
-		return fmt.Errorf("its engine answers %s: %s", r.Status, text)
+		return fmt.Errorf("the docker engine returned %s: %s", r.Status, text)
 	}
 	return nil
 }

@@ -132,14 +132,14 @@ func (w *Fence) send(o request) (response, error) {
 			if ok {
 				return a, err
 			}
-			err = errors.New("it has ended")
+			err = errors.New("exited")
 		case <-time.After(o.Longest + responseTime):
-			err = errors.New("it does not answer")
+			err = errors.New("not responding")
 		}
 	}
 	_ = p.pipe.Close() // so that it resumes what it has frozen
 	w.process = nil
-	return response{}, fmt.Errorf("the process that holds containers: %w", err)
+	return response{}, fmt.Errorf("fence process (pauses containers): %w", err)
 }
 
 // running returns the fence process, and starts one if none runs. The caller holds w.lock.

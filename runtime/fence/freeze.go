@@ -23,11 +23,11 @@ type freeze struct {
 // begin freezes containers, and returns when all are frozen. If one is not frozen within longest, it resumes all and fails.
 func (h *freeze) begin(all []Container, longest time.Duration) error {
 	if len(h.all) > 0 {
-		return errors.New("other containers are held already")
+		return errors.New("other containers are already paused")
 	}
 	f, left, err := h.note(all)
 	if err != nil {
-		return fmt.Errorf("note which containers are held: %w", err)
+		return fmt.Errorf("record the paused containers: %w", err)
 	}
 	*h = freeze{folder: h.folder, file: f, all: all, left: left, since: time.Now(), timeout: time.After(longest)}
 	if err = h.stopAll(longest); err != nil {
@@ -67,7 +67,7 @@ func (h *freeze) stopAll(longest time.Duration) error {
 				break
 			}
 			if time.Since(h.since) > longest {
-				return fmt.Errorf("container %.12s did not stand still within %s", c.ID, longest)
+				return fmt.Errorf("container %.12s did not pause within %s", c.ID, longest)
 			}
 			<-time.After(50 * time.Microsecond)
 		}
@@ -78,10 +78,10 @@ func (h *freeze) stopAll(longest time.Duration) error {
 // end resumes the containers at the agent's request, and returns how long they were frozen. It fails if they were resumed before.
 func (h *freeze) end() (time.Duration, error) {
 	if h.ended > 0 {
-		return h.ended, fmt.Errorf("the containers went on by themselves after %s", h.ended.Round(time.Millisecond))
+		return h.ended, fmt.Errorf("the containers resumed automatically after %s", h.ended.Round(time.Millisecond))
 	}
 	if h.file == nil {
-		return 0, errors.New("the containers were not held to the end")
+		return 0, errors.New("the containers resumed too early")
 	}
 	held := time.Since(h.since)
 	return held, h.resume()

@@ -52,7 +52,7 @@ func Open(ctx context.Context, path string) (runtime.Gateway, error) {
 	}
 	if err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("the gateway's greeting: %w", err)
+		return nil, fmt.Errorf("gateway handshake: %w", err)
 	}
 	go g.follow()
 	return g, nil
@@ -106,7 +106,7 @@ func (g *client) read(deadline time.Time) (response, error) {
 }
 
 // errEnded is the error of all requests to a gateway that has ended.
-var errEnded = errors.New("the gateway of the tasks' network has ended")
+var errEnded = errors.New("the task network gateway has exited")
 
 // request sends a request to the gateway's program, and returns the socket that comes with the response, or nil.
 func (g *client) request(request string) (*os.File, error) { return g.send(request, nil) }

@@ -47,7 +47,7 @@ func (s *server) limitForwarding(whom string) error {
 	}
 	b, err := base64.StdEncoding.DecodeString(whom)
 	if err != nil || len(b) != len(taskSet{}) {
-		return fmt.Errorf("%.80q is not a set of tasks", whom)
+		return fmt.Errorf("invalid set of tasks %.80q", whom)
 	}
 	s.forwarded.Store((*taskSet)(b))
 	return nil

@@ -39,7 +39,7 @@ const protocol = "orch-gateway-2"
 const maxMessage = 512
 
 // ErrOther is the error of Open if the program is of a release with another protocol.
-var ErrOther = errors.New("the gateway is of another release of orch")
+var ErrOther = errors.New("the gateway runs a different version of orch")
 
 // greeting returns the first message that the gateway's program sends to each agent: its protocol and its addresses.
 func greeting(addresses netip.Prefix) string { return protocol + " " + addresses.String() }
@@ -57,10 +57,10 @@ func readGreeting(said string) (netip.Prefix, error) {
 // which is for broadcasts.
 func check(at netip.AddrPort, addresses netip.Prefix) error {
 	if a := at.Addr(); !addresses.Contains(a) || !addresses.Contains(a.Next()) {
-		return fmt.Errorf("%s is not an address of the gateway: it has those of %s but the last", a, addresses)
+		return fmt.Errorf("invalid gateway address %s: must be in %s, excluding the last address", a, addresses)
 	}
 	if at.Port() == 0 {
-		return errors.New("port 0 is not a port to listen on")
+		return errors.New("cannot listen on port 0")
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-var errLinux = errors.New("the gateway of the tasks' network needs Linux")
+var errLinux = errors.New("the task network gateway requires Linux")
 
 // Serve fails on this system.
 func Serve(context.Context, string, netip.Prefix) error { return errLinux }

@@ -25,7 +25,7 @@ const (
 // socket path until ctx ends.
 func Serve(ctx context.Context, path string, addresses netip.Prefix) error {
 	if err := take(addresses); err != nil {
-		return fmt.Errorf("take the addresses %s: %w", addresses, err)
+		return fmt.Errorf("assign addresses %s: %w", addresses, err)
 	}
 	return serve(ctx, path, &server{addresses: addresses, claimTime: claimTime, absence: absence, dns: engineDNS, dnsPort: 53})
 }
@@ -62,7 +62,7 @@ func serve(ctx context.Context, path string, s *server) error {
 // all in its prefix, as 127.0.0.1/8 does, and the other devices answer ARP requests for them as well.
 func take(addresses netip.Prefix) error {
 	if !addresses.Addr().Is4() {
-		return errors.New("they are not of IPv4")
+		return errors.New("not an IPv4 range")
 	}
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -166,7 +166,7 @@ func (s *server) do(agent int, request string) (fd int, err error) {
 	network, address, _ := strings.Cut(what, " ")
 	kind := map[string]int{"tcp": unix.SOCK_STREAM, "udp": unix.SOCK_DGRAM}[network]
 	if kind == 0 {
-		return -1, fmt.Errorf("%.80q is not a request", request)
+		return -1, fmt.Errorf("invalid request %.80q", request)
 	}
 	if verb == "socket" && address == "" {
 		return unix.Socket(unix.AF_INET, kind|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
@@ -188,7 +188,7 @@ func (s *server) do(agent int, request string) (fd int, err error) {
 	case verb == "close":
 		return -1, nil
 	case verb != "listen":
-		return -1, fmt.Errorf("%.80q is not a request", request)
+		return -1, fmt.Errorf("invalid request %.80q", request)
 	case k != nil && k.agent == agent:
 		return -1, unix.EADDRINUSE
 	case k == nil:

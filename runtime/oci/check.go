@@ -38,10 +38,10 @@ func (a *Archive) Check(id string) error {
 		return ErrIncomplete
 	}
 	if len(a.images) != 1 || len(targets) > 1 {
-		return fmt.Errorf("it has %d images, and must have one", max(len(a.images), len(targets)))
+		return fmt.Errorf("the archive contains %d images, expected 1", max(len(a.images), len(targets)))
 	}
 	if len(a.images[0].RepoTags) > 0 || len(targets) > 0 && targets[0].Annotations[labelName] != "" {
-		return errors.New("it has tags, and must have none")
+		return errors.New("the archive must not contain tags")
 	}
 
 	config, hasConfig := a.documents[path.Clean(a.images[0].Config)]
@@ -54,7 +54,7 @@ func (a *Archive) Check(id string) error {
 	}
 
 	if digest := hashOf(config); digest != id && !a.leadsTo(id, digest) {
-		return fmt.Errorf("it has the image %s", digest)
+		return fmt.Errorf("found image %s", digest)
 	}
 	return nil
 }

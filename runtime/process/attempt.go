@@ -93,7 +93,7 @@ func (d *Driver) load(id string) (attempt, error) {
 		return attempt{}, fmt.Errorf("%s: %w (its %s cannot be read: %w)", id, runtime.ErrNotFound, labelsFile, err)
 	}
 	if name, err := attemptID(a.labels); err != nil || name != id || a.labels.Cluster != d.cfg.Cluster || a.labels.Node != d.cfg.Node {
-		return attempt{}, fmt.Errorf("%s: %w (its labels are of another node or cluster)", id, runtime.ErrNotFound)
+		return attempt{}, fmt.Errorf("%s: %w (it belongs to another node or cluster)", id, runtime.ErrNotFound)
 	}
 	// Without a readable process number there is no process, and the attempt is over.
 	if err := readJSON(filepath.Join(a.dir, leaderFile), &a.wrapper); err != nil || a.wrapper.PID < 0 {
@@ -205,7 +205,7 @@ func (a attempt) readEnding(observed *ending) ending {
 	if observed != nil {
 		return *observed
 	}
-	return ending{ExitCode: -1, Reason: "ended without leaving an exit code", FinishedAt: time.Now()}
+	return ending{ExitCode: -1, Reason: "exited with an unknown exit code", FinishedAt: time.Now()}
 }
 
 // interrupted reports whether a may have ended for another reason than that its work was done: its wrapper got a SIGTERM, or the machine

@@ -25,10 +25,10 @@ var inherited = []string{"PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "LC
 // one.
 func (d *Driver) command(id string, spec runtime.Spec) (*exec.Cmd, error) {
 	if spec.Labels.Cluster != d.cfg.Cluster || spec.Labels.Node != d.cfg.Node {
-		return nil, fmt.Errorf("its labels are of node %s in cluster %q, not of this node", spec.Labels.Node, spec.Labels.Cluster)
+		return nil, fmt.Errorf("the task belongs to node %s in cluster %q, not to this node", spec.Labels.Node, spec.Labels.Cluster)
 	}
 	if spec.Image != "" {
-		return nil, errors.New("driver process runs no image")
+		return nil, errors.New("driver process does not support images")
 	}
 	if len(spec.Command) == 0 || spec.Command[0] == "" {
 		return nil, errors.New("driver process needs a command")

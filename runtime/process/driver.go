@@ -103,7 +103,7 @@ func New(cfg Config) (*Driver, error) {
 				cfg.Log.WithError(err).Warn("cannot remove temporary files of an earlier agent")
 			}
 		} else if _, err := d.load(e.Name()); err != nil {
-			cfg.Log.WithError(err).WithField("path", path).Warn("not a task of this node, leaving it alone")
+			cfg.Log.WithError(err).WithField("path", path).Warn("ignoring a path that does not belong to a task on this node")
 		}
 	}
 	return d, nil
@@ -228,7 +228,7 @@ func (d *Driver) lock(id string) (release func(), ok bool) {
 func (d *Driver) Remove(ctx context.Context, id string) error {
 	release, ok := d.lock(id)
 	if !ok {
-		return fmt.Errorf("remove %s: it is being started or removed", id)
+		return fmt.Errorf("remove %s: the task is being started or removed", id)
 	}
 	defer release()
 	a, err := d.load(id)
@@ -236,7 +236,7 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 		return fmt.Errorf("remove: %w", err)
 	}
 	if d.inspect(ctx, a).State != runtime.Exited {
-		return fmt.Errorf("remove %s: it runs; stop it first", id)
+		return fmt.Errorf("remove %s: the task is running; stop it first", id)
 	}
 	if err := d.discard(a); err != nil {
 		return fmt.Errorf("remove %s: %w", id, err)
@@ -287,7 +287,7 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 		}
 		waiters.Go(func() {
 			if _, err := d.awaitEnd(ctx, a); err != nil && ctx.Err() == nil {
-				d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Warn("cannot tell when a task ends")
+				d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Warn("cannot detect when a task exits")
 			}
 		})
 	}

@@ -36,17 +36,17 @@ const (
 func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	a, err := d.load(id)
 	if err == nil && (a.end != nil || !a.wrapper.alive()) {
-		err = fmt.Errorf("%s has ended: %w", a.labels.Task(), runtime.ErrNotFound)
+		err = fmt.Errorf("%s has exited: %w", a.labels.Task(), runtime.ErrNotFound)
 	}
 	if err != nil {
 		return api.ExecEnd{}, fmt.Errorf("exec: %w", err)
 	}
 	if e.Main {
-		return api.ExecEnd{}, api.Errorf(api.Invalid, "the program of task %s runs already", a.labels.Task().Slot())
+		return api.ExecEnd{}, api.Errorf(api.Invalid, "the command of task %s is already running", a.labels.Task().Slot())
 	}
 	if e.Archive != nil {
-		return api.ExecEnd{}, api.Errorf(api.Invalid, "task %s is a plain process, whose files are those of its node", a.labels.Task().Slot()).
-			WithHint("orch exec %s cat FILE prints one", a.labels.Task().Slot())
+		return api.ExecEnd{}, api.Errorf(api.Invalid, "task %s is a plain process and uses the host's file system", a.labels.Task().Slot()).
+			WithHint("to print a file, run: orch exec %s cat FILE", a.labels.Task().Slot())
 	}
 	if e.User != "" || e.Privileged {
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "task %s is a plain process: commands run as the user of its agent",
@@ -117,7 +117,7 @@ func execCommand(a attempt, e api.Exec) (*exec.Cmd, error) {
 		dir = e.Workdir
 	}
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("%s is not a directory of this node", dir)
+		return nil, fmt.Errorf("%s is not a directory on this node", dir)
 	}
 	program := e.Command[0]
 	if strings.Contains(program, "/") && !filepath.IsAbs(program) {
@@ -277,7 +277,7 @@ func (x *execution) hangUp(leader process) error {
 		case end.IsZero():
 			end = time.Now().Add(killWait + hangupTime)
 		case looked.After(end):
-			return fmt.Errorf("%w: %d processes do not end", runtime.ErrLeftRunning, left)
+			return fmt.Errorf("%w: %d processes did not exit", runtime.ErrLeftRunning, left)
 		}
 		<-time.After(20 * time.Millisecond)
 	}

@@ -75,7 +75,7 @@ func environmentOf(pid int) ([]string, error) {
 		return nil, err
 	}
 	if len(b) < 4 {
-		return nil, errors.New("the system does not show it")
+		return nil, errors.New("not reported by the operating system")
 	}
 	count := int(binary.NativeEndian.Uint32(b))
 	_, rest, _ := strings.Cut(string(b[4:]), "\x00")

@@ -130,7 +130,7 @@ func environ(pid int) []byte {
 func environmentOf(pid int) ([]string, error) {
 	b := environ(pid)
 	if len(b) == 0 {
-		return nil, errors.New("the system does not show it")
+		return nil, errors.New("not reported by the operating system")
 	}
 	return strings.Split(strings.TrimSuffix(string(b), "\x00"), "\x00"), nil
 }

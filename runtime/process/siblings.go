@@ -37,7 +37,7 @@ func (d *Driver) Siblings(ctx context.Context) ([]runtime.Container, error) {
 		}
 		c, err := siblingOf(env)
 		if err != nil {
-			d.cfg.Log.WithField("pid", p.pid).WithError(err).Debug("a process has ORCH_ variables that fit no task")
+			d.cfg.Log.WithField("pid", p.pid).WithError(err).Debug("a process has ORCH_ variables that match no task")
 			continue
 		}
 		c.PID = p.pid
@@ -72,7 +72,7 @@ func siblingOf(env map[string]string) (runtime.Container, error) {
 	}
 	dir := env[dirVariable]
 	if !filepath.IsAbs(dir) || filepath.Base(dir) != id || !hasIdentity(env, l, dir) {
-		return runtime.Container{}, fmt.Errorf("its ORCH_ variables are not those of %s", id)
+		return runtime.Container{}, fmt.Errorf("the process's ORCH_ variables do not match %s", id)
 	}
 	return runtime.Container{ID: dir, State: runtime.Running, Labels: l}, nil
 }
@@ -91,7 +91,7 @@ func hasIdentity(env map[string]string, l runtime.Labels, dir string) bool {
 // by now.
 func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 	if c.Labels.Cluster != d.cfg.Cluster || c.Labels.Node == d.cfg.Node || c.ID == "" {
-		return fmt.Errorf("reap %s: it is not another node's task in this cluster", c.Labels.Task())
+		return fmt.Errorf("reap %s: not a task of another node in this cluster", c.Labels.Task())
 	}
 	for {
 		all, err := d.table.read(ctx)

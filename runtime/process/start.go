@@ -180,7 +180,7 @@ func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt, write func(path
 	var ok bool
 	a.wrapper.Stamp, ok = startStamp(a.wrapper.PID)
 	if !ok {
-		err = fmt.Errorf("%s exited at once", shell)
+		err = fmt.Errorf("%s exited immediately", shell)
 	} else {
 		err = a.describe(tempDir, write) // meanwhile the shell starts
 	}
@@ -244,7 +244,7 @@ func (d *Driver) awaitChild(a attempt, cmd *exec.Cmd) {
 		d.mu.Lock()
 		d.liveState(a.id).child = false // so that List tries again
 		d.mu.Unlock()
-		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Error("cannot end all processes of a task")
+		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Error("failed to stop all processes of a task")
 	}
 }
 

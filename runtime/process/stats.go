@@ -22,7 +22,7 @@ var _ runtime.StatsDriver = (*Driver)(nil)
 func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[string]runtime.Stats, error) {
 	proc, err := procfs.NewDefaultFS()
 	if err != nil {
-		return nil, fmt.Errorf("processes are measured only on Linux: %w", err)
+		return nil, fmt.Errorf("process stats are available only on Linux: %w", err)
 	}
 	all, err := d.processesToMeasure(ctx, running)
 	if err != nil {

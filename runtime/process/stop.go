@@ -101,7 +101,7 @@ func (d *Driver) finish(ctx context.Context, a attempt, observed *ending, patien
 		return nil, err
 	}
 	if !now.wrapper.same(a.wrapper) {
-		return nil, errors.New("it was started again meanwhile")
+		return nil, errors.New("the task was restarted in the meantime")
 	}
 	if now.end != nil { // another goroutine was faster
 		d.reportEnded(a, live)
@@ -143,7 +143,7 @@ func (d *Driver) storeEnding(a attempt, live *liveAttempt, observed *ending) end
 	end.Interrupted = !stopped && a.interrupted(watched)
 	if err := writeJSON(filepath.Join(a.dir, endFile), end); err != nil {
 		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).
-			Warn("cannot store how a task ended: the next agent may not know its exit code")
+			Warn("failed to save a task's exit code; it may be lost when the agent restarts")
 		d.mu.Lock()
 		d.unstored[a.id] = end
 		d.mu.Unlock()

@@ -54,7 +54,7 @@ func explain(err error) error {
 	case !ok:
 		return err
 	case errors.Is(errno, os.ErrPermission):
-		return errors.New("the agent has to run as root")
+		return errors.New("the agent must run as root")
 	case slices.Contains([]unix.Errno{unix.EOPNOTSUPP, unix.EPROTONOSUPPORT, unix.EAFNOSUPPORT}, errno):
 		return errors.New("the kernel lacks nftables for bridges")
 	}

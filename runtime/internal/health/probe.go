@@ -66,7 +66,7 @@ func plain(ctx context.Context, err error) error {
 	case errors.As(err, &call):
 		return call.Err
 	case errors.Is(err, io.EOF):
-		return errors.New("it closed the connection without an answer")
+		return errors.New("the server closed the connection without a response")
 	}
 	return err
 }

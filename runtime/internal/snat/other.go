@@ -11,5 +11,5 @@ import (
 
 // Dial fails on this system.
 func (*Dialer) Dial(context.Context, netip.AddrPort, netip.AddrPort) (net.Conn, error) {
-	return nil, errors.New("a connection on behalf of a client needs Linux")
+	return nil, errors.New("preserving the client's address requires Linux")
 }

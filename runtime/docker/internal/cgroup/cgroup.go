@@ -18,7 +18,7 @@ import (
 )
 
 // ErrNotSeen says that the container has ended, or that its cgroup is hidden from this process, as from an agent in a container.
-var ErrNotSeen = errors.New("the cgroup of the container is not seen")
+var ErrNotSeen = errors.New("cannot find the container's cgroup")
 
 // A Reader reads the cgroups of one machine.
 type Reader struct {

@@ -24,7 +24,7 @@ func (e *Engine) Explain(ctx, inner context.Context, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, ErrNoAnswer), errors.Is(context.Cause(inner), ErrNoAnswer):
-		return fmt.Errorf("the docker engine at %s does not answer", e.host)
+		return fmt.Errorf("the docker engine at %s is not responding", e.host)
 	case client.IsErrConnectionFailed(err):
 		return e.diagnose(ctx, err)
 	}
@@ -48,8 +48,8 @@ func (e *Engine) diagnose(ctx context.Context, err error) error {
 	case errors.Is(dialErr, fs.ErrNotExist):
 		return fmt.Errorf("there is no docker engine at %s: no such file (is it installed and running?)", e.host)
 	case errors.Is(dialErr, fs.ErrPermission):
-		return fmt.Errorf("this user may not use the docker engine at %s: permission denied "+
-			"(run as root, or be in the group that owns the socket)", e.host)
+		return fmt.Errorf("cannot access the docker engine at %s: permission denied (run as root, or join the group that owns the socket)",
+			e.host)
 	case errors.Is(dialErr, syscall.ECONNREFUSED):
 		return fmt.Errorf("the docker engine at %s is not running: connection refused", e.host)
 	}
@@ -99,10 +99,10 @@ func Readable(err error) string {
 		return "the docker engine's disk is full: " + s
 	}
 	if strings.Contains(s, "error setting rlimit") && strings.Contains(s, "operation not permitted") {
-		return "a ulimit of this task is higher than the docker engine of this node can set: lower it"
+		return "a ulimit of this task exceeds the maximum of this node's docker engine: lower the ulimit"
 	}
 	if strings.Contains(s, "could not select device driver") {
-		return "the docker engine of this node cannot give GPUs to containers: for those of NVIDIA, it needs the NVIDIA Container Toolkit"
+		return "this node's docker engine cannot provide GPUs to containers: NVIDIA GPUs require the NVIDIA Container Toolkit"
 	}
 	if m := cannotExec.FindStringSubmatch(s); m != nil {
 		return "cannot run " + m[1]

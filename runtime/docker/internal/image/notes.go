@@ -105,7 +105,7 @@ func (s *Store) present(ctx context.Context, conn *engine.Conn) map[string]bool 
 	}
 	list, err := conn.ImageList(ctx, imagetypes.ListOptions{})
 	if err != nil {
-		s.log.WithError(err).Warn("the images of the docker engine cannot be listed, so the next one that is pulled will never be removed")
+		s.log.WithError(err).Warn("failed to list images, so the next pulled image will not be removed automatically")
 		return nil
 	}
 	ids := map[string]bool{}
@@ -124,7 +124,8 @@ func (s *Store) notePull(ctx context.Context, conn *engine.Conn, name string, pr
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), engine.CallTime) // the agent may be stopping just now
 	defer cancel()
 	if err := s.noteImage(ctx, conn, name, present); err != nil {
-		s.log.WithError(err).WithField("image", name).Warn("it cannot be noted that this image was pulled, so it may never be removed")
+		s.log.WithError(err).WithField("image", name).Warn("failed to record that this image was pulled, " +
+			"so it may not be removed automatically")
 	}
 }
 

@@ -111,6 +111,6 @@ func (s *Store) verify(ctx context.Context, conn *engine.Conn, id, name string) 
 func (s *Store) noteDigests(conn *engine.Conn, id string, names []string) {
 	err := s.notes.edit(conn.System.ID, func(notes *notesFile) { notes.setNames(id, names) })
 	if err != nil { // the notes in memory have changed all the same
-		s.log.WithError(err).Warn("cannot save the notes about images")
+		s.log.WithError(err).Warn("failed to save image metadata")
 	}
 }

@@ -41,6 +41,6 @@ func (s *Store) Replace(ctx context.Context, name string, why *PlatformError, pr
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	s.log.WithError(err).Warn(why.Error() + ". It is used, since no other can be pulled")
+	s.log.WithError(err).Warn(why.Error() + "; using the image anyway because no matching image can be pulled")
 	return nil
 }

@@ -37,6 +37,6 @@ func (s *Store) Prepare(ctx context.Context, name, policy string, progress func(
 
 // PullNeverError returns the error for a missing image of a job whose pull policy is "never".
 func PullNeverError(image string) error {
-	return fmt.Errorf("image %s is not on this node, and the job says never to pull it: "+
-		"orch image push hands it out, and orch deploy builds it again", image)
+	return fmt.Errorf("image %s is not on this node, and the pull policy is never; upload the image with orch image push, "+
+		"or rebuild it with orch deploy", image)
 }

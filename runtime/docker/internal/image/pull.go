@@ -90,7 +90,7 @@ func readPull(body io.Reader, tell func(string)) error {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("the pull ended early: %w", err)
+			return fmt.Errorf("the pull was interrupted: %w", err)
 		}
 		if m.Error != "" {
 			return errors.New(engine.Readable(errors.New(m.Error)))

@@ -34,12 +34,12 @@ func (s *Store) Tidy(ctx context.Context, needed, spare []string, keep time.Dura
 			notes.Images, remove = unneeded(notes.Images, inv, keep)
 			notes.forgetNames(namesOf(inv.Images))
 		}); err != nil { // the disk may be full, which is what this is for
-			s.log.WithError(err).Warn("the notes about pulled images cannot be saved")
+			s.log.WithError(err).Warn("failed to save the list of pulled images")
 		}
 		return nil
 	})
 	if err != nil {
-		return 0, fmt.Errorf("find images that nothing needs: %w", err)
+		return 0, fmt.Errorf("find unused images: %w", err)
 	}
 	for _, i := range remove {
 		if s.removeImage(ctx, i) {
@@ -117,11 +117,11 @@ func (s *Store) removeImage(ctx context.Context, i imagetypes.Summary) bool {
 	s.list.forget()
 	switch {
 	case err == nil:
-		log.WithField("freed", api.Bytes(ownSize(i)).String()).Info("removed an image that no job needs any more")
+		log.WithField("freed", api.Bytes(ownSize(i)).String()).Info("removed an unused image")
 	case cerrdefs.IsConflict(err):
 		log.WithError(err).Debug("an image that no job needs is in use")
 	case !cerrdefs.IsNotFound(err):
-		log.WithError(err).Warn("an image that no job needs cannot be removed")
+		log.WithError(err).Warn("failed to remove an unused image")
 	}
 	return err == nil
 }

@@ -24,7 +24,7 @@ const manifestTypes = "application/vnd.docker.distribution.manifest.list.v2+json
 	"application/vnd.docker.distribution.manifest.v2+json, application/vnd.oci.image.manifest.v1+json"
 
 // ErrNoAnswer is wrapped by the error of [Head] if the registry has neither named a digest nor said why not.
-var ErrNoAnswer = errors.New("the registry does not answer")
+var ErrNoAnswer = errors.New("the registry is not responding")
 
 // Head asks the registry of an image for the digest of its tag, with a HEAD request. The credentials are those of [Credentials.Try].
 func Head(ctx context.Context, image, credentials string) (digest string, err error) {
@@ -66,9 +66,9 @@ func statusError(status int) error {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return errors.New("access denied") // which [refusal] matches
 	case http.StatusNotFound:
-		return errors.New("it has no such tag")
+		return errors.New("tag not found")
 	case http.StatusTooManyRequests:
-		return errors.New("its rate limit is reached")
+		return errors.New("rate limit exceeded")
 	}
 	return fmt.Errorf("%w: status %d", ErrNoAnswer, status)
 }

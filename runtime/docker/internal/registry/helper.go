@@ -32,7 +32,7 @@ var errNoCredentials = errors.New("credentials not found in native keychain")
 func askHelper(ctx context.Context, name, server string) (registrytypes.AuthConfig, error) {
 	program := "docker-credential-" + name
 	if !helperName.MatchString(name) {
-		return registrytypes.AuthConfig{}, fmt.Errorf("%.80q does not name a credential helper", name)
+		return registrytypes.AuthConfig{}, fmt.Errorf("invalid credential helper name %.80q", name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, helperTime)
 	defer cancel()
@@ -48,9 +48,10 @@ func askHelper(ctx context.Context, name, server string) (registrytypes.AuthConf
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
-		return registrytypes.AuthConfig{}, fmt.Errorf("%s gave no answer within %s", program, helperTime)
+		return registrytypes.AuthConfig{}, fmt.Errorf("%s timed out after %s", program, helperTime)
 	case errors.Is(err, exec.ErrNotFound):
-		return registrytypes.AuthConfig{}, fmt.Errorf("%s, which docker's configuration names, is not in the PATH of the agent", program)
+		return registrytypes.AuthConfig{}, fmt.Errorf("credential helper %s from the Docker configuration was not found in "+
+			"the agent's PATH", program)
 	case err != nil && strings.Contains(string(out.kept), errNoCredentials.Error()):
 		return registrytypes.AuthConfig{}, errNoCredentials
 	case err != nil:
@@ -59,7 +60,7 @@ func askHelper(ctx context.Context, name, server string) (registrytypes.AuthConf
 	}
 	var answer struct{ Username, Secret string }
 	if out.cut || json.Unmarshal(out.kept, &answer) != nil || answer.Secret == "" {
-		return registrytypes.AuthConfig{}, fmt.Errorf("%s did not answer with credentials in JSON, or its answer was too long", program)
+		return registrytypes.AuthConfig{}, fmt.Errorf("the output of %s is too long or is not valid credentials JSON", program)
 	}
 	if answer.Username == "<token>" {
 		return registrytypes.AuthConfig{IdentityToken: answer.Secret, ServerAddress: server}, nil

@@ -62,7 +62,7 @@ func (r *Credentials) Try(ctx context.Context, image string, call func(auth stri
 		err = fmt.Errorf("%w (no credentials: %w)", err, noAuth)
 	case refusal.MatchString(err.Error()):
 		err = engine.WithKind(runtime.ErrRefused,
-			fmt.Errorf("%w (if the name is right, orch login %s lets all nodes have it)", err, domain))
+			fmt.Errorf("%w (check the image name; to give all nodes access, run: orch login %s)", err, domain))
 	}
 	return err
 }
