@@ -62,12 +62,12 @@ func (s *Saver) Put(ctx context.Context, volume string, p *paths.Parent, why str
 		err = errors.Join(fill(to), to.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("data of volume %s cannot be set aside, and stay as they are: %w", volume, err)
+		return fmt.Errorf("failed to set aside the data of volume %s; the data is unchanged: %w", volume, err)
 	}
-	text := fmt.Sprintf("the volume %s keeps %s", r.Volume.Source, why)
+	text := fmt.Sprintf("volume %s contains %s", r.Volume.Source, why)
 	r.Filled = true
 	if err := s.Record(context.WithoutCancel(ctx), r); err != nil { // if Put failed now, its caller would fill a second volume
-		text = fmt.Sprintf("%s. It is complete, but its record does not say so: %v", text, err)
+		text = fmt.Sprintf("%s. The volume is complete, but could not be marked as complete: %v", text, err)
 	}
 	s.Notify(volume, api.EventVolumeSetAside, text)
 	return p.RemoveMeta(paths.AsideFile)
@@ -96,7 +96,7 @@ func (s *Saver) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to 
 	if err == nil && to == nil {
 		to = s.openEmpty(ctx, as)
 		if to == nil {
-			return nil, fmt.Errorf("there is a volume %s already", as)
+			return nil, fmt.Errorf("volume %s already exists", as)
 		}
 	}
 	r.Made = made.Made

@@ -51,7 +51,7 @@ func (r Reason) String() string { return r.why }
 
 // The errors with which the functions of this package refuse to destroy data.
 var (
-	ErrNoReason = errors.New("there is no reason to give up these data")
+	ErrNoReason = errors.New("refusing to delete data without a reason")
 	ErrMounted  = errors.New("another file system is mounted there")
 )
 

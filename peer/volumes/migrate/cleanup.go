@@ -40,7 +40,7 @@ func (mig *Migrator) removeMarker(name string) {
 		err = errors.Join(erase.File(erase.Scratch, markers, name), markers.Close())
 	}
 	if err != nil && !isNotExist(err) {
-		mig.cfg.Log.WithError(err).WithField("volume", name).Warn("the note about the copy of a volume cannot be removed")
+		mig.cfg.Log.WithError(err).WithField("volume", name).Warn("failed to remove the marker of a volume transfer")
 	}
 }
 
@@ -56,7 +56,7 @@ func (mig *Migrator) removeAbandoned() {
 			continue
 		}
 		if err := mig.removePartial(n.Name()); err != nil {
-			mig.cfg.Log.WithError(err).WithField("volume", n.Name()).Info("a copy of a volume that is not whole cannot be removed yet")
+			mig.cfg.Log.WithError(err).WithField("volume", n.Name()).Info("cannot remove an incomplete copy of a volume yet")
 			left = true
 		}
 	}

@@ -20,12 +20,12 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-var errBeingRemoved = errors.New("its earlier volume of that name is still being deleted")
+var errBeingRemoved = errors.New("a previous volume with the same name is still being deleted on the target node")
 
 // serve handles the stream of one incoming migration.
 func (mig *Migrator) serve(ctx context.Context, s *p2p.Stream) error {
 	if _, ok := mig.cfg.Tunnel.NodeOf(s); !ok {
-		return errors.New("volumes are only taken from a node that sends them on a data connection")
+		return errors.New("volume transfers require a data connection from a node")
 	}
 	in := gob.NewDecoder(s.Stream)
 	out := gob.NewEncoder(s.Stream)
@@ -34,7 +34,7 @@ func (mig *Migrator) serve(ctx context.Context, s *p2p.Stream) error {
 		return err
 	}
 	if !api.ValidVolumeName(first.Volume) {
-		return out.Encode(reply{Error: fmt.Sprintf("%.80q is not the name of a volume", first.Volume)})
+		return out.Encode(reply{Error: fmt.Sprintf("invalid volume name %.80q", first.Volume)})
 	}
 	ctx, end := mig.cfg.Locks.Acquire(ctx, first.Volume)
 	defer end()
@@ -86,7 +86,7 @@ func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
 	}
 	files, err := mig.cfg.Engine.VolumeFiles(ctx, m.Volume)
 	if errors.Is(err, runtime.ErrNoDirectory) { // a new directory would be on the wrong disk, and hidden once that is mounted
-		return nil, fmt.Errorf("%w: mount its disk, or make the directory again", err)
+		return nil, fmt.Errorf("%w: mount the disk or recreate the directory", err)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
 		if err := mig.create(ctx, m); err != nil {
@@ -198,13 +198,13 @@ func (r *receiver) finish(moves ancestry.Lineage) error {
 	case err != nil:
 		return err
 	case len(now.Writers) > 0:
-		return fmt.Errorf("there, container %s uses a volume %s", strings.Join(now.Writers, ", "), r.name)
+		return fmt.Errorf("container %s is using volume %s on the target node", strings.Join(now.Writers, ", "), r.name)
 	}
 	if has, err := r.parent.Content(); err != nil {
 		return err
 	} else if has == paths.Foreign {
 		if others, err := r.hasForeignData(r.name, r.parent); err != nil || others && !r.outdated {
-			return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
+			return errors.Join(err, fmt.Errorf("data was written to volume %s on the target node during the transfer", r.name))
 		}
 		r.overwrites.count++ // the data may have changed since they were compared
 	}
@@ -239,7 +239,8 @@ func (r *receiver) emptyVolume(ctx context.Context, moves ancestry.Lineage) erro
 		why = erase.Superseded
 	}
 	if !why.Valid() {
-		return r.cfg.Aside.Move(ctx, r.name, p, p.Data, "what this node had in "+r.name+" before a task brought other data")
+		return r.cfg.Aside.Move(ctx, r.name, p, p.Data, "the data that "+
+			"this node had in "+r.name+" before a task moved here with different data")
 	}
 	spare := p.Sibling(paths.SpareDir)
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755)); err != nil {

@@ -154,7 +154,7 @@ func (s *Migration) Finish(ctx context.Context) error {
 		return err
 	}
 	if len(here.Writers) > 0 {
-		return fmt.Errorf("container %s still writes to volume %s", strings.Join(here.Writers, ", "), s.name)
+		return fmt.Errorf("container %s is still writing to volume %s", strings.Join(here.Writers, ", "), s.name)
 	}
 	s.moves, err = ancestry.AddMove(s.parent)
 	if err != nil {
@@ -171,7 +171,7 @@ func (s *Migration) round(ctx context.Context, last bool, progress func(string))
 	var reported time.Time
 	s.source.Progress = func(r dirsync.Round) error {
 		if r.Read == 0 && r.Allocated-r.Present > s.free && !last {
-			return fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Allocated))
+			return fmt.Errorf("the target disk has only %s free, but volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Allocated))
 		}
 		if now := time.Now(); now.Sub(reported) >= progressInterval {
 			reported = now

@@ -199,8 +199,8 @@ func (p *Parent) CheckReplaceable() error {
 	case err != nil || len(points) == 0:
 		return err
 	case points[0] == ".":
-		return fmt.Errorf("%s is a mount point there: let the volume stand for a directory below it, such as %s",
+		return fmt.Errorf("%s is a mount point on the node: use a subdirectory for the volume, such as %s",
 			dir, filepath.Join(dir, "data"))
 	}
-	return fmt.Errorf("another file system is mounted at %s there: unmount it first", filepath.Join(dir, points[0]))
+	return fmt.Errorf("another file system is mounted at %s on the node: unmount it first", filepath.Join(dir, points[0]))
 }

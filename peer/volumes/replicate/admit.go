@@ -27,7 +27,7 @@ import (
 // the replica stays as it is.
 
 // ErrNewer is the error in Updated.Failed for a node whose replicas have data that the primary never had or has lost.
-var ErrNewer = errors.New("its copy has data that the home lacks")
+var ErrNewer = errors.New("the copy has data that is missing from the primary")
 
 // following is the persistent state of a replica, kept in [paths.ReplicaStateFile].
 //
@@ -139,12 +139,12 @@ func (rep *Replicator) saveDiverged(ctx context.Context, a admission, files dirs
 	}
 	what := a.volume + " as it was at " + a.snapshotTime.Format(time.RFC3339)
 	if left {
-		what = a.volume + " as its tasks have left it here"
+		what = a.volume + " as its tasks left it on this node"
 	}
-	why := fmt.Sprintf("%s, since its home lacks what that has in %s", what, quoteFew(lacking))
+	why := fmt.Sprintf("%s, because the primary is missing data in %s", what, quoteFew(lacking))
 	var only func(string) bool
 	if all > max(smallVolume, 10*needed) || all > dirsync.FreeBytes(a.parent.Root)/2 {
-		why = fmt.Sprintf("of %s, only the files that its home lacks: %s", what, quoteFew(lacking))
+		why = fmt.Sprintf("part of %s (only the files with data missing from the primary): %s", what, quoteFew(lacking))
 		only = func(name string) bool { _, found := slices.BinarySearch(lacking, name); return found }
 	}
 	return rep.cfg.Aside.Put(ctx, a.volume, a.parent, why, func(to *paths.Parent) error {

@@ -102,7 +102,7 @@ func manifestOf(a admission) (dirsync.Manifest, error) {
 // serveComparison runs on the primary, and answers one comparison.
 func (rep *Replicator) serveComparison(ctx context.Context, s *p2p.Stream) error {
 	if _, ok := rep.cfg.Tunnel.NodeOf(s); !ok {
-		return errors.New("volumes are only compared for a node that asks on a data connection")
+		return errors.New("volume comparisons require a data connection from a node")
 	}
 	var request comparison
 	if err := stream.NewDecoder(s.Stream).Decode(&request); err != nil {
@@ -110,7 +110,7 @@ func (rep *Replicator) serveComparison(ctx context.Context, s *p2p.Stream) error
 	}
 	out := gob.NewEncoder(s.Stream)
 	if !api.ValidVolumeName(request.Volume) {
-		return out.Encode(compared{Error: fmt.Sprintf("%.80q is not the name of a volume", request.Volume)})
+		return out.Encode(compared{Error: fmt.Sprintf("invalid volume name %.80q", request.Volume)})
 	}
 	var response compared
 	done := startKeepalive(out)

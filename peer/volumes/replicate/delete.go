@@ -52,7 +52,7 @@ func (rep *Replicator) deleteFiles(
 	remove := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
 	stays := files.BoundDir() != "" || files.Made == 0 // the engine deletes neither a host directory nor a volume that orch has not created
 	if len(files.Writers) > 0 && !stays {
-		return fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), volume)
+		return fmt.Errorf("container %s is using volume %s", strings.Join(files.Writers, ", "), volume)
 	}
 	_, end := rep.cfg.Locks.Acquire(ctx, volume)
 	defer end()
@@ -76,7 +76,7 @@ func (rep *Replicator) deleteFiles(
 	err = erase.Dir(why, files.Dir, remove)
 	if errors.Is(err, erase.ErrMounted) {
 		if _, published := rep.undeleted.LoadOrStore(fmt.Sprint(volume, "/", incarnation), true); !published {
-			rep.notify(volume, api.EventVolumeRemoved, "it is not deleted yet: %v, and has to be unmounted first", err)
+			rep.notify(volume, api.EventVolumeRemoved, "cannot delete the volume yet: %v; unmount the file system first", err)
 		}
 	}
 	return err
@@ -87,7 +87,8 @@ func (rep *Replicator) reportHidden(ctx context.Context, volume string, why erro
 	lost, err := rep.cfg.Engine.LostVolumes(ctx, []string{volume})
 	if err == nil && len(lost) == 0 {
 		rep.notify(volume, api.EventVolumeRemoved,
-			"orch does not need it any more, but cannot see whether it has data (%v). It stays until you run docker volume rm %s there",
+			"the volume is no longer needed, but was kept because orch cannot check it for data (%v). To delete it, run on the node: "+
+				"docker volume rm %s",
 			why, volume)
 	}
 	return err
@@ -103,5 +104,5 @@ func (rep *Replicator) rescue(ctx context.Context, volume string, p *paths.Paren
 		return err
 	}
 	return rep.cfg.Aside.Move(ctx, volume, p, p.Data,
-		"what somebody had put into the volume "+volume+" of this node, which orch does not need any more")
+		"unexpected data found in volume "+volume+" on this node, which orch no longer needs")
 }

@@ -36,7 +36,7 @@ func (g *volumeGroup) markTransferred(ctx context.Context) error {
 			return err
 		}
 		if len(files.Writers) > 0 {
-			return fmt.Errorf("container %s still writes to volume %s", strings.Join(files.Writers, ", "), g.names[i])
+			return fmt.Errorf("container %s is still writing to volume %s", strings.Join(files.Writers, ", "), g.names[i])
 		}
 		if err := v.parent.MarkTransferred(v.parent.Data); err != nil {
 			return err
@@ -53,7 +53,7 @@ func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string
 	defer end()
 	defer func() {
 		for _, name := range d.Volumes {
-			rep.reportAttempt(name, "what its tasks have left cannot become a copy", err)
+			rep.reportAttempt(name, "cannot convert the data left by the volume's tasks into a copy", err)
 		}
 	}()
 	parents, at := map[string]*paths.Parent{}, d.Left
@@ -66,7 +66,7 @@ func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string
 			return nil, err
 		}
 		if len(files.Writers) > 0 {
-			return nil, fmt.Errorf("container %s still uses volume %s", strings.Join(files.Writers, ", "), name)
+			return nil, fmt.Errorf("container %s is still using volume %s", strings.Join(files.Writers, ", "), name)
 		}
 		p, err := paths.Open(files.Dir)
 		if err != nil {
@@ -175,9 +175,9 @@ func (rep *Replicator) setLeftoverAside(ctx context.Context, name string, p *pat
 	if err != nil {
 		return err
 	}
-	why := "what this node had in " + name + " before it got a copy of that"
+	why := "the data that this node had in " + name + " before it received a copy of the volume"
 	if has == paths.Transferred {
-		why += ": an earlier state, unchanged since a move copied all of it"
+		why += ": an earlier state, unchanged since it was fully copied during a move"
 	}
 	return rep.cfg.Aside.Move(ctx, name, p, p.Data, why)
 }
@@ -194,7 +194,7 @@ func emptyLinked(ctx context.Context, p *paths.Parent) error {
 		return err
 	}
 	if len(late) > 0 {
-		return fmt.Errorf("some program still writes to %s in %s", quoteFew(late), filepath.Join(p.Name(), p.Data))
+		return fmt.Errorf("a process is still writing to %s in %s", quoteFew(late), filepath.Join(p.Name(), p.Data))
 	}
 	return p.Swap(p, spare)
 }
@@ -241,7 +241,8 @@ func (rep *Replicator) endAdoption(ctx context.Context, name string, p *paths.Pa
 	late, err := unadopted(ctx, p, spare)
 	if err == nil && len(late) > 0 {
 		err = rep.cfg.Aside.Move(ctx, name, p, spare,
-			fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, quoteFew(late)))
+			fmt.Sprintf("the data that this node had in %s, because a process wrote to %s while the volume was being converted into a copy",
+				name, quoteFew(late)))
 	}
 	if err != nil {
 		return err

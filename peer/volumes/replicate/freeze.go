@@ -25,7 +25,7 @@ func (g *volumeGroup) finalPass(
 ) (found [][]dirsync.Step, at time.Time, pause time.Duration, err error) {
 	frozen, err := g.freeze(ctx, u.MaxPause)
 	if err != nil {
-		return nil, at, 0, fmt.Errorf("the containers that write to %s cannot be held: %w", strings.Join(g.names, ", "), err)
+		return nil, at, 0, fmt.Errorf("cannot pause the containers that write to %s: %w", strings.Join(g.names, ", "), err)
 	}
 	at = g.nextSnapshotTime()
 	if u.Last {
@@ -35,7 +35,7 @@ func (g *volumeGroup) finalPass(
 	}
 	pause, failure := frozen.Resume()
 	if failure != nil && err == nil {
-		err = fmt.Errorf("the containers that write to %s did not stand still: %w", strings.Join(g.names, ", "), failure)
+		err = fmt.Errorf("the containers that write to %s did not stay paused: %w", strings.Join(g.names, ", "), failure)
 	}
 	return found, at, pause, err
 }
@@ -67,7 +67,7 @@ func (g *volumeGroup) lastRound(ctx context.Context) error {
 }
 
 // errPauseExceeded is wrapped by the error of a paused round that would have taken too much time or memory.
-var errPauseExceeded = errors.New("the last changes were not found in time")
+var errPauseExceeded = errors.New("could not collect the latest changes within the pause")
 
 // pausedRound reads the changes of all volumes while the containers are frozen, and returns them as steps in memory, by volume. It fails
 // with errPauseExceeded after the time longest, or beyond maxPauseBytes.
@@ -82,10 +82,10 @@ func (g *volumeGroup) pausedRound(
 		s.Progress = func(dirsync.Round) error {
 			switch {
 			case time.Now().After(end):
-				return fmt.Errorf("%w: containers may stand still for %s, and %s needs more (--max-pause)%s",
+				return fmt.Errorf("%w: containers may be paused for at most %s, but %s needs longer (--max-pause)%s",
 					errPauseExceeded, longest, strings.Join(g.names, ", "), whySlow(g.names[i], s, unwatched))
 			case size > maxPauseBytes:
-				return fmt.Errorf("%w: more than %s of %s changed within a moment",
+				return fmt.Errorf("%w: more than %s of %s changed at once",
 					errPauseExceeded, api.Bytes(maxPauseBytes), strings.Join(g.names, ", "))
 			}
 			return ctx.Err()
@@ -107,10 +107,11 @@ func (g *volumeGroup) pausedRound(
 func whySlow(volume string, s *dirsync.Source, unwatched error) string {
 	switch {
 	case s.CtimeUnreliable():
-		return fmt.Sprintf(": each pause reads all files of %s, "+
-			"since only on ext4, XFS, btrfs and F2FS the times of a file show each write", volume)
+		return fmt.Sprintf(": every pause must read all files of %s, because file timestamps are reliable only on ext4, "+
+			"XFS, btrfs and F2FS", volume)
 	case unwatched != nil:
-		return fmt.Sprintf(": the pause has looked at all %d names in %s, since the kernel has not reported what changed (%v)",
+		return fmt.Sprintf(": all %d files in %s had to be checked during the pause, "+
+			"because the kernel did not report which had changed (%v)",
 			s.Len(), volume, unwatched)
 	}
 	return ""

@@ -166,7 +166,7 @@ func (g *volumeGroup) open(ctx context.Context) error {
 			return err
 		}
 		if before, err := g.volumes[i].data.Stat("."); err != nil || !os.SameFile(before, now) {
-			return fmt.Errorf("volume %s has been replaced since its last copy, and is copied anew", name)
+			return fmt.Errorf("volume %s was replaced since it was last copied and will be copied again", name)
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ func (rep *Replicator) markGone(volume string) { rep.writeMarker(volume, "") }
 func (rep *Replicator) reportIfLost(volume string) {
 	if rep.markedIncarnation(volume) == fmt.Sprint(rep.known(volume).Incarnation) {
 		rep.notify(volume, api.EventVolumeDamaged,
-			"its copy has gone with all earlier moments, as after docker volume prune, and is made anew")
+			"the copy and all its snapshots are missing, possibly after docker volume prune; creating a new copy")
 		rep.markGone(volume)
 	}
 }
@@ -47,6 +47,6 @@ func (rep *Replicator) writeMarker(volume, incarnation string) {
 		err = atomicfile.Save(filepath.Join(rep.cfg.Dir, volume), []byte(incarnation))
 	}
 	if err != nil {
-		rep.cfg.Log.WithError(err).WithField("volume", volume).Warn("it cannot be noted whether this node has a whole copy")
+		rep.cfg.Log.WithError(err).WithField("volume", volume).Warn("failed to record whether this node has a complete copy")
 	}
 }

@@ -53,7 +53,7 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how Pr
 		return at, err
 	}
 	if at.IsZero() {
-		return at, fmt.Errorf("this node has no whole copy of %s", strings.Join(volumes, ", "))
+		return at, fmt.Errorf("this node has no complete copy of %s", strings.Join(volumes, ", "))
 	}
 	var parents []*paths.Parent
 	var all []*snapshot.Store
@@ -79,7 +79,7 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how Pr
 		if has, err := p.Content(); err != nil {
 			return at, err
 		} else if has == paths.Empty && len(files.Writers) > 0 {
-			return at, fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), name)
+			return at, fmt.Errorf("container %s is using volume %s", strings.Join(files.Writers, ", "), name)
 		}
 		s, err := openStore(p, ctx.Err)
 		if err != nil {
@@ -109,7 +109,7 @@ func (rep *Replicator) promoteOpened(
 	}
 	if len(bad) > 0 {
 		rep.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged,
-			"tasks go on with a copy in which files are damaged or missing: %s", quoteFew(bad))
+			"tasks will use a copy with damaged or missing files: %s", quoteFew(bad))
 	}
 	for i, p := range parents {
 		if status, _, _ := statusOf(p); status == complete {
@@ -151,7 +151,8 @@ func (rep *Replicator) Revive(ctx context.Context, volume string, how PromoteOpt
 		return nil
 	}
 	if _, err := rep.PromoteWith(ctx, []string{volume}, how); err != nil {
-		return fmt.Errorf("volume %s is empty, as if this node was set back, and the copy beside it cannot be used: %w", volume, err)
+		return fmt.Errorf("volume %s is empty, possibly because this node was restored to an earlier state, "+
+			"and the local copy cannot be used: %w", volume, err)
 	}
 	return nil
 }
@@ -197,7 +198,7 @@ func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) (w
 			return nil
 		})
 		if errors.Is(err, runtime.ErrNoDirectory) { // other errors are reported elsewhere
-			why = fmt.Errorf("the directory of %s does not exist there: mount its disk", name)
+			why = fmt.Errorf("the directory of %s does not exist on the node: mount its disk", name)
 		}
 	}
 	return why

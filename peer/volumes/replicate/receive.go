@@ -26,7 +26,7 @@ const replicaDir = paths.ReplicaDir
 func (rep *Replicator) serve(ctx context.Context, s *p2p.Stream) error {
 	primary, ok := rep.cfg.Tunnel.NodeOf(s)
 	if !ok {
-		return errors.New("volumes are only taken from a node that sends them on a data connection")
+		return errors.New("volume transfers require a data connection from a node")
 	}
 	in := stream.NewDecoder(s.Stream)
 	out := gob.NewEncoder(s.Stream)
@@ -94,7 +94,7 @@ func startKeepalive(out *gob.Encoder) (end func()) {
 func (rep *Replicator) accepts(name string, primary peer.ID) (incarnation int64, err error) {
 	incarnation, ok := rep.cfg.Accepts(name, primary)
 	if !ok {
-		return 0, fmt.Errorf("it is not to have a copy of volume %s from there, as far as it knows", name)
+		return 0, fmt.Errorf("the target node does not expect a copy of volume %s from this sender", name)
 	}
 	return incarnation, nil
 }
@@ -212,7 +212,7 @@ func (rep *Replicator) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, 
 		named := 0
 		switch {
 		case !m.fits(len(all)):
-			return errors.New("a message names a volume that there is not")
+			return errors.New("received a message for an unknown volume")
 		case m.Part != nil:
 			ahead.add(m.Volume, m.Part)
 			continue

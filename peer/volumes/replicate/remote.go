@@ -82,7 +82,7 @@ func (r *remote) awaitsMerge() bool { return r.isCaughtUp() && r.err == nil && r
 // staleReason returns why the node's replicas are not current, or nil if they are in sync.
 func (r *remote) staleReason() error {
 	if !r.isCaughtUp() || r.awaitsMerge() {
-		return fmt.Errorf("that node is catching up (%s)", *r.detail.Load())
+		return fmt.Errorf("the node is catching up (%s)", *r.detail.Load())
 	}
 	return r.err
 }
@@ -105,12 +105,12 @@ func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first mess
 		return err
 	}
 	if len(has.Has) != len(volumes) || len(has.Made) != len(volumes) || has.Version > 0 && len(has.Names) != len(volumes) {
-		return fmt.Errorf("it has answered for %d volumes of %d", len(has.Has), len(volumes))
+		return fmt.Errorf("the node responded for %d of %d volumes", len(has.Has), len(volumes))
 	}
 	r.made, r.snapshotTime = has.Made, time.Unix(0, has.At)
 	if has.Version == 0 && has.At > 0 &&
 		slices.ContainsFunc(first.Timelines, func(t ancestry.Timeline) bool { return !t.Has(r.snapshotTime) }) {
-		return fmt.Errorf("%w, and it runs an earlier release, which would replace them: upgrade it", ErrNewer)
+		return fmt.Errorf("%w, and its node runs an older version of orch that would overwrite this data: upgrade the node", ErrNewer)
 	}
 	empty := !slices.ContainsFunc(has.Has, func(s dirsync.State) bool { return sizeOf(s) > 0 })
 	for i, v := range volumes {
@@ -144,13 +144,13 @@ func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first mess
 func (r *remote) progress(ctx context.Context, name string, free int64, empty bool) func(dirsync.Round) error {
 	return func(now dirsync.Round) error {
 		if now.Read == 0 && now.Allocated-now.Present > free {
-			err := fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(free), name, api.Bytes(now.Allocated))
+			err := fmt.Errorf("the target disk has only %s free, but volume %s needs %s", api.Bytes(free), name, api.Bytes(now.Allocated))
 			if empty {
 				err = fmt.Errorf("%w: %w", ErrRefused, err)
 			}
 			return err
 		}
-		r.setDetail(fmt.Sprintf("%d%% of the %s of %s", min(99, 100*now.Read/max(1, now.Allocated)), api.Bytes(now.Allocated), name))
+		r.setDetail(fmt.Sprintf("%d%% of %s in %s", min(99, 100*now.Read/max(1, now.Allocated)), api.Bytes(now.Allocated), name))
 		return ctx.Err()
 	}
 }

@@ -104,7 +104,7 @@ func (rep *Replicator) prepareVolume(
 ) (p *paths.Parent, made int64, err error) {
 	name := v.Source
 	if !api.ValidVolumeName(name) {
-		return nil, 0, fmt.Errorf("%.80q is not the name of a volume", name)
+		return nil, 0, fmt.Errorf("invalid volume name %.80q", name)
 	}
 	incarnation, err := rep.accepts(name, primary)
 	if err != nil {
@@ -114,7 +114,7 @@ func (rep *Replicator) prepareVolume(
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 	// Do not recreate a missing directory: it would be on the wrong disk, and hidden once the right one is mounted.
 	if errors.Is(err, runtime.ErrNoDirectory) && rep.markedIncarnation(name) == fmt.Sprint(known.Incarnation) {
-		return nil, 0, fmt.Errorf("%w: mount its disk; or orch volume rm %s --node %s gives that copy up", err, name, known.Node)
+		return nil, 0, fmt.Errorf("%w: mount the disk, or to discard the copy, run: orch volume rm %s --node %s", err, name, known.Node)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
 		if _, err = rep.cfg.Engine.MakeVolume(ctx, v, incarnation); err == nil {
@@ -125,7 +125,7 @@ func (rep *Replicator) prepareVolume(
 		return nil, 0, err
 	}
 	if len(files.Writers) > 0 {
-		return nil, 0, fmt.Errorf("there, container %s uses volume %s", strings.Join(files.Writers, ", "), name)
+		return nil, 0, fmt.Errorf("container %s is using volume %s", strings.Join(files.Writers, ", "), name)
 	}
 	p, err = paths.Open(files.Dir)
 	if err != nil {
@@ -163,7 +163,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Pa
 	left := rep.known(name).Left
 	unused := status == consumed && left.Before(f.TakenAt) // promoted, but no task has started with it
 	if unused && rep.now().Sub(f.TakenAt).Abs() < promotionGrace {
-		return errors.New("tasks are about to use its copy")
+		return errors.New("tasks are about to use the copy")
 	}
 	has, err := p.Content()
 	if err != nil {
@@ -184,14 +184,14 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Pa
 }
 
 func foreignDataError(refusal error, p *paths.Parent) error {
-	return fmt.Errorf("%w: %s has other data there, and they have to be moved away first", refusal, filepath.Join(p.Name(), p.Data))
+	return fmt.Errorf("%w: %s contains other data, which must be moved away first", refusal, filepath.Join(p.Name(), p.Data))
 }
 
 // The errors of a node whose volume cannot have a replica next to it, because of foreign data or a mount. With errHidden the node has a
 // complete replica already, which the cluster must go on listing.
 var (
-	errForeign = errors.New("orch does not touch its volume")
-	errHidden  = errors.New("its copy cannot be used")
+	errForeign = errors.New("refusing to overwrite the node's volume")
+	errHidden  = errors.New("the node's copy cannot be used")
 )
 
 // Vacate removes the replica of a volume that is about to get data from elsewhere, and sets it aside if it is complete. The caller must
@@ -233,13 +233,13 @@ func (rep *Replicator) removeReplica(ctx context.Context, name string, p *paths.
 	}
 	if nameless {
 		err = rep.cfg.Aside.Move(ctx, name, p, dir,
-			"a copy of "+name+" whose list of names was damaged: its files are in the directory files, under numbers")
+			"a copy of "+name+" whose file index was damaged: its files are stored under numeric names in the directory named files")
 	}
 	if err != nil {
 		return err
 	}
 	if tree := path.Join(dir, snapshot.DetachedTree); !p.IsEmpty(tree) {
-		text := fmt.Sprintf("the copy of %s of %s that this node had, which no task has started with", name, at.Format(time.RFC3339))
+		text := fmt.Sprintf("this node's copy of %s from %s, which no task has used", name, at.Format(time.RFC3339))
 		if err := rep.cfg.Aside.Move(ctx, name, p, tree, text); err != nil {
 			return err
 		}
@@ -271,7 +271,8 @@ func (rep *Replicator) notifyHistoryEnds(name string, p *paths.Parent) {
 		times, err := snapshot.List(root)
 		if len(times) > 1 {
 			rep.notify(name, api.EventVolumeHistory,
-				"its copy becomes a volume, so its %d earlier moments since %s go; other copies keep theirs",
+				"this copy is becoming the primary, so its %d earlier snapshots since %s will be deleted; "+
+					"other copies keep their snapshots",
 				len(times)-1, times[0].Format(time.RFC3339))
 		}
 		return err

@@ -147,7 +147,7 @@ func (r reply) err() error {
 
 // ErrRefused is the error in Updated.Failed for a node that cannot hold a new replica: its disk is too small, or it has a volume of that
 // name with somebody else's data.
-var ErrRefused = errors.New("it can have no copy")
+var ErrRefused = errors.New("the node cannot store a copy")
 
 // Update is the request for one round of replication. This node must be the primary of the volumes.
 type Update struct {

@@ -69,7 +69,7 @@ func (rep *Replicator) Restore(ctx context.Context, volume, as string, at time.T
 		return err
 	}
 	if has != paths.Empty || !p.IsEmpty(p.Sibling(replicaDir)) || len(to.Writers) > 0 {
-		return fmt.Errorf("volume %s has data already, or is in use", as)
+		return fmt.Errorf("volume %s already contains data or is in use", as)
 	}
 	err = restoreInto(ctx, p, source, at)
 	return errors.Join(err, erase.Tree(erase.Scratch, p.Root, p.Sibling(replicaDir)))

@@ -59,7 +59,7 @@ func (g *volumeGroup) recordInTimelines(at time.Time) {
 		} else {
 			v.timeline = v.timeline.Resume(at)
 		}
-		const what = "it cannot be noted what the copies have, so after a restart a person may have to confirm this node as their home"
+		const what = "failed to record the state of the copies; after a restart you may have to confirm this node as the primary"
 		err := ancestry.SaveTimeline(v.parent, v.timeline)
 		g.reportAttempt(g.names[i], what, err)
 		if err != nil {

@@ -31,7 +31,7 @@ func (rep *Replicator) Verify(ctx context.Context, volume string, progress func(
 	}
 	if len(damaged) > 0 {
 		rep.notify(volume, api.EventVolumeDamaged,
-			"its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again",
+			"checksum mismatch in %d of the copy's files, such as %.200q; fetching them again",
 			len(damaged), damaged[0])
 	}
 	if lostHistory(root) > lostBefore {
@@ -59,8 +59,8 @@ func lostHistory(root *os.Root) int {
 }
 
 func historyDamaged(volume string) string {
-	return fmt.Sprintf("a part of the history of its copy is damaged, and cannot be fetched again: "+
-		"orch volume history %s lists the moments that remain", volume)
+	return fmt.Sprintf("some snapshots of the copy are damaged and cannot be repaired; to list the remaining snapshots, run: "+
+		"orch volume history %s", volume)
 }
 
 // Verified returns when Verify last read the replica of a volume to its end, or the zero time.

@@ -21,7 +21,7 @@ import (
 const viewsDir = "orch-views"
 
 // ErrNoReplica says that this node has no complete replica of a volume.
-var ErrNoReplica = errors.New("this node has no whole copy")
+var ErrNoReplica = errors.New("this node has no complete copy")
 
 // View creates read-only trees of this node's replicas of the volumes, all at the same instant, for tasks to mount. It returns their
 // directories by volume. Nobody may write to them. They do not change until DropViews removes them, or View is called again with the same
@@ -74,8 +74,7 @@ func (rep *Replicator) view(ctx context.Context, volume string, p *paths.Parent,
 	case errors.Is(err, snapshot.ErrIncomplete):
 		return ErrNoReplica
 	case errors.Is(err, syscall.EXDEV):
-		return errors.New("it stands for a directory, and the copy of that is on another disk than the volumes of the engine: " +
-			"tasks cannot read it")
+		return errors.New("tasks cannot read the copy: the volume is backed by a directory on a different disk from Docker's volumes")
 	default:
 		return err
 	}

@@ -29,7 +29,7 @@ func (g *volumeGroup) watch() watchers {
 		switch {
 		case s.Len() < minNamesToWatch || s.CtimeUnreliable():
 		case !named:
-			all[i].err = errors.New("the driver does not name the processes of containers")
+			all[i].err = errors.New("the driver cannot list container processes")
 		default:
 			all[i].Watcher, all[i].err = watch.Start(g.volumes[i].data)
 		}

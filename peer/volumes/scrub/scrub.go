@@ -199,7 +199,7 @@ func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed fun
 		return err
 	}
 	if len(damaged) > 0 {
-		why := fmt.Sprintf("%.200q differs after the repair, too: the disk of the node may be failing", damaged[0])
+		why := fmt.Sprintf("%.200q is still damaged after the repair: the node's disk may be failing", damaged[0])
 		finish(api.CopyDamaged, why)
 		return nil
 	}

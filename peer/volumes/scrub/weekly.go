@@ -83,7 +83,7 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
 		log.WithError(err).Warn("a copy could not be verified")
 	default:
 		d.notBefore = time.Now().Add(period)
-		log.WithField("state", v.State).WithField("reason", v.Reason).Info("a copy was read against its checksums")
+		log.WithField("state", v.State).WithField("reason", v.Reason).Info("checked a copy against its checksums")
 	}
 }
 

@@ -32,7 +32,7 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) err
 	} else if current.Equal(at) && !at.IsZero() {
 		return syncFile(root, ".")
 	} else if !current.IsZero() {
-		return fmt.Errorf("%s has a copy already, which shows %s", root.Name(), current.Format(time.RFC3339))
+		return fmt.Errorf("%s already has a copy from %s", root.Name(), current.Format(time.RFC3339))
 	}
 	s, err := Open(root, alive)
 	if err != nil {

@@ -102,7 +102,7 @@ func (s *Store) checkDelta() error {
 	}
 	size, err := sizeOf(s.root, deltaFile)
 	if err == nil && size < h.Difference && h.Difference > 0 {
-		return fmt.Errorf("%w: its last difference is not whole", ErrDamaged)
+		return fmt.Errorf("%w: its last update is incomplete", ErrDamaged)
 	}
 	return err
 }

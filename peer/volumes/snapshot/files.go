@@ -28,13 +28,13 @@ func idOf(s dirsync.Step) (uint64, error) {
 	id, ok := parseID(s.Name)
 	switch {
 	case !ok:
-		return 0, fmt.Errorf("%.300q is not the name of a file in a copy", s.Name)
+		return 0, fmt.Errorf("invalid file name %.300q in a copy", s.Name)
 	case s.Do != dirsync.Create && s.Do != dirsync.Remove && s.Do != dirsync.Resize && s.Do != dirsync.Write:
-		return 0, fmt.Errorf("this node does not know step %d of a copy", s.Do)
+		return 0, fmt.Errorf("this node does not support copy operation %d", s.Do)
 	case min(s.Offset, s.Entry.Size) < 0 || max(s.Offset, s.Entry.Size) > maxFileSize/2:
-		return 0, fmt.Errorf("no file can have the size %d or the offset %d", s.Entry.Size, s.Offset)
+		return 0, fmt.Errorf("invalid file size %d or offset %d", s.Entry.Size, s.Offset)
 	case len(s.Name)+len(s.Data) > maxStepBytes:
-		return 0, errors.New("a step is too large")
+		return 0, errors.New("a copy operation is too large")
 	}
 	return id, nil
 }

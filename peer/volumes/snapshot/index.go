@@ -74,7 +74,7 @@ func (x *index) load(root *os.Root, name string) error {
 		}
 		return x.fill(at, names)
 	case at.UnixNano() != x.At:
-		return fmt.Errorf("%w: its file %s has two moments", ErrDamaged, name)
+		return fmt.Errorf("%w: its file %s has conflicting snapshot times", ErrDamaged, name)
 	case x.Base == "":
 		return nil
 	}

@@ -22,7 +22,7 @@ const (
 	partKeySize = idKeySize + 8
 )
 
-var errValue = fmt.Errorf("%w: a table has a malformed value", ErrDamaged)
+var errValue = fmt.Errorf("%w: an index table has a malformed value", ErrDamaged)
 
 func nameKey(name string) []byte { return append([]byte{nameKind}, name...) }
 

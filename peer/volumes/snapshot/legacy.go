@@ -158,7 +158,7 @@ func readLegacy(f io.ReadSeeker, name string) (l legacyRecord, err error) {
 		case !known && step.Do == dirsync.Resize:
 			l.undos[id] = undo{size: step.Entry.Size, keptBlocks: blocksIn(step.Entry.Size), unsummed: true}
 		case !known || !writesOneBlock(step):
-			return unreadable(name, errors.New("it has a step that no history has"))
+			return unreadable(name, errors.New("unknown operation in the snapshot history"))
 		case len(step.Data) > 0:
 			read, err := f.Seek(0, io.SeekCurrent)
 			offset := read - int64(in.Buffered()+len(step.Data))

@@ -50,7 +50,7 @@ func (o *observer) open() (err error) {
 	o.index, err = openIndex(o.root, indexFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		if invalidated, _ := exists(o.root, damagedIndexFile); invalidated {
-			return fmt.Errorf("%w: its list of names could not be read, and its home has not sent a new one yet", ErrDamaged)
+			return fmt.Errorf("%w: its file index is unreadable, and the primary has not sent a new index yet", ErrDamaged)
 		}
 		return ErrIncomplete
 	}

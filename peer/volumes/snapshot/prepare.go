@@ -63,7 +63,7 @@ func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) err
 		return err
 	}
 	if current := time.Unix(0, s.current.At); s.complete && !at.After(current) {
-		return fmt.Errorf("the copy shows %s, and %s is not later",
+		return fmt.Errorf("the copy's latest snapshot is from %s, and %s is not newer",
 			current.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
 	}
 	err := s.inOrder(s.flushDelta, func() error { return s.writeNext(at, change) }, s.closeDelta,

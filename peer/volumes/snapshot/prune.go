@@ -168,7 +168,7 @@ func (s *Store) prune(idle bool) error {
 	}
 	if n := len(h.broken); n > 0 && h.broken[n-1].name != l.Broken && !l.Expired(h.broken[n-1].Clock) {
 		l.Broken = h.broken[n-1].name
-		s.notify(fmt.Sprintf("A file of the copy was damaged or lost, so the moments up to %s cannot be restored any more.",
+		s.notify(fmt.Sprintf("a file of the copy was damaged or lost, so snapshots up to %s can no longer be restored",
 			formatTime(h.broken[n-1].at)))
 	}
 	if err := s.retryIfFull(func() error { return writeJSON(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
@@ -181,7 +181,7 @@ func (s *Store) prune(idle bool) error {
 	if err := s.pruneByAge(h); err != nil && !isFull(err) { // a merge can wait until there is room
 		return err
 	}
-	return s.evict("The history has outgrown its room", func(h *history) bool { return h.fits(s.free()) })
+	return s.evict("the snapshot history exceeded its space limit", func(h *history) bool { return h.fits(s.free()) })
 }
 
 // fits is [retain.Ledger.Fits] for this history. The ledger does not know how large the volume was under release 585abb0, which enforced
@@ -277,7 +277,7 @@ func (s *Store) evict(why string, enough func(*history) bool) error {
 	had, has := -1, 0
 	defer func() {
 		if has < had {
-			s.notify(fmt.Sprintf("%s, so %d of its %d earlier moments went before their time.", why, had-has, had))
+			s.notify(fmt.Sprintf("%s, so %d of %d earlier snapshots were deleted ahead of schedule", why, had-has, had))
 		}
 	}()
 	for before := ""; ; {
@@ -292,7 +292,7 @@ func (s *Store) evict(why string, enough func(*history) bool) error {
 		}
 		now := fmt.Sprint(has, len(h.broken))
 		if now == before {
-			return fmt.Errorf("%w: its history cannot be thinned", ErrDamaged)
+			return fmt.Errorf("%w: its snapshots cannot be pruned", ErrDamaged)
 		}
 		before = now
 		if len(h.broken) > 0 {
@@ -309,7 +309,7 @@ func (s *Store) evict(why string, enough func(*history) bool) error {
 	}
 }
 
-const diskFull = "The disk of the copy is full"
+const diskFull = "the copy's disk is full"
 
 // dropAll drops the whole history, because the disk has no room for the undo record that would lead to it.
 func (s *Store) dropAll() error { return s.evict(diskFull, func(*history) bool { return false }) }
@@ -348,7 +348,7 @@ func (s *Store) ensureFree(need, worst int64) error {
 		return hopeless || free >= need
 	})
 	if err == nil && hopeless {
-		return fmt.Errorf("the disk has only %d MB free, and the difference may need %d MB: %w", s.free()>>20, worst>>20, syscall.ENOSPC)
+		return fmt.Errorf("the disk has only %d MB free, but the update may need %d MB: %w", s.free()>>20, worst>>20, syscall.ENOSPC)
 	}
 	return err
 }

@@ -17,7 +17,7 @@ import (
 // Rollback verifies all files against their checksums. If the snapshot needs damaged data, the error is an ErrDamaged that names the files.
 func (s *Store) Rollback(to time.Time) error {
 	if !s.clone {
-		return errors.New("only a clone can be taken back to an earlier moment")
+		return errors.New("only a clone can be rolled back to an earlier snapshot")
 	}
 	defer s.release()
 	x, err := s.index()
@@ -31,7 +31,7 @@ func (s *Store) Rollback(to time.Time) error {
 	back := chain(all, x.At, true)
 	first := slices.IndexFunc(back, func(r undoRecord) bool { return r.at == to.UnixNano() })
 	if !s.complete || first < 0 && x.At != to.UnixNano() {
-		return fmt.Errorf("the copy does not have %s any more", to.Format(time.RFC3339))
+		return fmt.Errorf("the copy no longer has snapshot %s", to.Format(time.RFC3339))
 	}
 	if first < 0 {
 		first = len(back)

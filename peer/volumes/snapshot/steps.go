@@ -42,7 +42,7 @@ func readStep(in *bufio.Reader, buf []byte) (s dirsync.Step, err error) {
 	}
 	name, data := head[4], head[5]
 	if err == nil && (name < 0 || data < 0 || name > int64(len(buf))-data) {
-		err = errors.New("a step is too large")
+		err = errors.New("a copy operation is too large")
 	}
 	if err == nil {
 		_, err = io.ReadFull(in, buf[:name+data])

@@ -106,7 +106,7 @@ func (s *Store) release() {
 // begin makes the store ready for the steps of a delta: all files get checksums, and s.pending is set.
 func (s *Store) begin() error {
 	if s.prepared {
-		return errors.New("the copy is prepared for a moment, and was not settled")
+		return errors.New("the copy has a prepared snapshot that is still pending")
 	}
 	if s.pending != nil {
 		return nil

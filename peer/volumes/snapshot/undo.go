@@ -148,7 +148,7 @@ func (s *Store) writeDraft(changes sstable.Stack, next indexMeta, fresh int64) e
 	if err := s.inOrder(s.remove(erase.Pruned, draftFile), s.dropAll); err != nil {
 		return err
 	}
-	s.notify(fmt.Sprintf("The disk is too full to keep the moment %s.", formatTime(s.current.At)))
+	s.notify(fmt.Sprintf("not enough disk space to keep snapshot %s", formatTime(s.current.At)))
 	return nil
 }
 
@@ -296,8 +296,8 @@ func (s *Store) publish() error {
 		return err
 	}
 	if len(meta.Gaps) > 0 {
-		s.notify(fmt.Sprintf("Damaged data were replaced before they could be repaired, so the moment %s, "+
-			"and earlier ones that had the same data, cannot be restored any more.", formatTime(meta.At)))
+		s.notify(fmt.Sprintf("damaged data was replaced before it could be repaired, "+
+			"so snapshot %s and earlier snapshots with the same data can no longer be restored", formatTime(meta.At)))
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrIncomplete is returned for a replica that has no snapshot to read: its initial sync has not finished, or it has been promoted.
-var ErrIncomplete = errors.New("the copy is not whole")
+var ErrIncomplete = errors.New("the copy is incomplete")
 
 // View builds the current snapshot as a read-only tree, at [Tree] in the directory to. Its files are hard links to those of the replica,
 // so it takes no space at first. It stays unchanged when the replica is updated or removed. Nobody may change the replica during the

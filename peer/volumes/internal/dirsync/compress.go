@@ -28,7 +28,7 @@ func (c *Compressor) Decompress(s Step) (Step, error) {
 		return s, nil
 	}
 	if n, err := s2.DecodedLen(s.Data); err != nil || n != s.Packed || n > ioSize {
-		return s, fmt.Errorf("the data for %.300q at %d are damaged", s.Name, s.Offset)
+		return s, fmt.Errorf("the data for %.300q at offset %d is damaged", s.Name, s.Offset)
 	}
 	data, err := s2.Decode(c.buffer(s.Packed), s.Data)
 	s.Packed, s.Data = 0, data

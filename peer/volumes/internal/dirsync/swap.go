@@ -150,7 +150,7 @@ func restoreSpare(a, b string) error {
 		return nil
 	}
 	if err := renameDir(spare, names[1]); err != nil {
-		return fmt.Errorf("a crash has left the earlier data of %s in %s: move them to where you want them: %w", b, spare, err)
+		return fmt.Errorf("a crash left the previous data of %s in %s; move the data elsewhere: %w", b, spare, err)
 	}
 	return nil
 }

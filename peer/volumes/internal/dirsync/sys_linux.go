@@ -167,7 +167,7 @@ func xattrsOf(f *os.File) (map[string][]byte, error) {
 		n, err = unix.Flistxattr(int(f.Fd()), names)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list its extended attributes: %w", err)
+		return nil, fmt.Errorf("list extended attributes: %w", err)
 	}
 	all := map[string][]byte{}
 	for name := range strings.SplitSeq(strings.TrimSuffix(string(names[:n]), "\x00"), "\x00") {
@@ -177,7 +177,7 @@ func xattrsOf(f *os.File) (map[string][]byte, error) {
 		value := make([]byte, 64<<10) // the largest value that the kernel returns
 		n, err := unix.Fgetxattr(int(f.Fd()), name, value)
 		if err != nil {
-			return nil, fmt.Errorf("read its extended attribute %s: %w", name, err)
+			return nil, fmt.Errorf("read extended attribute %s: %w", name, err)
 		}
 		all[name] = value[:n]
 	}
@@ -208,7 +208,7 @@ func setXattrs(dir *os.File, base string, e Entry) error {
 	for name := range has {
 		if _, ok := want[name]; !ok {
 			if err := unix.Fremovexattr(fd, name); err != nil {
-				return fmt.Errorf("remove its extended attribute %s: %w", name, err)
+				return fmt.Errorf("remove extended attribute %s: %w", name, err)
 			}
 		}
 	}
@@ -217,7 +217,7 @@ func setXattrs(dir *os.File, base string, e Entry) error {
 			continue
 		}
 		if err := unix.Fsetxattr(fd, name, value, 0); err != nil {
-			return fmt.Errorf("give it the extended attribute %s: %w", name, err)
+			return fmt.Errorf("set extended attribute %s: %w", name, err)
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func (t *Target) closeFile() error {
 // Apply executes one step. It refuses paths that lead out of the tree.
 func (t *Target) Apply(s Step) error {
 	if s.Do != DropParked && !filepath.IsLocal(s.Name) || s.Do == Hardlink && !filepath.IsLocal(s.From) {
-		return fmt.Errorf("%.300q is not a name in a tree", s.Name+s.From)
+		return fmt.Errorf("invalid path %.300q", s.Name+s.From)
 	}
 	if s.Do == Write {
 		return erase.Do(erase.Unfinished, s.Name, func() error { return t.write(s) })
@@ -95,13 +95,13 @@ func (t *Target) Apply(s Step) error {
 	case SetAttributes:
 		return t.set(name, s.Entry)
 	}
-	return fmt.Errorf("this node does not know step %d of a copy", s.Do)
+	return fmt.Errorf("this node does not support copy operation %d", s.Do)
 }
 
 // Link creates name in the target as a hard link to the file base in dir, which must be on the same file system.
 func (t *Target) Link(dir *os.File, base, name string) error {
 	if !filepath.IsLocal(name) {
-		return fmt.Errorf("%.300q is not a name in a tree", name)
+		return fmt.Errorf("invalid path %.300q", name)
 	}
 	return t.in(path.Join(Dir, name), func(to *os.File, as string) error { return link(dir, base, to, as) })
 }
@@ -133,7 +133,7 @@ func (t *Target) open(name string) (*os.File, error) {
 func (t *Target) expect(name string, mode fs.FileMode) error {
 	info, err := t.root.Lstat(name)
 	if err == nil && info.Mode().Type() != mode.Type() {
-		err = fmt.Errorf("%.300q is of another type than the step for it says", name)
+		err = fmt.Errorf("%.300q has the wrong file type for the copy operation", name)
 	}
 	return err
 }

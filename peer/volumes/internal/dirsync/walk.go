@@ -14,7 +14,7 @@ import (
 )
 
 // errMoved says that a name refers to another file than when it was scanned, or that the file changed while it was read.
-var errMoved = errors.New("the name stands for another file by now")
+var errMoved = errors.New("the file was moved or replaced")
 
 // visitor is called by walk for each path. base is the name within dir, and name is the path from the root.
 type visitor func(dir *directory, base, name string, st fileStat) error

@@ -72,5 +72,5 @@ func (c *Client) Receive(ctx context.Context, response any) error {
 }
 
 func connectionError(ctx context.Context, err error) error {
-	return errors.Join(ctx.Err(), fmt.Errorf("the connection broke: %w", err))
+	return errors.Join(ctx.Err(), fmt.Errorf("connection lost: %w", err))
 }

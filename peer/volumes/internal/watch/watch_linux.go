@@ -123,7 +123,7 @@ type handle struct {
 	bytes string
 }
 
-var errMalformed = errors.New("fanotify has sent an event of an unknown form")
+var errMalformed = errors.New("malformed fanotify event")
 
 // decode parses a buffer of fanotify(7) events, and calls add with each file handle and the name that comes with it, if any.
 func decode(events []byte, add func(h handle, base string) error) error {

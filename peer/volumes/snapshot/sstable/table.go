@@ -33,7 +33,7 @@ const (
 var ErrDamaged = errors.New("the copy is damaged")
 
 // ErrNoTable is returned by Open for a file that does not end with the trailer of a table. It wraps ErrDamaged.
-var ErrNoTable = fmt.Errorf("%w: a file lacks its end", ErrDamaged)
+var ErrNoTable = fmt.Errorf("%w: a file is truncated", ErrDamaged)
 
 // Table is an sstable that is open for reading. It is not safe for concurrent use.
 type Table struct {
@@ -69,7 +69,7 @@ func Open(in io.ReaderAt, end int64) (*Table, error) {
 	for i := 2; i >= 0; i-- {
 		n := binary.LittleEndian.Uint64(trailer[8*i:])
 		if n > uint64(at[i+1]) {
-			return nil, fmt.Errorf("%w: a table is longer than its file", ErrDamaged)
+			return nil, fmt.Errorf("%w: an index table is longer than its file", ErrDamaged)
 		}
 		at[i] = at[i+1] - int64(n)
 	}
@@ -101,12 +101,12 @@ func (t *Table) read(begin, end int64) ([]byte, error) {
 	}
 	n := len(b) - sumSize
 	if n < 0 || xxhash.Sum64(b[:n]) != binary.LittleEndian.Uint64(b[n:]) {
-		return nil, fmt.Errorf("%w: a table has a wrong checksum at offset %d", ErrDamaged, begin)
+		return nil, fmt.Errorf("%w: an index table has a wrong checksum at offset %d", ErrDamaged, begin)
 	}
 	return b[:n], nil
 }
 
-var errMalformed = fmt.Errorf("%w: a table is malformed", ErrDamaged)
+var errMalformed = fmt.Errorf("%w: an index table is malformed", ErrDamaged)
 
 // cut splits b after its first field, which is prefixed with its length as a uvarint.
 func cut(b []byte) (field, rest []byte, err error) {

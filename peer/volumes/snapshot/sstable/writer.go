@@ -31,7 +31,7 @@ func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 // Add adds a key, which must not be empty and must be greater than the previous one. It retains neither key nor value.
 func (w *Writer) Add(key, value []byte) error {
 	if bytes.Compare(key, w.last) <= 0 {
-		return fmt.Errorf("the key %.300q of a table comes after %.300q", key, w.last)
+		return fmt.Errorf("index key %.300q is out of order after %.300q", key, w.last)
 	}
 	w.last = append(w.last[:0], key...)
 	w.keys++
