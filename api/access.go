@@ -142,14 +142,14 @@ func runDir(file string) string {
 // missing and how to allow it, or "" if nothing is missing.
 func Lacks(needs, allowed []string) string {
 	if slices.Contains(needs, NoNetworkVolumes) && slices.Contains(allowed, NoNetworkVolumes) {
-		return "allows no volumes on NFS and CIFS (its --allow or ORCH_ALLOW has " + NoNetworkVolumes + ")"
+		return "does not allow NFS or CIFS volumes (its --allow or ORCH_ALLOW includes " + NoNetworkVolumes + ")"
 	}
 	missing := slices.DeleteFunc(slices.Clone(needs),
 		func(what string) bool { return slices.Contains(allowed, what) || what == NoNetworkVolumes })
 	if len(missing) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("does not allow %s (add that to its --allow or ORCH_ALLOW)", strings.Join(missing, ","))
+	return fmt.Sprintf("does not allow %s (missing from its --allow or ORCH_ALLOW)", strings.Join(missing, ","))
 }
 
 // validateProcessAccess refuses the fields that give a container access to its node in a job of the driver process.
@@ -162,7 +162,7 @@ func (j Job) validateProcessAccess(bad *fieldErrors) {
 		{"devices", len(j.Devices) > 0}, {"cap_add", len(j.CapAdd) > 0}, {"scratch", len(j.Scratch) > 0},
 	} {
 		if f.given && j.Driver == "process" {
-			bad.add(f.name, "driver process gives its tasks all that its user has, and no more")
+			bad.add(f.name, "not supported by the process driver, whose tasks run with the permissions of its user")
 		}
 	}
 }
@@ -171,9 +171,9 @@ func (j Job) validateHostNamespaces(bad *fieldErrors) {
 	for i, name := range j.HostNamespaces {
 		at := fmt.Sprintf("host_namespaces/%d", i)
 		if !slices.Contains([]string{"ipc", "network", "pid"}, name) {
-			bad.add(at, "%.40q is none of ipc, network, pid", name)
+			bad.add(at, "%.40q must be one of ipc, network, pid", name)
 		} else if slices.Contains(j.HostNamespaces[:i], name) {
-			bad.add(at, "%s is named twice", name)
+			bad.add(at, "%s is given twice", name)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func (j Job) validateDevices(bad *fieldErrors) {
 		checkPath(bad, at+"/source", d.Source)
 		checkPath(bad, at+"/target", d.Target)
 		if rest := strings.Trim(d.Permissions, "rwm"); rest != "" || len(d.Permissions) > 3 {
-			bad.add(at+"/permissions", "%.20q is not made of r, w and m", d.Permissions)
+			bad.add(at+"/permissions", "%.20q must be a combination of r, w and m", d.Permissions)
 		}
 	}
 }
@@ -209,11 +209,11 @@ func (j Job) validateVolumes(bad *fieldErrors) {
 		case "image":
 			v.validateImage(bad, at)
 		default:
-			bad.add(at+"/type", "%.40q is none of bind, volume, copy, image", v.Type)
+			bad.add(at+"/type", "%.40q must be one of bind, volume, copy, image", v.Type)
 		}
 		checkPath(bad, at+"/target", v.Target)
 		if v.Target == "/" || seen[v.Target] {
-			bad.add(at+"/target", "%.80s is the root directory, or the target of another volume", v.Target)
+			bad.add(at+"/target", "cannot mount at %.80s: the path is the root directory or the target of another volume", v.Target)
 		}
 		seen[v.Target] = true
 	}
@@ -222,7 +222,7 @@ func (j Job) validateVolumes(bad *fieldErrors) {
 // checkPath adds an error for the field at the JSON pointer at, unless file is an absolute path in its shortest form.
 func checkPath(bad *fieldErrors, at, file string) {
 	if !path.IsAbs(file) || path.Clean(file) != file || len(file) > 4096 || strings.ContainsRune(file, 0) {
-		bad.add(at, "%.80q is not an absolute path (write it like /srv/data, without .. and without a / at the end)", file)
+		bad.add(at, "%.80q must be an absolute path without .. or a trailing slash, such as /srv/data", file)
 	}
 }
 
@@ -272,7 +272,7 @@ func validateCapabilities(bad *fieldErrors, at string, names []string) {
 	for _, name := range names {
 		if name != allCapabilities && name != netRaw && !slices.Contains(defaultCapabilities, name) &&
 			!slices.Contains(specialCapabilities, name) {
-			bad.add(at, "%.40q is not a capability, such as NET_ADMIN, or ALL", name)
+			bad.add(at, "unknown capability %.40q: expected a name such as NET_ADMIN, or ALL", name)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (r AddressRequest) Validate() error {
 	case err != nil || !ip.Is4():
 		bad.add("address", "must be an IPv4 address without a prefix length, such as 192.168.1.50")
 	case !ip.IsGlobalUnicast():
-		bad.add("address", "must be an address that a machine of a LAN can have")
+		bad.add("address", "must be a unicast address that is usable on a LAN")
 	}
 	return bad.invalid("the floating address is not valid")
 }

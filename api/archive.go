@@ -32,15 +32,15 @@ func (e Exec) validateArchive(bad *fieldErrors) {
 	a := e.Archive
 	runs := len(e.Command) > 0 || e.Main || e.Detach || e.TTY || e.Privileged
 	if runs || len(e.Env) > 0 || e.User != "" || e.Workdir != "" {
-		bad.add("archive", "goes together only with stdin")
+		bad.add("archive", "can only be combined with stdin")
 	}
 	switch a.Action {
 	case ArchiveStat, ArchiveGet, ArchivePut:
 	default:
-		bad.add("archive/action", "%.80q is none of stat, get, put", a.Action)
+		bad.add("archive/action", "%.80q must be one of stat, get, put", a.Action)
 	}
 	if e.Stdin != (a.Action == ArchivePut) {
-		bad.add("stdin", "is needed to put an archive, and for no other action")
+		bad.add("stdin", "must be set for the put action, and only for put")
 	}
 	if !path.IsAbs(a.Path) {
 		bad.add("archive/path", "%.80q is not an absolute path", a.Path)

@@ -110,11 +110,11 @@ func (r SheetRow) Win() string {
 	case r.RunnerUp == "":
 		return fmt.Sprintf("%.3f", r.Score)
 	case r.Outranked != "":
-		return fmt.Sprintf("%.3f before %s %.3f, %s", r.Score, second, r.RunnerUpScore, r.Outranked)
+		return fmt.Sprintf("%.3f vs %s %.3f, %s", r.Score, second, r.RunnerUpScore, r.Outranked)
 	case r.RunnerUpScore > r.Score: // the job says over which label its tasks are spread
-		return fmt.Sprintf("%.3f before %s %.3f, whose zone has more tasks of the job", r.Score, second, r.RunnerUpScore)
+		return fmt.Sprintf("%.3f vs %s %.3f, whose zone has more tasks of the job", r.Score, second, r.RunnerUpScore)
 	}
-	return fmt.Sprintf("%.3f before %s %.3f", r.Score, second, r.RunnerUpScore)
+	return fmt.Sprintf("%.3f vs %s %.3f", r.Score, second, r.RunnerUpScore)
 }
 
 // Attempt is one attempt at a task, as far as the node that answers remembers it.

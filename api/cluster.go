@@ -107,7 +107,7 @@ const (
 func (j Joining) Validate() error {
 	var bad fieldErrors
 	if len(j.Peers) == 0 || len(j.Peers) > MaxJoinPeers {
-		bad.add("peers", "1 to %d addresses are needed", MaxJoinPeers)
+		bad.add("peers", "must have 1 to %d addresses", MaxJoinPeers)
 	}
 	if t := time.Duration(j.Timeout); t < 0 || t > MaxJoinTimeout {
 		bad.add("timeout", "must be from 0 to %s", MaxJoinTimeout)
@@ -185,7 +185,7 @@ func (r Rotation) Validate() error {
 	for field, count := range map[string]int{"without": len(r.Without), "stay": len(r.Stay), "revoke": len(r.Revoke), "keep": len(r.Keep)} {
 		bad.atMost(field, count, maxRotated)
 	}
-	return bad.invalid("the request for another secret is not valid")
+	return bad.invalid("the request to rotate the cluster secret is not valid")
 }
 
 const maxRotated = 10_000

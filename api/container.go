@@ -132,7 +132,7 @@ func parseExtraHost(s string) (string, error) {
 		name, address, ok = strings.Cut(s, ":")
 	}
 	if !ok || !extraName.MatchString(name) {
-		return "", fmt.Errorf("%.80q is not a name and its address (write it like db:10.0.0.5)", s)
+		return "", fmt.Errorf("invalid host entry %.80q: expected NAME:IP, such as db:10.0.0.5", s)
 	}
 	if address == "host-gateway" {
 		return name + ":" + address, nil
@@ -142,7 +142,7 @@ func parseExtraHost(s string) (string, error) {
 	}
 	ip, err := netip.ParseAddr(address)
 	if err != nil || ip.Zone() != "" {
-		return "", fmt.Errorf("%.80q is not an IP address, or host-gateway for that of the node", address)
+		return "", fmt.Errorf("%.80q is not an IP address or host-gateway (the node's address)", address)
 	}
 	return name + ":" + ip.String(), nil
 }
@@ -158,14 +158,14 @@ func (j Job) validateProcessOptions(bad *fieldErrors) {
 	if j.Driver == "process" {
 		j.WorkingDir = ""
 		for _, name := range slices.Sorted(maps.Keys(jsonFields(j.ContainerOptions))) { // those that are not empty
-			bad.add(name, "driver process starts a plain process, which has only working_dir of the options of a container")
+			bad.add(name, "not supported by the process driver; the only container option it supports is working_dir")
 		}
 	}
 }
 
 func (j Job) validateUser(bad *fieldErrors) {
 	if !userName.MatchString(j.User) {
-		bad.add("user", "%.80q is not a user (write it like www-data, 1000 or 1000:1000)", j.User)
+		bad.add("user", "invalid user %.80q: expected a name or ID, such as www-data, 1000 or 1000:1000", j.User)
 	}
 }
 
@@ -187,19 +187,19 @@ func (j Job) validateExtraHosts(bad *fieldErrors) {
 func (j Job) validateAttended(bad *fieldErrors) {
 	if j.Attended && !j.Once() {
 		bad.add("attended",
-			"only the program of a batch job with the restart policy \"no\" can wait for a client, since nobody would run it again")
+			"waiting for a client requires a batch job with the restart policy \"no\"")
 	}
 }
 
 func (j Job) validateStopSignal(bad *fieldErrors) {
 	if j.StopSignal != "" && !signalName.MatchString(j.StopSignal) {
-		bad.add("stop_signal", "%.40q is not a signal (write it like SIGINT)", j.StopSignal)
+		bad.add("stop_signal", "invalid signal %.40q: expected a name such as SIGINT", j.StopSignal)
 	}
 }
 
 func (j Job) validateShmSize(bad *fieldErrors) {
 	if j.ShmSize < 0 || j.ShmSize > 1<<50 || j.ShmSize > 0 && j.ShmSize < 4<<10 {
-		bad.add("shm_size", "must be from 4KiB to 1PiB, or 0 for the usual size")
+		bad.add("shm_size", "must be from 4KiB to 1PiB, or 0 for the default")
 	}
 }
 
@@ -208,14 +208,14 @@ const maxPids = 1 << 22
 
 func (j Job) validatePidsLimit(bad *fieldErrors) {
 	if j.PidsLimit < -1 || j.PidsLimit > maxPids {
-		bad.add("pids_limit", "must be from 1 to %d, 0 for the usual number, or -1 for no limit", maxPids)
+		bad.add("pids_limit", "must be from 1 to %d, 0 for the default, or -1 for no limit", maxPids)
 	}
 }
 
 // validateShmOfNode refuses a size of /dev/shm for a task that uses the shared memory of its node.
 func (j Job) validateShmOfNode(bad *fieldErrors) {
 	if j.ShmSize > 0 && slices.Contains(j.HostNamespaces, "ipc") {
-		bad.add("shm_size", "the task uses the shared memory of its node, which has its own size")
+		bad.add("shm_size", "cannot be set when the task uses the host's shared memory")
 	}
 }
 
@@ -226,10 +226,10 @@ func (j Job) validateSysctls(bad *fieldErrors) {
 		switch {
 		case !sysctlName.MatchString(name):
 			bad.add(at,
-				"%.80q is not a setting that a container can have of its own: there are net.*, fs.mqueue.*, and kernel.sem, shm* and msg*",
+				"sysctl %.80q cannot be set per container; supported: net.*, fs.mqueue.*, kernel.sem, kernel.shm*, kernel.msg*",
 				name)
 		case strings.HasPrefix(name, "net.") && slices.Contains(j.HostNamespaces, "network"):
-			bad.add(at, "the task uses the network of its node, which has its own settings")
+			bad.add(at, "cannot be set when the task uses the host network")
 		case len(value) > 1024 || strings.ContainsRune(value, 0):
 			bad.add(at, "a value can have at most 1024 bytes and no NUL byte")
 		}
@@ -241,9 +241,9 @@ func (j Job) validateContainerLabels(bad *fieldErrors) {
 		at := "container_labels/" + PointerToken(key)
 		value := j.ContainerLabels[key]
 		if key == "" || len(key) > 1024 || len(value) > maxWord || strings.ContainsRune(key+value, 0) {
-			bad.add(at, "a label has a key of 1 to 1024 bytes, a value of at most %d bytes, and no NUL byte", maxWord)
+			bad.add(at, "a label must have a key of 1 to 1024 bytes, a value of at most %d bytes, and no NUL byte", maxWord)
 		} else if strings.HasPrefix(key, "orch.") {
-			bad.add(at, "labels that begin with orch. are set by orch")
+			bad.add(at, "the label prefix \"orch.\" is reserved")
 		}
 	}
 }
@@ -260,7 +260,7 @@ func (j Job) validateAliases(bad *fieldErrors) {
 func (j Job) validateGroups(bad *fieldErrors) {
 	for i, group := range j.GroupAdd {
 		if !groupName.MatchString(group) {
-			bad.add(fmt.Sprintf("group_add/%d", i), "%.80q is not the name or number of a group", group)
+			bad.add(fmt.Sprintf("group_add/%d", i), "%.80q is not a valid group name or ID", group)
 		}
 	}
 }
@@ -283,28 +283,28 @@ func (j Job) validateNetworkMode(bad *fieldErrors) {
 	case j.NetworkMode == "":
 		return
 	case j.NetworkMode == "none" && (len(j.Ports) > 0 || onNode):
-		bad.add("network_mode", "a task without a network has no ports, and does not use the network of its node")
+		bad.add("network_mode", "\"none\" cannot be combined with ports or the host network")
 		return
 	case j.NetworkMode == "none":
 		return
 	case !ValidJobName(owner):
 		bad.add("network_mode",
-			"%.80q is neither none nor the network of a job, such as job:vpn. For the network of the node, write \"host_namespaces\": [\"network\"]",
+			"invalid mode %.80q: expected none or job:NAME, such as job:vpn; for the host network, use \"host_namespaces\": [\"network\"]",
 			j.NetworkMode)
 		return
 	case owner == j.Name:
-		bad.add("network_mode", "a job cannot use its own network as that of another one: leave this out")
+		bad.add("network_mode", "cannot refer to the job itself")
 	case onNode:
-		bad.add("network_mode", "a task uses either the network of its node or that of job %s", owner)
+		bad.add("network_mode", "cannot use both the host network and the network of job %s", owner)
 	}
 	if len(j.Ports) > 0 {
-		bad.add("ports", "the task uses the network of job %s: publish its ports there", owner)
+		bad.add("ports", "the task uses the network of job %s: publish the ports on that job", owner)
 	}
 	if j.Hostname != "" {
-		bad.add("hostname", "the task uses the network of job %s, and has its host name", owner)
+		bad.add("hostname", "cannot be set: the task shares the network and host name of job %s", owner)
 	}
 	if len(j.ExtraHosts) > 0 {
-		bad.add("extra_hosts", "the task uses the network of job %s: set them there", owner)
+		bad.add("extra_hosts", "the task uses the network of job %s: set extra hosts on that job", owner)
 	}
 }
 
@@ -316,16 +316,17 @@ var logOptions = []string{
 func (l Logging) validate(bad *fieldErrors) {
 	if !slices.Contains([]string{"", "json-file", "local", "none"}, l.Driver) {
 		bad.add("logging/driver",
-			"%.40q is none of json-file, local, none. The owner of a node can set others for all containers, in the engine's daemon.json",
+			"%.40q must be one of json-file, local, none; other drivers can be set for a whole node in Docker's daemon.json",
 			l.Driver)
 	}
 	if l.Driver == "" && len(l.Options) > 0 || l.Driver == "none" && len(l.Options) > 0 {
-		bad.add("logging/options", "only the drivers json-file and local have options")
+		bad.add("logging/options", "options require the json-file or local driver")
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.Options)) {
 		if !slices.Contains(logOptions, key) || len(l.Options[key]) > 1024 {
-			bad.add("logging/options/"+PointerToken(key), "the options are %s, of at most 1024 bytes", strings.Join(logOptions, ", "))
+			bad.add("logging/options/"+PointerToken(key), "must be one of %s, with a value of at most 1024 bytes",
+				strings.Join(logOptions, ", "))
 		}
 	}
 }
@@ -337,7 +338,7 @@ func (j Job) validateEntrypoint(bad *fieldErrors) {
 	case len(j.Entrypoint) > 1:
 		bad.add("entrypoint/0", "the name of the program is missing")
 	case len(j.Command) == 0:
-		bad.add("command", "a command is needed, since an empty entrypoint removes the entry point and the command of the image")
+		bad.add("command", "a command is required, because an empty entrypoint also clears the image's command")
 	}
 }
 
@@ -352,12 +353,12 @@ func (j Job) validateTmpfs(bad *fieldErrors) {
 		target, flags, some := strings.Cut(word, ":")
 		checkPath(bad, at, target)
 		if seen[target] {
-			bad.add(at, "%.80s is the root directory, or something else is mounted there", target)
+			bad.add(at, "cannot mount at %.80s: the path is the root directory or the target of another mount", target)
 		}
 		seen[target] = true
 		for option := range strings.SplitSeq(flags, ",") {
 			if some && !tmpfsOption.MatchString(option) {
-				bad.add(at, "%.80q is not an option of a tmpfs (there are size=64m, mode=1777, uid=1000, gid=1000, exec, ro and others)",
+				bad.add(at, "invalid tmpfs option %.80q (examples: size=64m, mode=1777, uid=1000, gid=1000, exec, ro)",
 					option)
 			}
 		}
@@ -368,7 +369,7 @@ func (j Job) validateUlimits(bad *fieldErrors) {
 	for _, name := range slices.Sorted(maps.Keys(j.Ulimits)) {
 		at, l := "ulimits/"+PointerToken(name), j.Ulimits[name]
 		if _, err := (&units.Ulimit{Name: name}).GetRlimit(); err != nil {
-			bad.add(at, "%.40q is not a limit that Docker can set, such as nofile, nproc, core, memlock or stack", name)
+			bad.add(at, "unknown ulimit %.40q: expected a name such as nofile, nproc, core, memlock or stack", name)
 		}
 		softAboveHard := l.Hard != -1 && (l.Soft == -1 || l.Soft > l.Hard)
 		if l.Soft < -1 || l.Hard < -1 || softAboveHard {

@@ -69,13 +69,13 @@ func ParseDomain(s string) (Domain, error) {
 func parseDomain(s string) (d Domain, err error) {
 	rest, options, hasOptions := strings.Cut(s, ",")
 	if strings.Contains(rest, "://") {
-		return d, errors.New("write the name without a scheme: HTTPS is the rule, and NAME,http has no TLS")
+		return d, errors.New("the name must not include a scheme: HTTPS is the default; for plain HTTP, use NAME,http")
 	}
 	rest = strings.TrimSpace(rest)
 	if at := strings.LastIndexByte(rest, ':'); at >= 0 {
 		port, err := strconv.ParseUint(rest[at+1:], 10, 16)
 		if err != nil || port == 0 {
-			return d, errors.New("the port of the tasks comes last, and is from 1 to 65535: write " + domainForm)
+			return d, errors.New("the task port must come last and be from 1 to 65535: expected " + domainForm)
 		}
 		rest, d.Port = rest[:at], int(port)
 	}
@@ -141,9 +141,9 @@ func (d Domain) check() error {
 	}
 	switch {
 	case d.Path != "" && !validDomainPath(d.Path):
-		return errors.New(`a path begins with /, has at most 256 bytes and none of *?#%,:\ or spaces; it includes all that is below it`)
+		return errors.New(`the path is a prefix: it must begin with /, have at most 256 bytes, and contain no spaces or any of *?#%,:\`)
 	case d.Port < 0 || d.Port > 65535:
-		return errors.New("the port is not from 1 to 65535")
+		return errors.New("the port must be from 1 to 65535")
 	}
 	return cmp.Or(d.checkRedirect(), d.checkServer(), d.checkHeaders(), d.checkGuards(), d.checkCertificate())
 }
@@ -157,13 +157,15 @@ func validDomainPath(path string) bool {
 func (d Domain) checkCertificate() error {
 	switch {
 	case d.Cert != "" && !ValidSecretName(d.Cert):
-		return errors.New("cert= names a secret, and not a file: orch secret create NAME FILE makes one of the chain and the key")
+		return errors.New(
+			"cert= must name a secret, not a file; to create a secret from the chain and key, run: orch secret create NAME FILE")
 	case d.Cert != "" && d.HTTP:
-		return errors.New("a name with the option http has no certificate")
+		return errors.New("the options http and cert cannot be combined")
 	case d.Source() == SourceAuthority && d.Name[0] == '*':
 		return errors.New("orch cannot order a certificate for a wildcard: bring your own with cert=SECRET")
 	case d.Source() == SourceAuthority && (!strings.Contains(d.Name, ".") || strings.HasSuffix(d.Name, ".local")):
-		return errors.New("no authority gives a certificate for this name: let it end in .lan or .internal, or add ,http or ,cert=SECRET")
+		return errors.New(
+			"no certificate authority issues certificates for this name: use a .lan or .internal name, or add ,http or ,cert=SECRET")
 	}
 	return nil
 }
@@ -171,14 +173,14 @@ func (d Domain) checkCertificate() error {
 // checkDomainName returns an error unless name is a host name in lower case, which may begin with "*.".
 func checkDomainName(name string) error {
 	if _, err := netip.ParseAddr(name); err == nil {
-		return errors.New("an address is no domain: use a name, or an ingress port")
+		return errors.New("a domain cannot be an IP address: use a name or an ingress port")
 	}
 	if strings.ContainsFunc(name, func(c rune) bool { return c > 0x7f }) {
-		return errors.New("write the name as DNS has it, in Punycode (xn--)")
+		return errors.New("a non-ASCII name must be written in Punycode (xn--)")
 	}
 	for label := range strings.SplitSeq(strings.TrimPrefix(name, "*."), ".") {
 		if !validDNSLabel(label) || len(name) > 253 {
-			return errors.New("a name has letters, digits and hyphens, with dots between them: write " + domainForm)
+			return errors.New("the name must consist of letters, digits and hyphens, separated by dots: expected " + domainForm)
 		}
 	}
 	return nil
@@ -199,11 +201,11 @@ func ValidDomainName(s string) bool { return checkDomainName(s) == nil }
 func (j Job) validateDomains(bad *fieldErrors) {
 	bad.atMost("domains", len(j.Domains), MaxDomains)
 	if len(j.Domains) > 0 && j.Type == BatchJob {
-		bad.add("domains", "a batch job takes no requests")
+		bad.add("domains", "a batch job cannot have domains")
 	}
 	for _, port := range j.DomainPorts() {
 		if slices.ContainsFunc(j.Ports, func(p Port) bool { return p.Published == port && p.Protocol != "udp" }) {
-			bad.add("domains", "need port %d of all nodes, which the job also publishes: leave that port out", port)
+			bad.add("domains", "port %d is required for domains on all nodes: remove it from the job's published ports", port)
 		}
 	}
 	first, paths := map[string]Domain{}, map[string]Domain{}
@@ -217,7 +219,7 @@ func (j Job) validateDomains(bad *fieldErrors) {
 		case paths[d.Name+d.Path].Name != "":
 			bad.add(at, "%s is given twice", d.Name+d.Path)
 		case f.HTTP != d.HTTP || f.Cert != d.Cert:
-			bad.add(at, "all paths of %s need the same options cert and http", d.Name)
+			bad.add(at, "all paths of %s must have the same cert and http options", d.Name)
 		case d.Redirects() && paths[d.redirectTarget()].redirectTarget() == d.Name+d.Path:
 			bad.add(at, "%s and %s redirect to each other", d.Name+d.Path, d.redirectTarget())
 		}
@@ -254,5 +256,5 @@ func (t Token) MayServe(name string) error {
 		return nil
 	}
 	return Errorf(Forbidden, "token %s does not allow the domain %s", t.Name, name).
-		WithHint("unless another project has the name, an admin can give it to the job, or create a token with --domain '%s'", name)
+		WithHint("unless another project owns the domain, an admin can add it to the job or create a token with --domain '%s'", name)
 }

@@ -57,15 +57,16 @@ func (j Job) HasPasswords(secret string) bool {
 
 func (d Domain) checkGuards() error {
 	if len(d.Allow.Items()) > maxAllowed {
-		return fmt.Errorf("allow= can be given %d times", maxAllowed)
+		return fmt.Errorf("allow= can be given at most %d times", maxAllowed)
 	}
 	for _, item := range d.Allow.Items() {
 		if item != AllowPrivate && d.Allow != AllowAll && !parseNetwork(item).IsValid() {
-			return fmt.Errorf("allow=%.60q: write an address, a network such as 192.0.2.0/24, private, or only all", item)
+			return fmt.Errorf("allow=%.60q: expected an address, a network such as 192.0.2.0/24, \"private\", or \"all\" on its own", item)
 		}
 	}
 	if d.Auth != "" && !ValidSecretName(d.Auth) {
-		return errors.New("auth= names a secret, and not a file or a password: htpasswd -nB USER | orch secret create NAME -")
+		return errors.New(
+			"auth= must name a secret, not a file or password; to create the secret, run: htpasswd -nB USER | orch secret create NAME -")
 	}
 	return d.checkForwardAuth()
 }
@@ -108,9 +109,10 @@ func (d Domain) checkForwardAuth() error {
 	notInName := func(c rune) bool { return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789-_.", c) }
 	switch {
 	case name == "", strings.ContainsFunc(name, notInName), parseNetwork(name).IsValid(), port == 0, !validRequestURI(path):
-		return errors.New("forward-auth= needs a service of the cluster, without a scheme, such as authelia:9091/api/authz/forward-auth")
+		return errors.New(
+			"forward-auth= must name a service in the cluster, without a scheme, such as authelia:9091/api/authz/forward-auth")
 	case d.AuthPrefix != "" && (!validDomainPath(d.AuthPrefix) || strings.HasSuffix(d.AuthPrefix, "/") || urlpath.IsBelow(d.Path, d.AuthPrefix)):
-		return errors.New("auth-prefix= needs a path such as /oauth2, which does not include that of the domain")
+		return errors.New("auth-prefix= must be a path such as /oauth2 that does not cover the domain's own path")
 	case d.AuthSignIn != "" && !validRequestURI(d.AuthSignIn):
 		return errors.New("auth-signin= needs a path such as /oauth2/sign_in")
 	}

@@ -55,7 +55,8 @@ func (d *Domain) parseOptions(text string) error {
 	r.TrimLeadingSpace = true
 	fields, err := r.Read()
 	if err != nil { // also an open quote, which would swallow the guards after it
-		return errors.New(`an option follows each comma; one with a comma or a quote stands in quotes, with its own quotes doubled`)
+		return errors.New(
+			`expected an option after each comma; quote an option that contains a comma or quote, and double its inner quotes`)
 	}
 	var redirect string
 	options := d.options(&redirect)
@@ -78,14 +79,14 @@ func unknownOption(field string, options []domainOption) error {
 	for _, o := range options {
 		keys = append(keys, o.key)
 	}
-	return fmt.Errorf(`%.40q is none of the options %s; give each name by itself, repeat allow= for each network, `+
+	return fmt.Errorf(`unknown option %.40q (valid options: %s); give each domain separately, repeat allow= for each network, `+
 		`and quote an option that has a comma: NAME,"header=Vary:A, B"`, field, strings.Join(keys, ", "))
 }
 
 func (o domainOption) set(value string, hasValue bool) error {
 	switch {
 	case o.flag != nil && hasValue:
-		return fmt.Errorf("the option %s has no value", o.key)
+		return fmt.Errorf("the option %s does not take a value", o.key)
 	case o.flag != nil:
 		*o.flag = true
 	case value == "":
@@ -152,7 +153,7 @@ func (d Domain) checkRedirect() error {
 		d.redirectTarget() == d.Name+d.Path:
 		return errors.New("redirect= needs another name or path, without a scheme, port or query")
 	case d.To != "" || d.TLS || d.Strip || d.Sticky:
-		return errors.New("a redirect passes no request on, so it has none of the options to, tls, strip and sticky")
+		return errors.New("redirect= cannot be combined with the options to, tls, strip or sticky")
 	}
 	return nil
 }
@@ -166,14 +167,14 @@ func (d Domain) redirectTarget() string {
 func (d Domain) checkServer() error {
 	switch {
 	case d.Strip && d.Path == "":
-		return errors.New("strip needs a path to cut off: write NAME/PATH,strip")
+		return errors.New("strip requires a path: use NAME/PATH,strip")
 	case d.To == "":
 	case !validServerURL(d.To):
 		return errors.New("to= needs a URL such as http://192.168.1.20:5000, without a password or query")
 	case d.Port != 0 || d.Sticky:
-		return errors.New("a domain with to= has no tasks, so it is not sticky, and its port belongs into the URL")
+		return errors.New("to= cannot be combined with sticky or a task port; put the port in the URL")
 	case d.TLS && !strings.HasPrefix(d.To, "https://"):
-		return errors.New("with tls, the URL of to= begins with https://")
+		return errors.New("tls requires an https:// URL in to=")
 	}
 	return nil
 }
@@ -209,7 +210,7 @@ func validRequestURI(text string) bool {
 
 func (d Domain) checkHeaders() error {
 	if len(d.Headers.Items()) > maxHeaders || len(d.AuthHeaders.Items()) > maxHeaders {
-		return fmt.Errorf("header= and auth-header= can each be given %d times", maxHeaders)
+		return fmt.Errorf("header= and auth-header= can each be given at most %d times", maxHeaders)
 	}
 	names := d.AuthHeaders.Items()
 	for _, header := range d.Headers.Items() {
@@ -223,10 +224,10 @@ func (d Domain) checkHeaders() error {
 	ofConnection := []string{"connection", "content-length", "host", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"}
 	for _, name := range names {
 		if name == "" || strings.ContainsFunc(name, notInName) {
-			return fmt.Errorf("%.40q is not the name of a header", name)
+			return fmt.Errorf("%.40q is not a valid header name", name)
 		}
 		if slices.Contains(ofConnection, strings.ToLower(name)) {
-			return fmt.Errorf("the header %s belongs to the connection, and cannot be set", name)
+			return fmt.Errorf("the header %s is connection-specific and cannot be set", name)
 		}
 	}
 	return nil

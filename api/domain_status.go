@@ -102,7 +102,7 @@ func validDirectoryURL(text string) bool {
 func (s DomainSettings) Validate() error {
 	var bad fieldErrors
 	if s.Authority != "" && !validDirectoryURL(s.Authority) {
-		bad.add("authority", "must be the URL of an ACME directory, which begins with https:// and has no password")
+		bad.add("authority", "must be the https:// URL of an ACME directory, without a password")
 	}
 	if s.AuthorityRoot != "" && (len(s.AuthorityRoot) > maxAuthorityRoot || !x509.NewCertPool().AppendCertsFromPEM([]byte(s.AuthorityRoot))) {
 		bad.add("authority_root", "must be certificates in PEM, of at most %d bytes", maxAuthorityRoot)
@@ -113,7 +113,7 @@ func (s DomainSettings) Validate() error {
 			bad.add("trusted_proxies/"+strconv.Itoa(i), "%.60q is neither an address nor a network such as 192.0.2.0/24", text)
 		}
 	}
-	return bad.invalid("the settings of domains are not valid")
+	return bad.invalid("the domain settings are not valid")
 }
 
 // TrustedNetworks returns TrustedProxies as networks. Those that are not valid contain no address.

@@ -44,7 +44,7 @@ func (e Exec) Validate() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Env)) {
 		if name == "" || strings.Contains(name, "=") {
-			bad.add("env/"+PointerToken(name), "%.80q is not the name of a variable", name)
+			bad.add("env/"+PointerToken(name), "%.80q is not a valid variable name", name)
 		}
 		words = append(words, name, e.Env[name])
 	}
@@ -55,7 +55,7 @@ func (e Exec) Validate() error {
 		}
 	}
 	if size > MaxExec {
-		bad.add("command", "has %d bytes together with its variables; at most %d are possible", size, MaxExec)
+		bad.add("command", "is %d bytes including environment variables; the limit is %d", size, MaxExec)
 	}
 	if e.Workdir != "" && !path.IsAbs(e.Workdir) {
 		bad.add("workdir", "%.80q is not an absolute path", e.Workdir)
@@ -69,13 +69,13 @@ func (e Exec) Validate() error {
 // validateProgram adds to bad what is wrong with the program that e runs.
 func (e Exec) validateProgram(bad *fieldErrors) {
 	if e.Main && len(e.Command) > 0 {
-		bad.add("command", "the task itself says what its program is")
+		bad.add("command", "cannot be combined with main, which uses the task's own command")
 	}
 	if !e.Main && (len(e.Command) == 0 || e.Command[0] == "") {
 		bad.add("command", "must begin with the name of a program")
 	}
 	if e.Detach && (e.Main || e.Stdin || e.TTY) {
-		bad.add("detach", "does not go together with main, stdin or tty")
+		bad.add("detach", "cannot be combined with main, stdin or tty")
 	}
 }
 

@@ -33,7 +33,7 @@ func ParseGPUs(s string) (GPUs, error) {
 		return GPUs{}, nil
 	}
 	if err != nil {
-		return GPUs{}, fmt.Errorf("%.80q: write all, a number or device=ID; several ids need quotes inside: '\"device=0,2\"'", s)
+		return GPUs{}, fmt.Errorf("%.80q: expected all, a number or device=ID; multiple IDs need inner quotes: '\"device=0,2\"'", s)
 	}
 	g, counted := GPUs{}, false
 	for _, field := range fields {
@@ -48,7 +48,7 @@ func ParseGPUs(s string) (GPUs, error) {
 			if value != "all" {
 				g.Count, err = strconv.Atoi(value)
 				if err != nil || g.Count < AllGPUs {
-					return g, fmt.Errorf("%.80q is not a number of GPUs (write all, a number, or device=ID)", value)
+					return g, fmt.Errorf("invalid GPU count %.80q: expected all, a number or device=ID", value)
 				}
 			}
 		case "device":
@@ -58,7 +58,7 @@ func ParseGPUs(s string) (GPUs, error) {
 		case "capabilities":
 			g.Capabilities = strings.Split(value, ",")
 		default:
-			return g, fmt.Errorf("%.40q is none of count, device, driver, capabilities", key)
+			return g, fmt.Errorf("%.40q must be one of count, device, driver, capabilities", key)
 		}
 	}
 	if counted && len(g.IDs) > 0 {
@@ -140,7 +140,7 @@ func (g GPUs) validate(bad *fieldErrors) {
 	words := slices.Concat(g.IDs, g.Capabilities, slices.Collect(maps.Keys(g.Options)))
 	for _, word := range append(words, cmp.Or(g.Driver, "any")) {
 		if !groupName.MatchString(word) {
-			bad.add("gpus", "%.80q is not the id of a GPU, or the name of a driver, a capability or an option", word)
+			bad.add("gpus", "%.80q is not a valid GPU ID, driver, capability or option", word)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func (g GPUs) validate(bad *fieldErrors) {
 // ValidGPUs returns an error if no node can have so many GPUs.
 func ValidGPUs(n int) error {
 	if n < 0 || n > maxGPUs {
-		return fmt.Errorf("a node has 0 to %d GPUs", maxGPUs)
+		return fmt.Errorf("the number of GPUs must be from 0 to %d", maxGPUs)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (j Job) validateHealthcheck(bad *fieldErrors) {
 	if h.Disable {
 		h.Disable = false
 		if !h.IsZero() {
-			bad.add("healthcheck/disable", "there are no checks to set up if they are disabled")
+			bad.add("healthcheck/disable", "cannot be combined with other health check options")
 		}
 		return
 	}
@@ -75,10 +75,10 @@ func (j Job) validateHealthcheck(bad *fieldErrors) {
 	}
 	switch {
 	case kinds > 1:
-		bad.add("healthcheck", "test, http and tcp do not go together")
+		bad.add("healthcheck", "only one of test, http and tcp can be set")
 		return
 	case kinds == 0 && j.Driver == "process" && !h.IsZero():
-		bad.add("healthcheck", "test, http or tcp is missing: a process has no image that says what to check")
+		bad.add("healthcheck", "test, http or tcp is required: a process has no image to provide a default check")
 	}
 	h.validateProbe(bad)
 	h.validateTiming(bad)
@@ -90,16 +90,16 @@ func (h Healthcheck) validateProbe(bad *fieldErrors) {
 	validURL := err == nil && u.User == nil && !strings.Contains(h.HTTP, "#")
 	if h.HTTP != "" && (!validURL || h.Port() == 0) {
 		bad.add("healthcheck/http",
-			"%.80q is not a port and a path (write it like :8080/ready, or example.org:8080/ready to send that name as the header Host)",
+			"invalid value %.80q: expected a port and path, such as :8080/ready, or example.org:8080/ready to set the Host header",
 			h.HTTP)
 	}
 	if h.TCP != "" && (h.Port() == 0 || h.TCP[0] != ':') {
-		bad.add("healthcheck/tcp", "%.80q is not a port (write it like :5432)", h.TCP)
+		bad.add("healthcheck/tcp", "invalid value %.80q: expected a port, such as :5432", h.TCP)
 	}
 	checkWords(bad, "healthcheck/test", h.Test)
 	isCommand := len(h.Test) > 1 && h.Test[1] != "" && (h.Test[0] == "CMD" || h.Test[0] == "CMD-SHELL")
 	if len(h.Test) > 0 && !isCommand {
-		bad.add("healthcheck/test", `write ["CMD", PROGRAM, ARGUMENT...] or ["CMD-SHELL", LINE]`)
+		bad.add("healthcheck/test", `expected ["CMD", PROGRAM, ARGUMENT...] or ["CMD-SHELL", LINE]`)
 	}
 }
 
@@ -110,10 +110,10 @@ func (h Healthcheck) validateTiming(bad *fieldErrors) {
 		value Duration
 	}{{"interval", h.Interval}, {"start_period", h.StartPeriod}, {"timeout", h.Timeout}} {
 		if d.value != 0 && (time.Duration(d.value) < time.Millisecond || time.Duration(d.value) > day) {
-			bad.add("healthcheck/"+d.name, "must be from 1ms to %s, or 0 for the usual one", Duration(day))
+			bad.add("healthcheck/"+d.name, "must be from 1ms to %s, or 0 for the default", Duration(day))
 		}
 	}
 	if h.Retries < 0 || h.Retries > 1000 {
-		bad.add("healthcheck/retries", "must be from 1 to 1000, or 0 for the usual number")
+		bad.add("healthcheck/retries", "must be from 1 to 1000, or 0 for the default")
 	}
 }

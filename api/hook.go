@@ -67,10 +67,10 @@ func (j Job) validateHooks(bad *fieldErrors, field string, hooks []Hook) {
 			}
 		}
 		if !userName.MatchString(h.User) {
-			bad.add(at+"/user", "%.80q is not a user, such as root or 1000:1000", h.User)
+			bad.add(at+"/user", "invalid user %.80q: expected a name or ID, such as root or 1000:1000", h.User)
 		}
 		if j.Driver == "process" && (h.User != "" || h.Privileged) {
-			bad.add(at, "driver process runs hooks as its own user: leave out user and privileged")
+			bad.add(at, "the process driver runs hooks as its own user: remove user and privileged")
 		}
 	}
 }

@@ -50,7 +50,8 @@ type ImageLayers struct {
 func (l ImageLayers) Validate() error {
 	for _, layer := range l.Layers {
 		if !wellFormedDigest.MatchString(layer) {
-			return Errorf(Invalid, "%.80q is not the digest of a layer", layer).WithHint("docker image inspect lists them as RootFS.Layers")
+			return Errorf(Invalid, "invalid layer digest %.80q", layer).WithHint(
+				"see RootFS.Layers in the output of docker image inspect")
 		}
 	}
 	return nil
@@ -75,8 +76,8 @@ func (l ImageLoad) Validate() error {
 		return err
 	}
 	if files := IsFilesImage(l.Image); files && l.ID != "" || !files && !imageID.MatchString(l.ID) {
-		return Errorf(Invalid, "%.80q is not an ID that %.80s can have", l.ID, l.Image).
-			WithHint("docker image inspect shows the ID; an image of files has none")
+		return Errorf(Invalid, "invalid ID %.80q for image %.80s", l.ID, l.Image).
+			WithHint("use the ID from docker image inspect; omit the ID for an orch-files image")
 	}
 	return nil
 }
@@ -95,8 +96,8 @@ func (p ImagePush) Validate() error {
 	if (Job{Image: p.Image}).CanPin() {
 		return nil
 	}
-	e := Errorf(Invalid, "%.80q is no name that an image can have on another node", p.Image).
-		WithHint("docker tag gives an image a name, such as app:1")
+	e := Errorf(Invalid, "cannot send an image to another node under the name %.80q", p.Image).
+		WithHint("to name the image, run: docker tag IMAGE app:1")
 	e.Fields = []FieldError{{Pointer: "#/image", Detail: "must be a name, such as app:1"}}
 	return e
 }
@@ -135,7 +136,7 @@ func (j Job) CanPin() bool {
 
 func (j Job) validateDigest(bad *fieldErrors) {
 	if j.Digest != "" && !wellFormedDigest.MatchString(j.Digest) {
-		bad.add("digest", "%.80q is no digest: write sha256: and 64 hexadecimal digits in lower case, or leave it out to get what the registry has now",
+		bad.add("digest", "invalid digest %.80q: expected sha256: and 64 lowercase hex digits; omit it to use the registry's current image",
 			j.Digest)
 	}
 }

@@ -34,12 +34,12 @@ func (j Job) ChangesOnlyPriority(next Job) bool {
 func (j Job) validateSchedule(bad *fieldErrors) {
 	switch {
 	case j.Schedule == "" && j.TimeZone != "":
-		bad.add("time_zone", "only a job with a schedule has a time zone")
+		bad.add("time_zone", "requires a schedule")
 	case j.Schedule == "":
 	case j.Type != BatchJob:
-		bad.add("type", "only a batch job has a schedule: its tasks run to their end")
+		bad.add("type", "only a batch job can have a schedule")
 	case j.Attended:
-		bad.add("schedule", "a program in your terminal has no schedule")
+		bad.add("schedule", "a job attached to your terminal cannot have a schedule")
 	}
 }
 
@@ -47,7 +47,7 @@ func (j Job) validateTimeLimit(bad *fieldErrors) {
 	switch {
 	case j.TimeLimit == 0:
 	case j.Type != BatchJob:
-		bad.add("time_limit", "only a batch job has a time limit: a service is kept running")
+		bad.add("time_limit", "only a batch job can have a time limit")
 	default:
 		checkRange(bad, "time_limit", time.Duration(j.TimeLimit), time.Second, 365*day)
 	}

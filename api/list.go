@@ -31,7 +31,7 @@ func (l *StringList) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	if slices.ContainsFunc(items, func(s string) bool { return s == "" || strings.Contains(s, "\n") }) {
-		return errors.New("an item of the list is empty, or has a line break")
+		return errors.New("list items must not be empty or contain a line break")
 	}
 	*l = NewStringList(items...)
 	return nil

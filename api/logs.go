@@ -31,12 +31,12 @@ const MaxGrep = 512
 func ValidateGrep(text string) error {
 	switch {
 	case len(text) > MaxGrep:
-		return Errorf(BadQuery, "the text to search for has %d bytes, and at most %d are allowed: search for a part of it", len(text),
+		return Errorf(BadQuery, "the search text is %d bytes; the limit is %d", len(text),
 			MaxGrep)
 	case strings.Contains(text, "\n"):
-		return Errorf(BadQuery, "the text to search for has a line break, and lines are searched one by one: search for a part of one line")
+		return Errorf(BadQuery, "the search text must not contain a line break, because lines are searched one at a time")
 	case !utf8.ValidString(text):
-		return Errorf(BadQuery, "the text to search for is not valid UTF-8")
+		return Errorf(BadQuery, "the search text is not valid UTF-8")
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func ValidNodeName(s string) bool { return nodeName.MatchString(s) }
 func checkLabel(key, value string) string {
 	switch {
 	case !labelKey.MatchString(key):
-		return fmt.Sprintf("%.80q is no label key (1 to 63 of A-Z a-z 0-9 . _ / -, beginning and ending with a letter or digit)", key)
+		return fmt.Sprintf("invalid label key %.80q (1 to 63 of A-Z a-z 0-9 . _ / -, beginning and ending with a letter or digit)", key)
 	case len(value) > maxLabel:
 		return fmt.Sprintf("the value of label %s is longer than %d bytes", key, maxLabel)
 	case strings.ContainsFunc(value, unicode.IsControl):
@@ -48,11 +48,12 @@ func checkLabel(key, value string) string {
 func checkVariable(driver, name, value string) string {
 	switch {
 	case name == "" || len(name) > maxWord || strings.ContainsAny(name, "=\x00"):
-		return fmt.Sprintf("%.80q is not the name of an environment variable", name)
+		return fmt.Sprintf("%.80q is not a valid environment variable name", name)
 	case driver == "process" && notShellName(name): // the driver starts programs through /bin/sh, which drops such variables
-		return fmt.Sprintf("the driver process cannot set %.80q: it takes only names of letters, digits and _ that do not begin with a digit", name)
+		return fmt.Sprintf("the process driver cannot set %.80q: names must contain only letters, digits and _, and not begin with a digit",
+			name)
 	case strings.HasPrefix(name, "ORCH_"):
-		return "names that begin with ORCH_ are set by orch"
+		return "names that begin with ORCH_ are reserved"
 	case len(name)+len(value) > maxVariable || strings.ContainsRune(value, 0):
 		return fmt.Sprintf("a value can have at most %d bytes and no NUL byte", maxVariable-len(name))
 	}
@@ -71,7 +72,7 @@ func checkImage(image string) string {
 	if err == nil {
 		return ""
 	}
-	return fmt.Sprintf("%.80q is no image: %s", image, strings.TrimPrefix(err.Error(), "invalid reference format: "))
+	return fmt.Sprintf("invalid image %.80q: %s", image, strings.TrimPrefix(err.Error(), "invalid reference format: "))
 }
 
 // TaskID identifies a task of a job or, if Epoch is not 0, one attempt at it.
@@ -85,7 +86,7 @@ type TaskID struct {
 // with that short id.
 func ParseTaskID(s string) (TaskID, error) {
 	bad := func() (TaskID, error) {
-		return TaskID{}, Errorf(Invalid, "%.80q is not a task: write JOB.INDEX, such as web.0, or web.0@2 for one attempt", s)
+		return TaskID{}, Errorf(Invalid, "invalid task %.80q: expected JOB.INDEX, such as web.0, or web.0@2 for a specific attempt", s)
 	}
 	rest, epoch, hasEpoch := strings.Cut(s, "@")
 	job, index, ok := strings.Cut(rest, ".")
@@ -98,7 +99,7 @@ func ParseTaskID(s string) (TaskID, error) {
 		return bad()
 	}
 	if IndexName(id.Index) != index {
-		return TaskID{}, Errorf(TaskNotFound, "there is no task %s: no job has more than %d", s, MaxReplicas)
+		return TaskID{}, Errorf(TaskNotFound, "task %s not found: a job has at most %d tasks", s, MaxReplicas)
 	}
 	var err error
 	if hasEpoch {

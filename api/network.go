@@ -74,7 +74,7 @@ func (s NamedService) ClosedPortsText() (sentences []string) {
 			nodes = append(nodes[:5], fmt.Sprintf("%d more", len(nodes)-5))
 		}
 		sentences = append(sentences,
-			fmt.Sprintf("port %d of %s does not lead to %s: %s", c.Port, strings.Join(nodes, ", "), s.Job, c.Reason))
+			fmt.Sprintf("port %d on %s is not forwarded to %s: %s", c.Port, strings.Join(nodes, ", "), s.Job, c.Reason))
 	}
 	return sentences
 }
@@ -124,14 +124,14 @@ func FindService(all []NamedService, name string) (NamedService, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return NamedService{}, Errorf(JobNotFound, "no service is named %.80q", name).WithHint("%s", suggestService(all, name))
+		return NamedService{}, Errorf(JobNotFound, "service %.80q not found", name).WithHint("%s", suggestService(all, name))
 	}
 	var names []string
 	for _, s := range found {
 		names = append(names, s.FullName())
 	}
-	return NamedService{}, Errorf(AmbiguousName, "several projects have a service %s", name).
-		WithHint("write one of %s", strings.Join(names, ", "))
+	return NamedService{}, Errorf(AmbiguousName, "service %s exists in several projects", name).
+		WithHint("use one of %s", strings.Join(names, ", "))
 }
 
 // FullName returns the name by which tasks of all projects reach the service, such as "db.shop".
@@ -142,17 +142,17 @@ func suggestService(all []NamedService, name string) string {
 	short, _, _ := strings.Cut(name, ".")
 	for _, s := range all {
 		if s.Name == short || strings.Contains(s.Job, short) || strings.HasPrefix(short, s.Name) {
-			return fmt.Sprintf("did you mean %s? orch services lists all", s.FullName())
+			return fmt.Sprintf("did you mean %s? To list services, run: orch services", s.FullName())
 		}
 	}
-	return "orch services lists them"
+	return "to list services, run: orch services"
 }
 
 // validateNeeds checks the names of services that the tasks connect to. Containers need not name them,
 // since they can ask for any name.
 func (j Job) validateNeeds(bad *fieldErrors) {
 	if len(j.Needs) > 0 && j.Driver != "process" {
-		bad.add("needs", "containers reach all services by name: only tasks of the driver process have to say which ones they need")
+		bad.add("needs", "only applies to the process driver; containers already reach services by name")
 		return
 	}
 	bad.atMost("needs", len(j.Needs), 64)
@@ -163,10 +163,10 @@ func (j Job) validateNeeds(bad *fieldErrors) {
 		other, taken := variables[variable]
 		switch {
 		case !ValidJobName(name):
-			bad.add(at, "%.80q is not the name of a service: write db or, in another project, shop-db", name)
+			bad.add(at, "invalid service name %.80q: expected a name such as db, or shop-db for another project", name)
 		case notShellName(variable):
 			bad.add(at,
-				"%s would set the variable %s_HOST, which begins with a digit: name the service by its job or project, as shop-%s",
+				"%s would set the variable %s_HOST, which begins with a digit: use the job name or a project prefix, such as shop-%s",
 				name, variable, name)
 		case taken:
 			bad.add(at, "%s and %s would both set the variable %s_HOST", other, name, variable)

@@ -91,8 +91,8 @@ func (n Node) CheckRemovable() error {
 	if n.Status == NodeFailed || n.Status == NodeLeft {
 		return nil
 	}
-	return Errorf(NodeAlive, "node %s is %s: only a failed node can be forgotten", n.Name, n.Status).
-		WithHint("if you mean a dead node of the same name, give its short id, which orch nodes shows")
+	return Errorf(NodeAlive, "node %s is %s: only a failed node can be removed", n.Name, n.Status).
+		WithHint("for a failed node with the same name, use its short ID; to list IDs, run: orch nodes")
 }
 
 // Draining says how long a node that drains waits for other nodes to take its tasks.
@@ -135,7 +135,7 @@ func (c LabelChange) Validate() error {
 		}
 	}
 	if len(c) > MaxGivenLabels {
-		return Errorf(Invalid, "the request sets %d labels; at most %d are possible", len(c), MaxGivenLabels)
+		return Errorf(Invalid, "the request sets %d labels; the limit is %d", len(c), MaxGivenLabels)
 	}
 	return bad.invalid("the labels are not valid")
 }
@@ -198,7 +198,7 @@ type Restoring struct {
 func (r Restoring) Validate() error {
 	var bad fieldErrors
 	if !ValidJobName(r.Job) {
-		bad.add("job", "is needed: the name of a job")
+		bad.add("job", "a valid job name is required")
 	}
 	return bad.invalid("the request to restore a job is not valid")
 }

@@ -67,7 +67,7 @@ func (r ReceiverRequest) Validate() error {
 		bad.add("url", "must be a URL that begins with https:// or http:// and a host")
 	case u.Port() != "":
 		if port, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || port == 0 {
-			bad.add("url", "its port must be from 1 to 65535")
+			bad.add("url", "the port must be from 1 to 65535")
 		}
 	}
 	const nameRule = "use up to 64 letters, digits, _ . or -, with a letter or digit at both ends"

@@ -26,7 +26,7 @@ func (r PathRequest) Validate() error {
 	const longest = 4096
 	var bad fieldErrors
 	if !path.IsAbs(r.Path) || path.Clean(r.Path) != r.Path || len(r.Path) > longest || strings.ContainsRune(r.Path, 0) {
-		bad.add("path", "%.80q is not an absolute path of at most %d bytes, without . and .. and a / at its end", r.Path, longest)
+		bad.add("path", "%.80q must be an absolute path of at most %d bytes, without . or .. or a trailing slash", r.Path, longest)
 	}
 	return bad.invalid("the path is not valid")
 }

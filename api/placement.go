@@ -36,7 +36,7 @@ func (j Job) Misfit(n Traits) string {
 	for _, text := range j.Constraints {
 		c, err := parseConstraint(text)
 		if err != nil { // a later release may know more than this one
-			return fmt.Sprintf("does not know the constraint %.300s", text)
+			return fmt.Sprintf("does not support the constraint %.300s", text)
 		}
 		own, has := c.valuesOf(n)
 		if slices.ContainsFunc(own, func(value string) bool { return strings.EqualFold(value, c.value) }) != c.not {
@@ -81,9 +81,9 @@ func parseConstraint(s string) (constraint, error) {
 	c.value = strings.TrimSpace(value)
 	switch {
 	case !ok:
-		return c, fmt.Errorf("%.80q has no operator (write it like node.labels.zone==eu or node.labels.zone!=eu)", s)
+		return c, fmt.Errorf("%.80q has no operator (examples: node.labels.zone==eu, node.labels.zone!=eu)", s)
 	case c.value == "" || strings.Contains(c.value, "="):
-		return c, fmt.Errorf("%.80q has no value to compare with, or two operators (write it like node.labels.zone==eu)", s)
+		return c, fmt.Errorf("%.80q must have one operator and a value (example: node.labels.zone==eu)", s)
 	}
 	if at := len(labelPrefix); len(c.key) >= at && strings.EqualFold(c.key[:at], labelPrefix) {
 		c.key = labelPrefix + c.key[at:]
@@ -94,7 +94,8 @@ func parseConstraint(s string) (constraint, error) {
 	}
 	c.key = strings.ToLower(c.key)
 	if own, _ := c.valuesOf(Traits{}); own == nil {
-		return c, fmt.Errorf("%.80q cannot be compared: there are node.labels.KEY, node.hostname, node.id, node.platform.os and node.platform.arch", c.key)
+		return c, fmt.Errorf("unknown key %.80q: expected node.labels.KEY, node.hostname, node.id, node.platform.os or node.platform.arch",
+			c.key)
 	}
 	if len(c.value) > maxLabel {
 		return c, fmt.Errorf("the value is longer than %d bytes", maxLabel)
@@ -148,7 +149,7 @@ func (j Job) validateConstraints(bad *fieldErrors) {
 
 func (j Job) validateSpreadOver(bad *fieldErrors) {
 	if j.SpreadOver != "" && !labelKey.MatchString(j.SpreadOver) {
-		bad.add("spread_over", "%.80q is not the key of a node label (write it like zone)", j.SpreadOver)
+		bad.add("spread_over", "%.80q is not a valid node label key (example: zone)", j.SpreadOver)
 	}
 }
 

@@ -86,7 +86,7 @@ func ParseHostIP(s string) (netip.Addr, error) {
 	case err != nil:
 		return ip, fmt.Errorf("%.80q is not an IP address", s)
 	case ip.Zone() != "" || ip.Is6() && ip.IsLinkLocalUnicast():
-		return ip, fmt.Errorf("%.80s is valid on one link only, and Docker cannot publish on such an address", s)
+		return ip, fmt.Errorf("Docker cannot publish on the link-local address %.80s", s)
 	}
 	return ip.Unmap(), nil
 }
@@ -101,20 +101,20 @@ func (j Job) validatePorts(bad *fieldErrors) {
 		if p.Target < 0 || p.Target > 65535 || (p.Target == 0 && j.Driver == "docker") {
 			bad.add(at+"/target", "must be from 1 to 65535")
 		} else if p.Target != p.Published && slices.Contains(j.HostNamespaces, "network") {
-			bad.add(at+"/target", "must be the same as published, since the task uses the network of its node")
+			bad.add(at+"/target", "must equal the published port, because the task uses the host network")
 		}
 		if p.Protocol != "tcp" && p.Protocol != "udp" {
-			bad.add(at+"/protocol", "%.20q is none of tcp, udp", p.Protocol)
+			bad.add(at+"/protocol", "%.20q must be one of tcp, udp", p.Protocol)
 		}
 		switch p.Mode {
 		case "host":
 		case PortIngress:
 			j.validateIngress(bad, at, p)
 		default:
-			bad.add(at+"/mode", "%.20q is none of host, ingress", p.Mode)
+			bad.add(at+"/mode", "%.20q must be one of host, ingress", p.Mode)
 		}
 		if p.ProxyProtocol && !p.Ingress() {
-			bad.add(at+"/proxy_protocol", "only ports with mode ingress have it")
+			bad.add(at+"/proxy_protocol", "requires ingress mode")
 		}
 		if p.HostIP != "" && !p.Ingress() {
 			j.validateHostIP(bad, at+"/host_ip", p.HostIP)
@@ -130,11 +130,11 @@ func (j Job) validatePorts(bad *fieldErrors) {
 func (j Job) validateIngress(bad *fieldErrors, at string, p Port) {
 	switch {
 	case j.Type == BatchJob:
-		bad.add(at+"/mode", "only services have ports with mode ingress")
+		bad.add(at+"/mode", "a batch job cannot have ingress ports")
 	case j.Driver == "process", slices.Contains(j.HostNamespaces, "network"):
-		bad.add(at+"/mode", "this program opens its ports on the node itself, so they have mode host")
+		bad.add(at+"/mode", "must be host, because the task listens directly on the host")
 	case p.Protocol == "udp":
-		bad.add(at+"/protocol", "mode ingress is for tcp: a udp port has mode host")
+		bad.add(at+"/protocol", "ingress mode supports only tcp: use host mode for udp")
 	}
 	if err := CheckIngressIP(p.HostIP); err != nil {
 		bad.add(at+"/host_ip", "%s", err)
@@ -147,7 +147,7 @@ func CheckIngressIP(s string) error {
 	if ip, err := netip.ParseAddr(s); s == "" || err == nil && ip.Unmap().IsLoopback() {
 		return nil
 	}
-	return errors.New("every node has this port, so leave out the address, or write one that every node has, such as 127.0.0.1")
+	return errors.New("an ingress port is opened on every node: omit the address, or use an address that every node has, such as 127.0.0.1")
 }
 
 // HasIngress reports whether j publishes that port on every node, with mode ingress.
@@ -157,8 +157,8 @@ func (j Job) HasIngress(port int) bool {
 
 // PortHeld returns the PortTaken error that says that job cannot have an ingress port, since holder has it.
 func PortHeld(job string, port int, holder string) *Error {
-	return Errorf(PortTaken, "job %s cannot have port %d of all nodes: it belongs to %s", job, port, holder).
-		WithHint("choose another port, or free this one first: orch update %s --port-rm %d", holder, port)
+	return Errorf(PortTaken, "job %s cannot use ingress port %d: already in use by %s", job, port, holder).
+		WithHint("choose another port; or, to free the port, run: orch update %s --port-rm %d", holder, port)
 }
 
 // HostPorts returns the ports that belong to the node of each task, and not to every node.
@@ -172,7 +172,7 @@ func (j Job) validateHostIP(bad *fieldErrors, at, ip string) {
 	if _, err := ParseHostIP(ip); err != nil {
 		bad.add(at, "%s", err)
 	} else if j.Driver == "process" || slices.Contains(j.HostNamespaces, "network") {
-		bad.add(at, "this program opens its ports on the node itself: tell the program which address to use, and leave it out here")
+		bad.add(at, "cannot be set, because the task listens directly on the host: configure the address in the application")
 	}
 }
 
@@ -246,9 +246,9 @@ func (j *Job) Expose(ports []string) error {
 	text := strings.Join(words, ",")
 	switch {
 	case count > MaxPorts:
-		return fmt.Errorf("services reach at most %d UDP ports of a job", MaxPorts)
+		return fmt.Errorf("a job can expose at most %d UDP ports", MaxPorts)
 	case len(text) > maxLabel:
-		return fmt.Errorf("too many UDP ports: write those that follow each other as a range, such as 5000-5010/udp")
+		return fmt.Errorf("too many UDP ports: write consecutive ports as a range, such as 5000-5010/udp")
 	case text == "":
 		delete(j.Labels, LabelExpose)
 	default:
@@ -270,7 +270,7 @@ func parseExposed(text string) (first, last int, protocol string, err error) {
 	validRange := err == nil && 1 <= first && first <= last && last <= 65535
 	validProtocol := protocol == "tcp" || protocol == "udp"
 	if !validRange || !validProtocol {
-		return 0, 0, "", fmt.Errorf("%.80q is not a port: write 8125/udp, or 5000-5010/udp for a range", text)
+		return 0, 0, "", fmt.Errorf("invalid port %.80q: expected a port such as 8125/udp, or a range such as 5000-5010/udp", text)
 	}
 	return first, last, protocol, nil
 }

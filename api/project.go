@@ -226,17 +226,17 @@ func (b ReleaseBegin) Validate() error {
 	checkDeployText(&bad, "commit", b.Commit)
 	checkDeployText(&bad, "subject", b.Subject)
 	if b.BackTo < 0 {
-		bad.add("back_to", "is not the number of a release")
+		bad.add("back_to", "must be a release number")
 	}
 	bad.atMost("services", len(b.Services), maxDeployedServices)
 	jobs, names := map[string]bool{}, map[string]bool{}
 	for i, s := range b.Services {
 		at := fmt.Sprintf("services/%d", i)
 		if !ValidJobName(s.Job) || jobs[s.Job] {
-			bad.add(at+"/job", "%.80q is not the name of a job, or is named twice", s.Job)
+			bad.add(at+"/job", "invalid or duplicate job name %.80q", s.Job)
 		}
 		if s.Name == "" || names[s.Name] {
-			bad.add(at+"/name", "is empty, or is named twice")
+			bad.add(at+"/name", "must be unique and not empty")
 		}
 		checkDeployText(&bad, at+"/name", s.Name)
 		checkDeployText(&bad, at+"/image", s.Image)
@@ -250,5 +250,5 @@ func (e ReleaseEnd) Validate() error {
 	var bad fieldErrors
 	checkDeployID(&bad, e.Deploy)
 	checkChoice(&bad, "outcome", string(e.Outcome), string(DeploySucceeded), string(DeployFailed), string(DeployUnwatched))
-	return bad.invalid("the end of the release is not valid")
+	return bad.invalid("the request to finish the release is not valid")
 }

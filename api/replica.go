@@ -43,15 +43,15 @@ func (j Job) whyNotReplicable() string {
 	binds := func(v Volume) bool { return v.Named() && !v.Anywhere() && !j.isScratch(v) }
 	switch {
 	case j.Type == GlobalJob:
-		return "each node has volumes of its own for a global job, and orch does not copy them"
+		return "a global job has separate volumes on each node, which cannot have copies"
 	case j.Once():
-		return "tasks that run at most once do not start again from a copy"
+		return "tasks that run at most once cannot fail over to a copy"
 	case len(j.Data()) > 0:
-		return "orch copies named volumes, but no directories of a node: write to a named volume instead (-v NAME:/path)"
+		return "host directories cannot have copies: use a named volume instead (-v NAME:/path)"
 	case !slices.ContainsFunc(j.Volumes, binds):
 		return "there is no named volume to copy (-v NAME:/path)"
 	case slices.ContainsFunc(j.Volumes, func(v Volume) bool { return binds(v) && !v.CanCopy() }):
-		return "orch copies no volumes with a driver or options of their own, except those that stand for a directory"
+		return "volumes with a custom driver or options cannot have copies, unless they are bound to a directory"
 	}
 	return ""
 }
@@ -72,7 +72,7 @@ func (j Job) validateCopies(bad *fieldErrors) {
 	checkRange(bad, "max_pause", time.Duration(j.MaxPause), time.Millisecond, time.Minute)
 	if time.Duration(j.FailoverAfter) < time.Minute {
 		bad.add("failover_after",
-			"must be at least 1m for a job with copies, since its old task has to end before a new one starts on a copy")
+			"must be at least 1m for a job with copies, because the old task must stop before failover")
 	}
 }
 

@@ -46,9 +46,9 @@ type RequestLogSettings struct {
 func (s RequestLogSettings) Validate() error {
 	var bad fieldErrors
 	if s.Mode != RequestLogOn && s.Mode != RequestLogWithQueries && s.Mode != RequestLogOff {
-		bad.add("mode", "%.60q is none of on, with-queries, off", s.Mode)
+		bad.add("mode", "%.60q must be one of on, with-queries, off", s.Mode)
 	}
-	return bad.invalid("the settings of the request log are not valid")
+	return bad.invalid("the request log settings are not valid")
 }
 
 // A RequestLogger is a Service that logs the requests at its domains.

@@ -36,7 +36,7 @@ func ParseCPUs(s string) (CPUs, error) {
 	}
 	m := math.Round(f * scale)
 	if m/scale != f { // an exact comparison works: a number with three decimal places gives the same float64 both ways
-		return 0, fmt.Errorf("%.80s cpus is finer than a thousandth of a core", s)
+		return 0, fmt.Errorf("%.80s cpus is too precise: use at most three decimal places", s)
 	}
 	return CPUs(m), nil
 }
@@ -120,7 +120,7 @@ func ParseDuration(s string) (Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		return 0, fmt.Errorf("%.80q is not a duration (write \"10s\" or \"1m30s\")", s)
+		return 0, fmt.Errorf("invalid duration %.80q (examples: \"10s\", \"1m30s\")", s)
 	}
 	return Duration(d), nil
 }

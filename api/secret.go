@@ -75,7 +75,8 @@ func CheckSecretName(name string) error {
 	if registry, login := strings.CutPrefix(name, LoginPrefix); ValidSecretName(name) || login && registryName.MatchString(registry) {
 		return nil
 	}
-	return Errorf(Invalid, "%.80q is not the name of a secret: use up to 64 letters, digits, _ . or -, with a letter or digit at both ends", name)
+	return Errorf(Invalid, "%.80q is not a valid secret name: use up to 64 letters, digits, _ . or -, with a letter or digit at both ends",
+		name)
 }
 
 // CheckSecret returns an error if a secret cannot have that name or value.
@@ -111,7 +112,7 @@ func (j Job) validateSecrets(bad *fieldErrors) {
 		return
 	}
 	if j.Driver == "process" {
-		bad.add("secrets", "driver process has no secrets: they are files in containers")
+		bad.add("secrets", "the process driver does not support secrets, which are mounted into containers")
 	}
 	bad.atMost("secrets", len(j.Secrets), maxSecretFiles)
 	taken := map[string]string{}
@@ -121,12 +122,12 @@ func (j Job) validateSecrets(bad *fieldErrors) {
 	for i, f := range j.Spec().Secrets {
 		at := fmt.Sprintf("secrets/%d", i)
 		if !ValidSecretName(f.Secret) {
-			bad.add(at+"/secret", "%.80q is not the name of a secret: use up to 64 letters, digits, _ . or -", f.Secret)
+			bad.add(at+"/secret", "%.80q is not a valid secret name: use up to 64 letters, digits, _ . or -", f.Secret)
 			continue
 		}
 		checkPath(bad, at+"/path", f.Path)
 		if other := taken[f.Path]; other != "" || f.Path == "/" {
-			bad.add(at+"/path", "%.80s is the path of %s", f.Path, cmp.Or(other, "the root directory"))
+			bad.add(at+"/path", "%.80s conflicts with %s", f.Path, cmp.Or(other, "the root directory"))
 		}
 		taken[f.Path] = "another secret"
 		if strings.Contains(f.Path, ":") {
@@ -136,10 +137,10 @@ func (j Job) validateSecrets(bad *fieldErrors) {
 			bad.add(at, "uid and gid must be from 0 to %d", maxID)
 		}
 		if f.Mode < 0 || f.Mode > 0o777 {
-			bad.add(at+"/mode", "%#o is not from 0 to 0777", f.Mode)
+			bad.add(at+"/mode", "%#o must be from 0 to 0777", f.Mode)
 		}
 		if len(f.Version) > 64 {
-			bad.add(at+"/version", "the cluster sets it")
+			bad.add(at+"/version", "is set by the cluster")
 		}
 	}
 }

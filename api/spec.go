@@ -105,7 +105,7 @@ func (j Job) Workable() error {
 			o.check(j, &bad)
 		}
 	}
-	return bad.invalid("this release of orch cannot run the job")
+	return bad.invalid("this version of orch cannot run the job")
 }
 
 // template is what [Job.TemplateHash] hashes, as JSON. The names and the order of its fields must not change, or all tasks would

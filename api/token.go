@@ -78,34 +78,35 @@ func ValidTokenName(s string) bool { return ValidJobName(s) }
 func (r TokenRequest) Validate() error {
 	var bad fieldErrors
 	if !ValidTokenName(r.Name) {
-		bad.add("name", "%.80q is not the name of a token: %s", r.Name, nameRules)
+		bad.add("name", "%.80q is not a valid token name: %s", r.Name, nameRules)
 	}
 	checkChoice(&bad, "role", string(r.Role), string(ReadRole), string(DeployRole), string(AdminRole))
 	if len(r.Projects) > 0 && r.Role != DeployRole {
-		bad.add("projects", "only the role deploy has projects: read sees all, and admin changes all")
+		bad.add("projects", "only applies to the deploy role: read and admin cover all projects")
 	} else if len(r.Projects) == 0 && r.Role == DeployRole {
-		bad.add("projects", "is needed for the role deploy: the projects whose jobs it changes (%s has the jobs without a project)",
+		bad.add("projects",
+			"is required for the deploy role: list the projects that the token may change (%s covers jobs without a project)",
 			DefaultProject)
 	}
 	bad.atMost("projects", len(r.Projects), 64)
 	for _, p := range r.Projects {
 		if !ValidProjectName(p) {
-			bad.add("projects", "%.80q is not the name of a project", p)
+			bad.add("projects", "%.80q is not a valid project name", p)
 		}
 	}
 	if len(r.Allow) > 0 && r.Role != DeployRole {
-		bad.add("allow", "is only for the role deploy")
+		bad.add("allow", "only applies to the deploy role")
 	}
 	for _, what := range r.Allow {
 		checkChoice(&bad, "allow", what, append(Allowances(), AllowProcess)...)
 	}
 	if len(r.Domains) > 0 && r.Role != DeployRole {
-		bad.add("domains", "is only for the role deploy")
+		bad.add("domains", "only applies to the deploy role")
 	}
 	bad.atMost("domains", len(r.Domains), 256)
 	for _, name := range r.Domains {
 		if !ValidDomainName(name) {
-			bad.add("domains", "%.80q is not a name in lower case, such as shop.example.org or *.example.org", name)
+			bad.add("domains", "%.80q must be a lowercase domain name, such as shop.example.org or *.example.org", name)
 		}
 	}
 	if r.Expires < 0 {
@@ -146,7 +147,7 @@ func (t Token) Names(name string) bool {
 // describes it for the message.
 func (t Token) NotNamed(what string) error {
 	return Errorf(Forbidden, "%s does not belong to a project of token %s", what, t.Name).
-		WithHint("choose a name that begins with %s_, or have an admin do it", cmp.Or(strings.Join(t.Projects, "_ or "), "PROJECT"))
+		WithHint("choose a name that begins with %s_, or ask an admin", cmp.Or(strings.Join(t.Projects, "_ or "), "PROJECT"))
 }
 
 // Hidden stands for a value that the reader may not see.
@@ -198,14 +199,14 @@ func (t Token) MayHave(j Job) error {
 	if p := j.Project(); p != "" {
 		where = "belongs to project " + p
 	}
-	return Errorf(Forbidden, "job %s %s, and token %s is for %s", j.Name, where, t.Name, strings.Join(t.Projects, ", ")).
-		WithHint("the label %s says to which project a job belongs; orch deploy sets it, and so does orch run --project", LabelProject)
+	return Errorf(Forbidden, "job %s %s, but token %s is limited to %s", j.Name, where, t.Name, strings.Join(t.Projects, ", ")).
+		WithHint("a job's project is its label %s, which is set by orch deploy or orch run --project", LabelProject)
 }
 
 // Refuse returns the Forbidden error that says that the role of t does not allow what.
 func (t Token) Refuse(what string) error {
 	return Errorf(Forbidden, "token %s has the role %s, which does not allow %s", t.Name, t.Role, what).
-		WithHint("ask an admin of the cluster to do it, or for a token with another role (orch api-token create NAME --role ROLE)")
+		WithHint("ask a cluster admin to do this or to create a token with another role (orch api-token create NAME --role ROLE)")
 }
 
 // MayUse returns a Forbidden error if the tasks of j would have more of their nodes than t allows.
@@ -219,7 +220,7 @@ func (t Token) MayUse(j Job) error {
 		return nil
 	}
 	list := strings.Join(needs, ",")
-	return Errorf(Forbidden, "job %s needs %s, with which it could become root on a node, and token %s does not allow that",
+	return Errorf(Forbidden, "job %s requires %s, which can give root access to a node and is not allowed by token %s",
 		j.Name, list, t.Name).
 		WithHint("an admin can run the job, or create a token with --allow %s", list)
 }
@@ -229,7 +230,7 @@ func (t Token) MayExec(e Exec) error {
 	if t.Role == AdminRole || !e.Privileged || slices.Contains(t.Allow, AllowPrivileged) {
 		return nil
 	}
-	return Errorf(Forbidden, "token %s does not allow privileged commands", t.Name).WithHint("leave out --privileged")
+	return Errorf(Forbidden, "token %s does not allow privileged commands", t.Name).WithHint("omit --privileged")
 }
 
 // Session lets a browser use the API for some time. Every node of the cluster takes its token.

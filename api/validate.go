@@ -31,7 +31,7 @@ func (f *fieldErrors) add(pointer, format string, args ...any) {
 // atMost adds an error for the list at pointer if n, the number of its items, is above most.
 func (f *fieldErrors) atMost(pointer string, n, most int) {
 	if n > most {
-		f.add(pointer, "at most %d", most)
+		f.add(pointer, "must have at most %d items", most)
 	}
 }
 
@@ -45,7 +45,7 @@ func checkRange[T cmp.Ordered](bad *fieldErrors, at string, value, least, most T
 // checkChoice adds an error for the field at the JSON pointer at, unless value is one of the choices.
 func checkChoice(bad *fieldErrors, at, value string, choices ...string) {
 	if !slices.Contains(choices, value) {
-		bad.add(at, "%.40q is none of %s", value, strings.Join(choices, ", "))
+		bad.add(at, "%.40q must be one of %s", value, strings.Join(choices, ", "))
 	}
 }
 
@@ -74,7 +74,7 @@ func (j Job) validateType(bad *fieldErrors) {
 		bad.add("spread_over", "a global job has one task on each node, so there is nothing to spread")
 	}
 	if j.MaxPerNode != 0 {
-		bad.add("max_per_node", "a global job has one task on each node: leave this out")
+		bad.add("max_per_node", "cannot be set for a global job, which has one task on each node")
 	}
 }
 
@@ -86,19 +86,19 @@ func (j Job) validateDriver(bad *fieldErrors) {
 	switch j.Driver {
 	case "docker":
 		if j.Image == "" {
-			bad.add("image", "an image is needed (or the driver \"process\" and a command)")
+			bad.add("image", "an image is required (or the driver \"process\" and a command)")
 		} else if msg := checkImage(j.Image); msg != "" {
 			bad.add("image", "%s", msg)
 		}
 	case "process":
 		if len(j.Command) == 0 || j.Command[0] == "" {
-			bad.add("command", "driver process needs a command")
+			bad.add("command", "the process driver requires a command")
 		}
 		if j.Image != "" {
-			bad.add("image", "driver process runs no image")
+			bad.add("image", "the process driver cannot run an image")
 		}
 	default:
-		bad.add("driver", "%.40q is none of docker, process", j.Driver)
+		bad.add("driver", "%.40q must be one of docker, process", j.Driver)
 	}
 }
 
@@ -131,7 +131,7 @@ func (j Job) validateReplicas(bad *fieldErrors) {
 	if j.Replicas < 0 || j.Replicas > MaxReplicas {
 		bad.add("replicas", "must be from 0 to %d", MaxReplicas)
 	} else if j.Type == GlobalJob && j.Replicas != 1 {
-		bad.add("replicas", "a global job has one task on each node: leave out the number of tasks")
+		bad.add("replicas", "cannot be set for a global job, which has one task on each node")
 	} else if j.Replicas > 0 && j.OnlyRoutes() {
 		bad.add("replicas", "must be 0 for a job that has only domains, and no image")
 	}
@@ -146,10 +146,10 @@ func (j Job) validateResources(bad *fieldErrors) {
 
 func (j Job) validateLimits(bad *fieldErrors) {
 	if j.Limits.CPUs < 0 || j.Limits.CPUs > 1e9 || (j.Limits.CPUs > 0 && j.Limits.CPUs < j.Resources.CPUs) {
-		bad.add("limits/cpus", "must be 0 (none) or from resources.cpus to 1000000")
+		bad.add("limits/cpus", "must be 0 (no limit) or from resources.cpus to 1000000")
 	}
 	if j.Limits.Memory < 0 || j.Limits.Memory > 1<<50 || (j.Limits.Memory > 0 && j.Limits.Memory < j.Resources.Memory) {
-		bad.add("limits/memory", "must be 0 (none) or from resources.memory to 1PiB%s", suggestUnit(j.Limits.Memory))
+		bad.add("limits/memory", "must be 0 (no limit) or from resources.memory to 1PiB%s", suggestUnit(j.Limits.Memory))
 	}
 }
 
@@ -166,7 +166,7 @@ func (j Job) validateMemory(bad *fieldErrors) {
 	case tooLittle(b):
 		bad.add("limits/memory", "%s is too little%s", b, suggestUnit(b))
 	case b > 0 && b < minLimit && j.Driver == "docker":
-		bad.add("limits/memory", "%s is too little: Docker takes no limit below %s", b, minLimit)
+		bad.add("limits/memory", "%s is too little: Docker's minimum limit is %s", b, minLimit)
 	}
 }
 

@@ -76,22 +76,23 @@ func (c VolumeCreation) Volume() Volume {
 func (c VolumeCreation) Validate() error {
 	var bad fieldErrors
 	if strings.Contains(c.Name, "{{") || !ValidVolumeName(c.Name) {
-		bad.add("name", "%.80q is not the name of a volume: it has 2 to 128 letters, digits, and after the first also - _ .", c.Name)
+		bad.add("name", "%.80q is not a valid volume name: use 2 to 128 letters, digits, - _ or ., beginning with a letter or digit",
+			c.Name)
 	} else {
 		c.Volume().validateNamed(&bad, "")
 	}
 	if c.Project != "" && !ValidProjectName(c.Project) {
-		bad.add("project", "%.80q is not the name of a project", c.Project)
+		bad.add("project", "%.80q is not a valid project name", c.Project)
 	}
 	switch {
 	case c.From != "" && c.Project != "":
-		bad.add("project", "a volume that is made from a copy notes no project")
+		bad.add("project", "cannot be set for a volume that is created from a copy")
 	case c.From == "" && c.At != nil:
-		bad.add("at", "is the moment of another volume, which from has to name")
+		bad.add("at", "requires \"from\", the volume whose snapshot to use")
 	case c.From != "" && !ValidVolumeName(c.From):
-		bad.add("from", "%.80q is not the name of a volume", c.From)
+		bad.add("from", "%.80q is not a valid volume name", c.From)
 	case c.From != "" && (c.Driver != "" || len(c.Options) > 0):
-		bad.add("from", "the new volume lies beside the copy, and has no driver or options of its own")
+		bad.add("from", "cannot be combined with a driver or options: the new volume is stored next to the copy")
 	}
 	return bad.invalid("the volume is not valid")
 }
@@ -239,9 +240,9 @@ const maxOptions = 32
 
 func (v Volume) validateName(bad *fieldErrors, at string) {
 	if rest := v.For(MaxReplicas - 1).Source; strings.Contains(rest, "{{") {
-		bad.add(at+"/source", "%.80q: of the templates, there is only {{.Task.Slot}}, the index of the task", v.Source)
+		bad.add(at+"/source", "%.80q: the only supported template is {{.Task.Slot}}, the index of the task", v.Source)
 	} else if !ValidVolumeName(rest) {
-		bad.add(at+"/source", "%.80q is not the name of a volume: it has 2 to 128 letters, digits, and after the first also - _ .",
+		bad.add(at+"/source", "%.80q is not a valid volume name: use 2 to 128 letters, digits, - _ or ., beginning with a letter or digit",
 			v.Source)
 	}
 }
@@ -251,7 +252,7 @@ func (v Volume) validateNamed(bad *fieldErrors, at string) {
 	v.validateName(bad, at)
 	checkChoice(bad, at+"/data", cmp.Or(v.Data, DataOnNode), DataOnNode, DataOnNetwork)
 	if len(v.Options) > maxOptions || len(v.Driver) > 128 || strings.ContainsRune(v.Driver, 0) {
-		bad.add(at, "a volume can have a driver of at most 128 bytes, and %d options", maxOptions)
+		bad.add(at, "a volume can have a driver name of at most 128 bytes and at most %d options", maxOptions)
 	}
 	for _, key := range slices.Sorted(maps.Keys(v.Options)) {
 		if len(key)+len(v.Options[key]) > 4096 || strings.ContainsRune(key+v.Options[key], 0) {
@@ -273,14 +274,14 @@ func (v Volume) validateReplica(bad *fieldErrors, at string) {
 	v.validateName(bad, at)
 	v.validatePlain(bad, at)
 	if !v.ReadOnly {
-		bad.add(at+"/read_only", "tasks can only read a copy: write %s%s:%s:ro", v.Source, CopyMark, v.Target)
+		bad.add(at+"/read_only", "a copy must be mounted read-only: use %s%s:%s:ro", v.Source, CopyMark, v.Target)
 	}
 }
 
 // validatePlain checks that v, which is not a named volume, has no Driver, Options or Data.
 func (v Volume) validatePlain(bad *fieldErrors, at string) {
 	if v.Driver != "" || len(v.Options) > 0 || v.Data != "" {
-		bad.add(at, "only named volumes have a driver and options")
+		bad.add(at, "only named volumes can have a driver or options")
 	}
 }
 
@@ -346,7 +347,7 @@ func (v Volume) Unlike(has Volume) string {
 	if len(is)+len(asks) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("it has %s, and the job asks for %s", cmp.Or(strings.Join(is, " "), "no such options"),
+	return fmt.Sprintf("the volume has %s, but the job specifies %s", cmp.Or(strings.Join(is, " "), "no such options"),
 		cmp.Or(strings.Join(asks, " "), "no such options"))
 }
 

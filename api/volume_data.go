@@ -93,7 +93,7 @@ func (j Job) validateScratch(bad *fieldErrors) {
 	for i, dir := range j.Scratch {
 		at := fmt.Sprintf("scratch/%d", i)
 		if !path.IsAbs(dir) || dir == "/" {
-			bad.add(at, "%.80q is not the path of a mount in the task (write it like /cache)", dir)
+			bad.add(at, "%.80q must be a mount path in the task, such as /cache", dir)
 			continue
 		}
 		checkPath(bad, at, dir)

@@ -53,7 +53,7 @@ func (o WriteOptions) Validate() error {
 			WithHint("use a new random UUID for each request")
 	}
 	if t := o.StopTimeout; t != nil && (*t < 0 || time.Duration(*t) > time.Hour) {
-		return Errorf(Invalid, "the stop timeout must be from 0s to 1h, and is %s", *t)
+		return Errorf(Invalid, "the stop timeout must be from 0s to 1h, got %s", *t)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 
 // ErrBroken is wrapped by the error of Run if the connection ended before the command did, as far
 // as the client knows.
-var ErrBroken = errors.New("the connection to the command broke")
+var ErrBroken = errors.New("lost the connection to the command")
 
 // client is the client's end of a connection.
 type client struct {
@@ -43,7 +43,7 @@ func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.Exec
 		case ctx.Err() != nil:
 			return api.ExecEnd{}, ctx.Err()
 		case err != nil:
-			return api.ExecEnd{}, fmt.Errorf("%w, as it does when the agent is reloaded or stopped: %w", ErrBroken, err)
+			return api.ExecEnd{}, fmt.Errorf("%w (the agent may have been reloaded or stopped): %w", ErrBroken, err)
 		case len(m) == 0:
 		case m[0] == stdout:
 			_, err = c.Stdout.Write(m[1:])
@@ -60,7 +60,7 @@ func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.Exec
 			l.room.Release(int64(n.Stdin))
 		}
 		if err != nil {
-			return api.ExecEnd{}, fmt.Errorf("pass on the output: %w", err)
+			return api.ExecEnd{}, fmt.Errorf("write the output: %w", err)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.Exec
 // readNote decodes a Note from the node. If the note has an error, it returns that.
 func readNote(message []byte) (n Note, err error) {
 	if err := json.Unmarshal(message, &n); err != nil || n.Stdin < 0 || n.Stdin > Window {
-		return n, fmt.Errorf("%w: the node sent %.80q, which is no message", ErrBroken, message)
+		return n, fmt.Errorf("%w: the node sent an invalid message: %.80q", ErrBroken, message)
 	}
 	if n.Error != nil {
 		return n, n.Error

@@ -49,7 +49,7 @@ type Note struct {
 }
 
 // errFlood ends the connection of a client that sends more input than Window allows.
-var errFlood = errors.New("the client has sent more input than the node takes")
+var errFlood = errors.New("the client sent more input than the node can buffer")
 
 // server is a node's end of a connection.
 type server struct {
@@ -105,7 +105,7 @@ func (s *server) receive() error {
 		m, err := s.conn.Read(s.ctx)
 		switch {
 		case err != nil:
-			return fmt.Errorf("the client is gone: %w", err)
+			return fmt.Errorf("the client disconnected: %w", err)
 		case len(m) == 0:
 		case m[0] == stdin:
 			if !s.input.add(m[1:]) {
@@ -114,7 +114,7 @@ func (s *server) receive() error {
 		default:
 			var c api.ExecControl
 			if err := json.Unmarshal(m, &c); err != nil {
-				return fmt.Errorf("the client sent a message that is no JSON: %.200s", err.Error())
+				return fmt.Errorf("the client sent invalid JSON: %.200s", err.Error())
 			}
 			select {
 			case s.control <- c:

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var alertSource = optional.Interface[alertLister]{Missing: "this node has no list of alerts"}
+var alertSource = optional.Interface[alertLister]{Missing: "this node does not support alerts"}
 
 // headlineAlerts is how many alerts stand above the nodes. The others are in a view of their own.
 const headlineAlerts = 6
@@ -58,7 +58,7 @@ func (l alertList) Headline() string {
 	n := len(l.Rows) + l.Omitted
 	switch {
 	case l.Unknown != "":
-		return "It is not known what needs attention."
+		return "Alerts are unavailable."
 	case n == 0:
 		return "Nothing needs attention."
 	case n == 1:

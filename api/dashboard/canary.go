@@ -61,9 +61,9 @@ func (c canary) ErrorRates() string {
 
 	switch {
 	case len(c.Domains) == 0:
-		return "Requests are counted only at domains, so check the logs before you promote it."
+		return "Error rates are only measured for jobs with a domain. Check the logs before you promote the canary."
 	case c.stats == nil:
 		return "The error rates are not available."
 	}
-	return fmt.Sprintf("Errors of the canary: %s. Errors of the old tasks: %s.", rate(c.stats.Canary), rate(c.stats.Stable))
+	return fmt.Sprintf("Canary errors: %s. Old task errors: %s.", rate(c.stats.Canary), rate(c.stats.Stable))
 }

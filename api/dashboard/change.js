@@ -58,34 +58,34 @@ const changes = {
   },
   run: (of) => ({
     title: `Run ${of.job} now`, button: 'Run now',
-    about: 'All its tasks run again, and a run that still goes on is ended.' + (of.schedule ? ' Its schedule goes on, also if the job was stopped.' : ''),
+    about: 'All tasks run again. A run in progress is stopped.' + (of.schedule ? ' The schedule continues, even if the job was stopped.' : ''),
     command: () => `orch restart ${of.job}`, act: () => send('POST', `v1/jobs/${of.job}/restart`),
   }),
   restart: (of) => ({
-    title: `Restart ${of.job}`, button: 'Restart', about: 'Its tasks are replaced a few at a time. If the job is stopped, it starts again.',
+    title: `Restart ${of.job}`, button: 'Restart', about: 'Tasks are replaced a few at a time. A stopped job is started.',
     command: () => `orch restart ${of.job}`, act: () => send('POST', `v1/jobs/${of.job}/restart`),
   }),
   stop: (of) => ({
-    title: `Stop ${of.job}`, button: 'Stop', about: `All its tasks stop${of.schedule ? ', and so does its schedule' : ''}. The job is kept, and can be started again.`,
+    title: `Stop ${of.job}`, button: 'Stop', about: `Stops all tasks${of.schedule ? ' and pauses the schedule' : ''}. The job is kept and can be started again.`,
     command: () => `orch stop ${of.job}`, act: () => send('POST', `v1/jobs/${of.job}/stop`),
   }),
   'restart-project': (of) => changeProject(of.project || '', 'restart', 'Restart',
-    'Their tasks are replaced a few at a time. Those that are stopped start again, and batch jobs run now.'),
-  'stop-project': (of) => changeProject(of.project || '', 'stop', 'Stop', 'All their tasks stop. The jobs are kept, and can be started again.'),
+    'Tasks are replaced a few at a time. Stopped jobs are started, and batch jobs run now.'),
+  'stop-project': (of) => changeProject(of.project || '', 'stop', 'Stop', 'Stops all tasks. The jobs are kept and can be started again.'),
   dismiss: (of) => ({
-    title: 'Dismiss the alert', button: 'Dismiss', about: `${of.message} The alert ends for everybody, on all nodes.`,
+    title: 'Dismiss the alert', button: 'Dismiss', about: `${of.message} The alert is dismissed for everyone, on all nodes.`,
     command: () => `orch status --dismiss ${quote(of.alert || '')}`, act: () => send('POST', 'v1/alerts/dismiss', { ids: [of.alert] }),
   }),
   'restart-task': (of) => ({
-    title: `Restart ${of.task}`, button: 'Restart', about: 'It stops, and starts again on the same node.',
+    title: `Restart ${of.task}`, button: 'Restart', about: 'The task restarts on the same node.',
     command: () => `orch restart ${of.task}`, act: () => send('POST', `v1/tasks/${of.task}/restart`),
   }),
   drain: (of) => ({
-    title: `Drain ${of.name}`, button: 'Drain', about: 'Its tasks start on other nodes, and then stop here. It takes no new ones until you resume it.',
+    title: `Drain ${of.name}`, button: 'Drain', about: 'Tasks start on other nodes before they stop on this node. The node accepts no new tasks until you resume it.',
     command: () => `orch node drain ${of.name}`, act: () => send('POST', `v1/nodes/${of.node}/drain`),
   }),
   resume: (of) => ({
-    title: `Resume ${of.name}`, button: 'Resume', about: 'It takes tasks again.',
+    title: `Resume ${of.name}`, button: 'Resume', about: 'The node accepts tasks again.',
     command: () => `orch node resume ${of.name}`, act: () => send('POST', `v1/nodes/${of.node}/resume`),
   }),
 };
@@ -98,9 +98,9 @@ const changes = {
 async function changeProject(project, verb, button, effect) {
   /** @type {string[]} */
   let left = (await get('v1/jobs')).filter((/** @type {any} */ j) => j.labels?.['orch.project'] === project).map((/** @type {any} */ j) => j.name);
-  if (!left.length) throw new Error(`The project ${project} has no jobs any more.`);
+  if (!left.length) throw new Error(`Project ${project} no longer has any jobs.`);
   return {
-    title: `${button} the project ${project}`, button, about: `Its jobs: ${left.join(', ')}. ${effect}`,
+    title: `${button} the project ${project}`, button, about: `Jobs: ${left.join(', ')}. ${effect}`,
     command: () => `orch ${verb} -p ${project}`,
     async act() {
       const faults = [];
@@ -124,11 +124,11 @@ function tellPlan(job) {
   const told = slots.filter((/** @type {any} */ s) => s.action !== 'keep').map((/** @type {any} */ s) => {
     const to = s.node ? s.node_name || s.node : '', why = s.reason ? ': ' + s.reason : '';
     if (s.action === 'stop') return `${s.task} stops${s.from_name ? ' on ' + s.from_name : ''}`;
-    if (!to) return `${s.task} finds no node${why}`;
+    if (!to) return `${s.task} cannot be placed${why}`;
     if (s.action === 'create') return `${s.task} starts on ${to}`;
     return (s.from === s.node ? `${s.task} is replaced on ${to}` : `${s.task} moves from ${s.from_name} to ${to}`) + why;
   });
-  if (kept) told.push(told.length ? `${kept} of ${slots.length} stay as they are` : 'Nothing changes.');
+  if (kept) told.push(told.length ? `${kept} of ${slots.length} unchanged` : 'Nothing changes.');
   return told.length ? told : ['Nothing changes.'];
 }
 
@@ -160,15 +160,15 @@ function confirmChange(c) {
     label.append(input);
     content.push(label);
   }
-  const { box, form, act, problem } = openDialog(c.title, c.button, ...content, plan, element('p', 'The same on the command line:'), command);
+  const { box, form, act, problem } = openDialog(c.title, c.button, ...content, plan, element('p', 'Equivalent command:'), command);
   let turn = 0, timer = 0;
   const look = async () => {
     const value = input.value, mine = ++turn;
     command.textContent = c.command(value);
     problem.textContent = '';
     if (!c.plan) return;
-    plan.replaceChildren(element('li', 'Looking at what would happen …'));
-    const answer = await c.plan(value).catch((e) => new Response(String(e.message), { status: 599, statusText: 'the node does not answer' }));
+    plan.replaceChildren(element('li', 'Previewing changes …'));
+    const answer = await c.plan(value).catch((e) => new Response(String(e.message), { status: 599, statusText: 'the node is not responding' }));
     const told = answer.ok ? tellPlan(await answer.json()) : [];
     const bad = answer.ok ? '' : await fault(answer);
     if (mine !== turn) return;
@@ -183,7 +183,7 @@ function confirmChange(c) {
       const answer = await c.act(input.value);
       if (!answer.ok) throw new Error(await fault(answer));
       box.close();
-      say('Done. The dashboard shows how it goes on.');
+      say('Done. The dashboard shows the progress.');
       refresh(0);
     } catch (e) {
       problem.textContent = messageOf(e);

@@ -96,7 +96,7 @@ func (c column) Class() string {
 func (c column) Word() string {
 	switch {
 	case c.Status == api.NodeFailed:
-		return "does not answer"
+		return "not responding"
 	case c.Silent:
 		return "silent"
 	case c.Status == api.NodeReady && c.Cordoned:
@@ -164,7 +164,7 @@ func (p *Page) cluster(ctx context.Context, r request) (view, error) {
 			c.NoReleases = sentence(err.Error())
 		}
 		if len(f.Jobs)+len(c.Releases) == 0 {
-			return view{}, api.Errorf(api.JobNotFound, "no project is named %.80q", c.Only)
+			return view{}, api.Errorf(api.JobNotFound, "project %.80q not found", c.Only)
 		}
 	}
 	return view{Title: cmp.Or(c.Only, "Cluster"), Tab: "cluster", Name: "cluster.html", Data: c, Filter: f}, nil

@@ -168,7 +168,7 @@ func (p *Page) find(ctx context.Context, r request) (view, error) {
 func failed(err error) view {
 	e := &api.Error{Code: api.Internal, Detail: err.Error()}
 	errors.As(err, &e)
-	title := "This does not work"
+	title := "Request failed"
 	if strings.HasSuffix(string(e.Code), "_not_found") {
 		title = "Not found"
 	}
@@ -216,7 +216,7 @@ func send(w http.ResponseWriter, r *http.Request, status int, html, zipped []byt
 func execute(name string, data any) template.HTML {
 	var b bytes.Buffer
 	if err := templates.ExecuteTemplate(&b, name, data); err != nil {
-		panic(fmt.Errorf("make %s: %w", name, err))
+		panic(fmt.Errorf("render %s: %w", name, err))
 	}
 	return template.HTML(b.String()) // it comes from a template
 }

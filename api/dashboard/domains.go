@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var domainServer = optional.Interface[api.DomainServer]{Missing: "this node has no domains"}
+var domainServer = optional.Interface[api.DomainServer]{Missing: "this node does not support domains"}
 
 // A site is one path of a name that leads to a job.
 type site struct{ api.Domain }

@@ -44,7 +44,7 @@ async function fault(answer) {
 }
 
 /** Returns what has gone wrong, for people. @param {unknown} e */
-const messageOf = (e) => e instanceof TypeError ? 'The node does not answer.' : e instanceof Error ? e.message : String(e);
+const messageOf = (e) => e instanceof TypeError ? 'The node is not responding.' : e instanceof Error ? e.message : String(e);
 
 // ---- The document
 
@@ -248,12 +248,12 @@ let heard = Date.now(); // when the node last answered
 function broken(e) {
   const where = $('broken');
   if (!where) return;
-  const why = e instanceof TypeError || e instanceof DOMException ? 'The node does not answer' : String(e instanceof Error ? e.message : e);
-  where.textContent = `${why}. The dashboard shows how things were at ${clock.format(heard)}. It tries again every few seconds; orch ui on another machine opens it there.`;
+  const why = e instanceof TypeError || e instanceof DOMException ? 'The node is not responding' : String(e instanceof Error ? e.message : e);
+  where.textContent = `${why}. Showing the state as of ${clock.format(heard)}, and retrying every few seconds. To use another node, run orch ui on that node.`;
   where.hidden = false;
   $('live')?.setAttribute('class', 'dot off');
   const headline = $('headline');
-  if (headline) Object.assign(headline, { textContent: 'It is not known what needs attention.', className: 'wait' });
+  if (headline) Object.assign(headline, { textContent: 'Alerts are unavailable.', className: 'wait' });
   etag = ''; // so that the next answer brings the headline back
 }
 
@@ -274,7 +274,7 @@ async function signIn() {
   if (!fresh) return;
   const answer = await ask('v1/session', { method: 'POST', headers: { Authorization: 'Bearer ' + code } });
   if (answer.ok) session.now = await answer.json();
-  else say('The code in this address has been used, or is too old. Run orch ui again.');
+  else say('This sign-in link has expired or was already used. Run orch ui again.');
 }
 
 function signedOut() {
@@ -344,7 +344,7 @@ setInterval(tellTimes, 10000);
 (async () => {
   tellTimes();
   aimPorts(document.body);
-  if (sessionStorage.getItem('orch-signed-out')) say('The session has ended, or its token was removed.');
+  if (sessionStorage.getItem('orch-signed-out')) say('The session has expired, or its token was removed.');
   sessionStorage.removeItem('orch-signed-out');
   document.body.classList.toggle('unsigned', !!session.now || location.hash.startsWith('#orch-code-')); // the view was made without the session
   await (signedIn = signIn().catch(broken));

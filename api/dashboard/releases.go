@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var releaseSource = optional.Interface[releaseLister]{Missing: "this node keeps no releases of projects"}
+var releaseSource = optional.Interface[releaseLister]{Missing: "this node does not support project releases"}
 
 // A releaseLister is the part of [api.Deployer] that the dashboard calls.
 type releaseLister interface {
@@ -180,7 +180,7 @@ func (p *Page) release(ctx context.Context, r request) (view, error) {
 	at := slices.IndexFunc(all, func(one release) bool { return strconv.Itoa(one.Number) == r.Get("release") })
 	if at < 0 {
 		return view{}, api.Errorf(api.JobNotFound, "the project %.80q has no release %.40q", f.Project, r.Get("release")).
-			WithHint("the cluster keeps the last %d", api.ProjectReleasesKept)
+			WithHint("the cluster keeps the last %d releases", api.ProjectReleasesKept)
 	}
 	who := viewerOf(ctx)
 	v := releaseView{release: all[at], Secrecy: newSecrecy(r, who.Has(inProject(f.Project)), all[at].Link())}

@@ -32,7 +32,7 @@ async function runCommand(path, body, signal, streams) {
     }
     code = entry.end?.exit_code;
   }, body);
-  if (code === undefined) throw new Error('The connection broke.');
+  if (code === undefined) throw new Error('Connection lost.');
   return code;
 }
 
@@ -41,11 +41,11 @@ function confirmRollback(r) {
   const state = element('p', ''), notes = element('pre', '', 'output'), plan = element('pre', '', 'plan'), command = element('pre', '', 'command');
   const choices = (r.services || []).map((name) => Object.assign(document.createElement('input'), { type: 'checkbox', value: name, onchange: look }));
   const labels = choices.map((choice) => {
-    const label = element('label', ` Take back the image of ${choice.value} too. An older image may not read its newer data.`);
+    const label = element('label', ` Also roll back the image of ${choice.value}. An older image may be unable to read newer data.`);
     label.prepend(choice);
     return label;
   });
-  const { box, form, act, cancel, problem } = openDialog(r.title, 'Roll back', element('p', r.warning || '', 'bad'), state, notes, plan, ...labels, element('p', 'The same on the command line:'), command);
+  const { box, form, act, cancel, problem } = openDialog(r.title, 'Roll back', element('p', r.warning || '', 'bad'), state, notes, plan, ...labels, element('p', 'Equivalent command:'), command);
   const chosen = () => choices.filter((choice) => choice.checked).map((choice) => choice.value);
   const body = () => chosen().length ? { ...r.body, with_image: chosen() } : r.body;
   let reading = new AbortController();
@@ -55,13 +55,13 @@ function confirmRollback(r) {
     reading.abort();
     const { signal } = reading = new AbortController();
     command.textContent = r.command + (chosen().length ? ' --with-image ' + chosen().join(',') : '');
-    state.textContent = 'Looking at what would happen …';
+    state.textContent = 'Previewing changes …';
     problem.textContent = '';
     act.disabled = true;
     try {
       const code = await runCommand(r.path + '?dry_run=true', body(), signal, { stderr: notes, stdout: plan });
-      state.textContent = 'Nothing has changed yet. A dry run says:';
-      if (code) problem.textContent = `The dry run has not succeeded (exit code ${code}).`;
+      state.textContent = 'Nothing has changed yet. Dry run output:';
+      if (code) problem.textContent = `The dry run failed (exit code ${code}).`;
       act.disabled = false;
     } catch (e) {
       if (!signal.aborted) problem.textContent = messageOf(e);
@@ -74,15 +74,15 @@ function confirmRollback(r) {
     act.disabled = act.hidden = plan.hidden = true;
     cancel.textContent = 'Close';
     cancel.focus();
-    state.textContent = 'It is going back. That goes on if you close this.';
+    state.textContent = 'Rolling back. The rollback continues if you close this dialog.';
     problem.textContent = '';
     try {
       const code = await runCommand(r.path, body(), reading.signal, { stderr: notes });
       state.textContent = code ? '' : 'Done.';
-      if (code) problem.textContent = `The rollback has not succeeded (exit code ${code}).`;
+      if (code) problem.textContent = `The rollback failed (exit code ${code}).`;
     } catch (e) {
       state.textContent = '';
-      problem.textContent = messageOf(e) + ' The dashboard shows whether the rollback goes on.';
+      problem.textContent = messageOf(e) + ' Check the dashboard to see whether the rollback is still running.';
     }
     refresh(0);
   };

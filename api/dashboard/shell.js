@@ -3,7 +3,7 @@
 
 const mostOutput = 100000, mostOutputLines = 2000; // what the window of a shell keeps
 const shellCommand = ['sh', '-c', 'command -v bash >/dev/null && exec bash --noediting; exec sh'];
-const proxyAdvice = 'The WebSocket for the shell did not open. A proxy in front of the node has to pass it on. For nginx: ' +
+const proxyAdvice = 'Failed to open the WebSocket for the shell. A proxy in front of the node must forward WebSockets. For nginx: ' +
   'proxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection upgrade;';
 
 /** Returns what a terminal has written, without its control sequences. Of an overwritten line, the last text stays. @param {string} text */
@@ -37,7 +37,7 @@ actions.shell = async (of) => {
 
   const draw = () => {
     const kept = output.slice(-mostOutput).split('\n').slice(-mostOutputLines).join('\n');
-    if (kept !== output) output = '(earlier output is left out)\n' + kept;
+    if (kept !== output) output = '(earlier output omitted)\n' + kept;
     const follows = screen.scrollHeight - screen.scrollTop - screen.clientHeight < 40, text = plainText(output);
     drawing = 0;
     screen.textContent = text;
@@ -48,7 +48,7 @@ actions.shell = async (of) => {
   const type = (text) => {
     const message = new TextEncoder().encode('\0' + text);
     if (message.length > Math.min(room, 65536)) {
-      state.textContent = 'That is more input than the shell takes now.';
+      state.textContent = 'Too much input for the shell to accept right now.';
       return false;
     }
     room -= message.length - 1;
@@ -58,8 +58,8 @@ actions.shell = async (of) => {
   };
 
   socket.onopen = () => {
-    last = 'The connection broke, which ends the shell.';
-    state.textContent = 'It works by lines, so editors and top do not. Closing it ends the shell.';
+    last = 'Connection lost. The shell was closed.';
+    state.textContent = 'This shell is line-based, so editors and top do not work. Closing the dialog exits the shell.';
     socket.send(JSON.stringify({
       command: shellCommand, env: { TERM: 'dumb', PAGER: 'cat' }, stdin: true, tty: true, rows: 24, cols: Math.max(80, Math.floor(screen.clientWidth / 8.2)),
     }));
@@ -74,7 +74,7 @@ actions.shell = async (of) => {
     }
     const { stdin, end, error } = JSON.parse(data);
     room += stdin || 0;
-    if (end) last = end.reason || `The shell has ended with exit code ${end.exit_code}.` + (end.exit_code === 137 ? ' It was killed, as when its task ends.' : '');
+    if (end) last = end.reason || `The shell exited with code ${end.exit_code}.` + (end.exit_code === 137 ? ' It was killed, possibly because the task stopped.' : '');
     if (error) last = error.detail + (error.hint ? ` (${error.hint})` : '');
     if (end || error) socket.close();
   };

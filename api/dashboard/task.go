@@ -55,7 +55,7 @@ func (p *Page) task(ctx context.Context, q request) (view, error) {
 		return view{}, err
 	}
 	if len(story.Tasks) != 1 {
-		return view{}, api.Errorf(api.TaskNotFound, "no task is named %.80q", id)
+		return view{}, api.Errorf(api.TaskNotFound, "task %.80q not found", id)
 	}
 	nodes, err := p.service.Nodes(ctx)
 	if err != nil {

@@ -37,7 +37,7 @@ func (p *Page) uses(ctx context.Context, f api.StatsFilter) (u uses) {
 	defer cancel()
 	stats, err := s.Stats(ctx, f)
 	if err != nil {
-		return uses{Missing: []string{"What tasks use is not known: " + period(err.Error())}}
+		return uses{Missing: []string{"Resource usage is unavailable: " + period(err.Error())}}
 	}
 	u.canaries = stats.Canaries
 	u.of = map[string]*taskUse{}
@@ -45,7 +45,7 @@ func (p *Page) uses(ctx context.Context, f api.StatsFilter) (u uses) {
 		u.of[t.Attempt] = &taskUse{t}
 	}
 	for _, m := range stats.Missing {
-		u.Missing = append(u.Missing, "What some tasks use is not known: "+period(m.Reason))
+		u.Missing = append(u.Missing, "Resource usage is unavailable for some tasks: "+period(m.Reason))
 	}
 	return u
 }

@@ -92,11 +92,11 @@ func (v version) Word() string {
 	case v.State == "void":
 		return "without effect"
 	case v.State == "current" && v.Spec.Update.Canary > 0:
-		return "at its canaries"
+		return "paused at canary"
 	case v.State == "canary":
 		return "canaries only"
 	case v.Unproven:
-		return "never ran well"
+		return "never healthy"
 	}
 	return v.State
 }
@@ -104,7 +104,7 @@ func (v version) Word() string {
 // Warning returns what to know before going back to v, or "".
 func (v version) Warning() string {
 	if v.Unproven {
-		return "No task has ever run well with this version."
+		return "No task has ever run successfully with this version."
 	}
 	return ""
 }
@@ -164,8 +164,8 @@ func (p *Page) spec(ctx context.Context, r request) (view, error) {
 	key := r.Get("version")
 	at := slices.IndexFunc(all, func(v version) bool { return v.Key() == key || key == "" && v.State == "current" })
 	if at < 0 {
-		return view{}, api.Errorf(api.JobNotFound, "this node knows no version %.40q of %s", key, job.Name).
-			WithHint("the page of the job lists those it knows; other nodes may know more")
+		return view{}, api.Errorf(api.JobNotFound, "version %.40q of %s not found on this node", key, job.Name).
+			WithHint("the job's page lists the versions on this node; other nodes may have more")
 	}
 	who := viewerOf(ctx)
 	s := specView{version: all[at], Project: job.Project(), Secrecy: newSecrecy(r, who.Has(job), all[at].Link())}

@@ -3,7 +3,7 @@
 groups:
   - name: orch
     rules:
-      # orch decides what needs attention. This passes its list on, after the two minutes that its own messages wait.
+      # orch decides what needs attention. This rule forwards its alerts, with the same two-minute delay as its notifications.
       - alert: OrchNeedsAttention
         expr: max by (orch_cluster, kind, about, node, project, job_name, volume) (orch_alert)
         for: 2m
@@ -11,7 +11,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.about }} needs attention: {{ $labels.kind }}"
-          description: orch status says what is wrong, and which command helps.
+          description: For details and a suggested fix, run orch status.
 
       - alert: OrchClusterUnreachable
         expr: max by (orch_cluster) (up{orch_cluster!="", node=""}) == 0
@@ -19,8 +19,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No node that Prometheus asks answers for cluster {{ $labels.orch_cluster }}
-          description: Its alerts are not known meanwhile. The page Targets of Prometheus has the error.
+          summary: Prometheus cannot scrape any node of cluster {{ $labels.orch_cluster }}
+          description: The cluster's alerts are unavailable. See the Targets page in Prometheus for the error.
 
       - alert: OrchNoTargets
         expr: absent(up{orch_cluster!=""})
@@ -28,7 +28,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Prometheus has no targets of orch
+          summary: Prometheus has no orch targets
           description: Check the address, the token and the certificate in http_sd_configs.
 
       # A dead node is in the list of orch already.
@@ -40,8 +40,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} is alive, and gives no metrics
-          description: It may run an older orch. orch nodes -o wide lists the versions.
+          summary: Node {{ $labels.node }} is up but cannot be scraped
+          description: The node may run an older version of orch. To list versions, run orch nodes -o wide.
 
       # The last two need a history, which orch does not keep.
       - alert: OrchDiskFillsUp
@@ -53,7 +53,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk with {{ $labels.disk }} on node {{ $labels.node }} will be full within a day
-          description: docker system df, on that machine, shows what takes the room.
+          description: To see what is using the space, run docker system df on that node.
 
       - alert: OrchTaskNearMemoryLimit
         expr: max by (orch_cluster, node, job_name, task) (orch_task_memory_bytes / orch_task_memory_limit_bytes) > 0.9
@@ -62,4 +62,4 @@ groups:
           severity: warning
         annotations:
           summary: Task {{ $labels.task }} has used more than 90% of its memory limit for 15 minutes
-          description: orch stats {{ $labels.task }} shows what it uses now.
+          description: To see current usage, run orch stats {{ $labels.task }}.

@@ -21,8 +21,8 @@ func checkAccept(r *http.Request, types []string) error {
 			return nil
 		}
 	}
-	return api.Errorf(api.NotAcceptable, "the header Accept is %.80q, but the answer is %s", accept, strings.Join(types, " or ")).
-		WithHint("leave out the header, or send Accept: */*")
+	return api.Errorf(api.NotAcceptable, "the Accept header is %.80q, but the response is %s", accept, strings.Join(types, " or ")).
+		WithHint("omit the header, or send Accept: */*")
 }
 
 // accepts reports whether a list of media ranges allows a media type. The most specific range that

@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var addressKeeper = optional.Interface[api.AddressKeeper]{Missing: "this server has no floating addresses"}
+var addressKeeper = optional.Interface[api.AddressKeeper]{Missing: "this server does not support floating addresses"}
 
 // Routes about floating addresses.
 var (
@@ -15,7 +15,7 @@ var (
 		id: "listAddresses", method: "GET", path: "/v1/addresses",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "list the floating addresses, and what each node does for them",
+		about:  "list the floating addresses and their state on each node",
 	})
 	addAddress = validRoute(optional.Call(addressKeeper, api.AddressKeeper.AddAddress), route{
 		id: "addAddress", method: "POST", path: "/v1/addresses",

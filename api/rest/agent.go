@@ -37,7 +37,7 @@ var (
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).ready,
 		fails: []api.Code{api.NotReady},
-		about: "200 if the node takes requests; otherwise 503 with the reason",
+		about: "200 if the node accepts requests; otherwise 503 with the reason",
 	}
 	getMetrics = route{
 		id: "getMetrics", method: "GET", path: "/metrics",

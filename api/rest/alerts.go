@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	alerter   = optional.Interface[api.Alerter]{Missing: "this server has no alerts"}
+	alerter   = optional.Interface[api.Alerter]{Missing: "this server does not support alerts"}
 	alertList = optional.Interface[alertLister](alerter)
 )
 
@@ -24,14 +24,14 @@ var (
 		id: "listAlerts", method: "GET", path: "/v1/alerts",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "list what needs attention, each with the command that helps; an empty list means that all is well",
+		about:  "list alerts, each with a suggested command; an empty list means that nothing needs attention",
 	})
 	dismissAlerts = jsonRoute((*Server).dismiss, route{
 		id: "dismissAlerts", method: "POST", path: "/v1/alerts/dismiss",
 		rights: rights{read: no, deploy: stored},
 		in:     api.Dismissal{}, optional: true, example: `{"ids":["rolled_back/web"]}`,
 		fails: []api.Code{api.Invalid, api.NotReady, api.NotSupported, api.Stale, api.TableFull},
-		about: `end alerts about past events, and list them: {"ids":["rolled_back/web"]}, or without ids all that are about jobs`,
+		about: `dismiss alerts about past events, and return them: {"ids":["rolled_back/web"]}; without ids, all such alerts about jobs`,
 	})
 )
 

@@ -19,7 +19,8 @@ var attachTask = route{
 	rights: rights{read: no, deploy: insideJob},
 	media:  textOnly, status: http.StatusSwitchingProtocols, handle: (*Server).attach,
 	fails: append(slices.Clone(execErrors), api.BadRequest),
-	about: "a WebSocket that runs a command with input, a terminal and signals; a web page offers the subprotocols orch-exec and a code that it has got from /v1/session/code",
+	about: "run a command over a WebSocket, with input, a terminal and signals; browsers send orch-exec and a code from " +
+		"/v1/session/code as subprotocols",
 }
 
 // execProtocol is the subprotocol that the server chooses for a browser, which offers it beside a sign-in code.
@@ -33,7 +34,7 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 		return s.logsHead(r, []string{pathName(r)}, &lineWriter{w: w})
 	}
 	if r.Header.Get("Upgrade") == "" {
-		return api.Errorf(api.BadRequest, "this path is for WebSockets").WithHint("POST runs a command without input")
+		return api.Errorf(api.BadRequest, "this path requires a WebSocket").WithHint("to run a command without input, use POST")
 	}
 	ctx, done, err := s.beginStream(r, http.NewResponseController(w))
 	if err != nil {
@@ -62,7 +63,7 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 		c.Name = clientName(r)
 		return s.cfg.Service.Exec(ctx, pathName(r), e, c)
 	})
-	s.cfg.Log.WithError(err).WithField("task", pathName(r)).Debug("a WebSocket for a command has ended")
+	s.cfg.Log.WithError(err).WithField("task", pathName(r)).Debug("exec WebSocket closed")
 	return nil
 }
 

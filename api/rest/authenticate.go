@@ -19,16 +19,16 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (who calle
 	if who.Role == "" && r.URL.Path != pathHealth {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		return who, api.Errorf(api.Unauthorized,
-			"this API needs a token, and the request has none, or one that is wrong, was removed or has expired").
-			WithHint("send the header Authorization: Bearer TOKEN; orch token --api prints it on a node")
+			"the API token is missing, invalid, removed or expired").
+			WithHint("send the header Authorization: Bearer TOKEN; to print the token, run on a node: orch token --api")
 	}
 	if !who.known && !overUnix(r) && !s.servedHost(r.Host) {
-		return who, api.Errorf(api.WrongHost, "this API does not answer to the host %.80q", r.Host).
+		return who, api.Errorf(api.WrongHost, "host %.80q is not allowed by this API", r.Host).
 			WithHint("use localhost, 127.0.0.1 or the address that the node was started with")
 	}
 	if !who.known && !sameOrigin(r) {
-		return who, api.Errorf(api.Forbidden, "a web page of another origin cannot use this API").
-			WithHint("if this is the dashboard of orch behind a proxy, open it with orch ui --url and its address")
+		return who, api.Errorf(api.Forbidden, "cross-origin requests are not allowed").
+			WithHint("to open the dashboard behind a proxy, run: orch ui --url URL")
 	}
 	return who, nil
 }

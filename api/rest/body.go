@@ -28,7 +28,7 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	defer func() { _ = rc.SetReadDeadline(time.Time{}) }()
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBody+1))
 	if err != nil {
-		return nil, api.Errorf(api.BadRequest, "the body did not arrive whole: %s", err)
+		return nil, api.Errorf(api.BadRequest, "the request body is incomplete: %s", err)
 	}
 	if len(body) > maxBody {
 		return nil, tooLarge()
@@ -61,7 +61,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) error {
 		return err
 	}
 	if len(bytes.TrimSpace(body)) == 0 {
-		return api.Errorf(api.BadRequest, "the body is empty; a JSON object is needed")
+		return api.Errorf(api.BadRequest, "the body is empty; expected a JSON object")
 	}
 	return decodeBody(w, r, body, v)
 }
@@ -93,7 +93,7 @@ func checkMedia(r *http.Request) error {
 	}
 	if coding := r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
 		return api.Errorf(api.WrongMedia, "the Content-Encoding of the body is %.80q, which is not supported", coding).
-			WithHint("send the body as it is, without the header Content-Encoding")
+			WithHint("send the body uncompressed, without a Content-Encoding header")
 	}
 	return nil
 }

@@ -122,7 +122,7 @@ func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context,
 // stillValid returns an Unauthorized error if the session or the token of who does not work any more.
 func (s *Server) stillValid(who caller, now time.Time) error {
 	if !who.until.IsZero() && !now.Before(who.until) {
-		return api.Errorf(api.Unauthorized, "the session has ended").WithHint("orch ui begins a new one")
+		return api.Errorf(api.Unauthorized, "the session has expired").WithHint("to sign in again, run: orch ui")
 	}
 	if who.value == "" {
 		return nil

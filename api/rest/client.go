@@ -26,7 +26,7 @@ var _ api.Service = (*Client)(nil)
 
 // ErrUnreachable is wrapped by the error of a Client if no address answered. A write has then not
 // been sent at all. For a read it also means that the connection broke.
-var ErrUnreachable = errors.New("no orch API can be reached")
+var ErrUnreachable = errors.New("cannot connect to the orch API")
 
 // An UnreachableError is an [ErrUnreachable] that says why each address has failed.
 type UnreachableError struct {
@@ -52,7 +52,7 @@ func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
 
 // ErrOutcomeUnknown is wrapped by the error of a write if the connection broke after the request
 // was sent. The write may or may not have happened.
-var ErrOutcomeUnknown = errors.New("the connection broke after the request was sent, so it may or may not have happened")
+var ErrOutcomeUnknown = errors.New("the connection was lost after the request was sent, so its outcome is unknown")
 
 // maxResponse is how many bytes the client reads of a response that is not a stream.
 const maxResponse = 256 << 20
@@ -94,7 +94,7 @@ func NewClient(endpoints []string, token string) (*Client, error) {
 // can have any form, and its server is trusted with the token and with secrets.
 func NewClientWithDialers(endpoints []string, token string, dialers map[string]DialFunc) (*Client, error) {
 	if len(endpoints) == 0 {
-		return nil, errors.New("no address of an API is given")
+		return nil, errors.New("no API address specified")
 	}
 	if strings.ContainsAny(token, "\r\n\x00") {
 		return nil, errors.New("the token has a line break in it")
@@ -173,7 +173,7 @@ func (c *Client) Dial(ctx context.Context) (net.Conn, error) {
 // includes the query.
 func (c *Client) Raw(ctx context.Context, path string) ([]byte, error) {
 	if !strings.HasPrefix(path, "/") {
-		return nil, fmt.Errorf("get %.200q: a path begins with /", path)
+		return nil, fmt.Errorf("get %.200q: the path must begin with /", path)
 	}
 	res, err := c.do(ctx, request{method: http.MethodGet, path: path})
 	if err != nil {
@@ -244,7 +244,7 @@ func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 				return nil, unknown
 			}
 		case ctx.Err() != nil && unknown == nil:
-			return nil, fmt.Errorf("ask %s: %w", e.name, ctx.Err())
+			return nil, fmt.Errorf("query %s: %w", e.name, ctx.Err())
 		}
 		tried = append(tried, FailedRequest{Address: e.name, Err: err})
 	}
@@ -277,7 +277,7 @@ func (c *Client) answered(n int, res *http.Response) (*http.Response, error) {
 	}
 	defer res.Body.Close()
 	if success {
-		return nil, fmt.Errorf("%s answers, but is not the API of orch (is another program on that port?)", c.endpoints[n].name)
+		return nil, fmt.Errorf("%s responded, but is not an orch API (is another program using that port?)", c.endpoints[n].name)
 	}
 	return nil, readProblem(res)
 }
@@ -361,10 +361,10 @@ func (n connector) do(req *http.Request) (res *http.Response, sent bool, err err
 func readResponse(res *http.Response) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(res.Body, maxResponse+1))
 	if err != nil {
-		return nil, fmt.Errorf("the answer broke off: %w", err)
+		return nil, fmt.Errorf("the response is incomplete: %w", err)
 	}
 	if len(b) > maxResponse {
-		return nil, fmt.Errorf("the answer is larger than %d bytes", maxResponse)
+		return nil, fmt.Errorf("the response is larger than %d bytes", maxResponse)
 	}
 	return b, nil
 }
@@ -377,7 +377,7 @@ func decodeResponse(res *http.Response, v any) error {
 		return err
 	}
 	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("the answer is not in the form of orch's API: %w", err)
+		return fmt.Errorf("invalid API response: %w", err)
 	}
 	return nil
 }

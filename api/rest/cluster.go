@@ -21,7 +21,8 @@ var (
 		rights:  adminsOnly,
 		example: `{"peers":["203.0.113.7"],"timeout":"9s","token":"orch-join-1-…"}`,
 		fails:   []api.Code{api.OtherCluster, api.JoinFailed, api.WrongToken, api.NotReady, api.NotSupported},
-		about:   `make this node join a cluster: {"token":"orch-join-1-…","peers":["HOST"]}; without the token, a member looks for its own cluster there`,
+		about: `join a cluster: {"token":"orch-join-1-…","peers":["HOST"]}; without a token, reconnect to this node's own ` +
+			`cluster through those peers`,
 	})
 	rotateSecret = validRoute(api.Service.Rotate, route{
 		id: "rotateSecret", method: "POST", path: "/v1/cluster/rotate",
@@ -29,7 +30,7 @@ var (
 		example: `{"revoke":["ci"],"without":["n2"]}`,
 		status:  202,
 		fails:   append(slices.Clone(nodeWriteErrors), api.NotSupported, api.Stale, api.Invalid, api.TokenNotFound),
-		about:   `give the cluster another secret, and put out the nodes that do not get it: {"without":["n3"]}`,
+		about:   `rotate the cluster secret, and remove the nodes that do not receive it: {"without":["n3"]}`,
 	})
 	leaveCluster = jsonRoute((*Server).leave, route{
 		id: "leaveCluster", method: "POST", path: "/v1/cluster/leave",
@@ -37,7 +38,7 @@ var (
 		in:     leaving{}, example: `{"force":false}`,
 		status: 202,
 		fails:  []api.Code{api.NotReady, api.RelayInUse},
-		about:  `make this node leave the cluster for good: {"force":false}`,
+		about:  `make this node leave the cluster permanently: {"force":false}`,
 	})
 )
 

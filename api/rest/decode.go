@@ -84,10 +84,10 @@ func (d *decoder) err(subject string) error {
 	}
 	e := &api.Error{Code: api.NotSupported, Detail: subject + " has fields that this version does not support yet"}
 	if len(d.unknown) > 0 {
-		e.Code, e.Detail = api.UnknownField, subject+" has fields that this version does not know"
+		e.Code, e.Detail = api.UnknownField, subject+" has fields that are unknown to this version"
 	}
 	if len(d.wrong) > 0 {
-		e.Code, e.Detail = api.BadRequest, subject+" has fields that cannot be read"
+		e.Code, e.Detail = api.BadRequest, subject+" has malformed fields"
 	}
 	slices.SortStableFunc(all, func(a, b api.FieldError) int { return strings.Compare(a.Pointer, b.Pointer) })
 	e.Fields = all[:min(len(all), maxFaults)]
@@ -183,7 +183,7 @@ func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
 		switch {
 		case isJob && readOnly(key):
 		case isJob && key == "project":
-			add(&d.planned, at, "is not in this version; the label orch.project is the project of a job")
+			add(&d.planned, at, "is not supported in this version; set the project with the label orch.project")
 		case !known:
 			add(&d.unknown, at, "is not a known field%s", cmp.Or(nestedField(v.Type(), key), didYouMean(key, names)))
 		case string(items[key]) == "null":
@@ -272,7 +272,7 @@ func jsonType(t reflect.Type) string {
 	case reflect.Struct, reflect.Map:
 		return "an object"
 	}
-	return "a whole number, written in digits alone"
+	return "an integer (digits only)"
 }
 
 // readOnly reports whether the cluster sets this field of a job. Such fields are ignored in a body,

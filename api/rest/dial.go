@@ -62,7 +62,7 @@ func newEndpoint(s string, t *trusted) (*endpoint, error) {
 			host += ":443" // that of a proxy in front of the node
 		}
 		if err := checkHostPort(host); err != nil {
-			return nil, fmt.Errorf("api address %.200q: %w (write host:port, https://host:port or unix:///path)", s, err)
+			return nil, fmt.Errorf("api address %.200q: %w (expected host:port, https://host:port or unix:///path)", s, err)
 		}
 		e.base = "http://" + host
 		if secure {
@@ -114,18 +114,18 @@ func checkHostPort(s string) error {
 	u, err := url.Parse("http://" + s)
 	switch {
 	case strings.Contains(s, "://"):
-		return errors.New("only https, http and unix are spoken")
+		return errors.New("the scheme must be https, http or unix")
 	case err != nil:
-		return errors.New("it is not an address")
+		return errors.New("invalid address")
 	case u.User != nil || u.Path != "" || u.RawQuery != "" || u.Fragment != "":
-		return errors.New("there is more than a host and a port")
+		return errors.New("only a host and a port are allowed")
 	case u.Hostname() == "":
 		return errors.New("the host is missing")
 	case u.Port() == "":
 		return errors.New("the port is missing")
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || port == 0 {
-		return errors.New("the port is not from 1 to 65535")
+		return errors.New("the port must be from 1 to 65535")
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var domainServer = optional.Interface[api.DomainServer]{Missing: "this server has no domains"}
+var domainServer = optional.Interface[api.DomainServer]{Missing: "this server does not support domains"}
 
 // Routes about domains.
 var (
@@ -15,13 +15,13 @@ var (
 		id: "listDomains", method: "GET", path: "/v1/domains",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "list the names that jobs have as domains, with their certificates and what is wrong",
+		about:  "list domains with their certificates and errors",
 	})
 	renewDomain = nameRoute(optional.Call(domainServer, api.DomainServer.RenewDomain), route{
 		id: "renewDomain", method: "POST", path: "/v1/domains/{name}/renew",
 		rights: adminsOnly,
 		fails:  []api.Code{api.DomainNotFound, api.Invalid, api.Stale, api.NotReady, api.NotSupported},
-		about:  "order a new certificate for a name now",
+		about:  "order a new certificate for a domain now",
 	})
 	getDomainSettings = readRoute(optional.Read(domainServer, api.DomainServer.DomainSettings), route{
 		id: "getDomainSettings", method: "GET", path: "/v1/domain-settings",

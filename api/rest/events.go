@@ -27,7 +27,8 @@ var getEvents = route{
 	query:  []parameter{sinceParam, untilParam, afterParam, limitParam, typeParam, jobParam, taskParam, nodeParam, followParam},
 	out:    api.Event{}, media: eventsOrLines, handle: (*Server).events,
 	fails: []api.Code{api.NotReady, api.TooMany},
-	about: "a stream of events; since=10m, after=ID, type=task,node.failed; with follow=false it ends after the kept events, and with limit=500 it is a page of them",
+	about: "stream events; since=10m, after=ID, type=task,node.failed; follow=false returns only stored events, and " +
+		"limit=500 returns one page",
 }
 
 const mediaEvents = "text/event-stream"
@@ -102,7 +103,7 @@ func eventFilter(r *http.Request, now time.Time) (api.EventFilter, error) {
 	}
 	if f.Task != "" {
 		if _, err := api.ParseTaskID(f.Task); err != nil {
-			return f, api.Errorf(api.BadQuery, "task=%.80q is not a task", f.Task).WithHint("write web.3, or web.3@2 for one attempt")
+			return f, api.Errorf(api.BadQuery, "task=%.80q is not a task", f.Task).WithHint("use web.3, or web.3@2 for a specific attempt")
 		}
 	}
 	return f, nil
@@ -288,14 +289,14 @@ func (c *Client) readEvents(ctx context.Context, f api.EventFilter, each func(ap
 		dead.Reset(streamTimeout)
 		var e api.Event
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil || e.Type == "" {
-			return fmt.Errorf("events: the answer is not in the form of orch's API: %.200q", lines.Text())
+			return fmt.Errorf("events: invalid API response: %.200q", lines.Text())
 		}
 		if err := each(e); err != nil {
 			return err
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return fmt.Errorf("events: the connection broke: %w", err)
+		return fmt.Errorf("events: connection lost: %w", err)
 	}
 	return nil
 }

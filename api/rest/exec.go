@@ -16,7 +16,8 @@ var execInTask = route{
 	in:     api.Exec{}, example: `{"command":["ls","-l","/data"]}`,
 	out: api.ExecEntry{}, media: textOrLines, handle: (*Server).exec,
 	fails: execErrors,
-	about: `run a command in a running task, or in the only one of a job: {"command":["ls","-l"]}; the answer is its output, and the trailer Orch-Exit-Code its exit code`,
+	about: `run a command in a running task, or in the only one of a job: {"command":["ls","-l"]}; the response is its output, and ` +
+		`the trailer Orch-Exit-Code its exit code`,
 }
 
 // headerExitCode is the trailer with the exit code of a command whose output is sent as text.
@@ -34,7 +35,8 @@ func (s *Server) exec(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if e.Stdin || e.TTY {
-		return api.Errorf(api.Invalid, "a command with stdin or tty needs a WebSocket").WithHint("GET %s opens one", r.URL.Path)
+		return api.Errorf(api.Invalid, "a command with stdin or tty needs a WebSocket").WithHint("to open a WebSocket, use GET %s",
+			r.URL.Path)
 	}
 	if err := cmp.Or(e.Validate(), api.CallerOf(r.Context()).MayExec(e)); err != nil {
 		return err

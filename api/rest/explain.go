@@ -26,13 +26,13 @@ var (
 		id: "explainTask", method: "GET", path: "/v1/tasks/{id}/explain",
 		rights: allRoles,
 		fails:  taskErrors,
-		about:  "why a task is on its node, or why it has none",
+		about:  "explain why a task is on its node, or why it is not placed",
 	})
 	explainJob = jsonRoute((*Server).explain, route{
 		id: "explainJob", method: "GET", path: "/v1/jobs/{name}/explain",
 		rights: allRoles,
 		fails:  taskErrors,
-		about:  "why the tasks of a job are on their nodes, and why nodes refused the pending ones",
+		about:  "explain the placement of a job's tasks, and why nodes refused pending tasks",
 	})
 )
 

@@ -79,7 +79,7 @@ func readLabels(q url.Values) ([]label, error) {
 	for _, text := range q["label"] {
 		key, value, err := api.ParseLabel(text)
 		if err != nil {
-			return nil, api.Errorf(api.BadQuery, "label=%.80q: %s", text, err).WithHint("write label=KEY or label=KEY=VALUE")
+			return nil, api.Errorf(api.BadQuery, "label=%.80q: %s", text, err).WithHint("use label=KEY or label=KEY=VALUE")
 		}
 		all = append(all, label{key, value, strings.Contains(text, "=")})
 	}
@@ -104,5 +104,5 @@ func oneOf[T ~string](q url.Values, key string, values ...T) (T, error) {
 	}
 	names := texts(values)
 	return "", api.Errorf(api.BadQuery, "%s=%.40q is not a known value%s", key, string(value), didYouMean(string(value), names)).
-		WithHint("write one of %s", strings.Join(names, ", "))
+		WithHint("use one of %s", strings.Join(names, ", "))
 }

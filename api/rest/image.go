@@ -16,15 +16,16 @@ import (
 
 var (
 	imageParam = parameter{name: "image", schema: schema{Type: "string"},
-		about: "the name that the image gets. If it begins with orch-files:, the body has the files that orch deploy has named so, and the role deploy may send it"}
+		about: "the name to give the image. With the prefix orch-files:, the body contains files uploaded by orch deploy, and the " +
+			"deploy role is sufficient"}
 	imageIDParam = parameter{name: "image_id", schema: schema{Type: "string"},
-		about: "the ID of the image in the archive, sha256:…; none for files"}
+		about: "the ID of the image in the archive, sha256:…; omit for files"}
 )
 
 var (
-	imageLoader  = optional.Interface[api.ImageLoader]{Missing: "this server takes no images"}
+	imageLoader  = optional.Interface[api.ImageLoader]{Missing: "this server does not accept image uploads"}
 	layerCounter = optional.Interface[api.ImageLayerCounter]{Missing: "this server does not count the layers of images"}
-	imageChecker = optional.Interface[api.ImageChecker]{Missing: "this server does not look for images"}
+	imageChecker = optional.Interface[api.ImageChecker]{Missing: "this server does not check for missing images"}
 )
 
 // Routes about images.
@@ -35,7 +36,8 @@ var (
 		in:     api.ImagePush{}, example: `{"image":"app:1","nodes":["n2"]}`,
 		out: api.ImageCopy{}, media: linesOnly, handle: (*Server).pushImage,
 		fails: append(slices.Clone(nodeErrors), api.ImageNotFound, api.NotReady, api.TooMany),
-		about: `hand an image of this node to others: {"image":"app:1","nodes":["n2"]}; without nodes, to all. The answer says how far each is`,
+		about: `send an image from this node to other nodes: {"image":"app:1","nodes":["n2"]}; without nodes, to all. The response ` +
+			`streams the progress`,
 	}
 	loadImage = jsonRoute((*Server).loadImage, route{
 		id: "loadImage", method: "POST", path: "/v1/images/load",
@@ -43,20 +45,21 @@ var (
 		query:   []parameter{imageParam, imageIDParam},
 		archive: true,
 		fails:   []api.Code{api.NotReady, api.TooMany},
-		about:   "give this node an image, which it removes once no job needs it; the body is what docker save writes for image_id, as application/x-tar",
+		about: "upload an image, which this node removes once no job needs it; the body is the output of docker save for image_id, " +
+			"as application/x-tar",
 	})
 	countImageLayers = jsonRoute((*Server).countImageLayers, route{
 		id: "countImageLayers", method: "POST", path: "/v1/images/layers",
 		rights: rights{read: no, deploy: no},
 		in:     api.ImageLayers{}, example: `{"layers":["sha256:` + strings.Repeat("9f", 32) + `"]}`,
 		fails: []api.Code{api.NotReady, api.NotSupported},
-		about: "count how many of the lowest layers of an image this node has, so that an upload can leave them out; changes nothing",
+		about: "count the base layers of an image that this node already has, so that an upload can skip them; changes nothing",
 	})
 	listMissingImages = readRoute(optional.Read(imageChecker, api.ImageChecker.MissingImages), route{
 		id: "listMissingImages", method: "GET", path: "/v1/images/missing",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "list the images that jobs need, that no live node has, and that no registry gives",
+		about:  "list the images that jobs need but that are not available from any live node or registry",
 	})
 )
 
@@ -88,7 +91,7 @@ func mayHandOut(who api.Token, image string) error {
 	if who.Role == api.AdminRole || api.IsFilesImage(image) {
 		return nil
 	}
-	return who.Refuse("handing out images, which all projects share")
+	return who.Refuse("distributing images, which all projects share")
 }
 
 // loadImage takes an image from the body, and answers with its name.
@@ -132,7 +135,7 @@ func (b longBody) Read(p []byte) (n int, err error) {
 		_ = b.rc.SetReadDeadline(time.Time{})
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = api.Errorf(api.BadRequest, "the body did not arrive whole: %s", err)
+		err = api.Errorf(api.BadRequest, "the request body is incomplete: %s", err)
 	}
 	return n, err
 }

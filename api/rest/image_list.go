@@ -9,7 +9,7 @@ import (
 )
 
 var refreshParam = parameter{name: "refresh", schema: schema{Type: "boolean"},
-	about: "ask the registries and the nodes now, and wait for them; without it, the answer is what the node remembers, and may be pending"}
+	about: "query the registries and nodes now and wait for the result; by default the result is cached, and may be pending"}
 
 var imageLister = optional.Interface[api.ImageLister]{Missing: "this server does not list images"}
 
@@ -19,14 +19,14 @@ var (
 		id: "listImages", method: "GET", path: "/v1/images",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady},
-		about:  "list the images of the nodes, with the jobs that use them, and the nodes that do not say",
+		about:  "list the images on the nodes, the jobs that use them, and the nodes that did not report",
 	})
 	listOutdatedImages = jsonRoute((*Server).outdatedImages, route{
 		id: "listOutdatedImages", method: "GET", path: "/v1/images/outdated",
 		rights: allRoles,
 		query:  []parameter{refreshParam},
 		fails:  []api.Code{api.NotReady},
-		about:  "say for each job whether its tag still means the image that it runs",
+		about:  "check for each job whether its tag still points to the running image",
 	})
 )
 

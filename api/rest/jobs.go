@@ -16,11 +16,11 @@ var (
 	forParam = parameter{name: "for", schema: schema{Type: "string", Enum: texts(api.Goals())},
 		about: "the state to wait for"}
 	stopTimeoutParam = parameter{name: "stop_timeout", schema: schema{Type: "string"},
-		about: "how long the tasks have to end this time before they are killed, such as 5s; at most 1h"}
+		about: "how long to wait for the tasks to exit before killing them, for this request only, such as 5s; at most 1h"}
 	noRunParam = parameter{name: "no_run", schema: schema{Type: "boolean"},
-		about: "let the schedule of a stopped job go on, and begin no run now"}
+		about: "resume the schedule of a stopped job without starting a run now"}
 	forceParam = parameter{name: "force", schema: schema{Type: "boolean"},
-		about: "kill the tasks without asking them to end first"}
+		about: "kill the tasks without a graceful shutdown"}
 	generationParam = parameter{name: "generation", schema: schema{Type: "string"},
 		about: "an earlier version of the job, by generation or ETag"}
 	timeoutParam = parameter{name: "timeout", schema: schema{Type: "string"},
@@ -188,8 +188,8 @@ func (s *Server) readJob(w http.ResponseWriter, r *http.Request) (api.Job, api.W
 	}
 	if name != "" && job.Name != name {
 		e := api.Errorf(api.Invalid, "the name in the body is %.80q, but the name in the path is %.80q", job.Name, name).
-			WithHint("leave out the name in the body, or use the path of that job")
-		e.Fields = []api.FieldError{{Pointer: "#/name", Detail: "must be the same as in the path, or left out"}}
+			WithHint("omit the name from the body, or use the same name in the path")
+		e.Fields = []api.FieldError{{Pointer: "#/name", Detail: "must match the name in the path, or be omitted"}}
 		return job, o, e
 	}
 	return job, o, job.Validate()
@@ -206,7 +206,7 @@ func (b scaling) Validate() error {
 		return nil
 	}
 	e := api.Errorf(api.Invalid, "the request to scale is not valid")
-	e.Fields = []api.FieldError{{Pointer: "#/replicas", Detail: fmt.Sprintf("is needed, from 0 to %d", api.MaxReplicas)}}
+	e.Fields = []api.FieldError{{Pointer: "#/replicas", Detail: fmt.Sprintf("is required and must be from 0 to %d", api.MaxReplicas)}}
 	return e
 }
 

@@ -151,6 +151,6 @@ func (s *Server) generation(r *http.Request, which string) (api.Job, error) {
 			return s.cfg.Service.Generation(ctx, name, g.ETag)
 		}
 	}
-	return api.Job{}, api.Errorf(api.JobNotFound, "this node knows no version of job %s with the ETag %.40q",
-		name, which).WithHint("orch history %s lists them", name)
+	return api.Job{}, api.Errorf(api.JobNotFound, "this node has no version of job %s with the ETag %.40q",
+		name, which).WithHint("to list versions, run: orch history %s", name)
 }

@@ -19,11 +19,12 @@ import (
 
 var (
 	grepParam = parameter{name: "grep", schema: schema{Type: "string", MaxLength: api.MaxGrep},
-		about: "only lines that have this text, which tail then counts; if the text has no capitals, they do not matter in the lines either; it is no regular expression"}
+		about: "only lines that contain this text (not a regular expression); case-insensitive unless the text has " +
+			"capitals; applied before tail"}
 	streamParam = parameter{name: "stream", schema: schema{Type: "string"},
 		about: "stdout, stderr, or both separated by a comma"}
 	tailParam = parameter{name: "tail", schema: schema{Type: "string"},
-		about: "how many of the last lines of each task, or all; 100 if it is missing"}
+		about: "the number of most recent lines per task, or all; 100 by default"}
 	timestampsParam = parameter{name: "timestamps", schema: schema{Type: "boolean"},
 		about: "write the time in RFC 3339 before each line of text"}
 )
@@ -101,14 +102,14 @@ func (s *Server) logsOfNamed(w http.ResponseWriter, r *http.Request, read logSou
 	if q.Get("project") != "" {
 		if q.Get("name") != "" {
 			return api.Errorf(api.BadQuery,
-				"the parameters name and project do not go together: name the jobs, or leave out name to get all jobs of the project")
+				"the parameters name and project cannot be combined: name the jobs, or omit name to get all jobs of the project")
 		}
 		return s.logs(w, r, nil, read)
 	}
 	names := strings.Split(q.Get("name"), ",")
 	if names[0] == "" || len(names) > maxNames {
 		return api.Errorf(api.BadQuery,
-			"the parameter name must have 1 to %d jobs and tasks, such as web,db.0, unless there is a project", maxNames)
+			"the parameter name must list 1 to %d jobs or tasks, such as web,db.0, unless project is set", maxNames)
 	}
 	return s.logs(w, r, names, read)
 }
@@ -166,7 +167,7 @@ func (s *Server) logsHead(r *http.Request, names []string, out *lineWriter) erro
 			return err
 		}
 		if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Labels[api.LabelProject] == project }) {
-			return api.Errorf(api.JobNotFound, "there is no project %.80q", project)
+			return api.Errorf(api.JobNotFound, "project %.80q not found", project)
 		}
 	}
 	for _, name := range names {
@@ -220,7 +221,7 @@ func (c *Client) readLogs(ctx context.Context, rt route, q request, each func(ap
 		}
 		var l api.LogLine
 		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {
-			return fmt.Errorf("the answer is not in the form of orch's API: %w", err)
+			return fmt.Errorf("invalid API response: %w", err)
 		}
 		if l.Fault != nil && l.Task == "" && l.Node == "" {
 			return l.Fault
@@ -233,7 +234,7 @@ func (c *Client) readLogs(ctx context.Context, rt route, q request, each func(ap
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("the connection broke: %w", err)
+		return fmt.Errorf("connection lost: %w", err)
 	case err != nil:
 		return fmt.Errorf("read logs: %w", err)
 	}

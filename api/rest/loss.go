@@ -8,20 +8,20 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var lossForecaster = optional.Interface[api.LossForecaster]{Missing: "this server does not say what the loss of a node would do"}
+var lossForecaster = optional.Interface[api.LossForecaster]{Missing: "this server does not support node failure forecasts"}
 
 var (
 	getLossOfNode = jsonRoute((*Server).getLossOfNode, route{
 		id: "getLossOfNode", method: "GET", path: "/v1/nodes/{id}/loss",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported, api.NodeNotFound, api.AmbiguousName},
-		about:  "what would happen if a node died now: which tasks move, compete or stay down, and which nodes they overfill",
+		about:  "forecast the failure of a node: which tasks move, compete or stay down, and which nodes they overload",
 	})
 	listRiskyLosses = jsonRoute((*Server).listRiskyLosses, route{
 		id: "listRiskyLosses", method: "GET", path: "/v1/risky-losses",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "list the losses of one node that would leave a service without room, or overfill a node",
+		about:  "list the single-node failures that would leave a service without capacity or overload a node",
 	})
 )
 

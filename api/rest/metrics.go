@@ -17,21 +17,21 @@ var (
 	listMetricsTargets = jsonRoute((*Server).metricsTargets, route{
 		id: "listMetricsTargets", method: "GET", path: "/v1/metrics/targets",
 		rights: allRoles,
-		about:  "list targets for http_sd_configs of Prometheus: the cluster and each member, all at the address of this request",
+		about:  "list Prometheus http_sd_configs targets: the cluster and each node, all at the address of this request",
 	})
 	getMetricsOfCluster = route{
 		id: "getMetricsOfCluster", method: "GET", path: "/v1/metrics/cluster",
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).metricsOfCluster,
 		fails: []api.Code{api.NotReady, api.NotSupported},
-		about: "the metrics of the whole cluster, for Prometheus: alerts, members and jobs",
+		about: "the metrics of the whole cluster, for Prometheus: alerts, nodes and jobs",
 	}
 	getMetricsOfNode = route{
 		id: "getMetricsOfNode", method: "GET", path: "/v1/metrics/nodes/{id}",
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).metricsOfNode,
 		fails: append(slices.Clone(nodeCallErrors), api.NotSupported, api.TooMany),
-		about: "the metrics of any node, for Prometheus: those of its /metrics, what its tasks use, its copies and its disks",
+		about: "the metrics of any node, for Prometheus: its /metrics, task resource usage, volume copies and disks",
 	}
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var networkServer = optional.Interface[api.NetworkServer]{Missing: "this server has no networks"}
+var networkServer = optional.Interface[api.NetworkServer]{Missing: "this server does not support networks"}
 
 // Routes about networks.
 var (
@@ -21,14 +21,14 @@ var (
 		id: "getIsolation", method: "GET", path: "/v1/isolation",
 		rights: adminsOnly,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "what the isolation of networks cuts or would cut, and which members cannot enforce it",
+		about:  "the connections that network isolation blocks or would block, and the nodes that cannot enforce it",
 	})
 	setIsolation = validRoute(optional.Call(networkServer, api.NetworkServer.SetIsolation), route{
 		id: "setIsolation", method: "PUT", path: "/v1/isolation",
 		rights:  adminsOnly,
 		example: `{"isolated":true}`,
 		fails:   []api.Code{api.Stale, api.TableFull, api.NodeUnreachable, api.NotReady, api.NotSupported},
-		about:   `enforce the networks of jobs, or stop that: {"isolated":true}`,
+		about:   `turn network isolation on or off: {"isolated":true}`,
 	})
 )
 

@@ -35,13 +35,13 @@ var (
 		optional: true, example: `{"timeout":"1h"}`,
 		status: 202,
 		fails:  nodeWriteErrors,
-		about:  `move the tasks of a node to other nodes and give it no new ones; with {"timeout":"1h"}, tasks that no other node has taken by then are stopped`,
+		about:  `move all tasks off a node and stop scheduling on it; with {"timeout":"1h"}, tasks that have not moved by then are stopped`,
 	})
 	cordonNode = nameRoute(api.Service.CordonNode, route{
 		id: "cordonNode", method: "POST", path: "/v1/nodes/{id}/cordon",
 		rights: adminsOnly,
 		fails:  nodeWriteErrors,
-		about:  "give a node no new tasks; it keeps those that it has",
+		about:  "stop scheduling new tasks on a node; existing tasks keep running",
 	})
 	resumeNode = nameRoute(api.Service.ResumeNode, route{
 		id: "resumeNode", method: "POST", path: "/v1/nodes/{id}/resume",
@@ -59,7 +59,7 @@ var (
 	listUsage = readRoute(api.Service.Usage, route{
 		id: "listUsage", method: "GET", path: "/v1/usage",
 		rights: allRoles,
-		about:  "how much of their CPUs and memory the machines of the nodes use now",
+		about:  "the current CPU and memory usage of each node's host",
 	})
 	listContainersOfNode = nameRoute(api.Service.NodeContainers, route{
 		id: "listContainersOfNode", method: "GET", path: "/v1/nodes/{id}/containers",
@@ -71,13 +71,13 @@ var (
 		id: "listComposeOfNode", method: "GET", path: "/v1/nodes/{id}/compose",
 		rights: allRoles,
 		fails:  append(slices.Clone(nodeCallErrors), api.NotSupported),
-		about:  "the containers of docker compose on a node that run, or start again with its engine",
+		about:  "the Docker Compose containers on a node that are running or would restart with Docker",
 	})
 	getDigestOfNode = nameRoute(api.Service.NodeDigest, route{
 		id: "getDigestOfNode", method: "GET", path: "/v1/nodes/{id}/digest",
 		rights: allRoles,
 		fails:  nodeCallErrors,
-		about:  "the digest of a node's table; nodes with the same digest have the same table",
+		about:  "the digest of a node's cluster state; nodes with the same digest are in sync",
 	})
 	listNodesSeenByNode = nameRoute(api.Service.NodeView, route{
 		id: "listNodesSeenByNode", method: "GET", path: "/v1/nodes/{id}/view",
@@ -89,7 +89,7 @@ var (
 		id: "listAsideOfNode", method: "GET", path: "/v1/nodes/{id}/aside",
 		rights: allRoles,
 		fails:  nodeCallErrors,
-		about:  "the jobs that a node set aside when it came back after a long absence and the others did not know them",
+		about:  "the jobs that a node set aside after a long downtime because the other nodes did not have them",
 	})
 	restoreJob = bodyWriteRoute(api.Service.Restore, route{
 		id: "restoreJob", method: "POST", path: "/v1/nodes/{id}/aside/restore",

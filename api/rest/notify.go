@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var notifier = optional.Interface[api.Notifier]{Missing: "this server sends no notifications"}
+var notifier = optional.Interface[api.Notifier]{Missing: "this server does not support notifications"}
 
 var (
 	receiverErrors      = []api.Code{api.ReceiverNotFound, api.NotReady, api.NotSupported}
@@ -20,14 +20,14 @@ var (
 		id: "listReceivers", method: "GET", path: "/v1/receivers",
 		rights: adminsOnly,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "list the webhooks that are told of alerts, without their URLs",
+		about:  "list the webhooks that receive alerts, without their URLs",
 	})
 	addReceiver = validRoute(optional.Call(notifier, api.Notifier.AddReceiver), route{
 		id: "addReceiver", method: "POST", path: "/v1/receivers",
 		rights:  adminsOnly,
 		example: `{"format":"ntfy","url":"https://ntfy.example/TOPIC"}`,
 		fails:   []api.Code{api.NotReady, api.NotSupported, api.Stale, api.TableFull, api.ClockOff},
-		about:   `add a webhook that is told when alerts begin and end: {"url":"https://ntfy.example/TOPIC","format":"ntfy"}`,
+		about:   `add a webhook that is called when alerts fire and resolve: {"url":"https://ntfy.example/TOPIC","format":"ntfy"}`,
 	})
 	removeReceiver = nameRoute(optional.Call(notifier, api.Notifier.RemoveReceiver), route{
 		id: "removeReceiver", method: "DELETE", path: "/v1/receivers/{name}",
@@ -39,19 +39,19 @@ var (
 		id: "turnReceiverOn", method: "POST", path: "/v1/receivers/{name}/on",
 		rights: adminsOnly,
 		fails:  receiverWriteErrors,
-		about:  "send to a receiver again",
+		about:  "resume notifications to a receiver",
 	})
 	turnReceiverOff = nameRoute(switching(false), route{
 		id: "turnReceiverOff", method: "POST", path: "/v1/receivers/{name}/off",
 		rights: adminsOnly,
 		fails:  receiverWriteErrors,
-		about:  "send a receiver nothing, and keep it",
+		about:  "pause notifications to a receiver",
 	})
 	testReceiver = nameRoute(optional.Call(notifier, api.Notifier.TestReceiver), route{
 		id: "testReceiver", method: "POST", path: "/v1/receivers/{name}/test",
 		rights: adminsOnly,
 		fails:  receiverErrors,
-		about:  "send a receiver a test message; the answer says whether it took it",
+		about:  "send a test message to a receiver, and report whether it was accepted",
 	})
 )
 

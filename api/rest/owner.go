@@ -10,7 +10,7 @@ import (
 )
 
 // errElsewhere is the error if the server is on another machine.
-var errElsewhere = errors.New("it is on another machine")
+var errElsewhere = errors.New("the server is on another host")
 
 // ownerOf returns the uid of the user who runs the server at the other end of conn. It fails with
 // errElsewhere if the server is on another machine.

@@ -38,7 +38,7 @@ type diagResponse struct {
 }
 
 // errNoSocket is the error if the kernel has no such socket, or does not tell.
-var errNoSocket = errors.New("the kernel names no such socket")
+var errNoSocket = errors.New("socket not found")
 
 // serverSockets returns the listener at server and the server's end of a connection. It fails unless it finds both.
 func serverSockets(server, client netip.AddrPort) ([]socket, error) {

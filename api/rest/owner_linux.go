@@ -81,7 +81,7 @@ func ownerAmong(sockets []socket, server, client netip.AddrPort) (int, error) {
 		return l.uid, nil
 	}
 	if known {
-		return 0, errors.New("it closed the connection")
+		return 0, errors.New("the server closed the connection")
 	}
 	return 0, nil // the kernel forwards the connection, for example to a container, and only root can set that up
 }

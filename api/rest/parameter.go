@@ -20,11 +20,11 @@ type schema struct {
 // Parameters that the routes of several features have. A path can have idParam or nameParam as its wildcard.
 var (
 	afterParam = parameter{name: "after", schema: schema{Type: "string"},
-		about: "for jobs: only those whose names sort after this one; for events: only those after the event with this id, like the header Last-Event-ID"}
+		about: "for jobs: only names that sort after this name; for events: only events after this ID, like the Last-Event-ID header"}
 	allParam = parameter{name: "all", schema: schema{Type: "boolean"},
-		about: "also list tasks that have ended and are no longer needed"}
+		about: "also list tasks that have exited and are no longer needed"}
 	dryRunParam = parameter{name: "dry_run", schema: schema{Type: "boolean"},
-		about: "store nothing, and answer with the job as it would be, and with its plan; for a port: connect to nothing, and close the WebSocket at once"}
+		about: "return the resulting job and its plan without storing anything; for a port: close the WebSocket without connecting"}
 	followParam = parameter{name: "follow", schema: schema{Type: "boolean"},
 		about: "keep the stream open for new lines or events"}
 	idParam = parameter{name: "id", schema: schema{Type: "string"},
@@ -34,13 +34,14 @@ var (
 	labelParam = parameter{name: "label", schema: schema{Type: "array", Items: &schema{Type: "string"}},
 		about: "KEY or KEY=VALUE; if given several times, all must match"}
 	limitParam = parameter{name: "limit", schema: schema{Type: "integer", Minimum: new(1)},
-		about: "how many to return at most; all if it is missing; for events: the next page begins after the last one, with after=ID"}
+		about: "the maximum number of results; all by default; for events: get the next page with after=ID of the last event"}
 	nameParam = parameter{name: "name", schema: schema{Type: "string"},
 		about: "the name of a job, a project, a service, a volume, a secret, a token, a receiver or a domain; for logs and stats: the names of jobs and tasks, separated by commas"}
 	nodeParam = parameter{name: "node", schema: schema{Type: "string"},
 		about: "the id, short id or name of a node"}
 	projectParam = parameter{name: "project", schema: schema{Type: "string"},
-		about: "only jobs with this value of the label orch.project, or only services of this project; for logs: those of all its jobs, with follow also of jobs that are added"}
+		about: "only jobs with this orch.project label, or services of this project; for logs: all jobs of the project, including " +
+			"jobs added while following"}
 	sinceParam = parameter{name: "since", schema: schema{Type: "string"},
 		about: "a duration before now (10m), a time in RFC 3339, or seconds since 1970"}
 	stateParam = parameter{name: "state", schema: schema{Type: "string", Enum: texts(taskStates)},
@@ -52,7 +53,7 @@ var (
 	untilParam = parameter{name: "until", schema: schema{Type: "string"},
 		about: "in the same form as since; a followed stream ends then"}
 	waitParam = parameter{name: "wait", schema: schema{Type: "string"},
-		about: "how long to wait until the answer differs from the one in If-None-Match, such as 30s; at most 5m"}
+		about: "how long to wait for the ETag to differ from If-None-Match, such as 30s; at most 5m"}
 )
 
 // texts returns values as plain strings.

@@ -9,14 +9,14 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var pathPreparer = optional.Interface[api.PathPreparer]{Missing: "this server does not look at the paths of nodes"}
+var pathPreparer = optional.Interface[api.PathPreparer]{Missing: "this server cannot inspect host paths"}
 
 var preparePath = validRoute(optional.Call(pathPreparer, api.PathPreparer.PreparePath), route{
 	id: "preparePath", method: "POST", path: "/v1/paths",
 	rights:  rights{read: no, deploy: withHostMounts},
 	example: `{"create":true,"node":"n2","path":"/srv/shop/data"}`,
 	fails:   append(slices.Clone(nodeErrors), api.Invalid, api.NodeUnreachable, api.NotSupported),
-	about:   "say what a node has at a path that a job is to mount, and with create make a missing directory",
+	about:   "inspect a host path that a job will mount; with create, create a missing directory",
 })
 
 // withHostMounts allows a request if the token lets jobs mount paths of nodes.

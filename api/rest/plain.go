@@ -12,7 +12,7 @@ import (
 // answers TLS. Its value says what to do.
 const headerPlain = "Orch-Warning"
 
-const plainWarning = "the token came over plain HTTP, and others on the way can read it: use https:// with the same address"
+const plainWarning = "the token was sent over plain HTTP and can be intercepted: use https:// with the same address"
 
 // warnEvery is how often the log of a node says that tokens come over plain HTTP.
 const warnEvery = time.Hour
@@ -30,7 +30,7 @@ func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
 	now := time.Now().Unix()
 	if last := s.warned.Load(); now-last >= int64(warnEvery/time.Second) && s.warned.CompareAndSwap(last, now) {
 		s.cfg.Log.WithField("from", r.RemoteAddr).Warn(
-			"a token for the API came over plain HTTP, and others on the way can read it: clients should use https://")
+			"an API token was sent over plain HTTP and can be intercepted: clients should use https://")
 	}
 }
 

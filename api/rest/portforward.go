@@ -18,7 +18,7 @@ import (
 var portParam = parameter{name: "port", schema: schema{Type: "integer", Minimum: new(1), Maximum: 65535},
 	about: "the TCP port of the task"}
 
-var portForwarder = optional.Interface[taskDialer]{Missing: "this server forwards no ports"}
+var portForwarder = optional.Interface[taskDialer]{Missing: "this server does not support port forwarding"}
 
 var forwardPort = route{
 	id: "forwardPort", method: "GET", path: "/v1/tasks/{id}/port-forward",
@@ -52,7 +52,7 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if r.Header.Get("Upgrade") == "" {
-		return api.Errorf(api.BadRequest, "this path is for WebSockets").WithHint("orch port-forward uses it")
+		return api.Errorf(api.BadRequest, "this path requires a WebSocket").WithHint("to forward a port, use orch port-forward")
 	}
 	dialer, err := portForwarder.Of(s.cfg.Service)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 		_ = socket.Close(websocket.StatusNormalClosure, "") // if it fails, the client is gone
 	default:
 		err = relayConn(ctx, socket, task.(halfCloser))
-		s.cfg.Log.WithError(err).WithField("task", pathName(r)).Debug("a connection to a port has ended")
+		s.cfg.Log.WithError(err).WithField("task", pathName(r)).Debug("forwarded connection closed")
 	}
 	return nil
 }
@@ -117,8 +117,8 @@ func (c *Client) openForward(ctx context.Context, name string, port uint16, dry 
 	}
 	socket, err := c.openWebSocket(ctx, forwardPort, request{name: name, query: q})
 	if api.CodeOf(err) == api.NotFound {
-		return nil, api.Errorf(api.NotSupported, "the node at %s runs an older orch, which forwards no ports", c.Address()).
-			WithHint("upgrade it, or ask one that is upgraded with --api; the node of the task can stay as it is")
+		return nil, api.Errorf(api.NotSupported, "the node at %s runs an older version of orch without port forwarding", c.Address()).
+			WithHint("upgrade that node, or select an upgraded node with --api; the task's node needs no upgrade")
 	}
 	return socket, err
 }

@@ -17,10 +17,10 @@ const (
 )
 
 // errRelayBroken is wrapped by the error of relayConn if the WebSocket has ended before both directions did.
-var errRelayBroken = errors.New("the connection was reset at the other end, or broke on the way")
+var errRelayBroken = errors.New("the connection was lost or reset by the remote end")
 
 // errLocalBroken is the cause of a relay whose own connection has broken.
-var errLocalBroken = errors.New("the connection broke at this end")
+var errLocalBroken = errors.New("the local connection was lost")
 
 // A halfCloser is a connection whose directions end one by one. A *net.TCPConn is one.
 type halfCloser interface {

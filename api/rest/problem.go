@@ -25,31 +25,31 @@ var kinds = map[api.Code]struct {
 	status int
 	title  string
 }{
-	api.BadRequest:      {http.StatusBadRequest, "the request cannot be read"},
+	api.BadRequest:      {http.StatusBadRequest, "malformed request"},
 	api.UnknownField:    {http.StatusBadRequest, "the body has an unknown field"},
-	api.BadQuery:        {http.StatusBadRequest, "the query cannot be read"},
+	api.BadQuery:        {http.StatusBadRequest, "invalid query"},
 	api.Invalid:         {http.StatusUnprocessableEntity, "a value is not allowed"},
 	api.NotSupported:    {http.StatusUnprocessableEntity, "not supported by this version"},
-	api.JobExists:       {http.StatusConflict, "the job exists"},
+	api.JobExists:       {http.StatusConflict, "the job already exists"},
 	api.JobNotFound:     {http.StatusNotFound, "no such job"},
 	api.VolumeNotFound:  {http.StatusNotFound, "no such volume"},
 	api.ImageNotFound:   {http.StatusNotFound, "no such image"},
-	api.RelayInUse:      {http.StatusConflict, "the node is the only relay of some members"},
+	api.RelayInUse:      {http.StatusConflict, "the node is the only relay for some nodes"},
 	api.VolumeInUse:     {http.StatusConflict, "the volume is in use"},
 	api.SecretNotFound:  {http.StatusNotFound, "no such secret"},
-	api.VolumeDiffers:   {http.StatusConflict, "the volume exists, and is another one"},
+	api.VolumeDiffers:   {http.StatusConflict, "the volume already exists with different settings"},
 	api.PortTaken:       {http.StatusConflict, "the port is taken"},
 	api.SecretInUse:     {http.StatusConflict, "the secret is in use"},
-	api.TokenExists:     {http.StatusConflict, "the token exists"},
+	api.TokenExists:     {http.StatusConflict, "the token already exists"},
 	api.TokenNotFound:   {http.StatusNotFound, "no such token"},
 	api.TaskNotFound:    {http.StatusNotFound, "no such task"},
 	api.NodeNotFound:    {http.StatusNotFound, "no such node"},
-	api.NotRunning:      {http.StatusConflict, "the task does not run"},
-	api.AuctionExpired:  {http.StatusNotFound, "the auction is no longer known"},
-	api.AmbiguousName:   {http.StatusConflict, "several things have that name"},
+	api.NotRunning:      {http.StatusConflict, "the task is not running"},
+	api.AuctionExpired:  {http.StatusNotFound, "the auction record has expired"},
+	api.AmbiguousName:   {http.StatusConflict, "the name is ambiguous"},
 	api.OtherCluster:    {http.StatusConflict, "the node belongs to another cluster"},
 	api.JoinFailed:      {http.StatusBadGateway, "the cluster could not be joined"},
-	api.WrongToken:      {http.StatusForbidden, "the cluster has another token"},
+	api.WrongToken:      {http.StatusForbidden, "the token does not match the cluster"},
 	api.NodeAlive:       {http.StatusConflict, "the node is alive"},
 	api.NotMovable:      {http.StatusConflict, "the task cannot be moved"},
 	api.NotScalable:     {http.StatusConflict, "the job cannot be scaled"},
@@ -60,16 +60,16 @@ var kinds = map[api.Code]struct {
 	api.ClockOff:        {http.StatusServiceUnavailable, "the clock of the node is wrong"},
 	api.NodeUnreachable: {http.StatusBadGateway, "the node cannot be reached"},
 	api.TooLarge:        {http.StatusRequestEntityTooLarge, "too large"},
-	api.TableFull:       {http.StatusRequestEntityTooLarge, "the table is full"},
+	api.TableFull:       {http.StatusRequestEntityTooLarge, "the cluster state is full"},
 	api.TooMany:         {http.StatusTooManyRequests, "too many streams"},
-	api.Unauthorized:    {http.StatusUnauthorized, "the token is missing or wrong, or does not work any more"},
-	api.Forbidden:       {http.StatusForbidden, "the token does not allow it, or the request comes from a web page of another origin"},
-	api.WrongHost:       {http.StatusMisdirectedRequest, "the node does not answer to this host"},
-	api.WrongMethod:     {http.StatusMethodNotAllowed, "the path does not have that method"},
+	api.Unauthorized:    {http.StatusUnauthorized, "the token is missing, invalid or expired"},
+	api.Forbidden:       {http.StatusForbidden, "permission denied, or cross-origin request"},
+	api.WrongHost:       {http.StatusMisdirectedRequest, "host not allowed"},
+	api.WrongMethod:     {http.StatusMethodNotAllowed, "method not allowed"},
 	api.WrongMedia:      {http.StatusUnsupportedMediaType, "the body is not application/json"},
-	api.NotAcceptable:   {http.StatusNotAcceptable, "the answer does not have the media type that the request accepts"},
+	api.NotAcceptable:   {http.StatusNotAcceptable, "no acceptable media type"},
 	api.NotFound:        {http.StatusNotFound, "no such path"},
-	api.Internal:        {http.StatusInternalServerError, "something went wrong in orch"},
+	api.Internal:        {http.StatusInternalServerError, "internal error"},
 
 	api.DomainNotFound:   {http.StatusNotFound, "no such domain"},
 	api.DomainTaken:      {http.StatusConflict, "the domain is taken"},
@@ -136,12 +136,12 @@ func writeProblem(w http.ResponseWriter, r *http.Request, err error) {
 func readProblem(res *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxProblem))
 	if err != nil {
-		return fmt.Errorf("read the answer %s: %w", res.Status, err)
+		return fmt.Errorf("read the response %s: %w", res.Status, err)
 	}
 	var p problem
 	if json.Unmarshal(body, &p) != nil || p.Code == "" {
 		text := strings.TrimSpace(string(body))
-		return fmt.Errorf("the answer was %s, and not in the form of orch's API (is that its address?): %.200q", res.Status, text)
+		return fmt.Errorf("unexpected response %s (is this the address of an orch API?): %.200q", res.Status, text)
 	}
 	e := &api.Error{Code: p.Code, Detail: p.Detail, Fields: p.Errors, Hint: p.Hint, Current: p.Current}
 	if seconds, err := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 31); err == nil {

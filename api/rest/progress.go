@@ -47,14 +47,14 @@ func readProgress[T any](ctx context.Context, c *Client, rt route, q request, ea
 	for lines.Scan() {
 		var one T
 		if err := json.Unmarshal(lines.Bytes(), &one); err != nil {
-			return fmt.Errorf("the answer is not in the form of orch's API: %w", err)
+			return fmt.Errorf("invalid API response: %w", err)
 		}
 		if err := each(one); err != nil {
 			return err
 		}
 	}
 	if err := lines.Err(); err != nil && ctx.Err() == nil {
-		return fmt.Errorf("the connection to the node broke: %w", err)
+		return fmt.Errorf("lost the connection to the node: %w", err)
 	}
 	return ctx.Err()
 }

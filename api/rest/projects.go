@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var deployer = optional.Interface[api.Deployer]{Missing: "this server keeps no releases of projects"}
+var deployer = optional.Interface[api.Deployer]{Missing: "this server does not support project releases"}
 
 var (
 	numberParam = parameter{name: "number", schema: schema{Type: "integer", Minimum: new(1)},
@@ -36,21 +36,21 @@ var (
 		rights:  rights{read: no, deploy: ownProject},
 		example: `{"action":"take","by":"ann@laptop","deploy":"K7QW2M4X"}`,
 		fails:   deployErrors,
-		about:   "take, renew or give up the lock that lets one deploy of a project run at a time; it lasts for 25s",
+		about:   "acquire, renew or release a project's deploy lock, which expires after 25s",
 	})
 	beginRelease = bodyRoute(deploying(api.Deployer.BeginRelease), route{
 		id: "beginRelease", method: "POST", path: "/v1/projects/{name}/releases",
 		rights:  rights{read: no, deploy: ownProject},
 		example: `{"deploy":"K7QW2M4X","services":[{"image":"shop:1.8","job":"shop-web","name":"web"}]}`,
 		fails:   deployErrors,
-		about:   "begin a release, which gets the versions of its jobs as they are put; needs the lock",
+		about:   "begin a release, which records job versions as they are written; requires the deploy lock",
 	})
 	endRelease = bodyRoute(deploying(api.Deployer.EndRelease), route{
 		id: "endRelease", method: "POST", path: "/v1/projects/{name}/releases/end",
 		rights:  rights{read: no, deploy: ownProject},
 		example: `{"deploy":"K7QW2M4X","outcome":"succeeded"}`,
 		fails:   deployErrors,
-		about:   "end the release that a deploy has begun",
+		about:   "finish the release that a deploy began",
 	})
 )
 
@@ -59,7 +59,7 @@ func ownProject(_ *Server, r *http.Request, who api.Token) error {
 	if slices.Contains(who.Projects, pathName(r)) {
 		return nil
 	}
-	return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q",
+	return api.Errorf(api.Forbidden, "token %s is limited to %s and cannot access project %.80q",
 		who.Name, strings.Join(who.Projects, ", "), pathName(r))
 }
 
@@ -86,7 +86,7 @@ func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.P
 	if text := r.URL.Query().Get("number"); text != "" {
 		q.Number, err = strconv.Atoi(text)
 		if err != nil || q.Number < 1 {
-			return nil, api.Errorf(api.BadQuery, "number: %.40q is not the number of a release", text)
+			return nil, api.Errorf(api.BadQuery, "number: %.40q is not a release number", text)
 		}
 	}
 	all, err := deploying(api.Deployer.ProjectReleases)(s.cfg.Service, r.Context(), pathName(r), q)

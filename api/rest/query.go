@@ -22,11 +22,11 @@ const defaultTail = 100
 func checkQuery(raw string, known []string) error {
 	q, err := url.ParseQuery(raw)
 	if err != nil {
-		return api.Errorf(api.BadQuery, "the query cannot be read: %.200s", err)
+		return api.Errorf(api.BadQuery, "invalid query: %.200s", err)
 	}
 	for _, key := range slices.Sorted(maps.Keys(q)) {
 		if !slices.Contains(known, key) {
-			e := api.Errorf(api.BadQuery, "the parameter %.80q is not known here%s", key, didYouMean(key, known))
+			e := api.Errorf(api.BadQuery, "unknown parameter %.80q%s", key, didYouMean(key, known))
 			if len(known) > 0 {
 				e = e.WithHint("the known parameters are %s", strings.Join(known, ", "))
 			}
@@ -102,7 +102,7 @@ func boolParameter(q url.Values, key string) (bool, error) {
 func limitParameter(q url.Values) (int, error) {
 	n, err := strconv.Atoi(q.Get("limit"))
 	if q.Has("limit") && (err != nil || n < 1) {
-		return 0, api.Errorf(api.BadQuery, "limit=%.40q is not a whole number from 1", q.Get("limit"))
+		return 0, api.Errorf(api.BadQuery, "limit=%.40q must be a positive integer", q.Get("limit"))
 	}
 	return n, nil
 }
@@ -127,7 +127,7 @@ func timeParameter(q url.Values, key string, now time.Time) (time.Time, error) {
 		return t, nil
 	}
 	return time.Time{}, api.Errorf(api.BadQuery, "%s=%.40q is not a time", key, s).
-		WithHint("write 10m for ten minutes ago, 2026-01-02T15:04:05Z, or 1767366245 (seconds since 1970)")
+		WithHint("use 10m for ten minutes ago, 2026-01-02T15:04:05Z, or 1767366245 (seconds since 1970)")
 }
 
 // parameters returns a query with the given pairs of a name and a value. It leaves out empty

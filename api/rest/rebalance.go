@@ -11,7 +11,7 @@ import (
 )
 
 var maxParam = parameter{name: "max", schema: schema{Type: "integer", Minimum: new(0)},
-	about: "how many moves at most, those that gain most; all if it is missing or 0"}
+	about: "the maximum number of moves, choosing the largest gains; no limit if omitted or 0"}
 
 var rebalancer = optional.Interface[api.Rebalancer]{Missing: "this server does not rebalance"}
 
@@ -29,7 +29,7 @@ var (
 		query:  []parameter{maxParam},
 		out:    rebalanceProgress{}, media: linesOnly, handle: (*Server).rebalance,
 		fails: []api.Code{api.NotReady, api.NotSupported, api.NewerRelease, api.TooMany},
-		about: "move tasks to nodes that an auction would clearly prefer now; max=3. The answer says when each move begins and ends",
+		about: "move tasks to nodes that now score clearly higher; max=3. The response streams the start and end of each move",
 	}
 )
 
@@ -115,7 +115,7 @@ func (c *Client) Rebalance(ctx context.Context, o api.RebalanceOptions, each fun
 		return nil
 	})
 	if err == nil && !done {
-		return errors.New("the node that answers has stopped before the rebalance was done")
+		return errors.New("the node handling the request stopped before the rebalance finished")
 	}
 	return err
 }

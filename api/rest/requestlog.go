@@ -19,13 +19,13 @@ var (
 		query:  []parameter{nameParam, projectParam, followParam, tailParam, sinceParam, untilParam, grepParam},
 		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).requestLog,
 		fails: append([]api.Code{api.NotSupported, api.TooLarge}, logErrors...),
-		about: "the requests at domains, ordered by time; name=web,api.0, or project=shop, or neither for all; tail counts those of each node",
+		about: "the request log of domains, ordered by time; name=web,api.0 or project=shop, by default all; tail applies per node",
 	}
 	getRequestLogSettings = readRoute(optional.Read(requestLogger, api.RequestLogger.RequestLogSettings), route{
 		id: "getRequestLogSettings", method: "GET", path: "/v1/request-log-settings",
 		rights: allRoles,
 		fails:  []api.Code{api.NotReady, api.NotSupported},
-		about:  "whether requests at domains are logged, and their query strings too",
+		about:  "whether requests to domains are logged, and whether query strings are included",
 	})
 	setRequestLogSettings = validRoute(optional.Call(requestLogger, api.RequestLogger.SetRequestLogSettings), route{
 		id: "setRequestLogSettings", method: "PUT", path: "/v1/request-log-settings",
@@ -45,7 +45,7 @@ func namesNoJobs(r *http.Request) bool {
 // ownRequests is like ownLogs for the request log, which can also be that of the whole cluster.
 func ownRequests(s *Server, r *http.Request, who api.Token) error {
 	if namesNoJobs(r) {
-		return api.Errorf(api.Forbidden, "token %s is for %s, and not for all requests: name a job or a project",
+		return api.Errorf(api.Forbidden, "token %s is limited to %s and cannot read all requests: specify a job or project",
 			who.Name, strings.Join(who.Projects, ", "))
 	}
 	return ownLogs(s, r, who)

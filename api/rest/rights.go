@@ -65,7 +65,7 @@ func ownLogs(s *Server, r *http.Request, who api.Token) error {
 	case project == "" || q.Get("name") != "":
 		return ownJobs(s, r, who)
 	case !slices.Contains(who.Projects, project):
-		return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q",
+		return api.Errorf(api.Forbidden, "token %s is limited to %s and cannot access project %.80q",
 			who.Name, strings.Join(who.Projects, ", "), project)
 	}
 	return nil
@@ -124,7 +124,7 @@ func ownVolume(s *Server, r *http.Request, who api.Token) error {
 // ownSecret allows a request about a secret of the projects of the token.
 func ownSecret(s *Server, r *http.Request, who api.Token) error {
 	if strings.HasPrefix(pathName(r), api.LoginPrefix) {
-		return who.Refuse("changes to the logins for registries, which all projects share")
+		return who.Refuse("changes to registry logins, which all projects share")
 	}
 	secret, err := s.cfg.Service.Secret(r.Context(), pathName(r))
 	if err != nil && api.CodeOf(err) != api.SecretNotFound {
@@ -145,7 +145,7 @@ func (s *Server) own(r *http.Request, who api.Token, what, name string, users []
 		case err != nil:
 			return err
 		case !who.Has(job):
-			return api.Errorf(api.Forbidden, "job %s uses %s, and token %s is for %s",
+			return api.Errorf(api.Forbidden, "job %s uses %s, but token %s is limited to %s",
 				user, what, who.Name, strings.Join(who.Projects, ", "))
 		}
 		used = true

@@ -20,7 +20,7 @@ var (
 		in:     jobRollback{}, example: `{"version":"3"}`, optional: true,
 		out: api.ExecEntry{}, media: textOrLines, handle: (*Server).rollBackJob,
 		fails: []api.Code{api.JobNotFound, api.NotSupported, api.TooMany},
-		about: "run orch rollback for a job; the answer is its output, and the trailer Orch-Exit-Code its exit code",
+		about: "run orch rollback for a job; the response is its output, and the trailer Orch-Exit-Code its exit code",
 	}
 	rollBackProject = route{
 		id: "rollBackProject", method: "POST", path: "/v1/projects/{name}/rollback",
@@ -29,7 +29,7 @@ var (
 		in:     projectRollback{}, example: `{"release":12,"with_image":["db"]}`, optional: true,
 		out: api.ExecEntry{}, media: textOrLines, handle: (*Server).rollBackProject,
 		fails: []api.Code{api.NotSupported, api.TooMany},
-		about: "run orch rollback -p for a project; the answer is its output, and the trailer Orch-Exit-Code its exit code",
+		about: "run orch rollback -p for a project; the response is its output, and the trailer Orch-Exit-Code its exit code",
 	}
 )
 
@@ -66,7 +66,7 @@ func (s *Server) rollBackJob(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if r.Header.Get("If-Match") != "" {
-		return api.Errorf(api.NotSupported, "a rollback cannot have If-Match")
+		return api.Errorf(api.NotSupported, "If-Match is not supported for rollbacks")
 	}
 	job, err := s.cfg.Service.Job(r.Context(), pathName(r))
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *Server) rollBackProject(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if !api.ValidProjectName(pathName(r)) {
-		return api.Errorf(api.Invalid, "%.80q is not the name of a project", pathName(r))
+		return api.Errorf(api.Invalid, "%.80q is not a valid project name", pathName(r))
 	}
 	return s.rollBack(w, r, Rollback{Project: pathName(r), Release: body.Release, WithImage: body.WithImage})
 }
@@ -90,7 +90,8 @@ func (s *Server) rollBackProject(w http.ResponseWriter, r *http.Request) error {
 // leave a project between two releases.
 func (s *Server) rollBack(w http.ResponseWriter, r *http.Request, call Rollback) (err error) {
 	if s.cfg.RollBack == nil {
-		return api.Errorf(api.NotSupported, "this server runs no rollbacks").WithHint("orch rollback works with every server")
+		return api.Errorf(api.NotSupported,
+			"this server does not support rollbacks through the API").WithHint("use the command line instead: orch rollback")
 	}
 	call.DryRun, err = boolParameter(r.URL.Query(), "dry_run")
 	if err != nil {

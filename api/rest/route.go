@@ -234,7 +234,7 @@ func jobOrTask(r *http.Request) (string, error) {
 	}
 	name := r.PathValue("name")
 	if !api.ValidJobName(name) {
-		return "", api.Errorf(api.JobNotFound, "no job is named %.80q", name)
+		return "", api.Errorf(api.JobNotFound, "job %.80q not found", name)
 	}
 	return name, nil
 }

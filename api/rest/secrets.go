@@ -21,7 +21,7 @@ type sentValue struct {
 	DryRun  bool        `json:"dry_run,omitempty"` // store nothing
 }
 
-var valueSender = optional.Interface[api.ValueSender]{Missing: "this server keeps no files with the versions of jobs"}
+var valueSender = optional.Interface[api.ValueSender]{Missing: "this server does not store files with job versions"}
 
 // secretValue is written as []byte. Its errors do not repeat what was sent.
 type secretValue []byte
@@ -60,7 +60,7 @@ var (
 		rights:  rights{read: no, deploy: ownSecret},
 		example: `{"value":"aHVudGVyMg=="}`,
 		fails:   append([]api.Code{api.Invalid, api.Stale, api.TableFull, api.NewerRelease, api.ClockOff}, secretErrors...),
-		about:   `create a secret or give it another value, in base64: {"value":"aHVudGVyMg=="}; the tasks that use it are replaced step by step`,
+		about:   `create or update a secret, in base64: {"value":"aHVudGVyMg=="}; tasks that use it get a rolling update`,
 	})
 	sendValue = bodyRoute(func(s api.Service, ctx context.Context, name string, in sentValue) (api.DeployedValue, error) {
 		sender, err := valueSender.Of(s)
@@ -73,7 +73,7 @@ var (
 		rights:  rights{read: no, deploy: ownSecret},
 		example: `{"project":"shop","value":"aHVudGVyMg=="}`,
 		fails:   []api.Code{api.Invalid, api.Stale, api.TableFull, api.NewerRelease, api.ClockOff, api.NotReady, api.NotSupported},
-		about:   "store a value for the jobs of a project, and change none of them; a job that names the returned version keeps it",
+		about:   "store a value for a project without changing any job; the value is kept while a job refers to the returned version",
 	})
 	removeSecret = nameRoute(api.Service.RemoveSecret, route{
 		id: "removeSecret", method: "DELETE", path: "/v1/secrets/{name}",

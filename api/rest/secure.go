@@ -70,9 +70,9 @@ func (t *trusted) checkServer(ctx context.Context, conn *tls.Conn, host string) 
 		return proof // nil, or the connection broke
 	}
 	if len(t.key) == 0 {
-		return withheld("put the token into ORCH_TOKEN: it shows which server is the right one",
-			"there is no token, and this machine does not trust the certificate of %s", conn.RemoteAddr())
+		return withheld("set ORCH_TOKEN: the token is also used to verify the server",
+			"no token is set, and this host does not trust the certificate of %s", conn.RemoteAddr())
 	}
-	return withheld("check the address; if the cluster has got another secret since (orch token rotate), the token has to be made anew",
-		"the server at %s does not show that it belongs to the cluster of the token (%v)", conn.RemoteAddr(), err)
+	return withheld("check the address; if the cluster secret was rotated (orch token rotate), create a new token",
+		"cannot verify that the server at %s belongs to the token's cluster (%v)", conn.RemoteAddr(), err)
 }

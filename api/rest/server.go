@@ -129,7 +129,7 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		}
 		if v != nil {
 			entry.WithFields(logrus.Fields{"panic": v, "stack": string(debug.Stack())}).Error("a request caused a panic")
-			s.refuse(w, r, api.Errorf(api.Internal, "something went wrong in orch; the log of the node has the details"))
+			s.refuse(w, r, api.Errorf(api.Internal, "internal error; see the node's log for details"))
 		}
 		s.observe(w, r, time.Since(start))
 		level := logrus.DebugLevel
@@ -223,13 +223,13 @@ func (s *Server) serve(methods []route, w http.ResponseWriter, r *http.Request) 
 	}
 	list := strings.Join(allow, ", ")
 	w.Header().Set("Allow", list)
-	return api.Errorf(api.WrongMethod, "%.200s does not have the method %.20q, only %s", r.URL.Path, r.Method, list)
+	return api.Errorf(api.WrongMethod, "%.200s does not support the method %.20q, only %s", r.URL.Path, r.Method, list)
 }
 
 // checkRequest refuses conditions and parameters that the route would ignore.
 func checkRequest(r *http.Request, known []string) error {
 	if !isRead(r.Method) && !strings.HasPrefix(r.URL.Path, pathJobs) && r.Header.Get("If-Match") != "" {
-		return api.Errorf(api.NotSupported, "only requests that change jobs can have If-Match")
+		return api.Errorf(api.NotSupported, "If-Match is only supported for requests that change jobs")
 	}
 	return checkQuery(r.URL.RawQuery, known)
 }
@@ -239,7 +239,7 @@ func checkRequest(r *http.Request, known []string) error {
 func (s *Server) refuse(w *response, r *http.Request, err error) {
 	if w.status != 0 {
 		s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path, logrus.ErrorKey: err}).Debug(
-			"closed the connection before the end of an answer")
+			"closed the connection before the response was complete")
 		panic(http.ErrAbortHandler)
 	}
 	drain(w, r)
@@ -257,7 +257,7 @@ func isPage(r *http.Request) bool {
 
 // noSuchPath returns the error for a path that does not exist.
 func noSuchPath(r *http.Request) *api.Error {
-	return api.Errorf(api.NotFound, "there is nothing at %.200q", r.URL.Path).WithHint("GET / lists the paths")
+	return api.Errorf(api.NotFound, "path %.200q not found", r.URL.Path).WithHint("to list the paths, use GET /")
 }
 
 // pathDebug is where Config.Debug answers.

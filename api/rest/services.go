@@ -15,7 +15,7 @@ var (
 		id: "listServices", method: "GET", path: "/v1/services",
 		rights: allRoles,
 		query:  []parameter{projectParam},
-		about:  "list services: the names by which tasks reach them, and which tasks take connections",
+		about:  "list services, their names, and the tasks that accept connections",
 	})
 	getService = nameRoute(api.Service.NamedService, route{
 		id: "getService", method: "GET", path: "/v1/services/{name}",

@@ -22,13 +22,14 @@ var (
 	createCode = jsonRoute((*Server).signInCode, route{
 		id: "createSessionCode", method: "POST", path: "/v1/session/code",
 		rights: allRoles, // a browser that gets one may do what the caller may
-		about:  "make a code that works once, with which a browser gets a session: open / with it behind #",
+		about:  "create a one-time sign-in code for a browser: open /#CODE",
 	})
 	createSession = jsonRoute((*Server).signIn, route{
 		id: "createSession", method: "POST", path: "/v1/session",
 		rights: allRoles, // a browser that gets one may do what the caller may
 		fails:  []api.Code{api.NotSupported},
-		about:  "make a session, whose token is good on every node for a day, or until the session ends that asks; the request can have a code in place of a token",
+		about: "create a session that is valid on every node for a day, or until the calling session expires; accepts a " +
+			"code instead of a token",
 	})
 )
 
@@ -164,7 +165,7 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) (api.Session, er
 		return api.Session{}, err
 	}
 	if s.cfg.SessionKey == "" {
-		return api.Session{}, api.Errorf(api.NotSupported, "this node has no sessions")
+		return api.Session{}, api.Errorf(api.NotSupported, "this node does not support sessions")
 	}
 	who := callerIn(r)
 	return newSession(s.cfg.SessionKey, who.value, who.limit(time.Now().Add(sessionAge))), nil

@@ -14,14 +14,14 @@ import (
 var statsReader = optional.Interface[api.StatsReader]{Missing: "this server does not measure tasks"}
 
 var versionsParam = parameter{name: "versions", schema: schema{Type: "boolean"},
-	about: "count the latest requests by version, in place of what tasks use"}
+	about: "return recent request counts by version instead of resource usage"}
 
 var getStats = jsonRoute((*Server).stats, route{
 	id: "getStats", method: "GET", path: "/v1/stats",
 	rights: allRoles,
 	query:  []parameter{nameParam, projectParam, nodeParam, versionsParam},
 	fails:  slices.Concat(taskErrors, nodeErrors, []api.Code{api.NewerRelease, api.NotSupported}),
-	about:  "the CPU, memory, network and disk that running tasks use now, and the nodes that do not say; name=web,db.0",
+	about:  "the current CPU, memory, network and disk usage of tasks, and the nodes that did not report; name=web,db.0",
 })
 
 func (s *Server) stats(_ http.ResponseWriter, r *http.Request) (api.Stats, error) {

@@ -20,8 +20,8 @@ const endGrace = time.Second
 func (s *Server) beginStream(r *http.Request, rc *http.ResponseController) (ctx context.Context, end func(), err error) {
 	if s.open.Add(1) > s.cfg.MaxStreams {
 		s.open.Add(-1)
-		e := api.Errorf(api.TooMany, "this node has %d open streams, and allows no more", s.cfg.MaxStreams).
-			WithHint("end some, or ask another node")
+		e := api.Errorf(api.TooMany, "this node has reached its limit of %d open streams", s.cfg.MaxStreams).
+			WithHint("close some streams, or use another node")
 		e.RetryAfter = time.Second
 		return nil, nil, e
 	}

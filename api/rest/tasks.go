@@ -9,7 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var taskRestarter = optional.Interface[api.TaskRestarter]{Missing: "this server restarts a task only with the stop timeout of its job"}
+var taskRestarter = optional.Interface[api.TaskRestarter]{Missing: "this server cannot override the job's stop timeout " +
+	"when restarting a task"}
 
 // Routes about tasks.
 var (
@@ -18,7 +19,7 @@ var (
 		rights: allRoles,
 		query:  []parameter{jobParam, nodeParam, stateParam, allParam, waitParam},
 		fails:  []api.Code{api.JobNotFound, api.NewerRelease},
-		about:  "list tasks; with all=true also those that have ended and are no longer needed",
+		about:  "list tasks; all=true includes tasks that have exited and are no longer needed",
 	})
 	getTask = nameRoute(api.Service.Task, route{
 		id: "getTask", method: "GET", path: "/v1/tasks/{id}",
@@ -39,7 +40,8 @@ var (
 		rights:   rights{read: no, deploy: insideJob},
 		optional: true, example: `{"node":"n2"}`,
 		fails: slices.Concat(taskErrors, nodeWriteErrors, []api.Code{api.NotMovable, api.Stale, api.TableFull}),
-		about: `move a task that is bound to the node with its data: {"node":"n2"}, which copies its named volumes, or {} if its node is lost. It starts with a whole copy if there is one, unless without_data is true`,
+		about: `move a task that is bound to a node by its data: {"node":"n2"} copies its named volumes; send {} if its node is lost. ` +
+			`The task starts from a complete copy if available, unless without_data is true`,
 	})
 )
 

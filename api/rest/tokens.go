@@ -21,7 +21,7 @@ var (
 		rights:  adminsOnly,
 		example: `{"expires":"720h","name":"ci","projects":["shop"],"role":"deploy"}`,
 		fails:   append([]api.Code{api.TokenExists, api.TableFull, api.ClockOff}, tokenErrors...),
-		about:   `create a token: {"name":"ci","role":"deploy","projects":["shop"],"expires":"720h"}; only this answer has its value`,
+		about:   `create a token: {"name":"ci","role":"deploy","projects":["shop"],"expires":"720h"}; its value is returned only once`,
 	})
 	removeToken = nameRoute(api.Service.RemoveToken, route{
 		id: "removeToken", method: "DELETE", path: "/v1/tokens/{name}",

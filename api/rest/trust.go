@@ -45,16 +45,17 @@ func (t *trusted) check(ctx context.Context, conn net.Conn) error {
 	}
 	at := conn.RemoteAddr()
 	if err != nil {
-		return withheld("run this command as root, or restart the agent with this release of orch",
-			"cannot find out whose program listens at %s (%v)", at, err)
+		return withheld("run this command as root, or restart the agent with this version of orch",
+			"cannot determine who owns the process listening on %s (%v)", at, err)
 	}
-	name := "the user with the id " + strconv.Itoa(owner)
+	name := "the user with ID " + strconv.Itoa(owner)
 	if u, err := user.LookupId(strconv.Itoa(owner)); err == nil {
 		name = "the user " + u.Username
 	}
 	return withheld(
-		"if that is your agent, run this command as the same user, or update the agent; if not, stop that program, or give your agent another port",
-		"the program at %s belongs to %s, and not to root or to you", at, name)
+		"if the process is your agent, run this command as the same user or upgrade the agent; otherwise stop the process or give "+
+			"your agent another port",
+		"the process listening on %s belongs to %s, not to root or you", at, name)
 }
 
 func withheld(hint, format string, args ...any) error {

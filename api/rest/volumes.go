@@ -24,7 +24,7 @@ var (
 		id: "getVolume", method: "GET", path: "/v1/volumes/{name}",
 		rights: allRoles,
 		fails:  volumeErrors,
-		about:  "the copies of one named volume, first the one that tasks use",
+		about:  "the copies of a named volume, starting with the primary",
 	})
 	createVolume = bodyRoute(func(s api.Service, ctx context.Context, _ string, v api.VolumeCreation) ([]api.VolumeCopy, error) {
 		return s.CreateVolume(ctx, v)
@@ -34,7 +34,8 @@ var (
 		example: `{"at":"2026-01-02T03:00:00Z","from":"pgdata","name":"pgdata-old"}`,
 		fails: append(slices.Clone(nodeErrors), api.VolumeDiffers, api.VolumeNotFound,
 			api.Invalid, api.NotReady, api.NodeUnreachable, api.Stale, api.TableFull),
-		about: `make a named volume, or use one that the engine has: {"name":"pgdata","node":"n2"}; tasks that mount it run there. With from and at, it gets the data that the copies of another volume had then`,
+		about: `create a named volume, or adopt an existing Docker volume: {"name":"pgdata","node":"n2"}; tasks that mount it run on ` +
+			`that node. With from and at, restore a snapshot of another volume into it`,
 	})
 	removeVolume = jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) ([]api.VolumeCopy, error) {
 		if err := readNoBody(w, r); err != nil {
@@ -46,7 +47,7 @@ var (
 		rights: rights{read: no, deploy: ownVolume},
 		query:  []parameter{nodeParam},
 		fails:  append(slices.Concat(volumeErrors, nodeErrors), api.VolumeInUse, api.NewerRelease, api.Stale, api.TableFull),
-		about:  "remove a named volume that no job uses, with its data; with node=n2, only there",
+		about:  "remove an unused named volume and its data; with node=n2, only on that node",
 	})
 	verifyVolume = route{
 		id: "verifyVolume", method: "POST", path: "/v1/volumes/{name}/verify",
@@ -54,7 +55,8 @@ var (
 		query:  []parameter{nodeParam},
 		out:    api.Verification{}, media: linesOnly, handle: (*Server).verifyVolume,
 		fails: slices.Concat(volumeErrors, nodeErrors, []api.Code{api.NotSupported, api.TooMany}),
-		about: "read the copies of a named volume against their checksums, and fetch again what differs; with node=n2, only there. The answer says how far each node is",
+		about: "verify the checksums of a named volume's copies and fetch damaged data again; with node=n2, only on that node. The " +
+			"response streams the progress",
 	}
 )
 

@@ -112,7 +112,7 @@ func durationParameter(q url.Values, key string, missing time.Duration) (time.Du
 	}
 	d, err := api.ParseDuration(text)
 	if err != nil || d < 0 {
-		return 0, api.Errorf(api.BadQuery, "%s=%.40q is not a length of time", key, text).WithHint("write 30s, 2m, or a number of seconds")
+		return 0, api.Errorf(api.BadQuery, "%s=%.40q is not a duration", key, text).WithHint("use 30s, 2m, or a number of seconds")
 	}
 	return min(time.Duration(d), maxWait), nil
 }
@@ -132,7 +132,7 @@ func (s *Server) waitJob(_ http.ResponseWriter, r *http.Request) (waited, error)
 	}
 	if !slices.Contains(api.Goals(), goal) {
 		return waited{},
-			api.Errorf(api.BadQuery, "for=%.40q is not a state to wait for", string(goal)).WithHint("write running, complete or gone")
+			api.Errorf(api.BadQuery, "for=%.40q is not a state to wait for", string(goal)).WithHint("use running, complete or gone")
 	}
 	timeout, err := durationParameter(q, "timeout", defaultWait)
 	if err != nil {
