@@ -49,7 +49,7 @@ const (
 var (
 	jobKey     = Key{Name: "job", About: "name of the job", Type: jobType, Needed: true, set: func(s *Step, v any) { s.Job = v.(string) }}
 	nodeKey    = Key{Name: "node", About: "which nodes", Type: targetType, Needed: true, set: func(s *Step, v any) { s.Target = v.(Target) }}
-	victimsKey = Key{Name: "node", About: "which nodes, or how many random ones; each number of a list such as [1, 2] is tried",
+	victimsKey = Key{Name: "node", About: "node names, or a number of random nodes; with a list such as [1, 2], each number is tested",
 		Type: victimsType, Needed: true, set: nodeKey.set}
 	imageKey = Key{Name: "image", About: "runs this image with Docker; without one, the job runs plain processes",
 		Type: textType, set: func(s *Step, v any) { s.Image = v.(string) }}
@@ -69,12 +69,12 @@ var Kinds = []Kind{
 			Type: cpusType, set: func(s *Step, v any) { s.Size.CPUs = v.(api.CPUs) }},
 		{Name: "memory", About: "the memory that each task reserves, by default 16MiB; a node has 4GiB",
 			Type: memoryType, set: func(s *Step, v any) { s.Size.Memory = v.(api.Bytes) }},
-		{Name: "priority", About: "when room is short, tasks with a lower number are stopped for these; by default 0",
+		{Name: "priority", About: "when capacity is short, tasks with a lower priority are stopped first; by default 0",
 			Type: priorityType, set: func(s *Step, v any) { s.Priority = v.(int) }},
 		{Name: "spec", About: "a whole job, with the fields of the HTTP API; can be combined only with name and replicas",
 			Type: specType, set: func(s *Step, v any) { s.Spec = v.(*api.Job) }},
 	}},
-	{"update", "replaces the tasks of a job step by step", "job", []Key{
+	{"update", "performs a rolling update of a job", "job", []Key{
 		jobKey, imageKey, cmdKey,
 		{Name: "monitor", About: "how long each new task is watched before the next one is replaced, by default 10s",
 			Type: durationType, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
@@ -89,32 +89,33 @@ var Kinds = []Kind{
 	{"unplug", "cuts the power of nodes, so that they go silent; without Linux and root, freezes them instead", "node", []Key{victimsKey}},
 	{"kill", "crashes the agent and the tasks of nodes; the kernel still answers, so other nodes notice at once", "node", []Key{victimsKey}},
 	{"freeze", "suspends nodes and their tasks, as closing a laptop does", "node", []Key{nodeKey}},
-	{"restart", "starts nodes that are down; of the others it restarts the agent, and their tasks go on", "node", []Key{nodeKey}},
+	{"restart", "starts nodes that are down; on running nodes, restarts the agent while tasks keep running", "node", []Key{nodeKey}},
 	{"cut", "cuts the network between nodes; needs Linux and root", "from", []Key{
 		{Name: "from", About: "nodes on one side", Type: targetType, Needed: true, set: nodeKey.set},
 		{Name: "to", About: "nodes on the other side; by default the rest",
 			Type: targetType, set: func(s *Step, v any) { s.To = v.(Target) }},
-		{Name: "one-way", About: "stops only what the first side sends to the other",
+		{Name: "one-way", About: "blocks only traffic from the first side to the second",
 			Type: boolType, set: func(s *Step, v any) { s.OneWay = v.(bool) }},
 	}},
 	{"slow", "makes the network of nodes slow; needs Linux and root", "", []Key{
 		nodeKey,
-		{Name: "by", About: "how much longer a round trip to each of them takes; between two of them it is twice that",
+		{Name: "by", About: "added round-trip delay for each node; doubled between two slowed nodes",
 			Type: durationType, Needed: true, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
 	}},
-	{"heal", "undoes all cuts, slow networks and freezes; restart starts what was killed or unplugged", "", nil},
+	{"heal", "undoes all cuts, slow networks and freezes; for killed or unplugged nodes, use restart", "", nil},
 	{"join", "adds new nodes", "nodes", []Key{
-		{Name: "nodes", About: "how many", Type: countType, Needed: true, set: func(s *Step, v any) { s.Count = v.(int) }},
+		{Name: "nodes", About: "number of nodes", Type: countType, Needed: true, set: func(s *Step, v any) { s.Count = v.(int) }},
 	}},
 	{"drain", "moves the tasks of nodes elsewhere", "node", []Key{nodeKey}},
-	{"rebalance", "moves tasks to nodes that an auction would clearly prefer now, and waits for the last move", "", nil},
+	{"rebalance", "moves tasks to nodes that now score clearly higher, and waits for the last move", "", nil},
 	{"wait", "waits until a job is in a state, or lets a fault last for a time", "for", []Key{
 		{Name: "job", About: "name of the job", Type: jobType, set: jobKey.set},
 		{Name: "is",
-			About: "running: all its tasks run, in their latest version, on nodes that can be reached; running once: and no task runs twice; gone: none is left", Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
-		{Name: "within", About: "how long that may take, by default 60s; if it takes longer, the run ends and counts as not repaired",
+			About: "running: all tasks run the latest version on reachable nodes; running once: the same, with no duplicates; " +
+				"gone: no task is left", Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
+		{Name: "within", About: "timeout, by default 60s; a run that times out stops and counts as not repaired",
 			Type: durationType, set: func(s *Step, v any) { s.Within = v.(time.Duration) }},
-		{Name: "for", About: "how long a fault lasts; not for waiting until something has happened",
+		{Name: "for", About: "a fixed duration, to let a fault last; to wait for a state, use job and is",
 			Type: durationType, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
 	}},
 }
@@ -146,15 +147,15 @@ const RequestTimeout = 15 * time.Second
 // Measures are all that an experiment can measure in a run, besides [TasksOf] each job.
 var Measures = []Measure{
 	{"noticed", "time from a fault until another node first reports it", "s"},
-	{"repaired", "time from a fault until all tasks run on nodes that can be reached; 0 if none was missing", "s"},
+	{"repaired", "time from a fault until all tasks run on reachable nodes; 0 if no task was missing", "s"},
 	{"started", "time from run, scale or update until all tasks run that version", "s"},
 	{"merged", "time from the end of a cut until no task runs twice", "s"},
-	{"incomplete", "time in which any task was missing, after the job had been complete once", "s"},
-	{"task-seconds lost", "for how long tasks were missing, added up for all of them, after the job had been complete once", "s"},
+	{"incomplete", "time with at least one task missing, after the job was first fully running", "s"},
+	{"task-seconds lost", "downtime summed over all tasks, after the job was first fully running", "s"},
 	{"task-seconds twice", "time in which a task ran twice, added up for all tasks", "s"},
-	{"moves", "how often a task started on another node than before", ""},
-	{FailedRequests, "requests of visit that got an error, a status of 400 or above, or no answer within " + RequestTimeout.String(), ""},
-	{SlowestRequest, "the longest time that a request of visit took, whether it failed or not", "s"},
+	{"moves", "how many times a task moved to another node", ""},
+	{FailedRequests, "visit requests that got an error, a status of 400 or above, or no response within " + RequestTimeout.String(), ""},
+	{SlowestRequest, "duration of the slowest visit request, including failed requests", "s"},
 }
 
 // MeasureNamed returns the measure with that name. It panics if there is none.

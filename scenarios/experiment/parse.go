@@ -60,7 +60,8 @@ func Parse(name, text string) (File, error) {
 		return f, Faults{syntax(name, text, err)}
 	}
 	if len(doc.Content) == 0 {
-		return f, Faults{{name, 1, "the file is empty: write question:, nodes: and steps: (orch scenario show one-dies prints an example)"}}
+		return f, Faults{{name, 1,
+			"the file is empty: expected question:, nodes: and steps:; for an example, run: orch scenario show one-dies"}}
 	}
 	p.file(&f, follow(doc.Content[0]))
 	if len(p.faults) > 0 {
@@ -83,12 +84,12 @@ func syntax(name, text string, err error) Fault {
 		indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
 		switch {
 		case strings.Contains(indent, "\t"):
-			return Fault{name, i + 1, "the line begins with a tab: YAML wants spaces"}
+			return Fault{name, i + 1, "the line begins with a tab: YAML requires spaces"}
 		case strings.Contains(line, ": >") && i+1 >= f.Line-1:
-			return Fault{name, i + 1, `write > in quotes, as in "> 5s": YAML has another use for it`}
+			return Fault{name, i + 1, `> is a special character in YAML and must be quoted, as in "> 5s"`}
 		}
 	}
-	f.Text = "this is not YAML: " + f.Text
+	f.Text = "invalid YAML: " + f.Text
 	return f
 }
 
@@ -113,7 +114,7 @@ func follow(n *yaml.Node) *yaml.Node {
 // pairs calls each with the keys and values of a YAML mapping. A key that is not in allowed, or is there twice, is a fault.
 func (p *parser) pairs(n *yaml.Node, what string, allowed []string, each func(key string, value *yaml.Node)) {
 	if n.Kind != yaml.MappingNode {
-		p.fault(n, "%s: write keys with values; there are %s", what, strings.Join(allowed, ", "))
+		p.fault(n, "%s: expected keys with values (valid keys: %s)", what, strings.Join(allowed, ", "))
 		return
 	}
 	seen := map[string]bool{}
@@ -121,9 +122,9 @@ func (p *parser) pairs(n *yaml.Node, what string, allowed []string, each func(ke
 		key := n.Content[i]
 		switch {
 		case !slices.Contains(allowed, key.Value):
-			p.fault(key, "%s has no key %.40q, only %s", what, key.Value, strings.Join(allowed, ", "))
+			p.fault(key, "%s has an unknown key %.40q (valid keys: %s)", what, key.Value, strings.Join(allowed, ", "))
 		case seen[key.Value]:
-			p.fault(key, "%s has %s twice", what, key.Value)
+			p.fault(key, "%s has a duplicate key %s", what, key.Value)
 		default:
 			each(key.Value, follow(n.Content[i+1]))
 		}
@@ -165,9 +166,9 @@ func (p *parser) file(f *File, root *yaml.Node) {
 	switch {
 	case len(p.faults) > 0:
 	case f.Question == "":
-		p.fault(root, "the question is missing: question: What happens when one node dies?")
+		p.fault(root, "the question is missing; add a line such as \"question: What happens when one node dies?\"")
 	case len(f.Steps) == 0:
-		p.fault(root, "there are no steps: steps: is a list, and each step is one of %s", strings.Join(kindNames(), ", "))
+		p.fault(root, "there are no steps: add a steps: list (valid steps: %s)", strings.Join(kindNames(), ", "))
 	default:
 		if err := f.Check(); err != nil {
 			p.fault(root, "%v", err)
@@ -178,21 +179,21 @@ func (p *parser) file(f *File, root *yaml.Node) {
 // Check returns an error if the numbers of nodes, runs or combinations are out of range. Call it after changing them in a parsed File.
 func (f File) Check() error {
 	if f.Repeat < 1 || f.Repeat > maxRepeat {
-		return fmt.Errorf("repeat is %d, and can be from 1 to %d", f.Repeat, maxRepeat)
+		return fmt.Errorf("repeat is %d, but must be from 1 to %d", f.Repeat, maxRepeat)
 	}
 	for i, n := range f.Nodes {
 		if n < 1 || n > maxNodes || slices.Contains(f.Nodes[:i], n) {
-			return fmt.Errorf("nodes are %v, and can be different numbers from 1 to %d", f.Nodes, maxNodes)
+			return fmt.Errorf("nodes is %v, but must be distinct numbers from 1 to %d", f.Nodes, maxNodes)
 		}
 	}
 	if f.NAT && f.Driver() == "docker" {
-		return errors.New("nat: true does not go with images: containers use the network of this machine")
+		return errors.New("nat: true cannot be combined with images: containers use this host's network")
 	}
 	if err := f.checkVictims(); err != nil {
 		return err
 	}
 	if n := len(f.Cases()); n < 1 || n > maxCases {
-		return fmt.Errorf("there are %d combinations, and can be from 1 to %d", n, maxCases)
+		return fmt.Errorf("the number of combinations is %d, but must be from 1 to %d", n, maxCases)
 	}
 	return nil
 }
@@ -225,7 +226,7 @@ func (p *parser) requireVisit(f *File, at *yaml.Node, measures ...string) {
 // expect reads the expectations.
 func (p *parser) expect(f *File, n *yaml.Node) {
 	if n.Kind != yaml.MappingNode {
-		p.fault(n, "expect: write {repaired.p90: < 5s}")
+		p.fault(n, "expect: must be a mapping, such as {repaired.p90: < 5s}")
 		return
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -247,30 +248,31 @@ func parseExpectation(key, value string, measures []string) (Expectation, error)
 	e := Expectation{Text: key + " " + value}
 	dot := strings.LastIndex(key, ".")
 	if dot < 0 || !slices.Contains(Figures, key[dot+1:]) {
-		return e, fmt.Errorf("%.40q is not a measure and a figure, as in repaired.p90: the figures are %s",
+		return e, fmt.Errorf("%.40q must be MEASURE.STATISTIC, such as repaired.p90 (valid statistics: %s)",
 			key, strings.Join(Figures, ", "))
 	}
 	e.Measure, e.Figure = key[:dot], key[dot+1:]
 	if !slices.Contains(measures, e.Measure) {
-		return e, fmt.Errorf("there is no measure %.40q, only %s", e.Measure, strings.Join(measures, ", "))
+		return e, fmt.Errorf("unknown measure %.40q (valid measures: %s)", e.Measure, strings.Join(measures, ", "))
 	}
 	m := condition.FindStringSubmatch(value)
 	if m == nil {
-		return e, fmt.Errorf(`%.40q is not a condition such as < 5s: it begins with <, <=, >, >= or =; write those with > in quotes`, value)
+		return e, fmt.Errorf(`invalid condition %.40q: must begin with <, <=, >, >= or =, as in < 5s; quote conditions that begin with >`,
+			value)
 	}
 	e.Sign = m[1]
 	if MeasureNamed(e.Measure).Unit == "s" {
 		d, err := api.ParseDuration(m[2])
 		e.Limit = time.Duration(d).Seconds()
 		if err != nil {
-			return e, fmt.Errorf("%.40q is no time, such as 500ms or 5s", m[2])
+			return e, fmt.Errorf("%.40q must be a duration, such as 500ms or 5s", m[2])
 		}
 		return e, nil
 	}
 	var err error
 	e.Limit, err = strconv.ParseFloat(m[2], 64)
 	if err != nil {
-		return e, fmt.Errorf("%.40q is no number, and %s has no unit", m[2], e.Measure)
+		return e, fmt.Errorf("%.40q must be a plain number, because %s has no unit", m[2], e.Measure)
 	}
 	return e, nil
 }

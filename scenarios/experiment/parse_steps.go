@@ -20,7 +20,7 @@ const defaultRate = 10
 
 func (p *parser) steps(f *File, n *yaml.Node) {
 	if n.Kind != yaml.SequenceNode {
-		p.fault(n, "steps: write a list, with a dash before each step")
+		p.fault(n, "steps: expected a list, with a dash before each step")
 		return
 	}
 	jobs := map[string]bool{} // the jobs that run at this step
@@ -45,11 +45,11 @@ func (p *parser) steps(f *File, n *yaml.Node) {
 func (p *parser) jobs(at *yaml.Node, s Step, f *File, jobs map[string]bool) {
 	switch {
 	case s.Do == "run" && jobs[s.Job]:
-		p.fault(at, "run: the job %s runs already: update changes it", s.Job)
+		p.fault(at, "run: job %s is already running; to change it, use update", s.Job)
 	case s.Do == "run":
 		jobs[s.Job] = true
 		if slices.ContainsFunc(f.Steps, func(o Step) bool { return o.Do == "run" && (o.Image == "") != (s.Image == "") }) {
-			p.fault(at, "run: all jobs of an experiment have images, or none has")
+			p.fault(at, "run: cannot mix jobs with and without images in one experiment")
 		}
 	case s.Job != "" && !jobs[s.Job] && s.Is != "gone":
 		p.fault(at, "%s: there is no job %s at this step: start it with run: {name: %s}", s.Do, s.Job, s.Job)
@@ -60,7 +60,7 @@ func (p *parser) jobs(at *yaml.Node, s Step, f *File, jobs map[string]bool) {
 	}
 	for _, t := range []Target{s.Target, s.To} {
 		if t.job != "" && !jobs[t.job] {
-			p.fault(at, "%s: %q is of a job that does not run at this step", s.Do, t.Text)
+			p.fault(at, "%s: %q refers to a job that is not running at this step", s.Do, t.Text)
 		}
 	}
 }
@@ -73,13 +73,13 @@ func (p *parser) step(n *yaml.Node) Step {
 	case n.Kind == yaml.MappingNode && len(n.Content) == 2:
 		name, value = n.Content[0], follow(n.Content[1])
 	case n.Kind == yaml.MappingNode && len(n.Content) > 2:
-		p.fault(n.Content[2], "a step is one thing: write a dash before %.40q, or put it into braces after %s",
+		p.fault(n.Content[2], "a step must have exactly one action: add a dash before %.40q, or put it in braces after %s",
 			n.Content[2].Value, n.Content[0].Value)
 		return s
 	}
 	i := slices.IndexFunc(Kinds, func(k Kind) bool { return k.Name == name.Value })
 	if i < 0 {
-		p.fault(name, "there is no step %.40q, only %s", name.Value, strings.Join(kindNames(), ", "))
+		p.fault(name, "unknown step %.40q (valid steps: %s)", name.Value, strings.Join(kindNames(), ", "))
 		return s
 	}
 	kind := Kinds[i]
@@ -107,9 +107,9 @@ func (p *parser) keys(s *Step, kind Kind, value *yaml.Node) {
 		p.pairs(value, kind.Name, names, take)
 	case null && (len(names) == 0 || kind.Short == ""):
 	case len(names) == 0:
-		p.fault(value, "%s: it takes no value: write only %s", kind.Name, kind.Name)
+		p.fault(value, "%s: this step takes no value: write only %s", kind.Name, kind.Name)
 	case kind.Short == "":
-		p.fault(value, "%s: write %s: {%s: ...}; there are %s", kind.Name, kind.Name, names[0], strings.Join(names, ", "))
+		p.fault(value, "%s: expected %s: {%s: ...} (valid keys: %s)", kind.Name, kind.Name, names[0], strings.Join(names, ", "))
 	case !null:
 		take(kind.Short, value)
 	}
@@ -136,14 +136,15 @@ func (p *parser) complete(s *Step, at *yaml.Node, given map[string]bool) {
 			s.To, _ = ParseTarget("the rest")
 		}
 		if s.Target.InTurn || s.To.InTurn {
-			p.fault(at, "cut: it cuts off nodes together, not in turn")
+			p.fault(at, "cut: \"in turn\" is not supported; all selected nodes are cut off at once")
 		}
 	case "wait":
 		switch {
 		case given["for"] && len(given) > 1:
-			p.fault(at, "wait: for is a pause, and does not go with %s; how long a wait for a job may take is within", "job, is and within")
+			p.fault(at, "wait: \"for\" is a fixed pause and cannot be combined with %s; to set a timeout, use \"within\"",
+				"\"job\", \"is\" or \"within\"")
 		case !given["for"] && !given["job"]:
-			p.fault(at, "wait: say for what, as in wait: {job: web, is: running}")
+			p.fault(at, "wait: \"job\" or \"for\" is required, as in wait: {job: web, is: running}")
 		case given["job"] && !given["is"]:
 			s.Is = "running"
 		}
@@ -162,7 +163,7 @@ func (p *parser) value(n *yaml.Node, what string, t valueType, words []string) a
 		return p.spec(n, what)
 	}
 	if t == victimsType && n.Kind == yaml.SequenceNode && len(n.Content) > 0 && strings.HasPrefix(n.Content[0].Value, "n") {
-		p.fault(n, "%s: a list gives numbers of nodes; write names without brackets, as in n1, n2", what)
+		p.fault(n, "%s: a list must contain node counts; write names without brackets, as in n1, n2", what)
 		return nil
 	}
 	if t == victimsType && (n.Kind == yaml.SequenceNode || n.Tag == "!!int") {
@@ -175,7 +176,7 @@ func (p *parser) value(n *yaml.Node, what string, t valueType, words []string) a
 		return nil
 	}
 	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" || strings.TrimSpace(n.Value) == "" {
-		p.fault(n, "%s: a value is missing, or it is a list where one value belongs", what)
+		p.fault(n, "%s: expected a single value", what)
 		return nil
 	}
 	return p.scalar(n, what, t, words)
@@ -196,12 +197,12 @@ func (p *parser) scalar(n *yaml.Node, what string, t valueType, words []string) 
 		return p.count(n, what, maxRate)
 	case jobType:
 		if !api.ValidJobName(n.Value) {
-			p.fault(n, "%s: %.60q cannot name a job: use small letters, digits and dashes", what, n.Value)
+			p.fault(n, "%s: invalid job name %.60q: use lowercase letters, digits and dashes", what, n.Value)
 			return nil
 		}
 	case wordType:
 		if !slices.Contains(words, n.Value) {
-			p.fault(n, "%s: %.40q is none of %s", what, n.Value, strings.Join(words, ", "))
+			p.fault(n, "%s: %.40q must be one of %s", what, n.Value, strings.Join(words, ", "))
 			return nil
 		}
 	case boolType:
@@ -214,7 +215,7 @@ func (p *parser) scalar(n *yaml.Node, what string, t valueType, words []string) 
 	case durationType:
 		d, err := api.ParseDuration(n.Value)
 		if err != nil || d <= 0 || time.Duration(d) > maxDuration {
-			p.fault(n, "%s: %.40q is no time from 1ms to 24h, such as 500ms, 30s or 2m", what, n.Value)
+			p.fault(n, "%s: %.40q must be a duration from 1ms to 24h, such as 500ms, 30s or 2m", what, n.Value)
 			return nil
 		}
 		return time.Duration(d)
@@ -233,7 +234,7 @@ func (p *parser) scalar(n *yaml.Node, what string, t valueType, words []string) 
 func inRange[T cmp.Ordered](p *parser, n *yaml.Node, what string, parse func(string) (T, error), least, most T) any {
 	v, err := parse(n.Value)
 	if err != nil || v < least || v > most {
-		p.fault(n, "%s: %.40q is not from %v to %v", what, n.Value, least, most)
+		p.fault(n, "%s: %.40q must be from %v to %v", what, n.Value, least, most)
 		return nil
 	}
 	return v
@@ -256,7 +257,7 @@ func (p *parser) words(n *yaml.Node, what string) any {
 		words = append(words, follow(one).Value)
 	}
 	if len(words) == 0 {
-		p.fault(n, "%s: write a program with its arguments, as text or as a list", what)
+		p.fault(n, "%s: expected a program and its arguments, as a string or a list", what)
 		return nil
 	}
 	return words
@@ -275,7 +276,7 @@ func (p *parser) counts(n *yaml.Node, what string, most int) []int {
 		case c == 0:
 			return nil
 		case slices.Contains(counts, c):
-			p.fault(one, "%s: %d is there twice", what, c)
+			p.fault(one, "%s: %d is given twice", what, c)
 			return nil
 		}
 		counts = append(counts, c)
@@ -290,7 +291,7 @@ func (p *parser) counts(n *yaml.Node, what string, most int) []int {
 func (p *parser) count(n *yaml.Node, what string, most int) int {
 	c, err := strconv.Atoi(n.Value)
 	if n.Kind != yaml.ScalarNode || err != nil || c < 1 || c > most {
-		p.fault(n, "%s: %.40q is no number from 1 to %d", what, n.Value, most)
+		p.fault(n, "%s: %.40q must be a number from 1 to %d", what, n.Value, most)
 		return 0
 	}
 	return c
@@ -307,15 +308,15 @@ func (p *parser) list(n *yaml.Node, what string, allowed []string) []string {
 		word := follow(one).Value
 		switch {
 		case !slices.Contains(allowed, word):
-			p.fault(one, "%s: there is no %.40q, only %s", what, word, strings.Join(allowed, ", "))
+			p.fault(one, "%s: unknown value %.40q (valid values: %s)", what, word, strings.Join(allowed, ", "))
 		case slices.Contains(words, word):
-			p.fault(one, "%s: %s is there twice", what, word)
+			p.fault(one, "%s: %s is given twice", what, word)
 		default:
 			words = append(words, word)
 		}
 	}
 	if len(all) == 0 {
-		p.fault(n, "%s: the list is empty: there are %s", what, strings.Join(allowed, ", "))
+		p.fault(n, "%s: the list is empty (valid values: %s)", what, strings.Join(allowed, ", "))
 	}
 	return words
 }

@@ -26,18 +26,18 @@ func Schema() []byte {
 		"$schema": "https://json-schema.org/draft/2020-12/schema", "title": "An experiment for orch scenario run",
 		"type": "object", "additionalProperties": false, "required": []string{"question", "steps"},
 		"properties": object{
-			"question": object{"type": "string", "description": "what the experiment is to answer"},
+			"question": object{"type": "string", "description": "the question that the experiment answers"},
 			"nodes":    about(oneOrMore(upTo(maxNodes)), "size of the cluster, 3 by default; with several values, all of them are tried"),
 			"nat":      object{"type": "boolean", "description": "puts nodes behind NAT, as orch lab up --nat does; needs Linux and root"},
 			"profile": about(oneOrMore(object{"enum": profiles}),
-				"how quickly nodes take each other for dead: fast (the default), or lan, the timing of real nodes"),
+				"failure detection timing: fast (the default), or lan, the timing of real nodes"),
 			"repeat": about(upTo(maxRepeat), "runs of each combination, 10 by default"),
 			"steps": object{"type": "array", "minItems": 1, "items": object{"anyOf": steps},
 				"description": "what is done in each run, in this order"},
 			"measure": about(oneOrMore(measure), "what the results show"),
 			"expect": object{"type": "object", "additionalProperties": false, "properties": conditions,
 				"patternProperties": object{ofJob + `\.(` + strings.Join(Figures, "|") + ")$": object{"type": "string"}},
-				"description":       "what the figures over all runs should be, such as repaired.p90: < 5s; write conditions with > in quotes"},
+				"description":       "expected statistics over all runs, such as repaired.p90: < 5s; quote conditions that begin with >"},
 		},
 	}, "", "  ")
 	if err != nil {

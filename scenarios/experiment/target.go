@@ -90,7 +90,7 @@ func ParseTarget(s string) (Target, error) {
 		}
 		return t, nil
 	}
-	return t, fmt.Errorf("%.60q names no nodes: write one of: %s", s, strings.Join(TargetExamples, "; "))
+	return t, fmt.Errorf("invalid node selector %.60q: expected one of: %s", s, strings.Join(TargetExamples, "; "))
 }
 
 func number(s string) int {
@@ -111,7 +111,7 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 	case "names":
 		for _, name := range t.names {
 			if !slices.Contains(up, name) && !slices.Contains(v.Down, name) {
-				return nil, fmt.Errorf("there is no node %s, only %s", name, strings.Join(append(slices.Clone(up), v.Down...), ", "))
+				return nil, fmt.Errorf("node %s not found (nodes: %s)", name, strings.Join(append(slices.Clone(up), v.Down...), ", "))
 			}
 		}
 		return t.names, nil
@@ -124,12 +124,12 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 	case "coordinator":
 		up = []string{v.Coordinator(t.job)}
 		if up[0] == "" {
-			return nil, fmt.Errorf("no node that is up has placed a task of %s, so its coordinator is not known", t.job)
+			return nil, fmt.Errorf("the coordinator of %s is unknown: no running node has placed any of its tasks", t.job)
 		}
 	case "relay":
 		up = []string{v.Relay()}
 		if up[0] == "" {
-			return nil, errors.New("no node that is up is a relay: with nat: true and three nodes or more, there is one")
+			return nil, errors.New("no running node is a relay: a relay requires nat: true and at least three nodes")
 		}
 	case "most", "fewest":
 		return t.extreme(v)
@@ -139,12 +139,12 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 		up = draw(up, len(up)-t.count, r)
 	case "any":
 		if t.count > len(up) {
-			return nil, fmt.Errorf("%q needs %d nodes, and %d are up", t.Text, t.count, len(up))
+			return nil, fmt.Errorf("%q requires %d nodes, but only %d are up", t.Text, t.count, len(up))
 		}
 		up = draw(up, t.count, r)
 	}
 	if len(up) == 0 || up[0] == "" {
-		return nil, fmt.Errorf("%q is no node now: %d are up, %d are down", t.Text, len(v.Up), len(v.Down))
+		return nil, fmt.Errorf("%q matches no node: %d are up, %d are down", t.Text, len(v.Up), len(v.Down))
 	}
 	return up, nil
 }
@@ -152,7 +152,7 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 // extreme returns the node with most or fewest tasks of a job.
 func (t Target) extreme(v View) ([]string, error) {
 	if len(v.Up) == 0 {
-		return nil, fmt.Errorf("%q is no node now: none is up", t.Text)
+		return nil, fmt.Errorf("%q matches no node: all nodes are down", t.Text)
 	}
 	compare := func(a, b string) int { return v.Tasks(t.job, a) - v.Tasks(t.job, b) }
 	if t.role == "fewest" {

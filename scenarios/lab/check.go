@@ -24,7 +24,7 @@ func (l *Lab) CheckJob(ctx context.Context, job string, want int) error {
 	for _, n := range alive {
 		tasks, err := n.client.Tasks(ctx, api.TaskFilter{Job: job})
 		if err != nil {
-			return fmt.Errorf("ask %s: %w", n.Name, err)
+			return fmt.Errorf("query %s: %w", n.Name, err)
 		}
 		running := map[string]api.Task{}
 		for _, t := range tasks {
@@ -33,17 +33,17 @@ func (l *Lab) CheckJob(ctx context.Context, job string, want int) error {
 			}
 		}
 		if len(running) != want {
-			return fmt.Errorf("%s says that %d of %s run, want %d: %s", n.Name, len(running), job, want, Brief(tasks))
+			return fmt.Errorf("%s reports %d running tasks of %s, want %d: %s", n.Name, len(running), job, want, Brief(tasks))
 		}
 		if first == nil {
 			first = running
 		}
 		for id, t := range running {
 			if o := first[id]; o.Node != t.Node || o.Epoch != t.Epoch {
-				return fmt.Errorf("%s says that %s is on %s, %s says on %s", n.Name, t.Attempt, t.NodeName, alive[0].Name, o.NodeName)
+				return fmt.Errorf("%s reports %s on %s, but %s reports it on %s", n.Name, t.Attempt, t.NodeName, alive[0].Name, o.NodeName)
 			}
 			if owner := l.NodeByID(t.Node); owner == nil || !owner.Alive() {
-				return fmt.Errorf("%s says that %s runs on %s, which is dead", n.Name, t.Attempt, t.NodeName)
+				return fmt.Errorf("%s reports %s running on %s, which is down", n.Name, t.Attempt, t.NodeName)
 			}
 		}
 	}
@@ -97,19 +97,19 @@ func Compare(running map[string]api.Task, instances []Instance) []string {
 		other, twice := seen[c.Task]
 		switch {
 		case !ok:
-			say("%s is of %s@%d, which no node says runs", c.Dir, c.Task, c.Epoch)
+			say("%s belongs to %s@%d, which no node reports as running", c.Dir, c.Task, c.Epoch)
 		case twice:
 			say("%s runs twice: %s and %s", c.Task, other, c.Dir)
 		// The epoch may differ: a node that is awarded a task that it already runs keeps the instance.
 		case c.Node != t.Node || filepath.Base(c.Dir) != t.ContainerID:
-			say("%s is of %s@%d at %s, and %s is said to run %s as %s",
+			say("%s belongs to %s@%d on %s, but %s is reported to run %s as %s",
 				c.Dir, c.Task, c.Epoch, c.Node.Short(), t.NodeName, t.Attempt, t.ContainerID)
 		}
 		seen[c.Task] = c.Dir
 	}
 	for _, id := range slices.Sorted(maps.Keys(running)) {
 		if _, ok := seen[id]; !ok {
-			say("%s is said to run on %s, and nothing on the machine is of it", running[id].Attempt, running[id].NodeName)
+			say("%s is reported running on %s, but has no process or container", running[id].Attempt, running[id].NodeName)
 		}
 	}
 	return wrong
@@ -147,7 +147,7 @@ func (l *Lab) CheckGone(ctx context.Context, job string) error {
 		_, err := n.client.Job(ctx, job)
 		switch {
 		case err == nil:
-			return fmt.Errorf("%s has the removed job %s", n.Name, job)
+			return fmt.Errorf("%s still has the removed job %s", n.Name, job)
 		case api.CodeOf(err) != api.JobNotFound:
 			return fmt.Errorf("ask %s for the removed job %s: %w", n.Name, job, err)
 		}

@@ -46,7 +46,7 @@ func Names(nodes []*Node) []string {
 // [Config.Network]. What nodes send through a relay passes, unless the relay is cut off from one of them.
 func (l *Lab) Cut(ctx context.Context, c *Cut) error {
 	if l.internet != nil && len(firewalls([]*Cut{c})) == 0 {
-		return fmt.Errorf("there is no link between %s and %s to cut: nodes in different homes meet through a relay",
+		return fmt.Errorf("there is no link between %s and %s to cut: nodes behind different NAT routers connect through a relay",
 			strings.Join(Names(c.From), ","), strings.Join(Names(c.To), ","))
 	}
 	l.logf("cut %s", c)
@@ -56,11 +56,11 @@ func (l *Lab) Cut(ctx context.Context, c *Cut) error {
 // Mend undoes the given cuts, or all cuts if none is given.
 func (l *Lab) Mend(ctx context.Context, cuts ...*Cut) error {
 	if len(cuts) == 0 {
-		l.logf("mend all links")
+		l.logf("restore all links")
 		return l.rewire(ctx, func([]*Cut) []*Cut { return nil })
 	}
 	for _, c := range cuts {
-		l.logf("mend %s", c)
+		l.logf("restore %s", c)
 	}
 	return l.rewire(ctx, func(old []*Cut) []*Cut {
 		return slices.DeleteFunc(old, func(c *Cut) bool { return slices.Contains(cuts, c) })

@@ -38,7 +38,7 @@ func (n *Node) newDisk(ctx context.Context, size int64) error {
 		err = n.mount(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("make the disk of %s: %w", n.Name, err)
+		return fmt.Errorf("create the disk of %s: %w", n.Name, err)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (n *Node) mayEnd() {
 	}
 }
 
-var errOwnDisk = errors.New("it has no disk of its own")
+var errOwnDisk = errors.New("the node has no separate disk")
 
 // FreeDisk undoes FillDisk or FillInodes.
 func (l *Lab) FreeDisk(n *Node) error {
@@ -159,7 +159,7 @@ func (l *Lab) FailDisk(n *Node) error {
 // MendDisk repairs a disk after [Lab.FailDisk], as its owner does with fsck. The node's host
 // must be down ([Lab.KillHost]).
 func (l *Lab) MendDisk(ctx context.Context, n *Node) error {
-	l.logf("%s: mend the disk", n.Name)
+	l.logf("%s: repair the disk", n.Name)
 	err := runCommand(exec.CommandContext(ctx, "umount", filepath.Join(n.dir, diskDir)))
 	image := filepath.Join(n.dir, imageFile)
 	if err == nil { // another mount namespace may still hold the failed file system, so a copy is mounted
@@ -177,7 +177,7 @@ func (l *Lab) MendDisk(ctx context.Context, n *Node) error {
 		err = n.mount(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("mend the disk of %s: %w", n.Name, err)
+		return fmt.Errorf("repair the disk of %s: %w", n.Name, err)
 	}
 	return nil
 }
@@ -200,7 +200,7 @@ func (n *Node) snapshotDir() string { return filepath.Join(n.dir, "copy") }
 
 // RestoreDisk restores a node's data directory from the snapshot. The node's host must be down.
 func (l *Lab) RestoreDisk(ctx context.Context, n *Node) error {
-	l.logf("%s: put back the copy of the disk", n.Name)
+	l.logf("%s: restore the copy of the disk", n.Name)
 	if err := n.emptyDisk(nil); err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func (l *Lab) RestoreDisk(ctx context.Context, n *Node) error {
 // node's host must be down, and the node has to join again ([Lab.Rejoin]). Without the file
 // "key" it joins as a new node with the same name.
 func (l *Lab) WipeDisk(n *Node, keep ...string) error {
-	l.logf("%s: wipe the disk, but for %v", n.Name, keep)
+	l.logf("%s: wipe the disk, except %v", n.Name, keep)
 	return n.emptyDisk(keep)
 }
 
@@ -219,11 +219,11 @@ func (l *Lab) WipeDisk(n *Node, keep ...string) error {
 // the node's agent or one of its tasks runs.
 func (n *Node) emptyDisk(keep []string) error {
 	if n.Running() {
-		return fmt.Errorf("change the disk of %s: its agent runs", n.Name)
+		return fmt.Errorf("change the disk of %s: its agent is running", n.Name)
 	}
 	procs, err := procsIn(n.DataDir)
 	if err == nil && len(procs) > 0 {
-		err = fmt.Errorf("change the disk of %s: %d of its tasks run", n.Name, len(procs))
+		err = fmt.Errorf("change the disk of %s: %d of its tasks are running", n.Name, len(procs))
 	}
 	if err != nil {
 		return err

@@ -118,7 +118,7 @@ func (l *Lab) PowerCut(ctx context.Context) error {
 func (n *Node) signal(s syscall.Signal) error {
 	a := n.last()
 	if a == nil || !a.running() {
-		return fmt.Errorf("signal %s: it does not run", n.Name)
+		return fmt.Errorf("signal %s: the agent is not running", n.Name)
 	}
 	if s == syscall.SIGKILL || s == syscall.SIGTERM {
 		a.endExpected.Store(true)

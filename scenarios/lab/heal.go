@@ -52,7 +52,7 @@ func (r *Repair) watch(ctx context.Context, began time.Time, dead api.NodeID, f 
 	for {
 		tasks, err := r.Asked.client.Tasks(ctx, f)
 		if err != nil {
-			return fmt.Errorf("heal: ask %s: %w", r.Asked.Name, err)
+			return fmt.Errorf("heal: query %s: %w", r.Asked.Name, err)
 		}
 		at := time.Since(began)
 		running, there := 0, 0
@@ -78,7 +78,7 @@ func (r *Repair) watch(ctx context.Context, began time.Time, dead api.NodeID, f 
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("heal: %d of %d run after %s: %s", running, want, at.Round(time.Millisecond), Brief(tasks))
+			return fmt.Errorf("heal: %d of %d tasks running after %s: %s", running, want, at.Round(time.Millisecond), Brief(tasks))
 		case <-tick.C:
 		}
 	}
@@ -87,7 +87,7 @@ func (r *Repair) watch(ctx context.Context, began time.Time, dead api.NodeID, f 
 func (r *Repair) seesDeath(ctx context.Context, dead api.NodeID) (bool, error) {
 	nodes, err := r.Asked.client.Nodes(ctx)
 	if err != nil {
-		return false, fmt.Errorf("heal: ask %s: %w", r.Asked.Name, err)
+		return false, fmt.Errorf("heal: query %s: %w", r.Asked.Name, err)
 	}
 	for _, m := range nodes {
 		if m.ID == dead {

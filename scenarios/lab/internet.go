@@ -38,7 +38,7 @@ func NewInternet(ctx context.Context) (*Internet, error) {
 		echo 1 >/proc/sys/net/ipv4/ip_forward
 		iptables --wait -A OUTPUT -p icmp -j DROP`)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("make an internet: %w", err), sw.Close())
+		return nil, errors.Join(fmt.Errorf("create the simulated internet: %w", err), sw.Close())
 	}
 	return &Internet{sw: sw, last: 1}, nil
 }

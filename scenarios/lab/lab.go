@@ -87,7 +87,7 @@ func NewLab(cfg Config) (*Lab, error) {
 		return nil, fmt.Errorf("lab: %w", err)
 	}
 	if _, err := os.Stat(binary); err != nil {
-		return nil, fmt.Errorf("lab: no orch to start (make build makes bin/orch): %w", err)
+		return nil, fmt.Errorf("lab: orch binary not found (to build bin/orch, run: make build): %w", err)
 	}
 	cfg.Binary = binary
 	cfg.Profile = cmp.Or(cfg.Profile, "fast")
@@ -210,7 +210,7 @@ func (l *Lab) Fallen() []string {
 
 // recordFallen records that the agent a of node n has ended unexpectedly, for [Lab.Fallen].
 func (l *Lab) recordFallen(n *Node, a *agent) {
-	words := fmt.Sprintf("%s: the agent of %s, pid %d, ended (%s); its last words:\n%s",
+	words := fmt.Sprintf("%s: the agent of %s, pid %d, exited (%s); last output:\n%s",
 		time.Now().Format("15:04:05.000"), n.Name, a.pid, a.how(), n.LastWords())
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -297,7 +297,7 @@ func (l *Lab) joinTarget(ctx context.Context) (*Node, string, error) {
 	}
 	alive := l.Alive()
 	if len(alive) == 0 {
-		return nil, "", errors.New("no node of the lab is alive to be joined")
+		return nil, "", errors.New("the lab has no running node to join")
 	}
 	token, err := l.TokenFile(ctx)
 	return alive[0], token, err
@@ -323,7 +323,7 @@ func (l *Lab) TokenFile(ctx context.Context) (string, error) {
 	}
 	path := filepath.Join(l.dir, "token")
 	if err := os.WriteFile(path, []byte(out.Stdout), 0o600); err != nil {
-		return "", fmt.Errorf("keep the token: %w", err)
+		return "", fmt.Errorf("save the token: %w", err)
 	}
 	l.token = path
 	return path, nil

@@ -61,12 +61,12 @@ func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error)
 		n.DataDir = filepath.Join(n.dir, diskDir, "data")
 	}
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make %s: %w", name, err)
+		return nil, fmt.Errorf("create %s: %w", name, err)
 	}
 	var err error
 	n.client, err = rest.NewClient([]string{n.APIAddr()}, "")
 	if err != nil {
-		return nil, fmt.Errorf("make %s: %w", name, err)
+		return nil, fmt.Errorf("create %s: %w", name, err)
 	}
 	return n, nil
 }
@@ -79,7 +79,7 @@ func (n *Node) plugIn(ctx context.Context, number int) error {
 	var err error
 	n.ns, err = newNamespace("true")
 	if err != nil {
-		return fmt.Errorf("make the network of %s: %w", n.Name, err)
+		return fmt.Errorf("create the network of %s: %w", n.Name, err)
 	}
 	if places := n.lab.cfg.Places; len(places) > 0 {
 		return n.plugInAt(ctx, places[min(number, len(places))-1])
@@ -197,7 +197,7 @@ func (n *Node) Wait(ctx context.Context) (int, error) {
 	}
 	select {
 	case <-ctx.Done():
-		return 0, fmt.Errorf("the agent of %s does not end: %w", n.Name, ctx.Err())
+		return 0, fmt.Errorf("the agent of %s did not exit: %w", n.Name, ctx.Err())
 	case <-a.done:
 	}
 	if exit := new(exec.ExitError); errors.As(a.err, &exit) {
@@ -233,7 +233,7 @@ func (n *Node) Dial(ctx context.Context, address string) (net.Conn, error) {
 // session of its own, so that neither Ctrl-C nor the end of this program ends it. Its output goes to the node's log.
 func (n *Node) Run(ctx context.Context, verb ...string) error {
 	if n.Running() {
-		return fmt.Errorf("start %s: it runs", n.Name)
+		return fmt.Errorf("start %s: already running", n.Name)
 	}
 	log, err := os.OpenFile(n.LogFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -294,7 +294,7 @@ func (n *Node) AwaitReady(ctx context.Context) error {
 	if err != nil || n.ID() != "" {
 		return err
 	}
-	return n.await(ctx, n.Name+" knows itself", func() error { return n.learnID(ctx) })
+	return n.await(ctx, n.Name+" reports its ID", func() error { return n.learnID(ctx) })
 }
 
 // await is like [Eventually], but fails as soon as the node's agent ends.
@@ -317,7 +317,7 @@ func whileRunning(ctx context.Context, nodes ...*Node) (context.Context, context
 		go func() {
 			select {
 			case <-a.done:
-				cancel(fmt.Errorf("the agent of %s ended (%s); its last words:\n%s", n.Name, a.how(), n.LastWords()))
+				cancel(fmt.Errorf("the agent of %s exited (%s); last output:\n%s", n.Name, a.how(), n.LastWords()))
 			case <-running.Done():
 			}
 		}()

@@ -76,7 +76,7 @@ func (n *Node) plugInAt(ctx context.Context, p Place) (err error) {
 		n.sw = n.home.lan
 		n.host, err = n.home.Connect(ctx, n.ns.pid(), n.Name)
 	default:
-		err = fmt.Errorf("there is no place %q for %s", p, n.Name)
+		err = fmt.Errorf("unknown network location %q for %s", p, n.Name)
 	}
 	return err
 }

@@ -30,7 +30,7 @@ func ClaimBlock(from int) (base int, claim io.Closer, err error) {
 		}
 		claim.Close()
 	}
-	return 0, nil, fmt.Errorf("no three free ports in a row on 127.0.0.1 from %d to %d", from, lastBlock)
+	return 0, nil, fmt.Errorf("cannot find three consecutive free ports on 127.0.0.1 from %d to %d", from, lastBlock)
 }
 
 // blockFree opens and closes all four sockets of a node. It holds the fork lock, since a

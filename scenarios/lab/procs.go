@@ -113,11 +113,11 @@ func below(path, dir string) bool {
 func sweep(ctx context.Context, dir string, engines []*client.Client) (int, error) {
 	agents, err := sweepUntil(ctx, func() ([]int, error) { return agentsIn(dir) })
 	if err != nil {
-		return agents, fmt.Errorf("end the agents in %s: %w", dir, err)
+		return agents, fmt.Errorf("stop the agents in %s: %w", dir, err)
 	}
 	tasks, err := sweepUntil(ctx, func() ([]int, error) { return taskPIDs(dir) })
 	if err != nil {
-		return agents + tasks, fmt.Errorf("end the tasks in %s: %w", dir, err)
+		return agents + tasks, fmt.Errorf("stop the tasks in %s: %w", dir, err)
 	}
 	if len(engines) == 0 {
 		return agents + tasks, nil
@@ -127,7 +127,7 @@ func sweep(ctx context.Context, dir string, engines []*client.Client) (int, erro
 		err = sweepNetworks(ctx, engines, dir)
 	}
 	if err != nil {
-		err = fmt.Errorf("end the containers of %s: %w", dir, err)
+		err = fmt.Errorf("stop the containers of %s: %w", dir, err)
 	}
 	return agents + tasks + containers, err
 }

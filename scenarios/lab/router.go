@@ -47,7 +47,7 @@ func (in *Internet) AddHome(ctx context.Context, name string, strict bool) (*Rou
 			echo 10 >nf_conntrack_udp_timeout_stream`
 	}
 	if err := r.ns.shell(ctx, script); err != nil {
-		return nil, fmt.Errorf("make the router %s: %w", name, err)
+		return nil, fmt.Errorf("create the router %s: %w", name, err)
 	}
 	return r, nil
 }
@@ -58,7 +58,7 @@ func (in *Internet) addRouter(ctx context.Context, name, subnet string) (_ *Rout
 	r := &Router{in: in, name: name, subnet: subnet}
 	defer func() {
 		if err != nil {
-			err = errors.Join(fmt.Errorf("make the router %s: %w", name, err), r.close())
+			err = errors.Join(fmt.Errorf("create the router %s: %w", name, err), r.close())
 		}
 	}()
 	// Linux forwards invalid packets with their private source, unless a rule drops them.
@@ -118,7 +118,7 @@ func (r *Router) connectAt(ctx context.Context, pid int, name, addr string) erro
 func (r *Router) AddStranger(ctx context.Context, addr string) error {
 	ns, err := newNamespace("true")
 	if err != nil {
-		return fmt.Errorf("make a stranger: %w", err)
+		return fmt.Errorf("create an unrelated host: %w", err)
 	}
 	r.mu.Lock()
 	r.strangers, r.taken = append(r.strangers, ns), append(r.taken, addr)

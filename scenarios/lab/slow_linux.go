@@ -114,7 +114,7 @@ func openTap(pid int, name string) (*os.File, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("make the device %s: %w", name, err)
+		return nil, fmt.Errorf("create the device %s: %w", name, err)
 	}
 	return os.NewFile(uintptr(fd), name), nil
 }

@@ -27,7 +27,7 @@ type Switch struct {
 func NewSwitch() (*Switch, error) {
 	ns, err := newNamespace("ip link add switch type bridge && ip link set switch up")
 	if err != nil {
-		return nil, fmt.Errorf("make a switch: %w", err)
+		return nil, fmt.Errorf("create a switch: %w", err)
 	}
 	return &Switch{ns: ns, delays: map[string]*delay{}}, nil
 }

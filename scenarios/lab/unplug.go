@@ -9,8 +9,8 @@ import (
 )
 
 // FreezeWarning tells users what they measure in a lab that cannot drop packets.
-const FreezeWarning = "unplug fell back to freeze, because dropping packets needs Linux, root and iptables. " +
-	"The kernel still answers for a frozen node, so this measures only Serf's verdict (the gossip timeout)."
+const FreezeWarning = "unplug fell back to freeze, because dropping packets needs Linux, root and iptables. The kernel still answers " +
+	"for a frozen node, so this measures only the gossip timeout."
 
 // dropAll is the firewall of an unplugged node. ARP still works: without it, the kernels of the other nodes would report the host as
 // unreachable, which a dead machine behind a router does not cause.

@@ -129,7 +129,7 @@ func (n *Node) dockerNetwork(ctx context.Context) (network.Summary, error) {
 			return found, nil
 		}
 	}
-	return network.Summary{}, errors.New("its agent has created none")
+	return network.Summary{}, errors.New("the agent has not created a Docker network")
 }
 
 // uplinkAddress returns a node's address in its Docker network, and that network's router. The address is at the end of the range for

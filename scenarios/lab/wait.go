@@ -36,7 +36,7 @@ func Eventually(ctx context.Context, what string, ok func() error) error {
 			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 				return fmt.Errorf("%s: %w", what, cause)
 			}
-			return fmt.Errorf("%s: not within %s: %w", what, time.Since(began).Round(time.Millisecond), err)
+			return fmt.Errorf("waiting until %s: gave up after %s: %w", what, time.Since(began).Round(time.Millisecond), err)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Columns tells users, in errors and help, which columns a CSV file of nodes or tasks must have.
-const Columns = `a line with the names of the columns comes first: cpus (or cpu_milli) and memory (or memory_mib), and perhaps name`
+const Columns = `the first line must name the columns: cpus (or cpu_milli), memory (or memory_mib), and optionally name`
 
 // ReadNodes reads nodes from a CSV file. It also returns the names of the columns that it has ignored.
 func ReadNodes(r io.Reader) (nodes []Node, ignored []string, err error) {
@@ -82,7 +82,7 @@ func openTable(r io.Reader) (*table, error) {
 		return nil, err
 	}
 	if len(text) > maxFile {
-		return nil, fmt.Errorf("it is larger than the limit of %d MiB", maxFile>>20)
+		return nil, fmt.Errorf("the file is larger than the limit of %d MiB", maxFile>>20)
 	}
 	text = bytes.TrimPrefix(text, []byte("\ufeff")) // as spreadsheets write it
 	rows := csv.NewReader(bytes.NewReader(text))
@@ -94,7 +94,7 @@ func openTable(r io.Reader) (*table, error) {
 	}
 	head, err := rows.Read()
 	if err != nil {
-		return nil, fmt.Errorf("it has no rows: %s", Columns)
+		return nil, fmt.Errorf("the file has no rows: %s", Columns)
 	}
 	for i := range head {
 		head[i] = strings.ToLower(strings.TrimSpace(head[i]))
@@ -125,7 +125,7 @@ func (t *table) each(add func([]string, api.Resources) error) error {
 		row, err := t.rows.Read()
 		switch {
 		case errors.Is(err, io.EOF) && n == 0:
-			return errors.New("it has no rows below the names of the columns")
+			return errors.New("the file has no rows after the header")
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
@@ -162,7 +162,7 @@ func findColumns(head []string) (columns, error) {
 	}
 	c := columns{find("cpus", "cpu"), find("cpu_milli"), find("memory", "mem"), find("memory_mib"), find("name", "sn", "node", "task")}
 	if max(c.cpus, c.cpuMilli) < 0 || max(c.memory, c.memoryMiB) < 0 {
-		return c, fmt.Errorf("it has the columns %s, and needs others: %s", strings.Join(head, ", "), Columns)
+		return c, fmt.Errorf("required columns are missing (found %s): %s", strings.Join(head, ", "), Columns)
 	}
 	return c, nil
 }

@@ -74,12 +74,12 @@ func UsesNetwork(ctx context.Context, f experiment.File) bool {
 // lacksNetwork returns an error, with what as its subject, if this machine cannot give nodes network namespaces.
 func lacksNetwork(what string) error {
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		return fmt.Errorf("%s gives each node a network of its own, which needs Linux and root: use sudo", what)
+		return fmt.Errorf("%s requires Linux and root, to give each node its own network: use sudo", what)
 	}
 	for program, pkg := range map[string]string{"ip": "iproute2",
 		"iptables-restore": "iptables", "unshare": "util-linux", "nsenter": "util-linux"} {
 		if _, err := exec.LookPath(program); err != nil {
-			return fmt.Errorf("%s needs the program %s: install the package %s", what, program, pkg)
+			return fmt.Errorf("%s requires %s: install the package %s", what, program, pkg)
 		}
 	}
 	return nil

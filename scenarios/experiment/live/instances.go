@@ -53,7 +53,7 @@ func (x *run) gone(ctx context.Context, job string) error {
 	instances, err := x.instances(ctx)
 	for task := range instances {
 		if strings.HasPrefix(task, job+".") {
-			return fmt.Errorf("%s still runs", task)
+			return fmt.Errorf("%s is still running", task)
 		}
 	}
 	return err

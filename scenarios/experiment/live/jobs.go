@@ -69,14 +69,14 @@ const askLimit = 30 * time.Second
 // passed.
 func (x *run) ask(ctx context.Context, request func(api.Service) error) error {
 	var refused error
-	err := lab.Within(ctx, askLimit, "a node takes the request", func(context.Context) error {
+	err := lab.Within(ctx, askLimit, "a node accepts the request", func(context.Context) error {
 		for _, n := range x.cluster().Nodes {
 			if !n.Up() {
 				continue
 			}
 			err := request(x.nodes([]string{n.Name})[0].Service())
 			if e, ok := errors.AsType[*api.Error](err); ok && e.Code != api.NotReady && e.Code != api.Internal {
-				refused = fmt.Errorf("%s refuses: %w", n.Name, err)
+				refused = fmt.Errorf("%s rejected the request: %w", n.Name, err)
 				return nil
 			}
 			return err

@@ -150,7 +150,7 @@ func (x *run) awaitNoticed(ctx context.Context) {
 		nodes := x.cluster().Nodes
 		unnoticed := slices.ContainsFunc(nodes, func(n *results.Node) bool { return n.Unnoticed })
 		if unnoticed && slices.ContainsFunc(nodes, (*results.Node).Up) {
-			return errors.New("a node is not reported yet")
+			return errors.New("an unplugged node has not been reported yet")
 		}
 		return nil
 	})

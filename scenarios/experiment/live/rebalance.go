@@ -22,7 +22,7 @@ func (x *run) rebalance(ctx context.Context) error {
 			up := slices.ContainsFunc(x.cluster().Nodes, func(o *results.Node) bool { return o.Name == n.Name && o.Up() })
 			away := n.Status == api.NodeStarting || n.Status == api.NodeFailed || n.Status == api.NodeRestarting
 			if up && (away || !n.Reachable) {
-				return fmt.Errorf("%s is not back yet", n.Name)
+				return fmt.Errorf("%s has not rejoined yet", n.Name)
 			}
 		}
 		rebalancer, ok := c.(api.Rebalancer)

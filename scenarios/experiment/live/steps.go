@@ -78,7 +78,7 @@ func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error
 	nodes := x.nodes(names)
 	for _, n := range x.cluster().Nodes {
 		if slices.Contains(names, n.Name) && (n.Frozen || n.Down && s.Do != "restart") {
-			return fmt.Errorf("%s is down or frozen already: restart starts a node that is down, and heal ends a freeze", n.Name)
+			return fmt.Errorf("%s is already down or frozen: use restart to start a node, or heal to unfreeze it", n.Name)
 		}
 	}
 	switch s.Do {
@@ -206,14 +206,14 @@ func (x *run) wait(ctx context.Context, s experiment.Step) error {
 		c := x.cluster()
 		switch {
 		case s.Is == "gone" && c.Wanted(s.Job) > 0:
-			return errors.New("it was not removed")
+			return errors.New("the job was not removed")
 		case s.Is == "gone":
 			return x.gone(limited, s.Job)
 		case !c.Settled(s.Job):
 			if n := c.Missing(s.Job); n > 0 {
 				return fmt.Errorf("%d of %d tasks are missing", n, c.Wanted(s.Job))
 			}
-			return errors.New("tasks run an old version, or on a node that drains")
+			return errors.New("some tasks are running an old version or are on a draining node")
 		case s.Is == "running once":
 			n, err := x.duplicates(limited)
 			if err == nil && n > 0 {

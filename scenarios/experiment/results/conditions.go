@@ -19,7 +19,7 @@ var glosses = map[string]string{
 	"restart":     "of the agent",
 	"cut":         "network partition",
 	"slow":        "network delay",
-	fallbackFault: "measures only Serf's verdict",
+	fallbackFault: "measures only the gossip timeout",
 	"fast":        "shorter timeouts than real nodes",
 	"lan":         "the timing of real nodes",
 }

@@ -73,7 +73,7 @@ func Read(dir string) (*Result, error) {
 	r := &Result{}
 	b, err := os.ReadFile(filepath.Join(dir, aboutFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not the folder of a result: it has no %s", dir, aboutFile)
+		return nil, fmt.Errorf("%s is not a results directory: %s not found", dir, aboutFile)
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &r.About)

@@ -105,7 +105,7 @@ func (r *Result) Warnings() []string {
 	var all []string
 	warn := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	if len(r.Runs) < r.Planned {
-		warn("The experiment was ended after %d of %d runs.", len(r.Runs), r.Planned)
+		warn("The experiment was stopped after %d of %d runs.", len(r.Runs), r.Planned)
 	}
 	least := r.Planned
 	for _, name := range r.Cases() {
@@ -113,10 +113,11 @@ func (r *Result) Warnings() []string {
 	}
 	switch {
 	case least < fewRuns:
-		warn("Too few runs: %d of a combination. An interval with 95%% confidence needs %d, and %d or more are better (--repeat %d).",
+		warn("Too few runs: a combination has only %d. A 95%% confidence interval requires %d, and %d or more are "+
+			"recommended (--repeat %d).",
 			least, fewRuns, goodRuns, goodRuns)
 	case least < goodRuns:
-		warn("Few runs: %d of a combination. The intervals are wide: %d or more are better (--repeat %d).", least, goodRuns, goodRuns)
+		warn("Few runs: a combination has only %d, so the intervals are wide. Use %d or more (--repeat %d).", least, goodRuns, goodRuns)
 	}
 	if steps := r.File.Steps; len(steps) > 0 && steps[len(steps)-1].Do == "visit" {
 		warn("The last step is visit, so hardly any requests were sent. Add a fault or a wait after it.")
@@ -131,12 +132,13 @@ func (r *Result) Warnings() []string {
 		}
 	}
 	if busy > 0 {
-		warn("The machine was full in %d of %d runs: more than %.0f%% of its processors were in use. All times may be too long.",
+		warn("The host was overloaded in %d of %d runs: CPU usage was above %.0f%%. Measured times may be too long.",
 			busy, len(r.Runs), 100*busyShare)
 	}
 	if failed > 0 {
 		first := r.Runs[slices.IndexFunc(r.Runs, func(run Run) bool { return run.Failed != "" })]
-		warn("%d of %d runs did not get to their end. They count, and what they did not get to counts as endless. The first is run %d: %s.", failed, len(r.Runs), first.Number, first.Failed)
+		warn("%d of %d runs did not finish. They are included, with unfinished measures counted as infinite. The first is run %d: %s.",
+			failed, len(r.Runs), first.Number, first.Failed)
 	}
 	return all
 }

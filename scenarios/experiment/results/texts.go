@@ -89,22 +89,23 @@ func (r *Result) Readme() string {
 	}
 	p("\n## Files\n\n| | |\n|---|---|")
 	for _, row := range [][2]string{
-		{"runs.csv", "a row for each run; times in seconds, and inf for what did not end"},
+		{"runs.csv", "a row for each run; times in seconds, and inf for unfinished measures"},
 		{eventsFile, "everything that was done and reported in each run"},
 		{"table.tex", "the table above, for LaTeX"}, {"figure.svg", "the figure above"},
 		{"report.html", "all of this on one page, with charts of single runs"},
-		{ScenarioFile, "the scenario"}, {aboutFile, "what this page says about the machine and the runs"},
+		{ScenarioFile, "the scenario"}, {aboutFile, "metadata about the host and the runs"},
 	} {
 		p("| %s | %s |", row[0], row[1])
 	}
-	p("\n`orch scenario report .` makes the reports again from `%s`, `%s` and `%s`.", eventsFile, aboutFile, ScenarioFile)
+	p("\nTo regenerate the reports from `%s`, `%s` and `%s`, run `orch scenario report .`", eventsFile, aboutFile, ScenarioFile)
 	return b.String()
 }
 
 // method returns the paragraphs of the reports that say how the figures came about.
 func (r *Result) method() []string {
 	return []string{
-		"Each run started a new cluster on one machine, with real nodes as processes, did the steps, and ended the cluster. The combinations took turns.",
+		"Each run started a new cluster on one host, with real nodes as processes, ran the steps, and removed the cluster. Runs of " +
+			"different combinations were interleaved.",
 		"A run is one sample: if something happened several times in it, its median counts. The table has the median over the runs, " +
 			"with a 95% confidence interval from order statistics, which assumes nothing about the distribution. No run was left out.",
 	}
@@ -138,5 +139,5 @@ func verdictText(v Verdict) string {
 	if v.Case != "" {
 		word += " with " + strings.ReplaceAll(v.Case, " ", ", ")
 	}
-	return fmt.Sprintf("%s: %s. It is %s.", word, clean(v.Text), ShowMeasure(v.Got, v.Measure))
+	return fmt.Sprintf("%s: %s. Measured: %s.", word, clean(v.Text), ShowMeasure(v.Got, v.Measure))
 }

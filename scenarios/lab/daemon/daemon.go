@@ -116,14 +116,14 @@ func (s *server) open(ctx context.Context) (err error) {
 	case badEngine != nil:
 		s.noNetwork = fmt.Errorf("the nodes share the network of this machine: %w", badEngine)
 	case os.Geteuid() != 0:
-		s.noNetwork = errors.New("networks for the nodes need root: end this lab, and make it with sudo orch lab up")
+		s.noNetwork = errors.New("separate node networks require root: remove this lab, then run: sudo orch lab up")
 	default:
 		cfg.Network = true
 		s.lab, err = lab.NewLab(cfg)
 		if err == nil {
 			return nil
 		}
-		s.noNetwork = fmt.Errorf("the nodes have no networks of their own: %w", err)
+		s.noNetwork = fmt.Errorf("the nodes do not have separate networks: %w", err)
 		cfg.Network = false
 	}
 	s.lab, err = lab.NewLab(cfg)
@@ -181,7 +181,7 @@ func (s *server) do(ctx context.Context, o Request) error {
 		case "slow":
 			err = s.slow(ctx, n, o.Delay)
 		default:
-			err = fmt.Errorf("the lab cannot %s: it was started by another release of orch", o.Do)
+			err = fmt.Errorf("the lab cannot %s: it was started by a different version of orch", o.Do)
 		}
 		if err != nil {
 			return err
@@ -252,7 +252,7 @@ func (s *server) named(names []string) ([]*lab.Node, error) {
 	for _, name := range names {
 		i := slices.IndexFunc(all, func(n *lab.Node) bool { return n.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("there is no node %.80q in the lab: it has n1 to n%d", name, len(all))
+			return nil, fmt.Errorf("node %.80q not found: the lab has n1 to n%d", name, len(all))
 		}
 		out = append(out, all[i])
 	}
@@ -368,7 +368,7 @@ func (s *server) state(n *lab.Node) string {
 }
 
 // ErrNoLab means that no lab is up.
-var ErrNoLab = errors.New("no lab is up")
+var ErrNoLab = errors.New("no lab is running")
 
 // Call sends a request to the lab daemon in dir and waits until it is executed. It returns the state of the nodes afterwards, also if
 // the request failed, and [ErrNoLab] if no daemon is there.
@@ -391,7 +391,7 @@ func Call(ctx context.Context, dir string, o Request) ([]Node, error) {
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return nil, ErrNoLab
 	case err != nil:
-		return nil, fmt.Errorf("the lab has ended: %w", err)
+		return nil, fmt.Errorf("the lab has stopped: %w", err)
 	case a.Error != "":
 		return a.Nodes, errors.New(a.Error)
 	}

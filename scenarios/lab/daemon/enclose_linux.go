@@ -40,10 +40,10 @@ func Command(driver string, bound bool, args ...string) (*exec.Cmd, error) {
 // processes until the program ends. It returns the program's exit code, with which the caller has to exit.
 func Init(path string, args ...string) (int, error) {
 	if os.Getpid() != 1 {
-		return 0, errors.New("only the first process of a namespace does this")
+		return 0, errors.New("must run as PID 1 of a namespace")
 	}
 	if err := syscall.Mount("none", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
-		return 0, fmt.Errorf("leave the mounts of this machine alone: %w", err)
+		return 0, fmt.Errorf("make mounts private: %w", err)
 	}
 	if err := syscall.Mount("proc", "/proc", "proc", 0, ""); err != nil {
 		return 0, fmt.Errorf("mount /proc: %w", err)
