@@ -112,7 +112,8 @@ var Kinds = []Kind{
 		{Name: "job", About: "name of the job", Type: jobType, set: jobKey.set},
 		{Name: "is",
 			About: "running: all tasks run the latest version on reachable nodes; running once: the same, with no duplicates; " +
-				"gone: no task is left", Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
+				"gone: no task is left",
+			Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
 		{Name: "within", About: "timeout, by default 60s; a run that times out stops and counts as not repaired",
 			Type: durationType, set: func(s *Step, v any) { s.Within = v.(time.Duration) }},
 		{Name: "for", About: "a fixed duration, to let a fault last; to wait for a state, use job and is",
