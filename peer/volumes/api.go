@@ -28,7 +28,7 @@ func (m *Manager) Volumes(ctx context.Context) ([]api.VolumeCopy, error) {
 // Volume lists the primary and the replicas of one named volume, see api.Service.
 func (m *Manager) Volume(ctx context.Context, name string) ([]api.VolumeCopy, error) {
 	if !api.ValidVolumeName(name) {
-		return nil, api.Errorf(api.VolumeNotFound, "%.80q is not the name of a volume", name)
+		return nil, api.Errorf(api.VolumeNotFound, "invalid volume name %.80q", name)
 	}
 	return m.volumes(ctx, name)
 }
@@ -148,7 +148,7 @@ func (m *Manager) addSnapshotTimes(ctx context.Context, all []api.VolumeCopy) {
 		if at := slices.IndexFunc(told, func(t api.VolumeCopy) bool { return t.Name == v.Name && t.Node == v.Node }); at >= 0 {
 			v.Shows, v.Reason = told[at].Shows, reason.Join(v.Reason, told[at].Reason)
 		} else if v.Reason == "" {
-			v.Reason = "its node does not say how old the copy is"
+			v.Reason = "the node did not report the age of this copy"
 		}
 	}
 }

@@ -41,7 +41,7 @@ func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 	}
 	if _, err := m.Volume(ctx, v.Name); api.CodeOf(err) != api.VolumeNotFound {
 		if err == nil {
-			err = api.Errorf(api.VolumeDiffers, "there is a volume %s already: choose another name", v.Name)
+			err = api.Errorf(api.VolumeDiffers, "volume %s already exists: choose another name", v.Name)
 		}
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 			return c.Volumes.WithdrawVolume(v.Name, now)
 		})
 		if undo != nil {
-			m.log.WithError(undo).WithField("volume", v.Name).Warn("a volume that has not got its data stays: orch volume rm removes it")
+			m.log.WithError(undo).WithField("volume", v.Name).Warn("failed to remove an incompletely restored volume; remove it with orch volume rm")
 		}
 		return nil, err
 	}
@@ -78,13 +78,13 @@ func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 // noSnapshot returns the error that no node has a snapshot for the time that v names. Oldest is the time of the oldest one, or zero.
 func noSnapshot(v api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
 	if !oldest.IsZero() {
-		return api.Errorf(api.VolumeNotFound, "the copies of %s remember nothing before %s", v.From, oldest.UTC().Format(time.RFC3339)).
-			WithHint("orch volume history %s", v.From)
+		return api.Errorf(api.VolumeNotFound, "volume %s has no snapshots before %s", v.From, oldest.UTC().Format(time.RFC3339)).
+			WithHint("to list snapshots, run: orch volume history %s", v.From)
 	}
-	err := api.Errorf(api.VolumeNotFound, "there is no copy of volume %s that could be restored", v.From)
+	err := api.Errorf(api.VolumeNotFound, "volume %s has no copy to restore from", v.From)
 	for _, c := range copies {
 		if len(c.Jobs) > 0 && !c.Copy {
-			return err.WithHint("orch update %s --copies 1 keeps one, and its earlier moments from then on", c.Jobs[0])
+			return err.WithHint("to keep a copy with snapshots from now on, run: orch update %s --copies 1", c.Jobs[0])
 		}
 	}
 	return err

@@ -42,7 +42,7 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 		return nil, err
 	}
 	if !api.ValidVolumeName(name) {
-		return nil, api.Errorf(api.VolumeNotFound, "%.80q is not the name of a volume", name)
+		return nil, api.Errorf(api.VolumeNotFound, "invalid volume name %.80q", name)
 	}
 	if err := m.state.May(ctx, ownsVolume, name); err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 	if len(all) == 0 {
 		err := api.Errorf(api.VolumeNotFound, "volume %s has no copies, and only copies have checksums", name)
 		if len(jobs) > 0 {
-			err = err.WithHint("orch update %s --copies 1 keeps one on another machine", jobs[0])
+			err = err.WithHint("to keep a copy on another node, run: orch update %s --copies 1", jobs[0])
 		}
 		return nil, err
 	}
@@ -70,7 +70,8 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 	engine := m.state.View().Node(on.ID).Engine()
 	all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine })
 	if len(all) == 0 {
-		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", on.Name, name).WithHint("orch volume ls")
+		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", on.Name, name).WithHint(
+			"to list copies, run: orch volume ls")
 	}
 	return all, nil
 }
@@ -96,11 +97,11 @@ func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func
 	switch {
 	case rpc.IsUnknown(err):
 		last.State = api.CopyUnverified
-		last.Reason = fmt.Sprintf("%s runs an earlier release, which keeps no checksums with a copy: upgrade orch on %[1]s", c.NodeName)
+		last.Reason = fmt.Sprintf("%s runs an older version of orch, which keeps no checksums for copies: upgrade orch on %[1]s", c.NodeName)
 	case err != nil:
 		last.State, last.Reason = api.CopyUnverified, err.Error()
 	case !last.State.Final():
-		last.State, last.Reason = api.CopyUnverified, "its node has not said what it has found"
+		last.State, last.Reason = api.CopyUnverified, "the node did not report a result"
 	}
 	return tell(last)
 }
@@ -114,7 +115,8 @@ func (m *Manager) notVerified(ctx context.Context, s volumes.Source, to api.Node
 	}
 	for _, id := range []api.NodeID{to, s.From} {
 		if _, err := rpc.Verify.Call(ctx, m.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
-			return fmt.Sprintf("the copy is not verified first, since %s runs an earlier release: upgrade orch on %[1]s", m.state.View().NameOf(id))
+			return fmt.Sprintf(
+				"the copy is not verified first, because %s runs an older version of orch: upgrade orch on %[1]s", m.state.View().NameOf(id))
 		}
 	}
 	return ""

@@ -151,7 +151,7 @@ func (m *Manager) LostVolumes(ctx context.Context, job string, slots []int) []st
 	}
 	lost, err := d.LostVolumes(ctx, names)
 	if err != nil {
-		m.log.WithError(err).Debug("the engine does not say which volumes it has")
+		m.log.WithError(err).Debug("failed to list the volumes of the container engine")
 	}
 	return lost
 }

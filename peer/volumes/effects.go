@@ -65,5 +65,5 @@ func (w *worker) executeCopy(ctx context.Context, e effect.Effect) error {
 	case *effect.DemoteVolumes:
 		return w.demote(ctx, e)
 	}
-	return fmt.Errorf("this node does not know the effect %T", e)
+	return fmt.Errorf("unknown effect %T", e)
 }

@@ -45,7 +45,8 @@ func (m *Manager) watchEngine(ctx context.Context) {
 		})
 		if due != nil && m.state.RPC.Connected(due.With[0]) {
 			if err := m.compareEngines(ctx, d, due); err != nil && ctx.Err() == nil {
-				m.log.WithError(err).Warn("another node has the id of this node's container engine, and the two cannot be told apart yet")
+				m.log.WithError(err).Warn(
+					"another node reports the same container engine id; cannot determine yet whether the engine is shared or cloned")
 				wait = 5 * compareEvery
 			}
 			m.state.Wake()
@@ -105,7 +106,7 @@ func (m *Manager) probe(ctx context.Context, d runtime.VolumeDriver, c *core.Com
 	}
 	asking.Wait()
 	if lost, err := d.LostVolumes(ctx, []string{name}); err != nil || len(lost) > 0 {
-		return errors.Join(err, fmt.Errorf("the volume %s has gone while other nodes looked for it", name))
+		return errors.Join(err, fmt.Errorf("volume %s disappeared while other nodes were checking for it", name))
 	}
 	for i, id := range c.With {
 		if errs[i] == nil {
@@ -173,7 +174,8 @@ func (m *Manager) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *c
 	}
 	m.state.Update(func(c *core.Core) { c.SetEngine(id) })
 	m.state.Wake()
-	what := "its container engine had the id of that of " + m.state.NameOf(keeper) + ", as on a cloned machine, and has got one of its own"
+	what := "this node's container engine had the same id as the " +
+		"engine of " + m.state.NameOf(keeper) + ", as on a cloned host, and was given a new id"
 	if len(split.Names) > 0 {
 		what += "; it keeps the volumes " + strings.Join(split.Names, ", ")
 	}

@@ -41,7 +41,7 @@ func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Res
 		all.Go(func() {
 			resp, err := op.Call(ctx, m.state.RPC, id, req)
 			if err != nil {
-				m.log.WithError(err).WithField("op", op.String()).Debug("a node does not answer")
+				m.log.WithError(err).WithField("op", op.String()).Debug("request to a node failed")
 				return
 			}
 			mu.Lock()

@@ -26,7 +26,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-var errNoVolumes = errors.New("no driver of this node has named volumes")
+var errNoVolumes = errors.New("no driver on this node supports named volumes")
 
 // An Alerter knows what needs attention in the cluster.
 type Alerter interface {

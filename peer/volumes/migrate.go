@@ -78,7 +78,7 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 // already with other data. As the sender, it lists those that it has lost, and the mount points below the others.
 func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesRequest) (resp rpc.CheckVolumesResponse, err error) {
 	if !m.canCopy {
-		return resp, api.Errorf(api.NotMovable, "no driver of node %s has named volumes", m.cfg.Name)
+		return resp, api.Errorf(api.NotMovable, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
 	check := m.migrator.Check
 	if req.Send {

@@ -27,7 +27,8 @@ func (m *Manager) loadMounts() {
 		err = json.Unmarshal(b, &all)
 	}
 	if err != nil {
-		m.log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
+		m.log.WithError(err).WithField("file", path).Warn(
+			"failed to read which disks hold task data; tasks will not wait for their disks to be mounted")
 	}
 	m.state.Update(func(c *core.Core) { c.Mounts.SetMounted(all) })
 	m.mounted.Store(&all)
@@ -58,7 +59,7 @@ func (m *Manager) saveMounts() error {
 		err = atomicfile.Save(m.cfg.Dir.File(identity.Mounts), b)
 	}
 	if err != nil {
-		m.log.WithError(err).Warn("after a restart it will not be known on which disks the data of tasks are")
+		m.log.WithError(err).Warn("failed to store which disks hold task data; this information will be lost when the agent restarts")
 	}
 	return err
 }

@@ -58,7 +58,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 }
 
 // replicaIsDamaged is what a person is told who moves a task to a damaged replica.
-const replicaIsDamaged = "files of that copy are damaged or missing, and orch events names them"
+const replicaIsDamaged = "the copy has damaged or missing files (to list them, run: orch events)"
 
 // move is the wish of a person that a task with data runs on another node.
 type move struct {
@@ -103,7 +103,7 @@ func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
 			mv.to = api.Node{ID: id, Name: w.NameOf(id)}
 		}
 		if replicas == nil || replicas.Primary != "" {
-			mv.note = "starts with what " + mv.to.Name + " has"
+			mv.note = "starts with the data that " + mv.to.Name + " has"
 			return mv.record(ctx, mv.to, volumes.Promoted{})
 		}
 	}
@@ -130,7 +130,7 @@ func (mv *move) fromPrimaries(ctx context.Context, w *world.World, replicas *wor
 // their replicas, if they have any.
 func (mv *move) fromBoth(ctx context.Context, w *world.World, up, away []string) error {
 	if mv.to.ID == "" {
-		return api.Errorf(api.NotMovable, "%s, and is up: name the node that %s is to move to",
+		return api.Errorf(api.NotMovable, "%s, and that node is up: specify the node to move %s to",
 			w.DescribeVolume(w.PrimaryOf(up[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
 	}
 	nodes := volumes.ReplicaNodes(w, away)
@@ -145,7 +145,7 @@ func (mv *move) fromBoth(ctx context.Context, w *world.World, up, away []string)
 		return err
 	}
 	if mv.dryRun { // the rest would need the records of the first part
-		mv.note = reason.Join(mv.note, "copies what "+mv.to.Name+" lacks of "+strings.Join(up, ", "))
+		mv.note = reason.Join(mv.note, "copies the data that "+mv.to.Name+" is missing from "+strings.Join(up, ", "))
 		return nil
 	}
 	return mv.withData(ctx, mv.state.View(), nil)
@@ -167,7 +167,7 @@ func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted)
 	if mv.note == "" {
 		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, on.ID, mv.keep)
 	}
-	return mv.write(ctx, "the home of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	return mv.write(ctx, "the placement of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.MoveToReplica(mv.slot, on, taken, now)
 	})
 }
@@ -191,7 +191,7 @@ func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
 	if len(lost) > 0 {
 		return volumes.LostAtPrimary(mv.state.View(), mv.slot, replicas.Primary, lost)
 	}
-	mv.note = "stays on " + mv.to.Name + " with the data that are there; a copy with other data sets these aside"
+	mv.note = "stays on " + mv.to.Name + " with the data on that node; differing data in copies is set aside"
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.KeepPrimary(replicas.Volumes, now)
 	})
@@ -212,10 +212,10 @@ func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) 
 	}
 	mv.follows = mv.to.ID != "" && id != mv.to.ID
 	if mv.follows {
-		then := "copies them to " + mv.to.Name
+		then := "then copies the data to " + mv.to.Name
 		// An error is ignored here: the new primary reports it if the migration fails.
 		if there, _, _ := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: replicas.Volumes}); len(there) > 0 {
-			then = mv.to.Name + " has a volume " + strings.Join(there, ", ") + " already: there, the task uses that as it is"
+			then = mv.to.Name + " already has volume " + strings.Join(there, ", ") + ": the task uses the existing data there"
 		}
 		taken.Then, mv.note = mv.to.ID, reason.Join(mv.note, then)
 	}
@@ -238,7 +238,7 @@ func (mv *move) startWithout(ctx context.Context, replicas *world.Replicas) erro
 		}
 		on = api.Node{ID: id, Name: w.NameOf(id)}
 	}
-	mv.note = "starts with what " + on.Name + " has, or with empty volumes; the data of the copies are set aside"
+	mv.note = "starts with the data that " + on.Name + " has, or with empty volumes; the data of the copies is set aside"
 	if !volumes.OnEngineOf(w, on.ID, replicas.Nodes...) {
 		return mv.record(ctx, on, taken)
 	}
@@ -246,7 +246,7 @@ func (mv *move) startWithout(ctx context.Context, replicas *world.Replicas) erro
 	for _, name := range replicas.Volumes {
 		has, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
 		if !answered {
-			return api.Errorf(api.NodeUnreachable, "node %s does not say whether its copy of %s is whole", on.Name, name)
+			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of %s is complete", on.Name, name)
 		}
 		if has.SnapshotTime.IsZero() {
 			continue
@@ -285,7 +285,7 @@ func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, volumes
 		}
 		resp, err := rpc.ReplicaState.Allow(state.EngineWait).Call(ctx, m.state.RPC, id, rpc.VolumesRequest{Volumes: volumes})
 		if err != nil {
-			m.log.WithError(err).WithField("node", id).Debug("a node does not say how good its copies are")
+			m.log.WithError(err).WithField("node", id).Debug("failed to get the state of a node's copies")
 			continue
 		}
 		found[id] = resp.Decode()
@@ -299,12 +299,12 @@ func (mv *move) promote(ctx context.Context, on api.Node, names []string, damage
 		for _, name := range names {
 			taken.SnapshotTimes[name] = snapshot
 		}
-		mv.note = "starts with the data of " + snapshot.Format(time.RFC3339) + ", of which " + on.Name + " has a copy"
+		mv.note = "starts from the snapshot of " + snapshot.Format(time.RFC3339) + " in the copy on " + on.Name
 	}
 	if mv.dryRun {
 		has, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, names)[on.ID]
 		if !answered {
-			return api.Errorf(api.NodeUnreachable, "node %s does not say how old its copy is", on.Name)
+			return api.Errorf(api.NodeUnreachable, "node %s did not report the age of its copy", on.Name)
 		}
 		note(has.SnapshotTime)
 		return nil

@@ -38,7 +38,7 @@ func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Re
 	}
 	if len(volumes.ReplicaNodes(w, s.Behind)) > 0 {
 		return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.to.Name).
-			WithHint("orch explain %s says why; with --without-data, the task starts there with empty volumes", mv.slot)
+			WithHint("with --without-data, the task starts there with empty volumes; for the cause, run: orch explain %s", mv.slot)
 	}
 	mv.note = reason.Join(mv.note, volumes.VolumesLeftBehind(w, s))
 	switch {
@@ -121,8 +121,8 @@ func (mv *move) migrate(ctx context.Context, w *world.World, s *volumes.Migratio
 func (mv *move) askSource(ctx context.Context, w *world.World, s *volumes.Migration, src volumes.Source) (sends bool, err error) {
 	from, to := w.NameOf(src.From), mv.to.Name
 	if _, silent := w.Node(src.From).LostDrivers["docker"]; silent { // nothing can stop the task there, or read its volumes
-		return false, api.Errorf(api.NotMovable, "Docker on %s does not answer, and the task may still write to its data there", from).
-			WithHint("run systemctl restart docker on %s, which loses nothing. If that fails, switch %s off, and see orch status", from, from)
+		return false, api.Errorf(api.NotMovable, "Docker on %s is not responding, and the task may still be writing to its data there", from).
+			WithHint("on %s, run: systemctl restart docker; no data is lost. If that fails, power off %s and run: orch status", from, from)
 	}
 	var lost, mounts []string
 	there, err := mv.volumesOnTarget(ctx, w, src)
@@ -135,23 +135,24 @@ func (mv *move) askSource(ctx context.Context, w *world.World, s *volumes.Migrat
 	switch {
 	case api.CodeOf(err) == api.NotMovable:
 		return false, rpc.AsError(err).
-			WithHint("stop the job, copy the data by hand into a volume of that name on %s, and then move the task: it uses what it finds there", to)
+			WithHint(
+				"stop the job, copy the data manually into a volume with the same name on %s, then move the task; the task will use that volume", to)
 	case err != nil:
 		return false, err
 	case len(lost) > 0 && !replicated:
 		s.LeaveBehind(lost)
 		missing = volumes.Without(missing, lost)
 	case len(lost) > 0 && !w.Node(src.From).SetsAside:
-		return false, api.Errorf(api.NotMovable, "%s has lost its volume %s, and runs an earlier release", from, lost[0]).
-			WithHint("upgrade %s: then the task goes on with a copy", from)
+		return false, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", from, lost[0]).
+			WithHint("upgrade %s so that the task can fail over to a copy", from)
 	case len(lost) > 0:
 		// Without a replica to go on with, the primary would try for ever, and nobody would hear of it.
 		s.Damaged, err = mv.checkReplica(ctx, mv.slot, lost, s.To)
-		note = "goes on with a copy of its data, since " + from + " has lost its volume " + strings.Join(lost, ", ")
+		note = "fails over to a copy of its data, because " + from + " has lost its volume " + strings.Join(lost, ", ")
 	case volumes.WarnedOfDamage(w, mv.slot, s.To):
-		s.Damaged, note = true, "goes on with the copy on "+to
+		s.Damaged, note = true, "fails over to the copy on "+to
 	case replicated && w.AwaitsDisk(mv.slot, src.From):
-		note = "goes on with a copy of its data, since their disk is not mounted on " + from
+		note = "fails over to a copy of its data, because the data disk is not mounted on " + from
 	case len(there) > 0:
 		note = describeExisting(to, there, missing)
 	default:
@@ -174,7 +175,7 @@ func (mv *move) volumesOnTarget(ctx context.Context, w *world.World, src volumes
 
 // describeExisting tells users that a task uses the volumes that are there on a node, and that the missing are copied.
 func describeExisting(node string, there, missing []string) string {
-	note := node + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
+	note := node + " already has volume " + strings.Join(there, ", ") + ": the task uses the existing data there"
 	if len(missing) > 0 {
 		note = reason.Join(note, "copies "+strings.Join(missing, ", ")+" there")
 	}

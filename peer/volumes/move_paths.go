@@ -25,8 +25,8 @@ func (mv *move) checkPaths(ctx context.Context, w *world.World) error {
 	for _, path := range j.Spec.Data() {
 		// If the path is missing even where the task runs, the agents do not see the file systems of their engines.
 		if lacks(mv.to.ID, path) && !lacks(a.Owner(), path) {
-			return api.Errorf(api.NotMovable, "%s mounts %s, which %s does not have and a move does not copy", mv.slot, path, mv.to.Name).
-				WithHint("stop %s, copy that path to %s, and move the task then", mv.slot.Job, mv.to.Name)
+			return api.Errorf(api.NotMovable, "%s mounts %s, which does not exist on %s and is not copied by a move", mv.slot, path, mv.to.Name).
+				WithHint("stop %s, copy the path to %s, then move the task", mv.slot.Job, mv.to.Name)
 		}
 	}
 	return nil

@@ -130,7 +130,7 @@ func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes
 	}
 	at, err := w.promoteOn(ctx, e.To, rpc.PromoteRequest{Volumes: u.Volumes, Planned: true})
 	if err == nil && at.Before(updated.At) {
-		err = errors.New("its copy is an older one")
+		err = errors.New("the copy on the target node is out of date")
 	}
 	e.Incarnations, e.SnapshotTime = updated.Made[to], updated.At
 	return err
@@ -175,7 +175,7 @@ func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest)
 				one = m.describeReplicas(ctx, []string{name})
 				if one.Shows != nil {
 					one.Reason = reason.Join(one.Reason,
-						"does not take over by itself, since the other volumes of its tasks have no copy of that moment here")
+						"no automatic failover: this node lacks the same snapshot of the other volumes that the tasks use")
 				}
 			}
 			one.Name = name
@@ -199,9 +199,9 @@ func (m *Manager) describeReplicas(ctx context.Context, names []string) api.Volu
 		v.Reason = err.Error()
 	case found.Damaged:
 		v.Shows = record.TimeOrNil(found.SnapshotTime)
-		v.Reason = "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
+		v.Reason = "damaged: files are missing or differ from their checksums, and will be fetched again when the primary is reachable"
 	case found.SnapshotTime.IsZero():
-		v.Reason = "not whole yet"
+		v.Reason = "not complete yet"
 	default:
 		v.Shows = record.TimeOrNil(found.SnapshotTime)
 	}

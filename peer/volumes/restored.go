@@ -41,7 +41,7 @@ func (m *Manager) checkFormer(ctx context.Context) error {
 	for _, cluster := range origin.Clusters {
 		use, err := d.UseBy(ctx, cluster)
 		if err != nil {
-			return fmt.Errorf("the engine does not say whether the cluster of the backup still uses it: %w", err)
+			return fmt.Errorf("cannot determine whether the backed-up cluster still uses the container engine: %w", err)
 		}
 		agents := slices.DeleteFunc(slices.Clone(use.DataDirs), func(dir string) bool { return !m.otherAgentRuns(dir) })
 		if why := volumes.WhyFormerRuns(cluster, agents, use.Tasks); why != nil {
@@ -72,7 +72,7 @@ func (m *Manager) MayJoin(ctx context.Context) error {
 	}
 	err := m.checkFormer(ctx)
 	if err != nil {
-		m.warnOfFormer.Do(func() { m.log.WithError(err).Warn("this node does not join yet") })
+		m.warnOfFormer.Do(func() { m.log.WithError(err).Warn("this node cannot join yet") })
 	}
 	return err
 }

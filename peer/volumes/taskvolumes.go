@@ -74,7 +74,7 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 		return none, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", m.cfg.Name, req.Name)
 	case own.Volumes[i].Used:
 		return none, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, own.Volumes[i].Jobs[0]).
-			WithHint("orch rm --volumes JOB removes a job with its volumes")
+			WithHint("to remove a job with its volumes, run: orch rm --volumes JOB")
 	}
 	ctx, cancel := context.WithTimeout(ctx, endWait)
 	defer cancel()

@@ -31,7 +31,7 @@ func (m *Manager) serveVerify(
 		if why := m.replicator.CheckPromotable(ctx, req.Volumes); why != nil {
 			return resp, api.Errorf(api.VolumeNotFound, "node %s: %v", m.cfg.Name, why)
 		}
-		return resp, api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", m.cfg.Name)
+		return resp, api.Errorf(api.VolumeNotFound, "node %s has no complete copy yet", m.cfg.Name)
 	}
 	found.Reason = reason.Join(found.Reason, m.replicator.LostHistory(ctx, req.Volumes[0]))
 	return rpc.VerifyResponse{Verification: &found}, nil
@@ -42,11 +42,11 @@ func (m *Manager) askForUpdate(ctx context.Context, volume string) (scrub.Primar
 	w := m.state.View()
 	primary := volumes.PrimaryNode(w, volume)
 	if primary == "" {
-		return scrub.PrimaryStatus{}, errors.New("no node has the volume itself, from which they could be fetched")
+		return scrub.PrimaryStatus{}, errors.New("the volume has no primary to fetch the files from")
 	}
 	resp, err := rpc.ReplicateNow.Call(ctx, m.state.RPC, primary, rpc.VolumesRequest{Volumes: []string{volume}})
 	if rpc.IsUnknown(err) {
-		err = fmt.Errorf("%s, which has the volume, runs an earlier release and sends them with its next updates: upgrade orch on %[1]s",
+		err = fmt.Errorf("the primary, %s, runs an older version of orch and will send the files with its next updates: upgrade orch on %[1]s",
 			w.NameOf(primary))
 	}
 	return scrub.PrimaryStatus{Busy: resp.Busy, Fault: resp.Fault}, err
@@ -56,7 +56,7 @@ func (m *Manager) askForUpdate(ctx context.Context, volume string) (scrub.Primar
 func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest) (rpc.ReplicateNowResponse, error) {
 	var resp rpc.ReplicateNowResponse
 	if len(req.Volumes) != 1 {
-		return resp, api.Errorf(api.Invalid, "the question is about one volume")
+		return resp, api.Errorf(api.Invalid, "the request must specify exactly one volume")
 	}
 	var kept bool
 	m.state.Update(func(c *core.Core) {
@@ -64,7 +64,7 @@ func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest)
 	})
 	if !kept {
 		return rpc.ReplicateNowResponse{}, api.Errorf(api.NotReady,
-			"%s, which has the volume, does not update its copies now: that takes a job with --copies that is not being moved", m.cfg.Name)
+			"the primary, %s, is not updating its copies: updates require a job with --copies that is not being moved", m.cfg.Name)
 	}
 	m.state.Wake()
 	return resp, nil
@@ -81,13 +81,13 @@ func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, u replicat
 		for repairs := 0; ; repairs++ {
 			found, err := w.verifyAt(ctx, node, volume, u.Progress)
 			if err != nil {
-				return fmt.Errorf("its copy of %s cannot be verified: %w", volume, err)
+				return fmt.Errorf("cannot verify the target node's copy of %s: %w", volume, err)
 			}
 			if found.State != api.CopyDamaged {
 				break
 			}
 			if repairs == maxRepairs {
-				return fmt.Errorf("its copy of %s stays damaged: %w", volume, cmp.Or(failed, errors.New("its disk may be failing")))
+				return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cmp.Or(failed, errors.New("its disk may be failing")))
 			}
 			updated, err := w.replicator.Update(ctx, u)
 			failed = cmp.Or(err, updated.Failed[u.To[0]])
@@ -102,14 +102,14 @@ func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, t
 	err = rpc.Verify.Stream(ctx, w.state.RPC, node, rpc.VerifyRequest{Volumes: []string{volume}}, func(resp rpc.VerifyResponse) error {
 		if resp.Verification != nil {
 			found = *resp.Verification
-			tell(fmt.Sprintf("verifies its copy, %d%% of the %s of %s", 100*found.Read/max(1, found.Size), api.Bytes(found.Size), volume))
+			tell(fmt.Sprintf("verifying the copy, %d%% of %s in %s", 100*found.Read/max(1, found.Size), api.Bytes(found.Size), volume))
 		}
 		return nil
 	})
 	switch {
 	case rpc.IsUnknown(err):
 		w.log.WithField("volume", volume).WithField("node", w.state.View().NameOf(node)).
-			Warn("a copy is not verified before a move, since its node runs an earlier release: upgrade that")
+			Warn("skipped verifying a copy before a move: its node runs an older version of orch and should be upgraded")
 		return api.Verification{}, nil
 	case api.CodeOf(err) == api.VolumeNotFound:
 		return api.Verification{}, nil

@@ -130,7 +130,7 @@ func (m *Manager) DropViews(ctx context.Context) {
 		return read[name] || !own && time.Since(made) < viewLasts
 	})
 	if err != nil {
-		m.log.WithError(err).Debug("what ended tasks have read of copies cannot be removed yet")
+		m.log.WithError(err).Debug("failed to remove the snapshots that finished tasks were reading")
 	}
 	m.views.mu.Lock()
 	defer m.views.mu.Unlock()
@@ -150,7 +150,7 @@ func (m *Manager) endReaders(ctx context.Context, volumes []string) {
 		ending.Go(func() {
 			if err := m.state.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
 				m.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn(
-					"a task that reads a copy of a volume cannot be ended")
+					"failed to stop a task that reads a copy of a volume")
 			}
 		})
 	}

@@ -78,7 +78,7 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error
 func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeRequest) (none rpc.Empty, err error) {
 	d := state.DriverWith[runtime.VolumeDriver](m.state)
 	if req.Volume == nil || d == nil {
-		return none, api.Errorf(api.Invalid, "no driver of node %s has named volumes", m.cfg.Name)
+		return none, api.Errorf(api.Invalid, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
 	name := req.Volume.Source
 	if err := m.mayAdopt(ctx, *req.Volume); err != nil {
@@ -97,7 +97,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	case errors.As(err, new(action.ElsewhereError)):
 		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("%s", policy.Recovery(m.state.View()).AdviseNotCreated(name))
 	case err != nil:
-		err = api.Errorf(api.Invalid, "node %s cannot have volume %s: %v", m.cfg.Name, name, err)
+		err = api.Errorf(api.Invalid, "node %s cannot create volume %s: %v", m.cfg.Name, name, err)
 	}
 	return none, err
 }
