@@ -28,7 +28,7 @@ const (
 var _ api.AddressKeeper = (*Keeper)(nil) // the server of the API looks for it
 
 // notHeard is the role of a node that does not look after an address yet.
-var notHeard = addresses.Role{State: api.AddressUnknown, Why: "has not heard of it yet", Pending: true}
+var notHeard = addresses.Role{State: api.AddressUnknown, Why: "has not synced the address yet", Pending: true}
 
 // FloatingAddresses lists the floating addresses, see api.AddressKeeper.
 func (k *Keeper) FloatingAddresses(ctx context.Context) ([]api.FloatingAddress, error) {
@@ -66,14 +66,15 @@ func (k *Keeper) AddAddress(ctx context.Context, req api.AddressRequest) (api.Fl
 	}
 	if roles.MayHideHolder() { // to undo it would remove an address that was added beyond a partition
 		silent := roles.In(api.AddressUnknown).Names()
-		return api.FloatingAddress{}, api.Errorf(api.NodeUnreachable, "%s is held already, maybe by %s, so it stays added", ip, silent).
-			WithHint("when all nodes answer, look at orch address ls")
+		return api.FloatingAddress{}, api.Errorf(api.NodeUnreachable,
+			"%s is already in use, possibly by %s, so the address stays added", ip, silent).
+			WithHint("when all nodes are reachable, run: orch address ls")
 	}
 	err = k.write(context.WithoutCancel(ctx), func(e *change.Editor, now time.Time) (*gossip.Record, error) {
 		return e.UndoAddress(before, added, now)
 	})
 	if err != nil {
-		return api.FloatingAddress{}, fmt.Errorf("%s; and the address could not be removed again: %w", fault.Error(), err)
+		return api.FloatingAddress{}, fmt.Errorf("%s; also failed to remove the address: %w", fault.Error(), err)
 	}
 	return api.FloatingAddress{}, fault
 }
@@ -142,14 +143,14 @@ func (k *Keeper) askAll(ctx context.Context) (all answers) {
 
 func (k *Keeper) ask(ctx context.Context, n *world.Node) (roles map[netip.Addr]addresses.Role, other addresses.Role) {
 	if !n.Alive {
-		return nil, addresses.Role{State: api.AddressUnknown, Why: "is away"}
+		return nil, addresses.Role{State: api.AddressUnknown, Why: "is unreachable"}
 	}
 	resp, err := rpc.AddressRoles.Call(ctx, k.state.RPC, n.ID, rpc.Empty{})
 	switch {
 	case rpc.IsUnknown(err):
-		return nil, addresses.Role{State: api.AddressCannot, Why: "runs an older orch"}
+		return nil, addresses.Role{State: api.AddressCannot, Why: "runs an older version of orch"}
 	case err != nil:
-		return nil, addresses.Role{State: api.AddressUnknown, Why: "does not answer", Pending: true}
+		return nil, addresses.Role{State: api.AddressUnknown, Why: "is not responding", Pending: true}
 	case resp.Cannot != "":
 		return nil, addresses.Role{State: api.AddressCannot, Why: resp.Cannot}
 	}
@@ -160,7 +161,7 @@ func (all answers) about(a *record.Address) (roles addresses.Roles) {
 	for _, of := range all {
 		r := cmp.Or(of.roles[a.IP], of.other)
 		if a.Off {
-			r = addresses.Role{State: api.AddressCannot, Why: "off since the restore: orch address add " + a.IP.String()}
+			r = addresses.Role{State: api.AddressCannot, Why: "disabled since the restore; to enable, run: orch address add " + a.IP.String()}
 		}
 		r.Node = of.node
 		roles = append(roles, r)

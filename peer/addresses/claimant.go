@@ -194,17 +194,17 @@ func (c *claimant) do(step addresses.Step) {
 	switch step.Change {
 	case addresses.Assign:
 		if err := c.assign(addresses.Lifetime); err != nil {
-			c.giveUp(fmt.Errorf("cannot assign it to %s: %w", c.link.Name, err))
+			c.giveUp(fmt.Errorf("cannot assign the address to %s: %w", c.link.Name, err))
 			return
 		}
 	case addresses.Unassign:
 		if err := c.port.Unassign(); err != nil {
-			c.log.WithError(err).Warn("the floating address cannot be deleted, and stays until it expires")
+			c.log.WithError(err).Warn("failed to remove the floating address; it stays assigned until it expires")
 		}
 	}
 	for _, s := range step.Send {
 		if err := c.port.Send(s, c.link.Router); err != nil {
-			c.log.WithError(err).Debug("an ARP packet was not sent")
+			c.log.WithError(err).Debug("failed to send an ARP packet")
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (c *claimant) do(step addresses.Step) {
 func (c *claimant) assign(lifetime time.Duration) error {
 	err := c.port.Assign(lifetime)
 	if err != nil {
-		c.log.WithError(err).Warn("the floating address cannot be assigned")
+		c.log.WithError(err).Warn("failed to assign the floating address")
 	}
 	return err
 }
@@ -270,9 +270,9 @@ func (c *claimant) publish() {
 	switch r.role.State {
 	case before.role.State:
 	case api.AddressHolds:
-		c.log.WithField("interface", c.link.Name).Info("holds the floating address")
+		c.log.WithField("interface", c.link.Name).Info("holding the floating address")
 	case api.AddressStandsBy:
-		c.log.Info("stands by for the floating address")
+		c.log.Info("standing by for the floating address")
 	default:
 		c.log.WithField("why", c.why).Info("cannot hold the floating address")
 	}

@@ -115,7 +115,7 @@ func (k *Keeper) all() map[netip.Addr]*claimant {
 
 func (k *Keeper) serveRoles(context.Context, rpc.Empty) (rpc.AddressRolesResponse, error) {
 	if k.state.Config.LAN == nil {
-		return rpc.AddressRolesResponse{Cannot: "is part of a lab, which leaves the machine's interfaces alone"}, nil
+		return rpc.AddressRolesResponse{Cannot: "is a lab node, which does not change the host's interfaces"}, nil
 	}
 	own := k.ownService()
 	roles := map[netip.Addr]addresses.Role{}
@@ -143,9 +143,9 @@ func whyUnfit(cfg *state.Config, nodeState string) error {
 	switch {
 	case cfg.NoRealPorts:
 	case cfg.PublishOn.IsValid() && !cfg.PublishOn.IsUnspecified():
-		return errors.New("has --publish-on")
+		return errors.New("runs with --publish-on")
 	case cfg.NoDomains:
-		return errors.New("has --no-domains")
+		return errors.New("runs with --no-domains")
 	}
 	if nodeState != world.StateStarting {
 		return nil

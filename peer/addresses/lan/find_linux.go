@@ -53,11 +53,11 @@ func (v inventory) find(ip netip.Addr) (Link, error) {
 		}
 		switch {
 		case a.Addr() == ip:
-			return Link{}, errors.New("has it as its own address")
+			return Link{}, errors.New("already uses this address as its own")
 		case slices.Contains(v.routers, ip):
-			return Link{}, errors.New("has it as its router")
+			return Link{}, errors.New("uses this address as its router")
 		case !a.Contains(ip.Prev()), !a.Contains(ip.Next()):
-			return Link{}, fmt.Errorf("it is the network or broadcast address of %s", a.Masked())
+			return Link{}, fmt.Errorf("this is the network or broadcast address of %s", a.Masked())
 		}
 		l, err := v.link(a, ip)
 		if err != nil {
@@ -82,7 +82,7 @@ func (v inventory) link(a ownAddress, ip netip.Addr) (Link, error) {
 	i := v.interfaces[at]
 	switch {
 	case len(i.HardwareAddr) != macSize, i.Flags&net.FlagBroadcast == 0, discover.IsEngineInterface(i.Name):
-		return Link{}, fmt.Errorf("%s leads to no LAN", i.Name)
+		return Link{}, fmt.Errorf("%s is not a LAN interface", i.Name)
 	case v.isWireless(i.Name):
 		return Link{}, fmt.Errorf("%s is on Wi-Fi, which loses broadcasts", i.Name)
 	case i.Flags&net.FlagRunning == 0:

@@ -18,7 +18,7 @@ type Machine interface {
 }
 
 // ErrOtherSubnet is the error of Find if no interface is in the subnet of the address.
-var ErrOtherSubnet = errors.New("not in that subnet")
+var ErrOtherSubnet = errors.New("not in the address's subnet")
 
 // A Link is an interface in the subnet of a floating address.
 type Link struct {

@@ -41,7 +41,7 @@ func (This) Open(ip netip.Addr, l Link) (Port, error) {
 	// ARP cannot tell two agents of one machine apart. An abstract socket belongs to the network namespace, and ends with its process.
 	p.lock, err = net.ListenPacket("unixgram", "@orch/address/"+ip.String())
 	if errors.Is(err, unix.EADDRINUSE) {
-		return nil, errors.New("another agent of its machine looks after it")
+		return nil, errors.New("another agent on the same host manages this address")
 	}
 	if err != nil {
 		return nil, err

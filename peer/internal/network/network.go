@@ -175,6 +175,6 @@ func (n *Network) Close() {
 		return
 	}
 	if err := n.tunnel.Close(); err != nil {
-		n.log.WithError(err).Warn("the connections between tasks could not be closed")
+		n.log.WithError(err).Warn("failed to close the connections between tasks")
 	}
 }

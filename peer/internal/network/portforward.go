@@ -54,7 +54,7 @@ func (n *Network) DialTask(ctx context.Context, name string, port uint16, client
 		for _, t := range targets {
 			conn, fault := n.mesh.DialTask(ctx, "orch port-forward "+api.CallerOf(ctx).Name, t.node, t.id.String(), port)
 			if fault == nil {
-				n.log.WithFields(logrus.Fields{"task": t.id, "port": port, "client": client}).Info("a client connects to a port of a task")
+				n.log.WithFields(logrus.Fields{"task": t.id, "port": port, "client": client}).Info("client connected to a task port")
 				return conn, nil
 			}
 			passing, why := t.explain(fault, port, time.Now())
@@ -86,7 +86,7 @@ func (n *Network) forwardTargets(ctx context.Context, name string) (targets []fo
 	targets = slices.DeleteFunc(targets, func(t forwardTarget) bool { return epoch != 0 && t.id.Epoch != epoch })
 	switch {
 	case len(tasks) == 0:
-		return nil, false, api.Errorf(api.NotRunning, "no task of job %s runs", name).WithHint("orch ps %s says how they stand", name)
+		return nil, false, api.Errorf(api.NotRunning, "job %s has no running tasks", name).WithHint("to check its tasks, run: orch ps %s", name)
 	case len(targets) == 0:
 		return nil, soon, state.TaskNotRunning(tasks[0], epoch)
 	}
@@ -143,10 +143,10 @@ func (t forwardTarget) explain(fault error, port uint16, now time.Time) (passing
 	case errors.Is(fault, mesh.ErrClosed):
 		return t.started != nil && now.Sub(*t.started).Abs() < forwardWait,
 			api.Errorf(api.NotRunning, "task %s does not listen on port %d", t.id.Slot(), port).
-				WithHint("orch services lists the ports that can be reached; one that a container has only on 127.0.0.1 cannot")
+				WithHint("ports that a container binds only to 127.0.0.1 are unreachable; to list reachable ports, run: orch services")
 	case errors.Is(fault, tunnel.NoTask): // its node does not say which of the two
-		return true, api.Errorf(api.NotRunning, "task %s has just ended, or has no port %d", t.id.Slot(), port).
-			WithHint("a task on the network of its node has only the ports that its job publishes, and a sidecar has none of its own")
+		return true, api.Errorf(api.NotRunning, "task %s has just exited, or has no port %d", t.id.Slot(), port).
+			WithHint("a task on the host network has only the ports that its job publishes, and a sidecar has no ports of its own")
 	case errors.Is(fault, tunnel.Busy):
 		return false, api.Errorf(api.TooMany, "%v", fault)
 	}

@@ -43,7 +43,7 @@ func (n *Network) SetRequestLogSettings(ctx context.Context, s api.RequestLogSet
 	if err := cmp.Or(s.Validate(), n.state.Ready()); err != nil {
 		return api.RequestLogSettings{}, err
 	}
-	_, err := n.state.WriteRecord(ctx, "the settings of the request log", func(c *core.Core, now time.Time) (*gossip.Record, error) {
+	_, err := n.state.WriteRecord(ctx, "the request log configuration", func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		r, err := change.RequestLog(c.World(now), s, core.NewWriter(n.state.ID, n.state.Boot)).Record(now)
 		return &r, err
 	})

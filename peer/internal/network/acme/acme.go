@@ -150,7 +150,7 @@ func (t *transport) awaitHold(ctx context.Context) error {
 		return nil
 	}
 	if left > shortHold {
-		return errors.New("the authority is unavailable, and asks for a pause")
+		return errors.New("the certificate authority is unavailable and asked to retry later")
 	}
 	timing.Sleep(ctx, left)
 	return ctx.Err()
@@ -179,7 +179,7 @@ func (c *Client) Order(ctx context.Context, name string, replaces *Bundle) (*Bun
 type problemError acmez.Problem
 
 func (p problemError) Error() string {
-	return fmt.Sprintf("the authority says: %s (%s)", p.Detail, strings.TrimPrefix(p.Type, acmez.ProblemTypeNamespace))
+	return fmt.Sprintf("the certificate authority reported: %s (%s)", p.Detail, strings.TrimPrefix(p.Type, acmez.ProblemTypeNamespace))
 }
 
 // IsOutage reports whether an error of [Client.Order] is anything but the authority's refusal of that order.
@@ -191,7 +191,7 @@ func IsOutage(err error) bool {
 func (c *Client) order(ctx context.Context, name string, replaces *Bundle) (*Bundle, error) {
 	account, err := c.acme.NewAccount(ctx, acmez.Account{PrivateKey: c.account.key, TermsOfServiceAgreed: true})
 	if err != nil {
-		return nil, fmt.Errorf("reach the authority: %w", err)
+		return nil, fmt.Errorf("contact the certificate authority: %w", err)
 	}
 	order, err := c.newOrder(ctx, account, name, replaces)
 	if err != nil {
@@ -245,7 +245,7 @@ func (c *Client) authorize(ctx context.Context, account acmez.Account, url strin
 	}
 	at := slices.IndexFunc(a.Challenges, func(c acmez.Challenge) bool { return c.Type == acmez.ChallengeTypeHTTP01 })
 	if at < 0 {
-		return errors.New("the authority does not offer the challenge HTTP-01")
+		return errors.New("the certificate authority does not offer the HTTP-01 challenge")
 	}
 	if a.Challenges[at].Status == acmez.StatusPending {
 		if _, err := c.acme.InitiateChallenge(ctx, account, a.Challenges[at]); err != nil {
@@ -274,7 +274,7 @@ func (c *Client) bundle(name string, chain []byte, key *ecdsa.PrivateKey) (*Bund
 		err = b.Leaf.VerifyHostname(name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the authority has sent a certificate that cannot be used: %w", err)
+		return nil, fmt.Errorf("the certificate authority sent an unusable certificate: %w", err)
 	}
 	return b, nil
 }
@@ -304,7 +304,7 @@ func (c *Client) Advice(ctx context.Context, b *Bundle) (Advice, error) {
 func (c *Client) Revoke(ctx context.Context, b *Bundle) error {
 	key, ok := b.PrivateKey.(crypto.Signer)
 	if !ok {
-		return errors.New("its key cannot sign")
+		return errors.New("the certificate's key cannot sign")
 	}
 	err := unless(c.acme.RevokeCertificate(ctx, acmez.Account{}, b.Leaf, key, acmez.ReasonKeyCompromise), acmez.ProblemTypeAlreadyRevoked)
 	if b.account() == nil || b.account().Equal(c.account.key) {

@@ -37,9 +37,9 @@ func (c Checker) Check(ctx context.Context, name string, public bool) string {
 	var dns *net.DNSError
 	switch {
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return fmt.Sprintf("the DNS has no address for %s: add A or AAAA records with those of the machines", name)
+		return fmt.Sprintf("no DNS address found for %s: add A or AAAA records that point to the nodes", name)
 	case err != nil:
-		return fmt.Sprintf("the DNS does not say which addresses %s has", name)
+		return fmt.Sprintf("DNS lookup of %s failed", name)
 	}
 	for i := range all {
 		all[i] = all[i].Unmap()
@@ -48,7 +48,7 @@ func (c Checker) Check(ctx context.Context, name string, public bool) string {
 	all = slices.Compact(all)
 	all = all[:min(len(all), maxAddresses)]
 	if public && !slices.ContainsFunc(all, isPublic) {
-		return fmt.Sprintf("%s has only private addresses, such as %s, which the authority cannot reach: "+
+		return fmt.Sprintf("%s has only private addresses, such as %s, which the certificate authority cannot reach: "+
 			"use a name that ends in .lan or .internal, or cert=SECRET", name, all[0])
 	}
 	faults := make([]string, len(all))
@@ -75,15 +75,17 @@ func (c Checker) fetch(ctx context.Context, name string, ip netip.Addr) string {
 	status, got, err := c.get(ctx, "http://"+name+path, netip.AddrPortFrom(ip, 80))
 	switch {
 	case errors.Is(err, syscall.ENETUNREACH):
-		return fmt.Sprintf("%s is in its DNS records, and this node has no route there: remove it if it is not that of a machine", ip)
+		return fmt.Sprintf(
+			"%s is in the domain's DNS records, but this node has no route to it: remove the record unless it points to a node", ip)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Sprintf("port 80 of %s is closed: start the agent there, without ORCH_NO_DOMAINS, or take that address out of the DNS", ip)
+		return fmt.Sprintf("port 80 of %s is closed: start the agent there without ORCH_NO_DOMAINS, or remove the address from DNS", ip)
 	case err != nil:
-		return fmt.Sprintf("port 80 of %s does not answer: open it in the firewall, or take that address out of the DNS if its machine is gone", ip)
+		return fmt.Sprintf(
+			"port 80 of %s is not responding: open the port in the firewall, or remove the address from DNS if the node is gone", ip)
 	case status/100 == 3:
-		return fmt.Sprintf("something at %s redirects the challenge, which has to reach port 80 or 443 of a node", ip)
+		return fmt.Sprintf("a server at %s redirects the challenge, which must reach port 80 or 443 of a node", ip)
 	case got != want:
-		return fmt.Sprintf("another server than this cluster answers on port 80 of %s", ip)
+		return fmt.Sprintf("a server outside this cluster responds on port 80 of %s", ip)
 	}
 	return ""
 }

@@ -129,7 +129,7 @@ func (c *Certifier) sealedOf(w *world.World, s domains.Site) *opened {
 		c.opened[name] = &opened{version, sync.OnceValues(func() (*acme.Bundle, error) {
 			text, err := c.state.Unseal(name, value)
 			if err != nil {
-				return nil, errors.New("no key of the cluster opens it")
+				return nil, errors.New("no cluster key can decrypt the secret")
 			}
 			return acme.ParseBundle(plainText(text))
 		})}
@@ -154,7 +154,7 @@ func (c *Certifier) bundleOf(w *world.World, s domains.Site) (*acme.Bundle, erro
 	return sealed.bundle()
 }
 
-var errMissing = errors.New("there is no such secret")
+var errMissing = errors.New("secret not found")
 
 // Certificate returns the certificate for a handshake with the named site, or nil. One that has expired is still returned, so that
 // clients can say so.

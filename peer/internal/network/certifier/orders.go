@@ -118,7 +118,7 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 		return func(ctx context.Context) {
 			if err := c.askWhen(ctx, n); err != nil {
 				p.askAt = now.Add(domains.AskEvery(n.Certificate()))
-				c.state.Log.WithField("domain", n.Name).WithError(err).Debug("the authority does not say when to renew")
+				c.state.Log.WithField("domain", n.Name).WithError(err).Debug("failed to get the renewal time from the certificate authority")
 			}
 		}
 	}
@@ -177,12 +177,12 @@ func (c *Certifier) try(ctx context.Context, n domains.Name) {
 	case err == nil:
 		log.WithField("expires", got.Leaf.NotAfter).Info("a certificate was issued")
 	case errors.Is(err, errOtherAuthority):
-		log.WithError(err).Info("the present certificate stays")
+		log.WithError(err).Info("keeping the current certificate")
 		return
 	case ctx.Err() != nil: // the next agent abandons the try
 		return
 	default:
-		log.WithError(err).Warn("no certificate was issued")
+		log.WithError(err).Warn("failed to obtain a certificate")
 		f := domains.Failure{Error: err.Error(), Fault: fault, Hold: client.Hold(), Outage: acme.IsOutage(err)}
 		c.writeOrder(storing, n.Site, func(now domains.Name, by record.Writer) *record.Order {
 			if now.Order().Goal != n.Order().Goal {
@@ -194,7 +194,7 @@ func (c *Certifier) try(ctx context.Context, n domains.Name) {
 	}
 	if n.Exposed() && ofSame {
 		if err := client.Revoke(trying, old); err != nil {
-			log.WithError(err).Error("the earlier certificate, whose key a former member has, could not be revoked")
+			log.WithError(err).Error("failed to revoke the previous certificate, whose key is known to a former node")
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (c *Certifier) awaitReach(ctx context.Context, n domains.Name) string {
 	}
 }
 
-var errOtherAuthority = errors.New("the cluster has got another authority during the order")
+var errOtherAuthority = errors.New("the cluster's certificate authority changed during the order")
 
 // store puts a certificate into the table that was ordered when the node knew n.
 func (c *Certifier) store(ctx context.Context, n domains.Name, b *acme.Bundle) error {
@@ -281,7 +281,7 @@ func (c *Certifier) writeOrder(ctx context.Context, s domains.Site, next func(do
 		return nil, nil
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
-		c.state.Log.WithField("domain", s.Name).WithError(err).Warn("the order of a certificate cannot be recorded")
+		c.state.Log.WithField("domain", s.Name).WithError(err).Warn("failed to record a certificate order")
 		timing.Sleep(ctx, state.WriteWait) // else the next look would come at once
 	}
 	return wrote && err == nil
@@ -297,6 +297,6 @@ func (c *Certifier) tidy(ctx context.Context) {
 		return domains.Unused(w, domains.Sites(w), c.writer)
 	})
 	if err != nil {
-		c.state.Log.WithError(err).Debug("unused certificates stay for now")
+		c.state.Log.WithError(err).Debug("failed to remove unused certificates")
 	}
 }

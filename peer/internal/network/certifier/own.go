@@ -28,11 +28,11 @@ func describeOwn(site string, b *acme.Bundle, err error) domains.Own {
 		return domains.Own{Fault: err.Error()}
 	}
 	if err != nil {
-		return domains.Own{Fault: "it needs the certificate, after it its chain, and its key without a password, in PEM: " + err.Error()}
+		return domains.Own{Fault: "expected PEM with the certificate, then its chain, and an unencrypted key: " + err.Error()}
 	}
 	own := domains.Own{NotBefore: b.Leaf.NotBefore, NotAfter: b.Leaf.NotAfter, Issuer: issuerOf(b.Leaf)}
 	if b.Leaf.VerifyHostname(strings.Replace(site, "*", "any-label-at-all", 1)) != nil {
-		own.Fault = fmt.Sprintf("it is for %.200q", strings.Join(b.Leaf.DNSNames, " "))
+		own.Fault = fmt.Sprintf("the certificate is for %.200q", strings.Join(b.Leaf.DNSNames, " "))
 	}
 	return own
 }
@@ -50,12 +50,13 @@ func (c *Certifier) CheckSecret(w *world.World, name string, value []byte) error
 		}
 		next, err := acme.ParseBundle(plainText(value))
 		if why := describeOwn(s.Name, next, err).WhyBad(w.Now); why != "" {
-			return api.Errorf(api.Invalid, "secret %s keeps its value, since the new one is no certificate for the domain %s: %s", name, s.Name, why).
-				WithHint("store one that fits, or first take the option cert from that domain of %s", s.Routes[0].Job)
+			return api.Errorf(api.Invalid,
+				"secret %s was not changed: the new value is not a valid certificate for domain %s: %s", name, s.Name, why).
+				WithHint("store a valid certificate, or first remove the cert option from that domain of %s", s.Routes[0].Job)
 		}
 		if why := whyLessTrusted(old, next, nil); why != "" {
-			return api.Errorf(api.Invalid, "secret %s keeps its value, since clients of %s may not trust the new certificate: %s", name, s.Name, why).
-				WithHint("to use it all the same, store it in another secret, and name that in the option cert of %s", s.Routes[0].Job)
+			return api.Errorf(api.Invalid, "secret %s was not changed: clients of %s may not trust the new certificate: %s", name, s.Name, why).
+				WithHint("to use the certificate anyway, store it in another secret and set the cert option of %s to that secret", s.Routes[0].Job)
 		}
 	}
 	return nil
@@ -76,8 +77,9 @@ func (c *Certifier) CheckJob(w *world.World, spec api.Job) error {
 		}
 		next := domains.Site{Name: d.Name, Source: api.SourceSecret, Secret: d.Cert}
 		if why := c.ownOf(w, next).WhyBad(w.Now); why != "" {
-			return api.Errorf(api.Invalid, "domain %s keeps its certificate, since secret %s has none for it: %s", d.Name, d.Cert, why).
-				WithHint("first store one that fits in that secret")
+			return api.Errorf(api.Invalid,
+				"the certificate of domain %s was not changed: secret %s has no valid certificate for the domain: %s", d.Name, d.Cert, why).
+				WithHint("first store a valid certificate in the secret")
 		}
 	}
 	return nil
@@ -89,7 +91,7 @@ func whyLessTrusted(old, next *acme.Bundle, roots *x509.CertPool) string {
 	case isSelfSigned(next) && !isSelfSigned(old):
 		return "it is self-signed"
 	case isTrusted(old, roots) && !isTrusted(next, roots):
-		return "its chain is missing, or leads to an authority that this node does not know"
+		return "its chain is missing or leads to a certificate authority that this node does not trust"
 	}
 	return ""
 }

@@ -60,7 +60,7 @@ func (c *Certifier) NoteExposure(ctx context.Context) error {
 }
 
 func (c *Certifier) editSettings(ctx context.Context, edit func(*record.DomainSettings)) error {
-	_, err := c.state.WriteRecord(ctx, "the settings of domains", func(node *core.Core, now time.Time) (*gossip.Record, error) {
+	_, err := c.state.WriteRecord(ctx, "the domain configuration", func(node *core.Core, now time.Time) (*gossip.Record, error) {
 		r, err := domains.Settings(node.World(now), edit, c.writer).Record(now)
 		return &r, err
 	})

@@ -97,8 +97,8 @@ func (e *Enforcer) checkAllFiltered() error {
 	if len(jobs) == 0 {
 		return nil
 	}
-	return fmt.Errorf("some tasks run on Docker's default bridge, where they cannot be isolated. "+
-		"Let batch jobs finish, or replace the tasks with orch restart %s", strings.Join(jobs, " "))
+	return fmt.Errorf("some tasks run on Docker's default bridge, where they cannot be isolated; "+
+		"let batch jobs finish, or replace the tasks with orch restart %s", strings.Join(jobs, " "))
 }
 
 // UnfilteredJobs returns the sorted names of the jobs with containers outside the network that the filter covers.
@@ -187,7 +187,7 @@ func (e *Enforcer) Enforce(ctx context.Context) (isolation.Policy, error) {
 	case policy.Isolated:
 		e.fault = fmt.Errorf("%s: %w", reason.FilterFault, err)
 	default:
-		e.fault = fmt.Errorf("networks cannot be opened: %w", err)
+		e.fault = fmt.Errorf("cannot turn off network isolation: %w", err)
 	}
 	return policy, e.fault
 }

@@ -33,7 +33,7 @@ func (e *Enforcer) storePolicy(stored, next isolation.Policy) isolation.Policy {
 		return stored
 	}
 	if err := writePolicy(e.file, next); err != nil {
-		e.log.WithError(err).Warn("the networks of jobs cannot be stored: old agents may keep connections that are forbidden now")
+		e.log.WithError(err).Warn("failed to store the network policy; old agents may keep connections that are now forbidden")
 		return stored
 	}
 	return next

@@ -82,7 +82,7 @@ func (e *Enforcer) SetIsolation(ctx context.Context, i api.Isolation) (api.Isola
 		}
 	}
 
-	_, err := e.state.WriteRecord(ctx, "the isolation of networks", func(c *core.Core, now time.Time) (*gossip.Record, error) {
+	_, err := e.state.WriteRecord(ctx, "the network isolation setting", func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		return c.Editor().SetIsolation(isolated, now)
 	})
 	if err != nil {
@@ -90,7 +90,7 @@ func (e *Enforcer) SetIsolation(ctx context.Context, i api.Isolation) (api.Isola
 	}
 
 	e.state.Membership.RequireIsolation(isolated) // the next tick would come after the answer
-	e.log.WithField("isolated", isolated).Info("the isolation of networks was set")
+	e.log.WithField("isolated", isolated).Info("network isolation was set")
 	return i, e.awaitSwitch(ctx, isolated)
 }
 
@@ -105,8 +105,8 @@ func (e *Enforcer) awaitSwitch(ctx context.Context, isolated bool) error {
 			return ctx.Err()
 		}
 		if time.Now().After(deadline) || !timing.Sleep(ctx, switchPoll) {
-			return api.Errorf(api.NodeUnreachable, "the setting is stored, but node %s has not followed it yet", answers[late].name).
-				WithHint("orch status says what is wrong with it")
+			return api.Errorf(api.NodeUnreachable, "the setting is stored, but node %s has not applied it yet", answers[late].name).
+				WithHint("to check the node, run: orch status")
 		}
 	}
 }
@@ -122,9 +122,9 @@ type memberAnswer struct {
 func (a *memberAnswer) obstacle() string {
 	switch {
 	case rpc.IsUnknown(a.err):
-		return fmt.Sprintf("node %s runs an older orch, which enforces no networks: see orch upgrade", a.name)
+		return fmt.Sprintf("node %s runs an older version of orch, which cannot isolate networks: see orch upgrade", a.name)
 	case a.err != nil:
-		return fmt.Sprintf("node %s does not answer: bring it back, or remove it if it is gone for good", a.name)
+		return fmt.Sprintf("node %s is not responding: bring it back online, or remove it if it is permanently down", a.name)
 	case a.Fault != "":
 		return fmt.Sprintf("node %s: %s", a.name, a.Fault)
 	}

@@ -48,7 +48,7 @@ func newAddressBook() *addressBook {
 // check fails if b cannot have been written by this package.
 func (b *addressBook) check() error {
 	if b.Services == nil || b.Projects == nil || b.Locals == nil {
-		return errors.New("a part is missing")
+		return errors.New("a section is missing")
 	}
 	owners := map[netip.Addr]string{}
 	for _, entries := range []map[string]*entry{b.Services, b.Projects, b.Locals, b.Tasks} {

@@ -65,7 +65,7 @@ func (m *Mesh) respond(g *gateway, at endpoint, from netip.Addr, network string,
 		defer end()
 		if ctx.Err() != nil && g.ctx.Err() == nil {
 			m.refuse(p.nameOf(p.endpoints[at]), p.endpoints[at],
-				fmt.Errorf("too many queries wait for an answer, and %s has most of them", from))
+				fmt.Errorf("too many pending DNS queries, most of them from %s", from))
 		}
 		msg := m.forwardFor(ctx, asker, g, q, network)
 		if msg.Rcode != dns.RcodeSuccess {

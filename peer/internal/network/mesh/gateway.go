@@ -62,7 +62,7 @@ func (m *Mesh) superviseGateway(ctx context.Context) {
 				return
 			}
 			if err.Error() != said && ctx.Err() == nil {
-				m.cfg.Log.WithError(err).Warn("the gateway of this node's tasks cannot be opened, so they reach no services: trying again")
+				m.cfg.Log.WithError(err).Warn("failed to start this node's task gateway, so tasks cannot reach services; trying again")
 				said = err.Error()
 			}
 			timing.Sleep(ctx, timing.Backoff{Min: minBackoff, Max: maxBackoff}.At(failures))
@@ -73,7 +73,7 @@ func (m *Mesh) superviseGateway(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-g.Done():
-			m.cfg.Log.Warn("the gateway of this node's tasks has ended: opening it again")
+			m.cfg.Log.Warn("this node's task gateway exited; restarting it")
 		}
 		m.detachGateway(g)
 		timing.Sleep(ctx, minBackoff)

@@ -118,9 +118,9 @@ func explain(p endpoint, err error) string {
 func whyClosed(err error) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return "another program uses it"
+		return "already in use by another program"
 	case errors.Is(err, syscall.EACCES):
-		return "the agent may not open ports below 1024 unless it runs as root or has the capability CAP_NET_BIND_SERVICE"
+		return "ports below 1024 require the agent to run as root or with CAP_NET_BIND_SERVICE"
 	}
 	return err.Error()
 }

@@ -157,7 +157,7 @@ func (m *Mesh) load() {
 	}
 	if err != nil {
 		m.cfg.Log.WithError(err).WithField("file", m.cfg.File).
-			Warn("the addresses of services cannot be read, and new ones are handed out: restart the tasks of this node if they do not find services")
+			Warn("failed to read the service addresses, assigning new addresses; restart this node's tasks if they cannot reach services")
 		return
 	}
 	if kept.Tasks == nil {
@@ -289,7 +289,7 @@ func (m *Mesh) prepare(project string) (netip.Addr, error) {
 	case !e.Address.IsValid():
 		return netip.Addr{}, errFull
 	case m.opened[at] == nil:
-		return netip.Addr{}, errors.New(cmp.Or(m.listenErrors[at], "the gateway of this node's tasks is ending"))
+		return netip.Addr{}, errors.New(cmp.Or(m.listenErrors[at], "this node's task gateway is stopping"))
 	}
 	return e.Address, nil
 }
@@ -321,7 +321,7 @@ func (m *Mesh) apply() {
 		changed = changed || assigned
 		if without > m.unassigned {
 			m.cfg.Log.WithField("without", without).
-				Error("some services or their tasks have no address, since all are in use: tasks of this node cannot reach them")
+				Error("address pool exhausted: some services or their tasks have no address, so tasks on this node cannot reach them")
 		}
 		m.unassigned = without
 	}
@@ -357,7 +357,7 @@ func (m *Mesh) save() {
 		err = atomicfile.Save(m.cfg.File, append(b, '\n'))
 	}
 	if err != nil {
-		m.cfg.Log.WithError(err).Error("the addresses of services cannot be stored: after a restart of the agent, tasks may not find services")
+		m.cfg.Log.WithError(err).Error("failed to store the service addresses; tasks may not reach services after the agent restarts")
 		return
 	}
 	m.unsaved.Store(false)

@@ -119,7 +119,7 @@ func (p *plan) service(t target) (*api.NamedService, int, error) {
 	}
 	switch {
 	case s == nil && t.job == "":
-		return nil, 0, fmt.Errorf("no service has the name %s in the project %s", t.need.name, t.need.project)
+		return nil, 0, fmt.Errorf("service %s not found in project %s", t.need.name, t.need.project)
 	case s == nil:
 		return nil, 0, fmt.Errorf("the job %s was removed", t.job)
 	case t.slot != "":

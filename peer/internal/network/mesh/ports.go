@@ -58,8 +58,9 @@ func (m *Mesh) Closed(ports []api.Port) map[int]string {
 			_ = l.Close() // nobody has used it
 		case m.mayInherit(err):
 		case errors.Is(err, syscall.EADDRINUSE):
-			out[port.Published] = fmt.Sprintf("another program or a container has it, perhaps a job with -p. On that machine, ss -ltnp 'sport = %d' or docker ps shows which. "+
-				"Stop that, and the port opens by itself; or give the service another port", port.Published)
+			out[port.Published] = fmt.Sprintf("already in use by another program or container, perhaps a job with -p. "+
+				"To find it, run ss -ltnp 'sport = %d' or docker ps on that host. "+
+				"The port opens automatically once it is free; or give the service another port", port.Published)
 		default:
 			out[port.Published] = whyClosed(err)
 		}

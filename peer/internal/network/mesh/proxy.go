@@ -59,7 +59,7 @@ func (m *Mesh) proxy(ctx context.Context, client net.Conn, p endpoint) {
 	}
 	err := m.join(ctx, client, user, t, name)
 	if errors.Is(context.Cause(ctx), fairlimit.ErrOverLimit) {
-		err = fmt.Errorf("this node carries %d connections, which is its limit, and %s has most of them", m.connections.Max(), user)
+		err = fmt.Errorf("this node has reached its limit of %d connections, most of them from %s", m.connections.Max(), user)
 	}
 	if err != nil {
 		m.refuse(name, t, err) // first, so that whoever sees the reset finds it counted
@@ -72,7 +72,7 @@ func (m *Mesh) proxy(ctx context.Context, client net.Conn, p endpoint) {
 func (m *Mesh) join(ctx context.Context, client net.Conn, user string, t target, name string) error {
 	from, ok := client.(Conn)
 	if !ok {
-		return fmt.Errorf("a connection of type %T cannot be carried", client)
+		return fmt.Errorf("cannot proxy a connection of type %T", client)
 	}
 	stop := context.AfterFunc(ctx, func() { reset(client) })
 	task, err := m.connect(ctx, client, user, t)
@@ -143,14 +143,14 @@ func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (
 	}
 	err = fmt.Errorf("no ready task of %s listens on port %d", s.Job, port)
 	if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
-		err = fmt.Errorf("no task of %s is ready: %s", s.Job, cmp.Or(s.Reason, "none listens on a port"))
+		err = fmt.Errorf("no task of %s is ready: %s", s.Job, cmp.Or(s.Reason, "no task listens on a port"))
 	}
 	tasks := m.backends.ready(s.Tasks, servicePort{job: s.Job, port: port}, m.cfg.Node)
 	again = len(tasks) == 0 && (slices.Contains(s.Ports, port) || m.isLearning()) // one was ready a moment ago, or may be
 	c, faults := balancer.Dial(ctx, balancer.Choose(tasks, m.policyFor(s.Job)), func(ctx context.Context, b *backend) (Conn, error) {
 		conn, err := m.dial(ctx, client, b.task, port)
 		if err != nil {
-			return nil, fmt.Errorf("%s on %s does not answer on port %d: %w", b.task.Task, b.task.NodeName, port, err)
+			return nil, fmt.Errorf("%s on %s is not responding on port %d: %w", b.task.Task, b.task.NodeName, port, err)
 		}
 		return conn, nil
 	})
@@ -176,7 +176,7 @@ func (m *Mesh) refuse(name string, t target, reason error) {
 	now := time.Now()
 	m.traffic.add(name, func(s *Stats) {
 		if now.Sub(s.RefusedAt) > time.Minute {
-			m.cfg.Log.WithField("service", name).WithError(reason).Info("a connection reached no task")
+			m.cfg.Log.WithField("service", name).WithError(reason).Info("failed to forward a connection to a task")
 		}
 		s.Refused++
 		s.Refusal = reason.Error()

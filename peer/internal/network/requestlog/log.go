@@ -120,7 +120,7 @@ func (l *Log) flush() {
 		l.spare = b.lines[:0]
 	}
 	if err != nil && lost.Requests == 0 {
-		l.log.WithError(err).Warn("requests cannot be logged, and are served all the same")
+		l.log.WithError(err).Warn("failed to write the request log; requests are still served")
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
