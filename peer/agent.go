@@ -50,7 +50,7 @@ func (p *Peer) DropAddress(ctx context.Context, lost netip.Addr) {
 	for id := range cut {
 		work.Go(func() {
 			if _, err := links.DialPeer(ctx, id); err != nil {
-				p.state.Log.WithError(err).Debug("a node is not reached from the new address")
+				p.state.Log.WithError(err).Debug("failed to reach a node from the new address")
 			}
 		})
 	}

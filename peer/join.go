@@ -85,7 +85,7 @@ func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error
 				return member, nil
 			case ctx.Err() != nil:
 			case !errors.Is(err, presence.ErrUnreachable):
-				p.state.Log.WithError(err).Debug("no member has dialled this node back yet")
+				p.state.Log.WithError(err).Debug("no other node has connected back to this node yet")
 			default:
 				refusals++
 				if refusals == admissionRefusals {
@@ -138,7 +138,7 @@ func (p *Peer) DialledBack(ctx context.Context) (member netip.Addr, harmless boo
 			return p.state.Membership.AddrOf(id.String()), fatal == nil, err
 		}
 	}
-	return netip.Addr{}, false, errors.New("no member is connected")
+	return netip.Addr{}, false, errors.New("no other node is connected")
 }
 
 // Withdraw says in gossip that this node will not be back. It is for a join that has failed.
@@ -165,8 +165,7 @@ func (p *Peer) anyConnected(ctx context.Context) (peer.ID, error) {
 		}
 		select {
 		case <-ctx.Done():
-			return "", errors.New("no connection to the peer port of a member in time: " +
-				"is port 7072/tcp (or what they give as --peer-port) open there?")
+			return "", errors.New("timed out connecting to the peer port of a node: check that port 7072/tcp (or its --peer-port) is open")
 		case <-late.C:
 			if err := p.state.Membership.CheckPeerPorts(ctx); err != nil {
 				return "", err

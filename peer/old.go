@@ -61,7 +61,7 @@ func (p *Peer) countOldAgents(ctx context.Context) error {
 	for told := 0; ctx.Err() == nil; timing.Sleep(ctx, time.Second) {
 		count, err := reload.CountOld(p.state.Config.Dir.Path)
 		if err != nil {
-			p.state.Log.WithError(err).Warn("the old agents cannot be counted, trying again in a minute")
+			p.state.Log.WithError(err).Warn("failed to count the old agents, trying again in a minute")
 			timing.Sleep(ctx, time.Minute)
 			continue
 		}

@@ -38,7 +38,7 @@ func Save(path string, b *Backup, passphrase string, force bool) (_ *Backup, err
 	}
 	old, err := loadReplaceable(path, b.Cluster(), passphrase)
 	if err != nil {
-		return nil, fmt.Errorf("%s exists, and stays as it is: %w; choose another name, or move that file away", path, err)
+		return nil, fmt.Errorf("cannot overwrite %s: %w; choose another name, or move the existing file", path, err)
 	}
 	if missed := b.missed(old); len(missed) > 0 && !force {
 		return nil, &NewerError{Path: path, Missed: missed}
@@ -81,7 +81,7 @@ func loadReplaceable(path, cluster, passphrase string) (*Backup, error) {
 	case err != nil:
 		return &Backup{}, nil //nolint:nilerr // it does not exist, or writing fails too and says why
 	case !info.Mode().IsRegular():
-		return nil, errors.New("it is not a regular file")
+		return nil, errors.New("not a regular file")
 	case info.Size() == 0:
 		return &Backup{}, nil
 	}
@@ -90,7 +90,7 @@ func loadReplaceable(path, cluster, passphrase string) (*Backup, error) {
 	case errors.Is(err, ErrDamaged):
 		return &Backup{}, nil
 	case err == nil && old.Cluster() != cluster:
-		return nil, fmt.Errorf("it is the backup of another cluster, %s", old.Cluster())
+		return nil, fmt.Errorf("the file is a backup of another cluster, %s", old.Cluster())
 	}
 	return old, err
 }

@@ -62,9 +62,9 @@ var work = 17
 
 // Errors of [Decode].
 var (
-	ErrNoBackup        = errors.New("it is no backup of orch")
-	ErrDamaged         = errors.New("it is damaged or cut off")
-	ErrNeedsPassphrase = errors.New("it is encrypted: give its passphrase with --passphrase-file")
+	ErrNoBackup        = errors.New("not a backup created by orch")
+	ErrDamaged         = errors.New("the backup is damaged or truncated")
+	ErrNeedsPassphrase = errors.New("the backup is encrypted: specify its passphrase with --passphrase-file")
 	ErrWrongPassphrase = errors.New("the passphrase is wrong, or the beginning of the file is damaged")
 )
 
@@ -145,12 +145,13 @@ func decodePlain(in *bufio.Reader) (*Backup, error) {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if len(text) > maxSize {
-		return nil, fmt.Errorf("it is larger than the limit of %d bytes", maxSize)
+		return nil, fmt.Errorf("the backup exceeds the limit of %d bytes", maxSize)
 	}
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")) // as after ssh -t, or an editor; JSON has no such bytes
 	first, rest, _ := bytes.Cut(text, []byte("\n"))
 	if n, err := strconv.Atoi(string(first[len(magic):])); err == nil && n > format {
-		return nil, fmt.Errorf("it is of format %d, and this release of orch reads %d: use the release that made it, or a later one",
+		return nil, fmt.Errorf(
+			"the backup has format %d, but this version of orch reads format %d: use the version that created the backup, or a newer version",
 			n, format)
 	}
 	body, sum, whole := bytes.Cut(rest, []byte("\n"))
@@ -169,11 +170,11 @@ func decodePlain(in *bufio.Reader) (*Backup, error) {
 
 func (b *Backup) check() error {
 	if len(b.Tokens) == 0 {
-		return errors.New("it has no key")
+		return errors.New("the cluster key is missing")
 	}
 	for _, token := range b.Tokens {
 		if _, err := identity.ParseToken(token); err != nil {
-			return errors.New("its key cannot be read")
+			return errors.New("the cluster key is invalid")
 		}
 	}
 	for _, r := range b.Records {

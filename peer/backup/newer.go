@@ -21,7 +21,7 @@ func (e *NewerError) Error() string {
 	if len(e.Missed) > shown {
 		list += fmt.Sprintf(" and %d more", len(e.Missed)-shown)
 	}
-	return fmt.Sprintf("%s is newer, and stays as it is: the node has missed changes to %s", e.Path, list)
+	return fmt.Sprintf("cannot overwrite the newer backup %s: the node has missed changes to %s", e.Path, list)
 }
 
 // missed returns what has a change in old, a backup of the same cluster, that b lacks. The times of the two backups cannot tell

@@ -153,9 +153,9 @@ func (r *rebuild) readJob(old gossip.Record) error {
 	case err != nil:
 		return err
 	case j.Unknown != "":
-		return fmt.Errorf("it has the field %s of a later release", j.Unknown)
+		return fmt.Errorf("field %s requires a newer version of orch", j.Unknown)
 	case old.Key != record.JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name):
-		return fmt.Errorf("it names job %.80q", j.Spec.Name)
+		return fmt.Errorf("unexpected job name %.80q", j.Spec.Name)
 	}
 	j.Spec, j.Stamp = j.Spec.Spec(), old.Stamp
 	r.jobs[j.Spec.Name] = j
@@ -184,7 +184,7 @@ func (r *rebuild) addSecret(old gossip.Record) error {
 	for i, v := range s.Values {
 		sealed, ok := r.reseal(s.Name, v)
 		if !ok && i == 0 {
-			return errors.New("no key of the cluster opens this secret")
+			return errors.New("no cluster key can decrypt this secret")
 		}
 		if ok { // else a job that names this earlier value gets the current one
 			sealed.Version = cmp.Or(versions[v.Version], sealed.Version)

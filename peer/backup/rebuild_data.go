@@ -107,7 +107,7 @@ func (r *rebuild) describePin(spec *api.Job, pin *record.Pin) {
 			r.bind(spec.Name, "directory %s on %s", path, data.Node)
 		} else {
 			r.report.Unnamed = append(r.report.Unnamed, data)
-			r.bind(spec.Name, "unnamed volume at %s on %s", path, data.Node)
+			r.bind(spec.Name, "anonymous volume at %s on %s", path, data.Node)
 		}
 	}
 }

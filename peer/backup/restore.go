@@ -25,8 +25,8 @@ func Restore(path string, b *Backup, now time.Time) (cluster string, _ *Report, 
 		return "", nil, fmt.Errorf("open data directory: %w (try sudo, or choose another with --data-dir)", err)
 	}
 	if len(before) > 0 {
-		return "", nil, fmt.Errorf("the data directory %s is not empty: choose another with --data-dir, "+
-			"or stop its agent and move it away", path)
+		return "", nil, fmt.Errorf(
+			"the data directory %s is not empty: choose another with --data-dir, or stop its agent and move the directory", path)
 	}
 	dir, err := identity.Open(path) // its lock keeps agents out
 	if err != nil {
@@ -34,7 +34,7 @@ func Restore(path string, b *Backup, now time.Time) (cluster string, _ *Report, 
 	}
 	defer func() { _ = dir.Close() }() // that only unlocks it
 	if _, used, _ := dir.Secret(); used || !dir.Blank() {
-		return "", nil, fmt.Errorf("an agent has just used the data directory %s: stop it, and move the directory away", path)
+		return "", nil, fmt.Errorf("an agent has just used the data directory %s: stop the agent and move the directory", path)
 	}
 	secret := identity.NewSecret()
 	recs, report, err := Rebuild(b, Founder{Node: dir.ID, Seal: secret.Seal, Now: now})

@@ -26,14 +26,14 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 		return nil, synced, err
 	}
 	if err := dir.CheckWhole(); err != nil {
-		return nil, synced, fmt.Errorf("%w: make the backup on another node", err)
+		return nil, synced, fmt.Errorf("%w: create the backup on another node", err)
 	}
 	recs, meta, err := replica.ReadStore(ctx, filepath.Join(path, identity.Table))
 	switch {
 	case errors.Is(err, replica.ErrBusy):
-		return nil, synced, fmt.Errorf("%w: stop the agent meanwhile, which leaves its tasks running", err)
+		return nil, synced, fmt.Errorf("%w: stop the agent during the backup; its tasks keep running", err)
 	case errors.Is(err, replica.ErrCorrupt), errors.Is(err, fs.ErrNotExist):
-		return nil, synced, fmt.Errorf("the table of this node is lost (%w): make the backup on another node", err)
+		return nil, synced, fmt.Errorf("the cluster state on this node is lost (%w): create the backup on another node", err)
 	case err != nil:
 		return nil, synced, err
 	}
@@ -44,7 +44,8 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 	members := countMembers(recs)
 	switch {
 	case members == 0:
-		return nil, synced, errors.New("this node has not synced its table yet: wait until orch nodes calls it ready, or use another node")
+		return nil, synced, errors.New(
+			"this node has not synced the cluster state yet: wait until the node is ready, or use another node; to check, run: orch nodes")
 	case members > 1 && meta.LastSync > 0: // an agent stores that only now and then
 		synced = time.UnixMilli(meta.LastSync)
 	}
@@ -55,7 +56,7 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 	}
 	b = &Backup{Time: now.UTC().Truncate(time.Second), Release: release, Tokens: after, Records: recs, Floor: &meta.Floor}
 	if slices.ContainsFunc(b.keys(), func(key identity.Secret) bool { return key.ClusterID() != b.Cluster() }) {
-		return nil, synced, errors.New("this node has changed its cluster meanwhile: try again")
+		return nil, synced, errors.New("this node switched to another cluster during the backup: try again")
 	}
 	return b, synced, nil
 }
@@ -64,13 +65,13 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 func tokensOf(dir *identity.Dir) ([]string, error) {
 	secret, member, err := dir.Secret()
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("%w: only the user of the agent may read it, so try sudo", err)
+		return nil, fmt.Errorf("%w: only the agent's user can read this file; try sudo", err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if !member { // a node that joins stores the secret only once it has synced
-		return nil, fmt.Errorf("there is no cluster in %s, or its node has not joined yet; --data-dir names another directory", dir.Path)
+		return nil, fmt.Errorf("no cluster found in %s, or the node has not joined yet; to use another directory, pass --data-dir", dir.Path)
 	}
 	others, err := dir.EarlierSecrets()
 	if next, _, ok := dir.NextSecret(); ok {

@@ -61,7 +61,7 @@ func Open(path string) (*Dir, error) {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, fmt.Errorf("make data directory: %w (choose another with --data-dir)", err)
+		return nil, fmt.Errorf("create data directory: %w (choose another with --data-dir)", err)
 	}
 	d := &Dir{Path: path}
 	d.lock, err = os.OpenFile(d.LockPath(), os.O_CREATE|os.O_RDWR, 0o600)
@@ -70,7 +70,7 @@ func Open(path string) (*Dir, error) {
 	}
 	if err := lockFile(d.lock); err != nil {
 		_ = d.lock.Close()
-		return nil, fmt.Errorf("%w: another orch agent runs in %s: stop it or choose another with --data-dir", ErrInUse, path)
+		return nil, fmt.Errorf("%w: another agent is running in %s: stop that agent, or choose another directory with --data-dir", ErrInUse, path)
 	}
 	err = errors.Join(atomicfile.WipeTemporary(path), atomicfile.WipeTemporary(filepath.Join(path, QuarantineDir)))
 	if _, missing := os.Lstat(d.File(Table)); errors.Is(missing, fs.ErrNotExist) {
@@ -114,11 +114,11 @@ func (d *Dir) loadKey() error {
 	case errors.Is(err, fs.ErrNotExist):
 		d.Key, _, err = crypto.GenerateEd25519Key(rand.Reader)
 		if err != nil {
-			return fmt.Errorf("make a key: %w", err)
+			return fmt.Errorf("generate a key: %w", err)
 		}
 		b, err = crypto.MarshalPrivateKey(d.Key)
 		if err != nil {
-			return fmt.Errorf("make a key: %w", err)
+			return fmt.Errorf("generate a key: %w", err)
 		}
 		if err := atomicfile.Save(path, b); err != nil {
 			return fmt.Errorf("store the key: %w", err)
@@ -128,7 +128,7 @@ func (d *Dir) loadKey() error {
 	default:
 		d.Key, err = crypto.UnmarshalPrivateKey(b)
 		if err != nil {
-			return fmt.Errorf("read the key %s: %w (restore it; or move the whole data directory away to start as another node)", path, err)
+			return fmt.Errorf("read the key %s: %w (restore the file, or move the whole data directory to start as a new node)", path, err)
 		}
 	}
 	id, err := peer.IDFromPrivateKey(d.Key)
@@ -216,11 +216,12 @@ func LockFree(path string) bool {
 func (d *Dir) CheckWhole() error {
 	switch {
 	case d.has(TableLost):
-		return fmt.Errorf("the table of this node was damaged or lost, and no member has given it back (%s)", d.File(TableLost))
+		return fmt.Errorf(
+			"the cluster state on this node was damaged or lost, and has not been recovered from another node (%s)", d.File(TableLost))
 	case d.has(formerTable):
-		return fmt.Errorf("this node has not synced its table since its cluster got another secret (%s)", d.File(formerTable))
+		return fmt.Errorf("this node has not synced the cluster state since the cluster secret was rotated (%s)", d.File(formerTable))
 	case d.has(cloneFile):
-		return fmt.Errorf("this machine is a clone, whose table is not kept up to date (%s)", d.File(cloneFile))
+		return fmt.Errorf("this host is a clone, so its cluster state is not kept up to date (%s)", d.File(cloneFile))
 	}
 	return nil
 }

@@ -22,10 +22,10 @@ func (d *Dir) Engine(log logrus.FieldLogger) string {
 	b, err := os.ReadFile(d.File(engineFile))
 	id := strings.TrimSpace(string(b))
 	if err == nil && !record.ValidEngine(id) {
-		err = fmt.Errorf("%.80q is not an id", id)
+		err = fmt.Errorf("invalid id %.80q", id)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.WithError(err).WithField("file", d.File(engineFile)).Warn("the id of the container engine cannot be read: asking the engine")
+		log.WithError(err).WithField("file", d.File(engineFile)).Warn("failed to read the stored id of the container engine; querying the engine")
 	}
 	if err != nil {
 		return ""

@@ -50,12 +50,12 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 	kept := d.File(damagedTable + now.Format("20060102-150405.000"))
 	store, _, _, err := replica.OpenStore(path, log)
 	if errors.Is(err, replica.ErrCorrupt) {
-		log.WithError(err).WithField("file", kept).Error("the table cannot be read, and is kept under another name")
+		log.WithError(err).WithField("file", kept).Error("cannot read the cluster state; keeping the file under another name")
 		if err := d.noteLost(now, log); err != nil {
 			return err
 		}
 		if err := os.Rename(path, kept); err != nil {
-			return fmt.Errorf("keep the damaged table: %w", err)
+			return fmt.Errorf("rename the damaged cluster state file: %w", err)
 		}
 		return d.salvage(kept, log)
 	}
@@ -73,7 +73,7 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 		err = atomicfile.Save(kept, b)
 	}
 	if err != nil {
-		return fmt.Errorf("keep a copy of the damaged table: %w", err)
+		return fmt.Errorf("copy the damaged cluster state file: %w", err)
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 func (d *Dir) salvage(damaged string, log logrus.FieldLogger) error {
 	b, err := os.ReadFile(damaged)
 	if err != nil {
-		log.WithError(err).Warn("only a part of the damaged table can be searched for records")
+		log.WithError(err).Warn("only part of the damaged cluster state can be searched for records")
 	}
 	recs := replica.Salvage(b)
 	other := func(r gossip.Record) bool {
@@ -92,7 +92,7 @@ func (d *Dir) salvage(damaged string, log logrus.FieldLogger) error {
 	if slices.ContainsFunc(recs, other) || !presence.BookEmpty(d.File(Peers)) {
 		return nil
 	}
-	log.WithField("records", len(recs)).Warn("the whole records of the damaged table are used again")
+	log.WithField("records", len(recs)).Warn("recovered the intact records of the damaged cluster state")
 	return replica.WriteStore(d.File(Table), recs, log)
 }
 
@@ -103,13 +103,14 @@ func (d *Dir) has(name string) bool {
 
 // noteLost writes TableLost. If it exists, the earlier time stays.
 func (d *Dir) noteLost(now time.Time, log logrus.FieldLogger) error {
-	log.Warn("the table of this node is damaged or missing: its containers and volumes stay, and orch nodes says how to go on")
+	log.Warn("the cluster state on this node is damaged or missing; containers and volumes are kept; for next steps, run: orch nodes")
 	if d.has(TableLost) {
 		return nil
 	}
-	text := now.Format(time.RFC3339Nano) + "\nThe table was found damaged or missing at that time. While this file exists, orch keeps the containers of jobs that it does not know.\n"
+	text := now.Format(time.RFC3339Nano) + "\nThe cluster state was found damaged or missing at that time. " +
+		"While this file exists, orch keeps the containers of unknown jobs.\n"
 	if err := atomicfile.Save(d.File(TableLost), []byte(text)); err != nil {
-		return fmt.Errorf("note that the table is damaged or missing: %w", err)
+		return fmt.Errorf("record that the cluster state is damaged or missing: %w", err)
 	}
 	return nil
 }

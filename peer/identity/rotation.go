@@ -102,7 +102,7 @@ func (d *Dir) ForgetNextSecret() error { return atomicfile.Wipe(d.File(nextSecre
 func (d *Dir) HideTable() error {
 	err := os.Rename(d.File(Table), d.File(formerTable))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("move the table away: %w", err)
+		return fmt.Errorf("move the cluster state file aside: %w", err)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (d *Dir) HideTable() error {
 func (d *Dir) ShowTable() error {
 	err := os.Rename(d.File(formerTable), d.File(Table))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("move the table back: %w", err)
+		return fmt.Errorf("move the cluster state file back: %w", err)
 	}
 	return nil
 }

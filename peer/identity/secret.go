@@ -62,16 +62,16 @@ func ParseToken(token string) (Secret, error) {
 	}
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if !ok || err != nil || len(b) != size+4 {
-		return s, errors.New("this is no join token (they begin with " + JoinPrefix + " or " + rotatedPrefix +
-			"; orch token prints it on a node of the cluster)")
+		return s, errors.New("invalid join token (expected the prefix " + JoinPrefix + " or " + rotatedPrefix +
+			"; to print the token, run on a node of the cluster: orch token)")
 	}
 	_, err = base64.RawURLEncoding.Strict().DecodeString(text) // the last character may have bits that the check sum does not cover
 	if sum := sha256.Sum256(b[:size]); err != nil || string(sum[:4]) != string(b[size:]) {
-		return s, errors.New("the join token is mistyped (its check sum is wrong)")
+		return s, errors.New("the join token is mistyped (wrong checksum)")
 	}
 	copy(s.Cluster[:], b[copy(s.Key[:], b):size])
 	if size > len(s.Key) && s.Cluster == [5]byte{} {
-		return Secret{}, errors.New("the join token is mistyped (it names no cluster)")
+		return Secret{}, errors.New("the join token is mistyped (no cluster id)")
 	}
 	return s, nil
 }
@@ -167,5 +167,5 @@ func (s Secret) box() cipher.AEAD {
 			return box
 		}
 	}
-	panic(fmt.Sprintf("make a cipher: %v", err)) // only for a key of another length
+	panic(fmt.Sprintf("create a cipher: %v", err)) // only for a key of another length
 }

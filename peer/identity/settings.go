@@ -53,14 +53,14 @@ func (d *Dir) Settings(cluster, host string, log logrus.FieldLogger) Settings {
 		err = json.Unmarshal(b, &k)
 	}
 	if err == nil && k.Name != "" && !api.ValidNodeName(k.Name) {
-		err = fmt.Errorf("%.80q cannot name a node", k.Name)
+		err = fmt.Errorf("invalid node name %.80q", k.Name)
 	}
 	if p := k.Advertised.Port; err == nil && (p < 0 || p > 65535) {
 		err = fmt.Errorf("port %d is out of range", p)
 	}
 	if err != nil {
 		log.WithError(err).WithField("file", d.File(settingsFile)).
-			Warn("the name and the address that this node had before cannot be read: give --name and --advertise if they were not the defaults")
+			Warn("failed to read this node's previous name and address: pass --name and --advertise if they were not the defaults")
 		return none
 	}
 	if k.Cluster != cluster {

@@ -131,7 +131,7 @@ func (n *Notifier) store() {
 		_, err = n.state.Table.Post(0, recs...)
 	}
 	if err != nil {
-		n.state.Log.WithError(err).Debug("the table does not have yet what the receivers were told")
+		n.state.Log.WithError(err).Debug("failed to record sent notifications in the cluster state")
 	}
 }
 
@@ -145,9 +145,9 @@ func (n *Notifier) send(ctx context.Context, send notifications.Send) {
 	case result.Rejected && send.Failures == 0:
 		log.WithField("error", result.Error).WithField("alerts", len(send.Items)).Warn("a receiver has rejected a notification")
 	case result.Error != "" && send.Failures == 0:
-		log.WithField("error", result.Error).Warn("a receiver of notifications fails: trying again until it works")
+		log.WithField("error", result.Error).Warn("failed to notify a receiver; retrying until it succeeds")
 	case result.Error == "" && (send.Items != nil || send.Failures > 0):
-		log.WithField("alerts", len(send.Items)).Info("a receiver has taken a notification")
+		log.WithField("alerts", len(send.Items)).Info("a receiver has accepted a notification")
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -89,7 +89,7 @@ func receive(c *net.UnixConn) (m message, l *net.TCPListener, err error) {
 	return m, l, err
 }
 
-var errNoListener = errors.New("what has come with a message is no TCP listener")
+var errNoListener = errors.New("the file descriptor in the message is not a TCP listener")
 
 // listenerIn returns the listener in the control message rights.
 func listenerIn(rights []byte) (*net.TCPListener, error) {

@@ -26,9 +26,9 @@ const (
 
 // Why an old agent ends before its connections have.
 var (
-	errDayOver     = errors.New("it has stayed for a day")
-	errOtherSecret = errors.New("the node has left its cluster, or that has another secret")
-	errAlone       = errors.New("the node has no agent any more")
+	errDayOver     = errors.New("the old agent reached its limit of one day")
+	errOtherSecret = errors.New("the node has left its cluster, or the cluster secret was rotated")
+	errAlone       = errors.New("the node no longer has an agent")
 	errStopped     = errors.New("the agent was stopped")
 )
 

@@ -54,7 +54,7 @@ func Succeed(ctx context.Context, dataDir string) (*Predecessor, error) {
 func succeed(ctx context.Context, socket string, result *os.File) (*Predecessor, error) {
 	c, err := net.DialUnix("unixpacket", nil, &net.UnixAddr{Name: socket})
 	if err != nil {
-		return nil, fmt.Errorf("the agent cannot be reloaded, as one of 0.4.0 or with another data directory: restart it (%w)", err)
+		return nil, fmt.Errorf("cannot reload the agent, which may be version 0.4.0 or use another data directory: restart it instead (%w)", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	var released message
@@ -63,7 +63,7 @@ func succeed(ctx context.Context, socket string, result *os.File) (*Predecessor,
 		released, _, err = receive(c)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the agent that runs has not released the node: %w", err)
+		return nil, fmt.Errorf("the running agent did not release the node: %w", err)
 	}
 	return NewPredecessor(released.Node, func() (Listeners, error) {
 		defer result.Close()

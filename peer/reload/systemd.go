@@ -25,7 +25,8 @@ const (
 )
 
 // ErrOtherCommand is the error of [Start] if the agent was started in a way that only systemd can repeat.
-var ErrOtherCommand = errors.New("the unit's ExecStart is not the agent's command line: it has changed, or has variables or a wrapper")
+var ErrOtherCommand = errors.New(
+	"the unit's ExecStart differs from the agent's command line: ExecStart has changed, or uses variables or a wrapper")
 
 // Start starts a successor for the agent of a systemd unit, and returns nil when that is the agent. Otherwise it kills the successor.
 // It has to run as ExecReload of the unit, whose environment, limits and log the successor inherits. DataDir returns the data directory
@@ -33,7 +34,7 @@ var ErrOtherCommand = errors.New("the unit's ExecStart is not the agent's comman
 func Start(ctx context.Context, unit string, dataDir func(args []string) string) error {
 	pid := os.Getenv("MAINPID")
 	if pid == "" || !IsSupervised() {
-		return errors.New("only systemd runs this command, in a unit with NotifyAccess=exec: run systemctl reload orch")
+		return errors.New("this command must be run by systemd, in a unit with NotifyAccess=exec; to reload, run: systemctl reload orch")
 	}
 	args, err := commandLine(ctx, unit, pid)
 	if err != nil {
@@ -71,9 +72,9 @@ func startSuccessor(ctx context.Context, pid string, args []string) error {
 	}
 	_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) // it may have ended
 	if ctx.Err() != nil {
-		return errors.New("the new agent was not ready in time, so the old one goes on")
+		return errors.New("timed out waiting for the new agent; the old agent keeps running")
 	}
-	return errors.New("the new agent has ended, so the old one goes on")
+	return errors.New("the new agent exited; the old agent keeps running")
 }
 
 // commandLine returns the arguments of the process pid, if the unit would start its agent with the same. systemd shows its own without

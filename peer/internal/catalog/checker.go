@@ -27,7 +27,7 @@ const (
 	registriesAtOnce = 8
 )
 
-var errNoTime = errors.New("other registries took all the time")
+var errNoTime = errors.New("timed out waiting for other registries")
 
 // Sources is whom a Checker asks.
 type Sources struct {

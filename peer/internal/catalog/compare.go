@@ -84,7 +84,7 @@ func (c comparison) byRegistry(a answer) api.JobImage {
 	out := c.job.blank()
 	out.Source, out.Checked, out.Latest, out.State = c.name.registry, a.at, a.digest, api.ImageCurrent
 	if a.err != nil {
-		return unknown(out, fmt.Sprintf("%s cannot be asked: %v", c.name.registry, a.err))
+		return unknown(out, fmt.Sprintf("cannot query %s: %v", c.name.registry, a.err))
 	}
 	isOld := func(h Held) bool { return !slices.Contains(h.digestsIn(c.name.repository), a.digest) }
 	old := slices.IndexFunc(c.running, isOld)
@@ -109,7 +109,7 @@ func (c comparison) byNodes(at time.Time) api.JobImage {
 	out := c.job.blank()
 	out.Checked, out.State = at, api.ImageCurrent
 	if len(c.tagged) == 0 {
-		return unknown(out, cmp.Or(c.silence, "no node that answers has an image of that name"))
+		return unknown(out, cmp.Or(c.silence, "image not found on any reachable node"))
 	}
 	latest := slices.MaxFunc(c.tagged, func(a, b Held) int { return a.Created.Compare(b.Created) })
 	isOutdated := len(c.running) == 0

@@ -58,11 +58,11 @@ func memberEvent(before, after *record.Member) (e api.Event) {
 	var words []string
 	switch {
 	case after.Draining && (!before.Draining || !before.DrainBy.Equal(after.DrainBy)):
-		words = append(words, "to be drained")
+		words = append(words, "drain requested")
 	case before.Draining && !after.Draining, before.Cordoned && !after.Cordoned:
-		words = append(words, "takes tasks again")
+		words = append(words, "accepts tasks again")
 	case !before.Cordoned && after.Cordoned:
-		words = append(words, "takes no new tasks")
+		words = append(words, "accepts no new tasks")
 	}
 	for _, key := range slices.Sorted(maps.Keys(after.Given)) {
 		if old, ok := before.Given[key]; !ok || old != after.Given[key] {
@@ -71,7 +71,7 @@ func memberEvent(before, after *record.Member) (e api.Event) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(before.Given)) {
 		if _, ok := after.Given[key]; !ok {
-			words = append(words, "has no longer the label "+key)
+			words = append(words, "no longer has the label "+key)
 		}
 	}
 	if len(words) == 0 {
@@ -99,13 +99,13 @@ func (b Builder) volumeEvent(before, after *record.Volume) (e api.Event) {
 	case after.Removed:
 		return api.Event{}
 	case after.MigrateTo != "" && after.MigrateTo != before.MigrateTo:
-		e.Message = on + " moves to " + b.Name(after.MigrateTo)
+		e.Message = on + " is moving to " + b.Name(after.MigrateTo)
 	case before.Priority > 0 && before.LeftAt.IsZero() && after.LeftAt.IsZero(): // tasks use it already
 		return api.Event{}
 	case after.Priority > max(0, before.Priority):
-		e.Message = on + " is used from now on"
+		e.Message = on + " is now in use"
 	case after.Priority < min(0, before.Priority) && !after.Replica: // a replica waits until the volume is lost
-		e.Message = on + " is not waited for any more"
+		e.Message = on + " is no longer awaited"
 	default:
 		return api.Event{}
 	}
@@ -138,7 +138,7 @@ func tokenEvent(before, after *record.Token) (e api.Event) {
 		e.Type, e.Message = api.EventTokenRemoved, "token "+after.Name+" removed"
 	case !after.Removed && (before == nil || before.Hash != after.Hash):
 		e.Type = api.EventTokenCreated
-		e.Message = fmt.Sprintf("token %s created with the role %s", after.Name, cmp.Or(after.Role, "of a newer release"))
+		e.Message = fmt.Sprintf("token %s created with the role %s", after.Name, cmp.Or(after.Role, "of a newer version of orch"))
 		if len(after.Projects) > 0 {
 			e.Message = reason.Cut(e.Message+" for "+strings.Join(after.Projects, ", "), maxMessage)
 		}

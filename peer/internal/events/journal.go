@@ -84,7 +84,7 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 func (j *Journal) report(err error) {
 	if err != nil && j.warn {
 		j.log.WithError(err).WithField("dir", j.files.Path).
-			Warn("events cannot be stored: after a restart, this node will not remember them")
+			Warn("failed to store events; this node will lose them when it restarts")
 	}
 	j.warn = err == nil
 }

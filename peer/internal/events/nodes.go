@@ -65,11 +65,11 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	was := before != nil && before.Isolated
 	switch {
 	case n.Isolated && !was:
-		e := n.event(api.EventNodeIsolated, now, "sees none of the other nodes")
+		e := n.event(api.EventNodeIsolated, now, "cannot reach any other node")
 		e.UID = UID(e.UID, now.UnixNano()) // no other node has this event
 		out = append(out, e)
 	case was && !n.Isolated && len(out) == 0 && typeOf[n.Status] != "":
-		e := n.event(typeOf[n.Status], now, "sees other nodes again")
+		e := n.event(typeOf[n.Status], now, "can reach other nodes again")
 		e.UID = UID(e.UID, now.UnixNano())
 		out = append(out, e)
 	}
@@ -87,9 +87,9 @@ func (n *Node) noteSilence(before *Node, now time.Time) []api.Event {
 	switch {
 	case n.Silent && !before.Silent:
 		n.Silences++
-		e = n.event(api.EventNodeSilent, now, "its machine does not respond")
+		e = n.event(api.EventNodeSilent, now, "not responding")
 	case before.Silent && !n.Silent && n.Status == before.Status && typeOf[n.Status] != "":
-		e = n.event(typeOf[n.Status], now, "responds again")
+		e = n.event(typeOf[n.Status], now, "responding again")
 	default:
 		return nil
 	}

@@ -60,19 +60,19 @@ func Job(before, after *record.Job, at time.Time) []api.Event {
 		}
 		gone := *before
 		gone.Removed = true
-		return []api.Event{jobEvent(api.EventJobRemoved, &gone, at, "taken out of the table, see alarm.set_aside")}
+		return []api.Event{jobEvent(api.EventJobRemoved, &gone, at, "removed from the cluster state, see alarm.set_aside")}
 	}
 	var out []api.Event
 	if record.Conflicting(before, after) {
 		e := jobEvent(api.EventJobConflict, after, at,
-			fmt.Sprintf("two writes were made beside each other: that of %s counts, that of %s is void",
+			fmt.Sprintf("concurrent writes: kept the write from %s, discarded the write from %s",
 				WriterOf(after.Stamp), WriterOf(before.Stamp)))
 		e.UID = UID(e.Type, after.Spec.Name, after.Stamp, before.Stamp)
 		out = append(out, e)
 	}
 	known := before != nil && before.Incarnation() == after.Incarnation()
 	if !after.Removed && after.Timer.Follows != (gossip.Stamp{}) && !known {
-		return append(out, jobEvent(api.EventJobUpdated, after, at, "begins its run of "+after.RunAt().Format(time.RFC3339)))
+		return append(out, jobEvent(api.EventJobUpdated, after, at, "starting the run scheduled for "+after.RunAt().Format(time.RFC3339)))
 	}
 	switch {
 	case after.Removed:
@@ -116,26 +116,26 @@ func tasksOf(j api.Job) string {
 // whatChanged returns how a version differs from the one before, in words.
 func whatChanged(before, after *record.Job) string {
 	if after.Rollback != nil {
-		return fmt.Sprintf("goes back, since version %d failed: %s", after.Rollback.From, after.Rollback.Why)
+		return fmt.Sprintf("rolling back because version %d failed: %s", after.Rollback.From, after.Rollback.Why)
 	}
 	if skipped := after.Timer.Skipped; !skipped.IsZero() && !skipped.Equal(before.Timer.Skipped) {
-		return fmt.Sprintf("skips its run of %s, since the one before still goes on", skipped.UTC().Format(time.RFC3339))
+		return fmt.Sprintf("skipped the run scheduled for %s because the previous run is still in progress", skipped.UTC().Format(time.RFC3339))
 	}
 	if after.Timer.Follows != (gossip.Stamp{}) && !after.Timer.Last.Equal(before.Timer.Last) {
-		return "goes on with its schedule, which a wrong clock had upset"
+		return "resumed its schedule after a clock error"
 	}
 	var words []string
 	if before.Stopped && !after.Stopped {
-		words = append(words, "wanted again")
+		words = append(words, "started again")
 	}
 	if before.Spec.Replicas != after.Spec.Replicas {
 		words = append(words, fmt.Sprintf("scaled from %d to %d", before.Spec.Replicas, after.Spec.Replicas))
 	}
 	if before.RestartSeq != after.RestartSeq {
-		words = append(words, "to be restarted")
+		words = append(words, "restart requested")
 	}
 	if before.Spec.TemplateHash(0) != after.Spec.TemplateHash(0) {
-		words = append(words, "its tasks changed")
+		words = append(words, "task configuration changed")
 	}
 	if len(words) == 0 {
 		return "changed"
@@ -175,7 +175,7 @@ func (b Builder) progress(before, after *record.Assignment, at time.Time) (out [
 	}
 	if restarted && !after.State.Final() {
 		out = append(out, b.event(api.EventTaskExited, after, at,
-			fmt.Sprintf("%s; started again in place (%d)", cmp.Or(after.WhyEnded(), "ended"), after.Restarts)))
+			fmt.Sprintf("%s; restarted in place (%d)", cmp.Or(after.WhyEnded(), "exited"), after.Restarts)))
 	}
 	changed := fresh || before.State != after.State
 	switch after.State {

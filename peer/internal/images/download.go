@@ -23,7 +23,7 @@ const (
 )
 
 // errBusy means that the source node is at its limit of concurrent image transfers.
-var errBusy = errors.New("it sends images to other nodes already")
+var errBusy = errors.New("the node is busy sending images to other nodes")
 
 // A brokenError is a failure of the connection or of the source. Only after such an error can another attempt succeed.
 type brokenError struct{ error }
@@ -64,7 +64,7 @@ func (d *download) run(ctx context.Context) (localID string, err error) {
 		if !d.prepareRetry(ctx, err) {
 			return "", err
 		}
-		d.images.cfg.Log.WithError(err).WithField("image", source.ID).Info("an image has not arrived yet, trying again")
+		d.images.cfg.Log.WithError(err).WithField("image", source.ID).Info("image transfer did not complete, trying again")
 	}
 }
 
@@ -79,7 +79,7 @@ func (d *download) prepareRetry(ctx context.Context, err error) bool {
 		d.sources = d.sources[1:]
 		return len(d.sources) > 0
 	case errors.Is(err, errBusy):
-		d.tell("waiting for " + d.images.cfg.NameOf(source.Node) + ", which sends images to other nodes")
+		d.tell("waiting for " + d.images.cfg.NameOf(source.Node) + ", which is busy sending images to other nodes")
 	case errors.As(err, new(brokenError)):
 		d.failures++
 	default: // the fault is on this node, such as a full disk

@@ -25,7 +25,7 @@ func (i *Images) Fetch(ctx context.Context, job string, spec runtime.Spec, progr
 			continue
 		}
 		if err := i.fetchMounted(ctx, job, v.Source, progress); err != nil {
-			return fmt.Errorf("get what is to be mounted at %s: %w", v.Target, err)
+			return fmt.Errorf("fetch the files to mount at %s: %w", v.Target, err)
 		}
 	}
 	return i.fetchImage(ctx, job, spec, progress)
@@ -42,7 +42,7 @@ func (i *Images) fetchMounted(ctx context.Context, job, image string, progress f
 	}
 	_, err := i.cfg.Engine.FindImage(ctx, image)
 	if errors.Is(err, runtime.ErrNoImage) {
-		return errors.New("no node has it any more: run orch deploy again")
+		return errors.New("no longer found on any node; to fix, run: orch deploy")
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 	case err == nil:
 		return nil
 	case pullErr != nil:
-		return fmt.Errorf("%w; nor from another node: %w", pullErr, err)
+		return fmt.Errorf("%w; also failed to copy the image from another node: %w", pullErr, err)
 	case spec.Pull != "never" && isPinned(spec.Image) && pull(ctx, i.cfg.Engine, spec, true, progress) == nil:
 		return nil // the digest guarantees that this is the same image
 	}
@@ -107,9 +107,10 @@ func nowhereError(job, image string, pullErr error) error {
 	case pullErr == nil, disk.IsFull(pullErr):
 		return pullErr // with pull "never", Start says what is wrong
 	case isPinned(image): // it was there when the job was written, so what the registry says of a pushed image would mislead
-		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)", name, Advice(job, image), pullErr)
+		return fmt.Errorf(
+			"image %s is no longer available from any node or registry: if it was pushed, %s (%w)", name, Advice(job, image), pullErr)
 	}
-	return fmt.Errorf("%w; no node has it either: %s", pullErr, Advice(job, image))
+	return fmt.Errorf("%w; image not found on any node either: %s", pullErr, Advice(job, image))
 }
 
 // fetchFromNodes is like [Images.Transfer], but never takes a tag from an image that was built or pulled here during the transfer.
@@ -142,7 +143,7 @@ func pull(ctx context.Context, d runtime.Driver, spec runtime.Spec, elsewhere bo
 		progress(state, detail)
 	})
 	if !late.Stop() && err != nil && ctx.Err() == nil {
-		return fmt.Errorf("%w: no registry has answered within %s", runtime.ErrNoImage, registryIdleTimeout)
+		return fmt.Errorf("%w: the registry did not respond within %s", runtime.ErrNoImage, registryIdleTimeout)
 	}
 	return err
 }

@@ -28,8 +28,8 @@ func packFiles(to io.WriterAt, name, arch string, files io.Reader) (id string, e
 		return "", err
 	}
 	if got != name {
-		return "", api.Errorf(api.Invalid, "these files are %s, and not %s", got, name).
-			WithHint("if they have changed meanwhile, run orch deploy again")
+		return "", api.Errorf(api.Invalid, "the files hash to %s, expected %s", got, name).
+			WithHint("if the files changed during the deploy, run again: orch deploy")
 	}
 	size, err := out.Seek(0, io.SeekCurrent)
 	if err != nil {
@@ -74,11 +74,11 @@ func copyFiles(to io.Writer, files io.Reader) (name string, err error) {
 			return "", unreadable(err)
 		}
 		if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeDir && h.Typeflag != tar.TypeSymlink || !filepath.IsLocal(h.Name) {
-			return "", api.Errorf(api.Invalid, "%.200q is no file, directory or symbolic link with a relative path", h.Name)
+			return "", api.Errorf(api.Invalid, "%.200q must be a file, directory or symbolic link with a relative path", h.Name)
 		}
 		size += tarBlock + int64(len(h.Name)+len(h.Linkname)) + min(h.Size, maxFiles)
 		if size > maxFiles {
-			return "", api.Errorf(api.TooLarge, "the files have more than %s", api.Bytes(maxFiles))
+			return "", api.Errorf(api.TooLarge, "the files exceed the limit of %s", api.Bytes(maxFiles))
 		}
 		plain := tar.Header{
 			Typeflag: h.Typeflag, Name: h.Name, Linkname: h.Linkname, Size: h.Size, Mode: h.Mode, Uid: h.Uid, Gid: h.Gid,
@@ -109,5 +109,5 @@ func unreadable(err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e
 	}
-	return api.Errorf(api.BadRequest, "the archive of the files cannot be copied: %.200s", err)
+	return api.Errorf(api.BadRequest, "failed to copy the file archive: %.200s", err)
 }

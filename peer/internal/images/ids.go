@@ -37,7 +37,7 @@ func (i *Images) exchangeIDs(ctx context.Context, image runtime.Image, source So
 	q := idsRequest{Name: "image@" + source.ID, IDs: image.IDs()}
 	known := i.sendIDs(ctx, source.Node, q)
 	if err := i.cfg.Engine.AddImageIDs(ctx, image.ID, known); err != nil {
-		i.cfg.Log.WithError(err).WithField("image", image.ID).Warn("cannot note the IDs that other nodes have for an image")
+		i.cfg.Log.WithError(err).WithField("image", image.ID).Warn("failed to store the IDs that other nodes use for an image")
 	}
 	if slices.Contains(known, image.ID) {
 		return
@@ -61,7 +61,7 @@ func (i *Images) sendIDs(ctx context.Context, node peer.ID, q idsRequest) []stri
 
 	var response idsResponse
 	if err := i.cfg.Tunnel.Request(ctx, node, frameLimits, idsProtocol, q, &response); err != nil {
-		i.cfg.Log.WithError(err).WithField("peer", node).Debug("cannot tell a node the IDs of an image")
+		i.cfg.Log.WithError(err).WithField("peer", node).Debug("failed to send image IDs to a node")
 		return nil
 	}
 	return response.IDs

@@ -100,7 +100,7 @@ func (i *Images) Find(ctx context.Context, name string, nodes []peer.ID) []Sourc
 		asking.Go(func() {
 			err := i.cfg.Tunnel.Request(ctx, node, frameLimits, findProtocol, findRequest{name, i.cfg.Arch}, &answers[at])
 			if err != nil {
-				i.cfg.Log.WithError(err).WithField("peer", node).Debug("a node does not say whether it has an image")
+				i.cfg.Log.WithError(err).WithField("peer", node).Debug("failed to query a node for an image")
 			}
 		})
 	}
@@ -144,7 +144,7 @@ func (i *Images) removeStaleParts() {
 		if err != nil || time.Since(info.ModTime()) < partRetention || i.isTransferring(path) {
 			left = true
 		} else if err := os.Remove(path); err != nil {
-			i.cfg.Log.WithError(err).Warn("a part of an image cannot be removed")
+			i.cfg.Log.WithError(err).Warn("failed to remove a partial image download")
 		}
 	}
 	if left {

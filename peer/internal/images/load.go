@@ -29,7 +29,7 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 	}
 	localID, err := i.cfg.Engine.LoadImage(ctx, id, file.File)
 	if errors.Is(err, runtime.ErrOtherImage) {
-		return api.Errorf(api.Invalid, "%.300s", err).WithHint("docker save ID writes the archive")
+		return api.Errorf(api.Invalid, "%.300s", err).WithHint("to create the archive, run: docker save ID")
 	}
 	if errors.Is(err, runtime.ErrNeedsAllLayers) {
 		return api.Errorf(api.Invalid, "cannot load %s: %.300s", load.Image, err).WithHint("send the archive with all its layers")

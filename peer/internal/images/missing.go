@@ -68,7 +68,8 @@ func Advice(job, image string) string {
 	case strings.HasPrefix(image, api.FilesImage):
 		return "run orch deploy again"
 	case pinned:
-		return fmt.Sprintf("push it again with orch image push %[1]s; if it was built anew, orch update %[2]s --image %[1]s or orch deploy has to follow", name, job)
+		return fmt.Sprintf("push it again with orch image push %[1]s; "+
+			"if the image was rebuilt, also run orch update %[2]s --image %[1]s or orch deploy", name, job)
 	}
-	return fmt.Sprintf("if it is your own, build it and push it with orch image push %s, or run orch deploy if that builds it", name)
+	return fmt.Sprintf("if this is your own image, build it and run: orch image push %s; if a Compose file builds it, run: orch deploy", name)
 }

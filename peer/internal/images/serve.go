@@ -78,7 +78,7 @@ func (i *Images) serveFetch(ctx context.Context, s *p2p.Stream) error {
 // at the start.
 func (i *Images) resume(ctx context.Context, q fetchRequest) (archive outgoingArchive, from int64, err error) {
 	if !strings.HasPrefix(q.ID, "sha256:") {
-		return archive, 0, fmt.Errorf("%.80q is not the ID of an image", q.ID)
+		return archive, 0, fmt.Errorf("invalid image ID %.80q", q.ID)
 	}
 	archive, err = i.openArchive(ctx, q.ID, q.Skip)
 	if err != nil || q.Have <= 0 {
@@ -138,7 +138,7 @@ func (i *Images) Push(ctx context.Context, node peer.ID, name string, image runt
 func (i *Images) serveTake(ctx context.Context, s *p2p.Stream) error {
 	from, ok := i.cfg.Tunnel.NodeOf(s)
 	if !ok {
-		return errors.New("images are only taken from a node that asks on a data connection")
+		return errors.New("images are only accepted on data connections that belong to a node")
 	}
 	var q takeRequest
 	if err := s.Receive(&q); err != nil {
@@ -159,7 +159,7 @@ func (i *Images) serveTake(ctx context.Context, s *p2p.Stream) error {
 
 func (i *Images) take(ctx context.Context, from peer.ID, q takeRequest, tell func(string)) error {
 	if !q.Image.For(i.cfg.Arch) {
-		return fmt.Errorf("the image is for %.20s, and this node is %s", q.Image.Arch, i.cfg.Arch)
+		return fmt.Errorf("the image is for %.20s, but this node is %s", q.Image.Arch, i.cfg.Arch)
 	}
 
 	// The name of an image of files is a hash of them. Its content differs, since each node that packs them adds the time.

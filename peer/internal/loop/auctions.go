@@ -87,7 +87,7 @@ func (l *Loop) beginRewrite(c *core.Core, a action.Rewrite) func(context.Context
 	done := c.Auctioneer.HoldJob(ch.Name)
 	return func(ctx context.Context) {
 		if _, err := l.state.WriteJob(ctx, ch); err != nil {
-			l.log.WithError(err).WithField("action", a.String()).Warn("a job could not be changed, trying again")
+			l.log.WithError(err).WithField("action", a.String()).Warn("failed to update a job, trying again")
 		}
 		l.state.Update(func(*core.Core) { done() })
 	}
@@ -145,8 +145,8 @@ func (l *Loop) onDisks(ctx context.Context, keys ...string) *api.Refusal {
 	}
 	return &api.Refusal{
 		Code: bidding.CodeTooFewDisks, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-		Reason: fmt.Sprintf("it runs at most once, so %d nodes have to note its award, and %d did; "+
-			"orch exec runs a command in a task that runs already, and orch node rm forgets a node that is gone for good",
+		Reason: fmt.Sprintf("the task runs at most once, so %d nodes must record its placement, but only %d did; "+
+			"to run a command in a running task, use orch exec; to remove a node that is permanently down, use orch node rm",
 			wanted, ack.Disks),
 	}
 }
@@ -251,7 +251,7 @@ func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 			l.state.HandlePutError(r, l.state.Table.Put(ctx, r))
 		}
 	} else if err != nil {
-		l.log.WithError(err).Warn("an accepted award could not be stored")
+		l.log.WithError(err).Warn("failed to store an accepted award")
 	}
 	l.state.Wake()
 }

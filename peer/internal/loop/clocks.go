@@ -49,7 +49,7 @@ func (l *Loop) compareClocks(ctx context.Context, peers []string) (ahead []time.
 			return nil
 		})
 		if err != nil {
-			l.log.WithError(err).Debug("a clock could not be compared")
+			l.log.WithError(err).Debug("failed to compare clocks with a node")
 		}
 	}
 	return ahead

@@ -54,7 +54,7 @@ func (l *Loop) judgeTwins(ctx context.Context) (is members.Standing, original st
 	if len(call) > 0 {
 		calling, cancel := context.WithTimeout(ctx, callWait)
 		if err := membership.Join(calling, call); err != nil {
-			l.log.WithError(err).Debug("no agent answers where the original of this one could be")
+			l.log.WithError(err).Debug("clone check: no agent responded at the possible addresses of the original")
 		}
 		cancel()
 	}
@@ -103,10 +103,10 @@ func (l *Loop) stopCloned(ctx context.Context) {
 			limited, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
 			defer cancel()
 			if err := l.state.Drivers[h.Driver].Stop(limited, h.ID, grace); err != nil && !errors.Is(err, runtime.ErrNotFound) {
-				log.WithError(err).Warn("a task cannot be stopped on this clone, trying again")
+				log.WithError(err).Warn("failed to stop a task on this clone, trying again")
 				return
 			}
-			log.Warn("stopped a task, since it may also run on the original of this machine")
+			log.Warn("stopped a task on this clone because it may also be running on the original host")
 			state.Signal(l.relist)
 		})
 	}

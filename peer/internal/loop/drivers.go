@@ -93,7 +93,7 @@ func (l *Loop) noteList(driver string, err error) {
 		return
 	}
 	if err != nil {
-		l.log.WithError(err).WithField("driver", driver).Warn("containers cannot be listed")
+		l.log.WithError(err).WithField("driver", driver).Warn("failed to list containers")
 	}
 	state.Signal(l.recheck)
 }
@@ -165,7 +165,7 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 		err := d.Check(cctx)
 		if volumeDriver, ok := d.(runtime.VolumeDriver); ok && err == nil {
 			if err := l.volumes.NoteEngine(cctx, volumeDriver); err != nil && cctx.Err() == nil {
-				l.log.WithError(err).Debug("the engine does not say its id")
+				l.log.WithError(err).Debug("failed to get the id of the container engine")
 			}
 		}
 		cancel()

@@ -49,7 +49,7 @@ func (l *Loop) PrepareJob(ctx context.Context, job string) error {
 		}
 	})
 	if run == nil {
-		return errors.New("it does not know the job " + job + ", or cannot run it")
+		return errors.New("job " + job + " is unknown to the node or cannot run there")
 	}
 	defer context.AfterFunc(ctx, cancel)()
 	run(ctx)

@@ -28,7 +28,7 @@ func (w *worker) runHooks(ctx context.Context, e effect.RunHooks) error {
 		end, err := d.Exec(ctx, e.Container.ID, h.Exec(), api.ExecClient{Stdout: &out, Stderr: &out})
 		switch {
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return fmt.Errorf("%.80s has not ended within %s", h.Command[0], e.Within)
+			return fmt.Errorf("%.80s timed out after %s", h.Command[0], e.Within)
 		case err != nil:
 			return fmt.Errorf("%.80s: %w", h.Command[0], err)
 		case end.ExitCode != 0:

@@ -53,14 +53,14 @@ func (w *worker) withdraw(ctx context.Context) error {
 	defer cancel()
 	err := w.state.Membership.Leave(telling)
 	if err != nil {
-		err = fmt.Errorf("the others may not have heard of it: %w", err)
+		err = fmt.Errorf("failed to notify the other nodes: %w", err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 	w.volumes.DropViews(ctx)
 	if d := state.DriverWith[runtime.NetworkDriver](w.state); d != nil {
 		if left := d.RemoveNetwork(ctx); left != nil {
-			err = errors.Join(err, fmt.Errorf("the network of the tasks is left behind: %w", left))
+			err = errors.Join(err, fmt.Errorf("failed to remove the task network: %w", left))
 		}
 	}
 	return err
@@ -76,7 +76,7 @@ func (l *Loop) SayGoodbye(lingers bool) {
 		wg.Go(func() {
 			_, err := rpc.Goodbye.Call(ctx, l.state.RPC, api.NodeID(id), req)
 			if err != nil {
-				l.log.WithError(err).Debug("goodbye was not heard")
+				l.log.WithError(err).Debug("failed to notify a node of the shutdown")
 			}
 		})
 	}

@@ -37,7 +37,7 @@ func (l *Loop) watchSiblings(ctx context.Context) error {
 			took += time.Since(began)
 			cancel()
 			if err != nil && ctx.Err() == nil {
-				l.log.WithError(err).WithField("driver", name).Warn("containers of other nodes on this machine cannot be listed")
+				l.log.WithError(err).WithField("driver", name).Warn("failed to list the containers of other nodes on this host")
 			}
 			for _, c := range siblings {
 				l.reap(ctx, r, c)
@@ -58,8 +58,8 @@ func (l *Loop) reap(ctx context.Context, r runtime.Reaper, c runtime.Container) 
 	rctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 	if err := r.Reap(rctx, c); err != nil {
-		log.WithError(err).Warn("a container that a dead node left could not be ended, trying again")
+		log.WithError(err).Warn("failed to stop a container left by a dead node, trying again")
 		return
 	}
-	log.Warn("ended a container that a dead node left")
+	log.Warn("stopped a container left by a dead node")
 }

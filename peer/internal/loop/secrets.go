@@ -37,7 +37,7 @@ func (l *Loop) login(registry string) (login api.Login, ok bool) {
 		err = json.Unmarshal(value, &login)
 	}
 	if err != nil {
-		l.log.WithField("registry", registry).Warn("the login for a registry cannot be read: repeat orch login")
+		l.log.WithField("registry", registry).Warn("cannot read a registry login; to log in again, run: orch login")
 	}
 	return login, err == nil
 }

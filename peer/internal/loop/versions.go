@@ -29,7 +29,7 @@ func (l *Loop) loadReplaced(c *core.Core) {
 	dir := filepath.Join(l.cfg.Dir.Path, identity.Replaced)
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.log.WithError(err).Warn("the earlier versions of jobs cannot be read")
+		l.log.WithError(err).Warn("failed to read the job history")
 	}
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name())
@@ -49,7 +49,7 @@ func (l *Loop) loadReplaced(c *core.Core) {
 			continue
 		}
 		if err := atomicfile.Wipe(path); err != nil {
-			log.WithError(err).Warn("a file that is not needed any more cannot be removed")
+			log.WithError(err).Warn("failed to remove an obsolete file")
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 		for _, job := range jobs {
 			if err := l.saveReplaced(job); err != nil {
 				l.log.WithError(err).WithField("job", job).
-					Warn("the earlier versions of the job cannot be stored, so this node may not know them after a restart")
+					Warn("failed to store the job history; this node may lose earlier versions when it restarts")
 			}
 		}
 		l.state.Update(func(*core.Core) { l.savesReplaced = false })

@@ -58,9 +58,9 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 		case who.Role == api.AdminRole:
 			return nil
 		case e.Key.OfData():
-			return who.Refuse("the dismissal of alerts about data")
+			return who.Refuse("dismissing alerts about data")
 		case e.Key.OfNode():
-			return who.Refuse("the dismissal of alerts about nodes")
+			return who.Refuse("dismissing alerts about nodes")
 		}
 		return who.MayHave(in.World.Job(e.Key.Name).Spec)
 	}
@@ -69,7 +69,7 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 		i := slices.IndexFunc(events, func(e alerts.Event) bool { return e.Alert.ID == id })
 		if i < 0 {
 			return nil, api.Errorf(api.Invalid, "no alert about a past event has the id %.80q", id).
-				WithHint("orch status lists the alerts; those about what still goes on end when that is mended")
+				WithHint("alerts about ongoing problems clear when the problem is fixed; to list alerts, run: orch status")
 		}
 		if err := permit(events[i]); err != nil {
 			return nil, err

@@ -42,37 +42,37 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, labels), kind, v)
 	}
 	gauge := func(v float64, name, help string) { send(prometheus.GaugeValue, v, name, help, nil) }
-	gauge(oneIf(w.NotReady == nil), "orch_ready", "1 if this node takes requests.")
+	gauge(oneIf(w.NotReady == nil), "orch_ready", "1 if this node accepts requests.")
 	gauge(float64(view.Known), "orch_nodes_known", "Members of the cluster that have not left, as this node sees it.")
 	gauge(float64(view.Alive), "orch_nodes_alive", "Nodes alive, this one included, as this node sees it.")
-	gauge(oneIf(view.Isolated), "orch_isolated", "1 if this node knows others and sees none of them.")
+	gauge(oneIf(view.Isolated), "orch_isolated", "1 if this node knows other nodes but cannot reach any.")
 	gauge(float64(len(jobs)), "orch_jobs", "Jobs in the cluster that are not removed.")
 	for _, s := range taskStates {
 		send(prometheus.GaugeValue, float64(states[s]), "orch_tasks",
-			"Wanted slots in the cluster, by the state of their tasks, as this node sees it; running are also those that an old task serves.",
+			"Desired slots in the cluster by task state, as this node sees it. Slots served by an old task count as running.",
 			prometheus.Labels{"state": string(s)})
 	}
 	for _, h := range []runtime.Health{runtime.HealthStarting, runtime.Healthy, runtime.Unhealthy} {
 		send(prometheus.GaugeValue, float64(health[h]), "orch_tasks_health",
-			"Running tasks in the cluster that have health checks, by what these say: starting, healthy or unhealthy.",
+			"Running tasks in the cluster that have health checks, by result: starting, healthy or unhealthy.",
 			prometheus.Labels{"health": string(h)})
 	}
 	gauge(capacity.CPUs.Cores(), "orch_capacity_cpus", "Cores that this node offers.")
 	gauge(float64(capacity.Memory), "orch_capacity_memory_bytes", "Memory that this node offers.")
-	gauge(free.CPUs.Cores(), "orch_free_cpus", "Cores of this node that no task has.")
-	gauge(float64(free.Memory), "orch_free_memory_bytes", "Memory of this node that no task has.")
-	gauge(float64(m.state.Table.Len()), "orch_table_records", "Records in this node's table, removals included.")
+	gauge(free.CPUs.Cores(), "orch_free_cpus", "Cores of this node that are not reserved by tasks.")
+	gauge(float64(free.Memory), "orch_free_memory_bytes", "Memory of this node that is not reserved by tasks.")
+	gauge(float64(m.state.Table.Len()), "orch_table_records", "Records in this node's cluster state, including removals.")
 	for job, s := range m.network.ServiceStats() {
 		of := prometheus.Labels{"job": job}
 		send(prometheus.CounterValue, float64(s.Connections), "orch_service_connections_total",
-			"Connections that this node has carried to a service.", of)
+			"Connections that this node has proxied to a service.", of)
 		send(prometheus.GaugeValue, float64(s.Open), "orch_service_connections_open",
-			"Connections that this node carries to a service now.", of)
+			"Open connections that this node is proxying to a service.", of)
 		send(prometheus.CounterValue, float64(s.Refused), "orch_service_refusals_total",
 			"Connections to a service that reached no task.", of)
 		for direction, n := range map[string]int64{"to": s.Sent, "from": s.Received} {
 			send(prometheus.CounterValue, float64(n), "orch_service_bytes_total",
-				"Bytes on connections to a service that have ended, to and from its tasks.",
+				"Bytes sent to and from the tasks of a service on closed connections.",
 				prometheus.Labels{"job": job, "direction": direction})
 		}
 	}

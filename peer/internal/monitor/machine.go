@@ -116,7 +116,7 @@ func (m *machine) loadVaried() {
 		m.stored, err = time.Parse(time.RFC3339, strings.TrimSpace(string(text)))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		m.state.Log.WithError(err).Warn("it is not known since when the members have run different versions")
+		m.state.Log.WithError(err).Warn("failed to read how long the nodes have run different versions")
 	}
 	m.varied = m.stored
 }
@@ -134,7 +134,7 @@ func (m *machine) noteVersions(w *world.World) {
 		err = atomicfile.Replace(path, []byte(m.varied.UTC().Format(time.RFC3339)+"\n"))
 	}
 	if err != nil {
-		m.state.Log.WithError(err).Debug("since when the versions differ cannot be stored")
+		m.state.Log.WithError(err).Debug("failed to store how long the nodes have run different versions")
 		return
 	}
 	m.stored = m.varied

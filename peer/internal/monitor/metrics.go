@@ -39,7 +39,7 @@ func (m *Monitor) NodeMetrics(ctx context.Context, node string) (text []byte, er
 		return nil
 	})
 	if rpc.IsUnknown(err) {
-		err = api.Errorf(api.NotSupported, "node %s runs an older orch, which has its metrics only at its own /metrics", n.Name)
+		err = api.Errorf(api.NotSupported, "node %s runs an older version of orch, which serves metrics only at its own /metrics", n.Name)
 	}
 	if err != nil {
 		return nil, err

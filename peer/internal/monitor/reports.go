@@ -137,7 +137,7 @@ func (r *reports) call(ctx context.Context, n *world.Node) bool {
 	theirs, err := rpc.Report.Call(ctx, r.state.RPC, n.ID, own)
 	old := rpc.IsUnknown(err)
 	if err != nil && !old {
-		r.state.Log.WithError(err).Debug("reports could not be exchanged")
+		r.state.Log.WithError(err).Debug("failed to exchange reports with a node")
 		return false
 	}
 	r.take(n.ID, theirs)

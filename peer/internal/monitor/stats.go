@@ -191,13 +191,13 @@ func (m *Monitor) statsOf(ctx context.Context, n *world.Node, name string, req r
 	case err == nil:
 		return got, fault
 	case rpc.IsUnknown(err):
-		return got, fmt.Sprintf("node %s runs an older orch, which does not measure tasks", name)
+		return got, fmt.Sprintf("node %s runs an older version of orch, which does not measure tasks", name)
 	case ctx.Err() != nil:
-		return got, fmt.Sprintf("node %s has not answered in time", name)
+		return got, fmt.Sprintf("timed out waiting for node %s", name)
 	case api.CodeOf(err) == api.NodeUnreachable:
 		return got, err.Error()
 	}
-	return got, fmt.Sprintf("node %s does not say what its tasks use: %v", name, err)
+	return got, fmt.Sprintf("failed to get task statistics from node %s: %v", name, err)
 }
 
 // checkAlive fails with NodeUnreachable if n is another node that is not alive, so that nobody waits for it.
@@ -205,7 +205,7 @@ func (m *Monitor) checkAlive(n *world.Node, name string) error {
 	if n.Alive || n.ID == m.state.ID {
 		return nil
 	}
-	return api.Errorf(api.NodeUnreachable, "node %s is away", name)
+	return api.Errorf(api.NodeUnreachable, "node %s is down", name)
 }
 
 // serveStats sends what the tasks of this node use.
@@ -263,7 +263,7 @@ func clone[T any](v *T) *T {
 func (m *Monitor) measureTasks(ctx context.Context) (tasks []MeasuredTask, fault error) {
 	listing := m.state.Listing()
 	if listing.At.IsZero() {
-		return nil, errors.New("it has just started")
+		return nil, errors.New("the agent has just started")
 	}
 	running := map[string][]runtime.Container{}
 	for _, c := range listing.Containers {
@@ -273,20 +273,20 @@ func (m *Monitor) measureTasks(ctx context.Context) (tasks []MeasuredTask, fault
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.state.Drivers)) {
 		if listing.Unlisted[name] {
-			fault = cmp.Or(fault, fmt.Errorf("its driver %s does not list them", name))
+			fault = cmp.Or(fault, fmt.Errorf("driver %s failed to list containers", name))
 		}
 		if len(running[name]) == 0 {
 			continue
 		}
 		d, ok := m.state.Drivers[name].(runtime.StatsDriver)
 		if !ok {
-			fault = cmp.Or(fault, fmt.Errorf("its driver %s does not do that", name))
+			fault = cmp.Or(fault, fmt.Errorf("driver %s does not support statistics", name))
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, measureTime)
 		measured, err := d.Stats(limited, running[name])
 		if err != nil && limited.Err() != nil {
-			err = fmt.Errorf("its driver %s takes longer than %s", name, measureTime)
+			err = fmt.Errorf("driver %s timed out after %s", name, measureTime)
 		}
 		cancel()
 		fault = cmp.Or(fault, err)

@@ -86,7 +86,7 @@ func kibibytes(n *uint64) api.Bytes {
 func (m *Monitor) serveUsage(context.Context, rpc.Empty) (rpc.UsageResponse, error) {
 	u, err := m.meter.read(time.Now())
 	if err != nil {
-		return rpc.UsageResponse{}, api.Errorf(api.NotSupported, "node %s cannot tell what its machine uses: %v", m.cfg.Name, err)
+		return rpc.UsageResponse{}, api.Errorf(api.NotSupported, "node %s cannot measure its resource usage: %v", m.cfg.Name, err)
 	}
 	u.Node, u.Name = m.state.ID, m.cfg.Name
 	return rpc.UsageResponse{Usage: &u}, nil

@@ -78,7 +78,7 @@ func (q *Store) list() ([]quarantinedJob, error) {
 			err = f.KeepUntil(time.Now().Add(quarantineTime))
 		}
 		if err != nil {
-			q.state.Log.WithError(err).WithField("file", f.File).Warn("jobs that were set aside and are not needed any more cannot be removed")
+			q.state.Log.WithError(err).WithField("file", f.File).Warn("failed to remove obsolete jobs that were set aside")
 		}
 		out = append(out, left...)
 	}
@@ -112,7 +112,7 @@ func (q *Store) Run(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		if err := q.Tidy(); err != nil {
-			q.state.Log.WithError(err).Warn("the jobs that were set aside cannot be listed")
+			q.state.Log.WithError(err).Warn("failed to list the jobs that were set aside")
 		}
 		select {
 		case <-ctx.Done():
@@ -195,11 +195,11 @@ func (q *Store) show(h quarantinedJob) api.Aside {
 	there := q.state.View().Job(a.Job)
 	a.Taken = there != nil && !there.Removed
 	if h.file.Peer == "" {
-		a.Reason = "node " + q.state.Config.Name + " had it while the cluster got another secret, and the others did not know it"
+		a.Reason = "node " + q.state.Config.Name + " had this job when the cluster secret was rotated, but the other nodes did not"
 		return a
 	}
-	a.Reason = "node " + q.state.NameOf(api.NodeID(h.file.Peer)) + " did not know it, and node " + q.state.Config.Name +
-		" was away so long that the others may have forgotten that the job was removed"
+	a.Reason = "node " + q.state.NameOf(api.NodeID(h.file.Peer)) + " did not have this job, and node " + q.state.Config.Name +
+		" was unreachable for so long that the record of the job's removal may have expired"
 	return a
 }
 

@@ -55,7 +55,7 @@ func (rq *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined,
 		}
 		if rq.cfg.Move == nil {
 			return api.Joined{}, api.Errorf(api.NotSupported,
-				"this program cannot change the cluster of node %s while it runs", rq.cfg.Name)
+				"this binary cannot move node %s to another cluster while the node is running", rq.cfg.Name)
 		}
 		return rq.cfg.Move(ctx, secret, j)
 	}
@@ -72,8 +72,8 @@ func (rq *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined,
 // rejoin has a member contact its own cluster at other addresses than those that it knows. It needs no token.
 func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, error) {
 	if rq.View().Known <= 1 {
-		e := api.Errorf(api.Invalid, "node %s knows no other member, so it needs a token to join", rq.cfg.Name)
-		e.Fields = []api.FieldError{{Pointer: "#/token", Detail: "is needed"}}
+		e := api.Errorf(api.Invalid, "node %s knows no other nodes, so joining requires a token", rq.cfg.Name)
+		e.Fields = []api.FieldError{{Pointer: "#/token", Detail: "is required"}}
 		return api.Joined{}, e
 	}
 	if err := rq.state.CloneError(); err != nil {
@@ -83,9 +83,9 @@ func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, erro
 	defer cancel()
 	switch err := rq.state.Membership.Join(ctx, j.Peers); {
 	case errors.Is(err, presence.ErrWrongToken):
-		return api.Joined{}, api.Errorf(api.WrongToken, "the nodes at %s do not have the secret of node %s", strings.Join(j.Peers, ", "),
+		return api.Joined{}, api.Errorf(api.WrongToken, "the nodes at %s do not share the cluster secret of node %s", strings.Join(j.Peers, ", "),
 			rq.cfg.Name).
-			WithHint("give the token that orch token prints there, with --token-file")
+			WithHint("pass their join token with --token-file; to print the token, run on one of those nodes: orch token")
 	case err != nil:
 		return api.Joined{}, api.Errorf(api.JoinFailed, "%v", err)
 	}
@@ -113,7 +113,7 @@ func checkJoining(j api.Joining) (identity.Secret, error) {
 	if err := j.Validate(); err != nil {
 		return identity.Secret{}, err
 	}
-	e := api.Errorf(api.Invalid, "the request to join is not valid")
+	e := api.Errorf(api.Invalid, "invalid join request")
 	secret, err := identity.ParseToken(j.Token)
 	if err != nil && j.Token != "" {
 		e.Fields = append(e.Fields, api.FieldError{Pointer: "#/token", Detail: err.Error()})
@@ -155,12 +155,12 @@ func (rq *Requests) Unbound() error {
 	}
 	had := plural(jobs, "job")
 	if lost {
-		had += ", but its table was damaged or lost"
+		had += ", but its cluster state was damaged or lost"
 	} else if jobs == 0 && removed > 0 {
-		had += ", but it had some"
+		had += ", but it had jobs before"
 	}
 	return api.Errorf(api.OtherCluster, "this node belongs to cluster %s (%s, %s)", rq.cfg.Secret.ClusterID(), plural(nodes, "node"), had).
-		WithHint("orch leave first: two clusters are never merged")
+		WithHint("clusters cannot be merged; first run: orch leave")
 }
 
 func plural(n int, noun string) string {

@@ -23,7 +23,7 @@ func (rq *Requests) NodeCompose(ctx context.Context, id string) ([]api.ComposeCo
 	list := func(resp rpc.ComposeResponse) []api.ComposeContainer { return resp.Containers }
 	out, err := state.ListFrom(ctx, rq.state, id, rpc.Compose.Allow(composeWait), list)
 	if api.CodeOf(err) == api.BadRequest { // it does not know the operation
-		return nil, api.Errorf(api.NotSupported, "node %s runs an older orch, which cannot say what docker compose has there", id)
+		return nil, api.Errorf(api.NotSupported, "node %s runs an older version of orch, which cannot list docker compose containers", id)
 	}
 	return out, err
 }

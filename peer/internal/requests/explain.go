@@ -191,7 +191,8 @@ func (rq *Requests) lastAuctionRecord(ctx context.Context, t api.Task) (api.Shee
 	}
 	sheet, err := rq.fetchAuctionRecord(ctx, keeper, t.Auction, t.Index)
 	if api.CodeOf(err) == api.NodeUnreachable {
-		err = api.Errorf(api.AuctionExpired, "the sheet of auction %s is gone with node %s, which held it", t.Auction, w.NameOf(keeper))
+		err = api.Errorf(api.AuctionExpired,
+			"the record of auction %s is unavailable because its auctioneer, node %s, is unreachable", t.Auction, w.NameOf(keeper))
 	}
 	return sheet, err
 }
@@ -201,7 +202,7 @@ func (rq *Requests) fetchAuctionRecord(ctx context.Context, auctioneer api.NodeI
 	resp, err := rpc.AuctionRecord.Call(ctx, rq.state.RPC, auctioneer, rpc.AuctionRequest{ID: id, Slot: slot})
 	sheet := orZero(resp.Record)
 	if err == nil && sheet.ID == "" {
-		err = api.Errorf(api.AuctionExpired, "the sheet of auction %s is gone", id)
+		err = api.Errorf(api.AuctionExpired, "the record of auction %s is no longer available", id)
 	}
 	return sheet, err
 }
@@ -211,7 +212,7 @@ func (rq *Requests) fetchAuctionRecord(ctx context.Context, auctioneer api.NodeI
 func (rq *Requests) serveAuctionRecord(_ context.Context, req rpc.AuctionRequest) (rpc.AuctionResponse, error) {
 	s, ok := rq.parts.Auctioneer.Records().Get(req.ID)
 	if !ok {
-		return rpc.AuctionResponse{}, api.Errorf(api.AuctionExpired, "node %s no longer has the sheet of auction %s", rq.cfg.Name, req.ID)
+		return rpc.AuctionResponse{}, api.Errorf(api.AuctionExpired, "node %s no longer has the record of auction %s", rq.cfg.Name, req.ID)
 	}
 	if len(s.Slots)+len(s.Awards) > maxWholeRecord {
 		s = bidding.RecordForSlot(s, req.Slot)
@@ -238,7 +239,7 @@ func (rq *Requests) earlierAuctionRecord(ctx context.Context, t api.Task, back i
 	// If the record of the last auction is gone, last is -1, since all others are earlier.
 	last := slices.IndexFunc(all, func(h rpc.AuctionRef) bool { return h.ID == t.Auction })
 	if last+back >= len(all) {
-		return api.Sheet{}, api.Errorf(api.AuctionExpired, "no live node has the sheet of the auction of %s that was %d before the last", t.ID,
+		return api.Sheet{}, api.Errorf(api.AuctionExpired, "no live node has the auction record of %s (%d before the latest)", t.ID,
 			back)
 	}
 	h := all[last+back]

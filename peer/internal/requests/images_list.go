@@ -81,7 +81,7 @@ func hasOldTasks(w *world.World, j *record.Job) bool {
 func (il *ImageLister) askRegistry(ctx context.Context, image string) (string, error) {
 	d := state.DriverWith[runtime.CatalogDriver](il.state)
 	if d == nil {
-		return "", fmt.Errorf("node %s runs no containers, so ask one that does", il.state.Config.Name)
+		return "", fmt.Errorf("node %s does not run containers; connect to a node that does", il.state.Config.Name)
 	}
 	return d.TagDigest(ctx, image)
 }
@@ -115,7 +115,7 @@ func (il *ImageLister) askForImages(ctx context.Context) (stock catalog.Stock) {
 // imagesOf returns the images of the node n with that name, or else a sentence that says why not.
 func (il *ImageLister) imagesOf(ctx context.Context, n *world.Node, name string) (images []catalog.Held, silence string) {
 	if !n.Alive && n.ID != il.state.ID {
-		return nil, fmt.Sprintf("node %s is away", name)
+		return nil, fmt.Sprintf("node %s is down", name)
 	}
 	err := rpc.Images.Allow(imagesWait).Stream(ctx, il.state.RPC, n.ID, rpc.Empty{}, func(resp rpc.ImagesResponse) error {
 		for _, image := range resp.Images {
@@ -127,9 +127,9 @@ func (il *ImageLister) imagesOf(ctx context.Context, n *world.Node, name string)
 	case err == nil:
 		return images, ""
 	case rpc.IsUnknown(err):
-		return nil, fmt.Sprintf("node %s runs an older orch, which does not list its images", name)
+		return nil, fmt.Sprintf("node %s runs an older version of orch, which cannot list images", name)
 	}
-	return nil, fmt.Sprintf("node %s does not list its images: %v", name, err)
+	return nil, fmt.Sprintf("failed to list images on node %s: %v", name, err)
 }
 
 // serveImages sends the images of this node's engine. A node that runs only processes has none.

@@ -53,7 +53,7 @@ func lastingJobs(w *world.World) (specs []*api.Job) {
 func (rq *Requests) searchImages(ctx context.Context, specs []*api.Job, without api.NodeID) (func(*api.Job) []string, error) {
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
 	if d == nil || rq.parts.Images == nil {
-		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
+		return nil, api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name)
 	}
 	imagesOf := func(spec *api.Job) []string {
 		if spec.Driver != d.Name() {

@@ -26,7 +26,7 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 	}
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
 	if d == nil || rq.parts.Images == nil {
-		return api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
+		return api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name)
 	}
 	to, err := rq.nodesToPushTo(ctx, d, push.Nodes)
 	if err != nil {
@@ -35,7 +35,8 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 	image, err := d.FindImage(ctx, push.Image)
 	if errors.Is(err, runtime.ErrNoImage) {
 		return api.Errorf(api.ImageNotFound, "node %s has no image %s", rq.cfg.Name, push.Image).
-			WithHint("build it there, or ask the node that has it. From another computer: docker save %s | ssh NODE docker load", push.Image)
+			WithHint("build the image there, or connect to a node that has it; to copy it from another host, run: "+
+				"docker save %s | ssh NODE docker load", push.Image)
 	}
 	if err == nil {
 		err = d.NameImage(ctx, image, push.Image) // from now on, jobs name this image by its ID too
@@ -78,7 +79,7 @@ var (
 func (rq *Requests) CountImageLayers(ctx context.Context, image api.ImageLayers) (api.PresentLayers, error) {
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
 	if d == nil {
-		return api.PresentLayers{}, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
+		return api.PresentLayers{}, api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name)
 	}
 
 	count, err := d.CountImageLayers(ctx, image.Layers)
@@ -94,7 +95,7 @@ func (rq *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive i
 		return err
 	}
 	if state.DriverWith[runtime.ImageDriver](rq.state) == nil || rq.parts.Images == nil {
-		return api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name).WithHint("ask a node that does")
+		return api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name).WithHint("connect to a node that runs containers")
 	}
 	return rq.parts.Images.Load(ctx, load, archive)
 }
@@ -121,10 +122,10 @@ func (rq *Requests) nodesToPushTo(ctx context.Context, d runtime.Driver, names [
 func (rq *Requests) pushTo(ctx context.Context, n api.Node, name string, image runtime.Image, tell func(string)) error {
 	pid, err := rq.state.RPC.PeerID(n.ID)
 	if err != nil || n.Status == api.NodeFailed {
-		return fmt.Errorf("node %s is not alive", n.Name)
+		return fmt.Errorf("node %s is down", n.Name)
 	}
 	if !slices.Contains(n.Drivers, state.DriverWith[runtime.ImageDriver](rq.state).Name()) {
-		return fmt.Errorf("node %s has no container engine that works", n.Name)
+		return fmt.Errorf("node %s has no working container engine", n.Name)
 	}
 	return rq.parts.Images.Push(ctx, pid, name, image, tell)
 }

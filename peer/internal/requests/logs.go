@@ -311,12 +311,12 @@ func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
 		return nil
 	}
 	t := waiting[0]
-	why := fmt.Sprintf("it is %s", waiting[0].state)
+	why := fmt.Sprintf("the task is %s", waiting[0].state)
 	if more := len(waiting) - 1; more > 0 {
 		why += fmt.Sprintf(", and %d more have not run yet", more)
 	}
 	r.anyRead = r.anyRead || len(tasks) > 1 || t.soon // then the caller is told so, and it is no error
-	return r.fault(t, api.Errorf(api.TaskNotFound, "%s", why).WithHint("orch explain %s says why", t.id))
+	return r.fault(t, api.Errorf(api.TaskNotFound, "%s", why).WithHint("for details, run: orch explain %s", t.id))
 }
 
 // startNew starts to read the runs that have begun since the last call, from their first line. It

@@ -58,7 +58,8 @@ func newRequestLogs(s *state.State, ids []api.TaskID, project string) (*requestL
 		size += len(name) + len(l.names[name]) + len(`"":"",`)
 	}
 	if size > maxRequestNames {
-		return nil, api.Errorf(api.TooLarge, "the requests of %d jobs and tasks cannot be selected at once: name fewer, or a project", len(ids))
+		return nil, api.Errorf(api.TooLarge,
+			"cannot select the requests of %d jobs and tasks at once: specify fewer, or specify a project", len(ids))
 	}
 	return l, nil
 }
@@ -101,8 +102,8 @@ func (l *requestLogs) read(ctx context.Context, t logTask, o api.LogOptions, eac
 		return nil
 	})
 	if rpc.IsUnknown(err) {
-		return api.Errorf(api.NotSupported, "the node runs an older orch, which has no request log").
-			WithHint("orch upgrade brings all machines to this release")
+		return api.Errorf(api.NotSupported, "the node runs an older version of orch, which has no request log").
+			WithHint("to upgrade all nodes, run: orch upgrade")
 	}
 	return err
 }

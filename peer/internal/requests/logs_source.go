@@ -68,7 +68,7 @@ func (l *taskLogs) follows(t logTask) bool { return !slices.Contains(l.names, t.
 func (*taskLogs) newSince() time.Time { return time.Time{} }
 
 func (*taskLogs) tooMany(n int) *api.Error {
-	return api.Errorf(api.TooLarge, "only %d of %d tasks can be read at once: name fewer tasks", maxSources, n)
+	return api.Errorf(api.TooLarge, "only %d of %d tasks can be read at once: specify fewer tasks", maxSources, n)
 }
 
 func (l *taskLogs) list(strict bool) (tasks []logTask, more bool, err error) {
@@ -129,7 +129,7 @@ func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool) 
 }
 
 func projectNotFound(name string) error {
-	return api.Errorf(api.JobNotFound, "there is no project %.80q", name).WithHint("orch projects lists them")
+	return api.Errorf(api.JobNotFound, "project %.80q not found", name).WithHint("to list projects, run: orch projects")
 }
 
 // addLog appends those of more that all lacks.
@@ -233,7 +233,7 @@ func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 	a := w.Slots(k)
 	switch {
 	case epoch != 0 && (a == nil || a.Ran() < epoch):
-		return t, api.Errorf(api.TaskNotFound, "there has been no attempt %s yet", t.id)
+		return t, api.Errorf(api.TaskNotFound, "attempt %s does not exist yet", t.id)
 	case a == nil || !a.Accepted():
 		return t, nil
 	case epoch == 0 || epoch == a.Ran():
@@ -330,7 +330,7 @@ func (ls *LogServer) readLog(ctx context.Context, t logTask, o api.LogOptions, e
 			return err
 		}
 	}
-	return api.Errorf(api.TaskNotFound, "no node that is alive has logs of %s", t.id)
+	return api.Errorf(api.TaskNotFound, "no live node has logs of %s", t.id)
 }
 
 // serveLogs sends the log of one of this node's own attempts.

@@ -84,7 +84,7 @@ func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error)
 	case err != nil:
 		return n, err
 	case !removed:
-		return n, api.Errorf(api.NodeNotFound, "node %s is no member", n.Name)
+		return n, api.Errorf(api.NodeNotFound, "node %s is not a member of the cluster", n.Name)
 	}
 	n.Status = api.NodeLeft
 	return n, nil
@@ -98,10 +98,10 @@ func (rq *Requests) View() api.View { return rq.state.Visible(rq.state.View()) }
 // members is refused.
 func (rq *Requests) Leave(_ context.Context, force bool) (err error) {
 	if names := rq.parts.Monitor.OnlyRelayOf(rq.state.ID); len(names) > 0 && !force {
-		return api.Errorf(api.RelayInUse, "node %s is the only relay between %s, which would be partitioned for good, and run tasks twice",
+		return api.Errorf(api.RelayInUse, "node %s is the only relay between %s, which would be permanently partitioned and run tasks twice",
 			rq.cfg.Name, names).
-			WithHint("first join another machine that they can all dial, or have the machines of all homes but one leave; " +
-				"orch leave --force leaves all the same")
+			WithHint(
+				"first add a node that all of them can reach, or remove the nodes of all but one site; to leave anyway, run: orch leave --force")
 	}
 	rq.state.Update(func(c *core.Core) { err = c.Departure.Leave(force) })
 	if err != nil {

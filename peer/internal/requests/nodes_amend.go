@@ -13,14 +13,14 @@ import (
 )
 
 // comeBackFirst is the advice for most changes of a node that is away.
-const comeBackFirst = "it has to be back first"
+const comeBackFirst = "bring the node back online first"
 
 // DrainNode moves the tasks of a node to other nodes, see api.Service.
 func (rq *Requests) DrainNode(ctx context.Context, id string, d api.Draining) (api.Node, error) {
 	if err := d.Validate(); err != nil {
 		return api.Node{}, err
 	}
-	n, err := rq.reachableNode(ctx, id, "what it ran is placed elsewhere anyway")
+	n, err := rq.reachableNode(ctx, id, "its tasks are rescheduled without a drain")
 	if err != nil {
 		return n, err
 	}

@@ -23,7 +23,7 @@ func (rq *Requests) PreparePath(ctx context.Context, r api.PathRequest) (api.Nod
 		return api.NodePath{}, err
 	}
 	if who := api.CallerOf(ctx); who.MayUse(mounting(r.Path)) != nil {
-		return api.NodePath{}, who.Refuse("a look at " + r.Path + " of a node")
+		return api.NodePath{}, who.Refuse("inspecting " + r.Path + " on a node")
 	}
 	n, err := status.FindNode(rq.state.View(), cmp.Or(r.Node, "self"))
 	if err != nil {
@@ -31,7 +31,7 @@ func (rq *Requests) PreparePath(ctx context.Context, r api.PathRequest) (api.Nod
 	}
 	found, err := rpc.PreparePath.Call(ctx, rq.state.RPC, n.ID, rpc.PathRequest{Path: r.Path, Create: r.Create})
 	if api.CodeOf(err) == api.BadRequest { // it does not know the operation
-		err = api.Errorf(api.NotSupported, "node %s runs an older orch, which cannot say what it has at a path", n.Name)
+		err = api.Errorf(api.NotSupported, "node %s runs an older version of orch, which cannot inspect paths", n.Name)
 	}
 	return found, err
 }
@@ -50,7 +50,7 @@ func (rq *Requests) servePath(_ context.Context, r rpc.PathRequest) (api.NodePat
 	if found == api.PathMissing && r.Create {
 		if err := os.MkdirAll(r.Path, 0o755); err != nil {
 			return api.NodePath{}, api.Errorf(api.Invalid, "node %s: %v", rq.cfg.Name, err).
-				WithHint("make the directory %s on %s yourself, and try again", r.Path, rq.cfg.Name)
+				WithHint("create the directory %s on %s manually, and try again", r.Path, rq.cfg.Name)
 		}
 	}
 	return api.NodePath{Found: found}, nil

@@ -101,7 +101,7 @@ func (rq *Requests) BeginRelease(ctx context.Context, project string, b api.Rele
 		return api.ProjectRelease{}, err
 	}
 	if len(begun) == 0 {
-		return api.ProjectRelease{}, api.Errorf(api.Stale, "release %d of %s was removed elsewhere at the same time", q.Number, project)
+		return api.ProjectRelease{}, api.Errorf(api.Stale, "release %d of %s was removed by a concurrent request", q.Number, project)
 	}
 	return begun[0], nil
 }
@@ -124,7 +124,7 @@ func (rq *Requests) EndRelease(ctx context.Context, project string, end api.Rele
 // editProject stores what change does to a project. It calls change again if another write gets in first.
 func (rq *Requests) editProject(ctx context.Context, project string, change func(*deploys.Edit) error) error {
 	if !api.ValidProjectName(project) {
-		return api.Errorf(api.Invalid, "%.80q is not the name of a project", project)
+		return api.Errorf(api.Invalid, "invalid project name %.80q", project)
 	}
 	_, err := rq.state.WriteRecords(ctx, "project "+project, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		if err := c.Phase.Ready(); err != nil {

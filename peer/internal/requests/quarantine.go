@@ -31,7 +31,7 @@ func (rq *Requests) Restore(ctx context.Context, id string, r api.Restoring, o a
 // serveRestoreJob creates a job again that this node has quarantined.
 func (rq *Requests) serveRestoreJob(ctx context.Context, req rpc.RestoreJobRequest) (resp rpc.WrittenResponse, _ error) {
 	if req.Restoring == nil {
-		return resp, api.Errorf(api.BadRequest, "the question does not say what to restore")
+		return resp, api.Errorf(api.BadRequest, "the request does not specify what to restore")
 	}
 	old, err := rq.parts.Quarantine.Find(*req.Restoring)
 	if err != nil {

@@ -63,8 +63,8 @@ func (rq *Requests) Generation(_ context.Context, name, which string) (api.Job, 
 	}
 	spec := status.Version(w, j, which)
 	if spec == nil {
-		return api.Job{}, api.Errorf(api.JobNotFound, "version %.80q of job %s is not known to node %s", which, name, rq.cfg.Name).
-			WithHint("orch history %s lists those that are; other nodes may know others", name)
+		return api.Job{}, api.Errorf(api.JobNotFound, "version %.80q of job %s not found on node %s", which, name, rq.cfg.Name).
+			WithHint("other nodes may have other versions; to list the versions on this node, run: orch history %s", name)
 	}
 	return *spec, nil
 }

@@ -92,7 +92,7 @@ func (rq *Requests) planMoves(
 	}
 	if old := rebalance.TooOld(w); len(old) > 0 {
 		return nil, nil, nil, api.Errorf(api.NewerRelease, "orch on %s is too old to take part in a rebalance", reason.List(old)).
-			WithHint("upgrade it first: see orch upgrade --help")
+			WithHint("upgrade first; for details, run: orch upgrade --help")
 	}
 	asked := map[rebalance.Refusal]bool{}
 	for known := -1; known != len(refused) && ctx.Err() == nil; {

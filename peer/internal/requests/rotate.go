@@ -36,7 +36,8 @@ func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, er
 		return api.Rotated{}, err
 	}
 	if rq.cfg.Rekey == nil {
-		return api.Rotated{}, api.Errorf(api.NotSupported, "this program cannot change the secret of node %s while it runs", rq.cfg.Name)
+		return api.Rotated{}, api.Errorf(api.NotSupported,
+			"this binary cannot rotate the secret of node %s while the node is running", rq.cfg.Name)
 	}
 	out, err := rq.whoStays(ctx, r)
 	if err == nil {
@@ -58,14 +59,14 @@ func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, er
 		defer cancel()
 		_ = rq.sendSecret(ctx, rpc.ForgetSecret, out.Stay, next) // those that do not hear it forget it later
 		if api.CodeOf(err) == api.NodeUnreachable {
-			err = api.Errorf(api.NodeUnreachable, "%v", err).WithHint("try again when orch nodes shows that node as ready or as failed")
+			err = api.Errorf(api.NodeUnreachable, "%v", err).WithHint("try again when the node is ready or failed; to check, run: orch nodes")
 		}
 		return out, err
 	}
 	rq.log.WithFields(logrus.Fields{"without": out.Out, "revoked": r.Revoke}).
-		Warn("the cluster gets another secret: all members that stay start again, and tasks go on")
+		Warn("rotating the cluster secret: the agents of all remaining nodes restart, and tasks keep running")
 	if err := rq.sendSecret(context.WithoutCancel(ctx), rpc.UseSecret, out.Stay, next); err != nil {
-		rq.log.WithError(err).Warn("a member was not told to use the new secret, and will find out")
+		rq.log.WithError(err).Warn("failed to tell a node to use the new secret; the node will detect the change itself")
 	}
 	return out, nil
 }
@@ -79,7 +80,7 @@ func (rq *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotat
 			return out, err
 		}
 		if n.Self {
-			return out, api.Errorf(api.Invalid, "node %s cannot put itself out", n.Name).WithHint("ask a node that stays")
+			return out, api.Errorf(api.Invalid, "node %s cannot exclude itself", n.Name).WithHint("connect to a node that stays in the cluster")
 		}
 		out.Out = append(out.Out, n.ID)
 	}
@@ -88,8 +89,8 @@ func (rq *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotat
 		switch {
 		case slices.Contains(out.Out, n.ID):
 		case len(r.Stay) > 0 && !slices.Contains(r.Stay, n.ID):
-			return out, api.Errorf(api.Stale, "node %s (%s) is a member too, and you did not say that it stays", n.Name, n.ID.Short()).
-				WithHint("look at orch nodes, and try again")
+			return out, api.Errorf(api.Stale, "node %s (%s) is also in the cluster, but is not listed as staying", n.Name, n.ID.Short()).
+				WithHint("check the nodes before you try again: orch nodes")
 		case n.Status == api.NodeFailed:
 			out.Away = append(out.Away, n.ID)
 		default:
@@ -109,13 +110,13 @@ func (rq *Requests) checkTokens(ctx context.Context, r api.Rotation) error {
 	for _, t := range tokens {
 		there[t.Name] = true
 		if r.Keep != nil && !slices.Contains(r.Keep, t.Name) && !slices.Contains(r.Revoke, t.Name) {
-			return api.Errorf(api.Stale, "there is a token %s too, and you did not say whether it goes on working", t.Name).
-				WithHint("look at orch api-token ls, and try again")
+			return api.Errorf(api.Stale, "token %s also exists, but is not listed as kept or revoked", t.Name).
+				WithHint("check the tokens before you try again: orch api-token ls")
 		}
 	}
 	for _, name := range r.Revoke {
 		if !there[name] {
-			return api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint("orch api-token ls lists them")
+			return api.Errorf(api.TokenNotFound, "token %.80q not found", name).WithHint("to list tokens, run: orch api-token ls")
 		}
 	}
 	return nil
@@ -139,8 +140,8 @@ func (rq *Requests) sendSecret(ctx context.Context, op rpc.Op[rpc.SecretRequest,
 		calls.Go(func() {
 			_, errs[i] = op.Call(ctx, rq.state.RPC, id, rpc.SecretRequest{Token: next.Token()})
 			if api.CodeOf(errs[i]) == api.BadRequest {
-				errs[i] = api.Errorf(api.NotSupported, "node %s runs a release that cannot change its secret", rq.state.NameOf(id)).
-					WithHint("upgrade it first")
+				errs[i] = api.Errorf(api.NotSupported, "node %s runs an older version of orch, which cannot rotate its secret", rq.state.NameOf(id)).
+					WithHint("upgrade the node first")
 			}
 		})
 	}
@@ -154,7 +155,7 @@ func (rq *Requests) serveSecret(step func(next identity.Secret) error) func(cont
 	return func(_ context.Context, req rpc.SecretRequest) (none rpc.Empty, _ error) {
 		next, err := identity.ParseToken(req.Token)
 		if err == nil && (next.ClusterID() != rq.cfg.Secret.ClusterID() || rq.cfg.Rekey == nil) {
-			err = api.Errorf(api.NotSupported, "node %s cannot take that secret", rq.cfg.Name)
+			err = api.Errorf(api.NotSupported, "node %s cannot accept the new secret", rq.cfg.Name)
 		}
 		if err != nil {
 			return none, err
@@ -190,7 +191,7 @@ func (rq *Requests) WatchSecret(ctx context.Context) error {
 		case !ok:
 		case next == rq.cfg.Secret, time.Since(at) > nextFor:
 			if err := rq.cfg.Dir.ForgetNextSecret(); err != nil {
-				rq.log.WithError(err).Warn("the next secret of the cluster cannot be removed")
+				rq.log.WithError(err).Warn("failed to remove the pending cluster secret")
 			}
 		case time.Since(at) > useAfter && rq.state.Membership.SawOtherSecret():
 			rq.cfg.Rekey(next)
@@ -202,7 +203,7 @@ func (rq *Requests) WatchSecret(ctx context.Context) error {
 // storeSecret stores the next secret of the cluster on disk, unless somebody has just had another one stored.
 func (rq *Requests) storeSecret(next identity.Secret) error {
 	if has, at, ok := rq.cfg.Dir.NextSecret(); ok && has != next && time.Since(at) < nextAlone {
-		return api.Errorf(api.Stale, "somebody else changes the secret of the cluster too").WithHint("try again in %s", nextAlone)
+		return api.Errorf(api.Stale, "another rotation of the cluster secret is in progress").WithHint("try again in %s", nextAlone)
 	}
 	return rq.cfg.Dir.SetNextSecret(next, time.Now())
 }
@@ -218,7 +219,7 @@ func (rq *Requests) forgetSecret(next identity.Secret) error {
 // useSecret has this node start again with the next secret of the cluster after useAfter. It fails if that is not the stored one.
 func (rq *Requests) useSecret(next identity.Secret) error {
 	if has, _, ok := rq.cfg.Dir.NextSecret(); !ok || has != next {
-		return errors.New("the node does not have that secret")
+		return errors.New("the node has not stored the new secret")
 	}
 	time.AfterFunc(useAfter, func() { rq.cfg.Rekey(next) })
 	return nil

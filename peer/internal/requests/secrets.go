@@ -85,9 +85,9 @@ func (rq *Requests) SendValue(ctx context.Context, name string, value []byte, o 
 func checkSender(who api.Token, project, name string) error {
 	switch {
 	case !api.ValidProjectName(project):
-		return api.Errorf(api.Invalid, "%.80q is not the name of a project", project)
+		return api.Errorf(api.Invalid, "invalid project name %.80q", project)
 	case !api.ValidSecretName(name):
-		return cmp.Or[error](api.CheckSecretName(name), api.Errorf(api.Invalid, "%.80q is a login, which no job can mount", name))
+		return cmp.Or[error](api.CheckSecretName(name), api.Errorf(api.Invalid, "%.80q is a registry login, which jobs cannot mount", name))
 	case who.Role != api.AdminRole && !slices.Contains(who.Projects, project):
 		return who.Refuse("deploys of project " + project)
 	}

@@ -48,7 +48,7 @@ func (rq *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.Ne
 	}
 	t, ok := rq.TokenOf(value)
 	if !ok {
-		return api.NewToken{}, api.Errorf(api.Stale, "token %s was removed, or has expired, in the same moment", r.Name)
+		return api.NewToken{}, api.Errorf(api.Stale, "token %s was removed or expired while it was being created", r.Name)
 	}
 	return api.NewToken{Token: t, Value: value}, nil
 }

@@ -33,7 +33,7 @@ func (rq *Requests) create(ctx context.Context, ch change.Change) (api.Written, 
 	var e *api.Error
 	if errors.As(err, &e) && e.Code == api.Stale && e.Current != nil && ch.Options.Meets(e.Current.ETag) {
 		return w, &api.Error{
-			Code: api.JobExists, Detail: fmt.Sprintf("job %s was created elsewhere at the same time", ch.Name), Current: e.Current,
+			Code: api.JobExists, Detail: fmt.Sprintf("job %s was created by a concurrent request", ch.Name), Current: e.Current,
 			Hint: change.TakenHint(ch.Name),
 		}
 	}
@@ -164,7 +164,7 @@ func (rq *Requests) RestartTaskWith(ctx context.Context, id string, o api.TaskRe
 	case err != nil:
 		return api.Task{}, err
 	case t.State == api.Lost:
-		return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s, which had %s, is not alive", t.NodeName, t.Attempt)
+		return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s, which ran %s, is down", t.NodeName, t.Attempt)
 	case t.Node == "":
 		return api.Task{}, api.Errorf(api.NotRunning, "task %s is %s: there is nothing to restart", id, t.State)
 	}

@@ -78,7 +78,7 @@ func (e *Endpoint) call(ctx context.Context, c call, take func(frame []byte) (la
 		}
 		total += len(frame)
 		if total > maxResponseBytes && c.protocol != logsProtocol {
-			return e.unreachable(c.to, fmt.Errorf("its answer is over %d bytes", maxResponseBytes))
+			return e.unreachable(c.to, fmt.Errorf("the response exceeds %d bytes", maxResponseBytes))
 		}
 		if last, err := take(frame); err != nil || last {
 			return err

@@ -71,8 +71,8 @@ func (e *Endpoint) Open(ctx context.Context, to api.NodeID, limits wire.Limits, 
 
 // tooMany returns the error for a request too many to the node of that name.
 func tooMany(node string) *api.Error {
-	return api.Errorf(api.TooMany, "node %s answers too much already (at most %d questions and %d logs of one node at once, "+
-		"%d and %d of all): read the logs of fewer tasks, or try again later",
+	return api.Errorf(api.TooMany, "node %s is too busy (limits: %d requests and %d log streams per node, %d and %d in total): "+
+		"read the logs of fewer tasks, or try again later",
 		node, MaxRequestsPerNode, MaxLogStreamsPerNode, MaxRequests, MaxLogStreams)
 }
 

@@ -37,7 +37,7 @@ func ListFromAll[Req, Resp, T any](ctx context.Context, s *State, op rpc.Op[Req,
 				return nil
 			})
 			if err != nil {
-				s.Log.WithError(err).WithField("node", id).Debugf("a node does not answer the question %q", op)
+				s.Log.WithError(err).WithField("node", id).Debugf("request %q to a node failed", op)
 			}
 		})
 	}

@@ -55,7 +55,7 @@ func (s *State) writeClaims(noted map[string][]string) error {
 		err = atomicfile.Save(s.Config.Dir.File(identity.Containers), b)
 	}
 	if err != nil {
-		return fmt.Errorf("note which containers are this node's: %w", err)
+		return fmt.Errorf("store the list of this node's containers: %w", err)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (s *State) Claim(driver string, list []runtime.Container) []runtime.Contain
 	for _, c := range others {
 		if !seen[c.ID] {
 			s.Log.WithField("container", c.ID).WithField("task", c.Labels.Task().String()).
-				Warn("a container has the labels of a task, but this node did not start it; it is left alone")
+				Warn("ignoring a container that has the labels of a task but was not started by this node")
 		}
 	}
 	return own

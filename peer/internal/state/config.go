@@ -96,9 +96,9 @@ func (cfg Config) Check() error {
 	case cfg.Dir == nil || cfg.Log == nil:
 		return errors.New("a node needs a data directory and a log")
 	case !api.ValidNodeName(cfg.Name):
-		return fmt.Errorf("%.80q cannot name a node: choose --name of 1 to 63 letters, digits, . _ or -", cfg.Name)
+		return fmt.Errorf("invalid node name %.80q: --name must be 1 to 63 letters, digits, . _ or -", cfg.Name)
 	case cfg.Capacity.CPUs <= 0 || cfg.Capacity.Memory <= 0:
-		return errors.New("a node needs cpus and memory to offer: give --cpus and --memory")
+		return errors.New("a node requires CPU and memory capacity: set --cpus and --memory")
 	}
 	return nil
 }

@@ -125,9 +125,9 @@ func (s *State) HandlePutError(r gossip.Record, err error) {
 	case err == nil:
 		return
 	case errors.Is(err, gossip.ErrFull):
-		s.Log.WithError(err).Warn("a record has no room in the table")
+		s.Log.WithError(err).Warn("cannot store a record: the cluster state is full")
 	case !errors.Is(err, gossip.ErrNotKept): // ErrNotKept: the incarnation to which the record belongs has just ended
-		s.Log.WithError(err).Debug("a record was overtaken")
+		s.Log.WithError(err).Debug("a record was superseded")
 		return
 	}
 	s.lock()

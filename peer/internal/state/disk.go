@@ -64,9 +64,9 @@ func (s *State) updateDisk() {
 		return
 	}
 	if log := s.Log.WithField("dir", s.Config.Dir.Path); full {
-		log.Warn("the disk is full: this node takes no new tasks until there is room")
+		log.Warn("the disk is full: this node accepts no new tasks until space is freed")
 	} else {
-		log.Info("the disk has room again")
+		log.Info("the disk has free space again")
 	}
 	s.Wake()
 }

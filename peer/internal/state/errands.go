@@ -19,7 +19,7 @@ type Executor interface {
 }
 
 // ErrStopping says that something was not done since the node is stopping.
-var ErrStopping = errors.New("it is about to stop")
+var ErrStopping = errors.New("the node is stopping")
 
 // AskLoop has the loop call errand, beside its ticks, and returns the result. It also fails if ctx or the node ends
 // before the loop has begun with that.

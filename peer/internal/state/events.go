@@ -42,5 +42,5 @@ func (s *State) noteQuarantine(a replica.Quarantine) {
 		}
 	}
 	s.addAlarmEvent(alerts.CauseQuarantine,
-		fmt.Sprintf("%d records that nobody else knows were set aside in %s; orch recover restores them", len(a.Records), a.File))
+		fmt.Sprintf("%d records unknown to the other nodes were set aside in %s; to restore them, run: orch recover", len(a.Records), a.File))
 }

@@ -73,8 +73,8 @@ func (s *State) wasDone(ch change.Change) bool {
 
 // conflictError returns the error for a write of a job that has lost against another node's write at the same time.
 func (s *State) conflictError(name string) error {
-	e := api.Errorf(api.Stale, "job %s was changed elsewhere at the same time", name).
-		WithHint("look at it again, and repeat what is still wanted")
+	e := api.Errorf(api.Stale, "job %s was changed by a concurrent request", name).
+		WithHint("check the current state, and repeat your change if it is still needed")
 	if job, there := s.FindJob(name); there {
 		e.Current = &job
 	}

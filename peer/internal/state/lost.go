@@ -39,7 +39,7 @@ func (s *State) WatchLoss(ctx context.Context) error {
 		}
 		if back {
 			if err := s.tableIsBack(ctx); err != nil && ctx.Err() == nil {
-				s.Log.WithError(err).Warn("the table is back, but that cannot be noted")
+				s.Log.WithError(err).Warn("failed to record that the cluster state was recovered")
 			}
 		}
 		if _, still := s.Config.Dir.Lost(); !still {
@@ -59,6 +59,6 @@ func (s *State) tableIsBack(ctx context.Context) error {
 	if err := s.Table.Flush(ctx); err != nil {
 		return err
 	}
-	s.Log.Info("another member has given the table back")
+	s.Log.Info("recovered the cluster state from another node")
 	return s.Config.Dir.ForgetLost()
 }

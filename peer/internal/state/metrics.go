@@ -54,22 +54,22 @@ func newMetrics(drivers []string) *Metrics {
 	}
 	return &Metrics{
 		Auctions: histogram("orch_auction_duration_seconds", "Auctions held by this node, and how long each took.", quickBuckets),
-		Slots: counter("orch_auction_slots_total", "Slots put up for auction by this node, by what became of them.",
+		Slots: counter("orch_auction_slots_total", "Slots auctioned by this node, by result.",
 			"result", "placed", "left"),
 		Bids: prometheus.NewCounter(prometheus.CounterOpts{Name: "orch_bids_total", Help: "Calls for bids answered by this node."}),
 		Awards: counter("orch_awards_total", "Slots awarded to this node: accepted, or the reason of the refusal.", "result",
 			"accepted", "no_room", "cordoned", "draining", "excluded", "not_wanted", "not_synced", "stale_epoch", "malformed"),
-		Detect: histogram("orch_repair_detect_seconds", "From the break of the connection to a node until this node took it for dead.",
+		Detect: histogram("orch_repair_detect_seconds", "Time from losing the connection to a node until this node declared it failed.",
 			slowBuckets),
 		Repair: histogram("orch_repair_duration_seconds",
-			"From the death of a node until a slot that it had ran elsewhere, for slots auctioned by this node.", slowBuckets),
+			"Time from a node failure until its slot ran elsewhere, for slots auctioned by this node.", slowBuckets),
 		Starts:   counter("orch_task_starts_total", "Tasks started by this node.", "driver", drivers...),
 		Stops:    counter("orch_task_stops_total", "Tasks stopped by this node.", "driver", drivers...),
-		Failures: counter("orch_task_failures_total", "Attempts at tasks that failed on this node.", "driver", drivers...),
-		Syncs: histogram("orch_sync_duration_seconds", "Comparisons of the table with another node's, begun by this node.",
+		Failures: counter("orch_task_failures_total", "Task attempts that failed on this node.", "driver", drivers...),
+		Syncs: histogram("orch_sync_duration_seconds", "Duration of cluster state syncs started by this node.",
 			quickBuckets),
 		SyncFailures: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "orch_sync_failures_total", Help: "Comparisons of the table that broke off.",
+			Name: "orch_sync_failures_total", Help: "Cluster state syncs that failed.",
 		}),
 	}
 }

@@ -196,7 +196,7 @@ func (s *State) Addresses() (gossipAddr, peerAddr string) {
 func (s *State) StoreMembership() error {
 	time.AfterFunc(core.NewFor+time.Millisecond, s.Wake) // a node that has acted for that long coordinates its jobs
 	if err := s.Config.Dir.SetHardware(s.Config.Hardware); err != nil {
-		s.Log.WithError(err).Warn("a clone of this machine may take its place while its agent restarts")
+		s.Log.WithError(err).Warn("a clone of this host may replace this node while the agent restarts")
 	}
 	if s.isMember.Load() {
 		return nil
@@ -220,7 +220,7 @@ func (s *State) close(closeLinks func()) {
 	s.End()
 	if s.Membership != nil {
 		if err := s.Membership.Close(); err != nil {
-			s.Log.WithError(err).Warn("gossip could not be closed")
+			s.Log.WithError(err).Warn("failed to close gossip")
 		}
 	}
 	if s.RPC != nil {
@@ -228,7 +228,7 @@ func (s *State) close(closeLinks func()) {
 	}
 	if s.Table != nil {
 		if err := s.Table.Close(); err != nil {
-			s.Log.WithError(err).Warn("the table could not be closed")
+			s.Log.WithError(err).Warn("failed to close the cluster state")
 		}
 	}
 }

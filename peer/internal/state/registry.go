@@ -31,7 +31,7 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error, r
 	log := s.Log.WithField("job", ch.Name).WithField("image", ask.Image)
 	ch.Digest, err = d.Digest(ctx, ask.Image)
 	if err != nil {
-		log.WithError(err).Info("no registry says which image this is now, so its tag decides on each node, or the digest that the job has")
+		log.WithError(err).Info("failed to resolve the image in a registry; using the job's existing digest, or else the tag on each node")
 		if errors.Is(err, runtime.ErrRefused) {
 			*refused = err.Error()
 		}

@@ -49,7 +49,7 @@ func (s *State) Reseal(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		s.Log.WithError(err).Debug("secrets are not yet sealed with the new secret of the cluster")
+		s.Log.WithError(err).Debug("secrets are not yet encrypted with the new cluster secret")
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (s *State) resealed(name string, v record.SealedValue) (record.SealedValue,
 func (s *State) ReceiverURL(r *record.Receiver) (string, error) {
 	url, err := s.Unseal(record.ReceiverSeal(r.Name), r.SealedURL())
 	if err != nil {
-		return "", errors.New("its URL cannot be read: remove the receiver, and add it again")
+		return "", errors.New("cannot decrypt the URL: remove the receiver, and add it again")
 	}
 	return string(url), nil
 }

@@ -103,7 +103,7 @@ func (s *State) Task(ctx context.Context, id string) (api.Task, error) {
 	shouldGo := map[string]bool{one[0].ID: status.ShouldReplace(w, j, k)}
 	coordinators := map[string]api.NodeID{tid.Job: w.Coordinator(j)}
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
-		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
+		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s not found; the latest attempt is %s", id, one[0].Attempt)
 	}
 	s.explainTasks(ctx, one, shouldGo, coordinators)
 	return one[0], nil

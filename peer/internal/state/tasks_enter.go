@@ -33,10 +33,11 @@ func (s *State) TaskToEnter(ctx context.Context, name string) (api.Task, uint64,
 	}
 	switch {
 	case len(running) > 1:
-		return api.Task{}, 0, api.Errorf(api.AmbiguousName, "%d tasks of job %s run", len(running), name).
-			WithHint("name one of them: %s", strings.Join(running[:min(len(running), 5)], ", "))
+		return api.Task{}, 0, api.Errorf(api.AmbiguousName, "%d tasks of job %s are running", len(running), name).
+			WithHint("specify one task: %s", strings.Join(running[:min(len(running), 5)], ", "))
 	case len(running) == 0 && len(tasks) != 1:
-		return api.Task{}, 0, api.Errorf(api.NotRunning, "no task of job %s runs", name).WithHint("orch ps %s says how they stand", name)
+		return api.Task{}, 0, api.Errorf(api.NotRunning,
+			"job %s has no running tasks", name).WithHint("to check its tasks, run: orch ps %s", name)
 	}
 	return tasks[one], 0, nil
 }
@@ -49,16 +50,18 @@ func TaskNotRunning(t api.Task, epoch uint64) error {
 	}
 	switch {
 	case epoch != 0 && epoch != t.Epoch:
-		return api.Errorf(api.NotRunning, "attempt %s@%d does not run; the last one is %s", t.ID, epoch, t.Attempt)
+		return api.Errorf(api.NotRunning, "attempt %s@%d is not running; the latest attempt is %s", t.ID, epoch, t.Attempt)
 	case t.State == api.Lost:
-		return api.Errorf(api.NodeUnreachable, "node %s, which had task %s, cannot be reached", t.NodeName, t.ID).
-			WithHint("orch ps %s says when the task runs elsewhere", t.Job)
+		return api.Errorf(api.NodeUnreachable, "node %s, which ran task %s, cannot be reached", t.NodeName, t.ID).
+			WithHint("to see whether the task is running on another node yet, run: orch ps %s", t.Job)
 	case t.Desired == "stopped":
-		return api.Errorf(api.NotRunning, "task %s is %s, as it should be", t.ID, t.State).WithHint("orch restart %s starts the job", t.Job)
+		return api.Errorf(api.NotRunning, "task %s is %s, as requested", t.ID, t.State).WithHint(
+			"to start the job, run: orch restart %s", t.Job)
 	case t.State.Final():
-		return api.Errorf(api.NotRunning, "task %s is %s%s", t.ID, t.State, why).WithHint("orch logs %s shows what it wrote", t.ID)
+		return api.Errorf(api.NotRunning, "task %s is %s%s", t.ID, t.State, why).WithHint("to see its output, run: orch logs %s", t.ID)
 	}
-	return api.Errorf(api.NotRunning, "task %s is %s and does not run yet%s", t.ID, t.State, why).WithHint("orch explain %s says why", t.ID)
+	return api.Errorf(api.NotRunning, "task %s is %s and not running yet%s", t.ID, t.State, why).WithHint(
+		"for details, run: orch explain %s", t.ID)
 }
 
 // Container returns the container of an attempt on this node and its driver, or two empty strings. The record of the slot names it

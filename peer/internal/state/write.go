@@ -26,8 +26,8 @@ func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ac
 	if stale {
 		ack.Greater, err = before.Current, nil
 	} else if errors.Is(err, gossip.ErrFull) {
-		err = api.Errorf(api.TableFull, "node %s has no room for the record: %v", s.Config.Name, err).
-			WithHint("orch jobs lists the jobs, and orch rm removes those that are not needed; their records take up room for another day")
+		err = api.Errorf(api.TableFull, "the cluster state on node %s is full: %v", s.Config.Name, err).
+			WithHint("remove unneeded jobs with orch rm; their space is freed after a day; to list jobs, run: orch jobs")
 	}
 	if err == nil || errors.Is(err, replica.ErrDiskFull) {
 		s.CatchUp(slices.Concat(recs, ack.Greater))
@@ -70,14 +70,14 @@ func (s *State) WriteRecords(
 		case len(ack.Greater) > 0:
 		case ack.Disks == 0:
 			return nil, api.Errorf(api.Internal,
-				"the change of %s is only in memory, since the disk of node %s is full and no other node has stored it", what, s.Config.Name).
-				WithHint("make room on that disk before the agent restarts; the change is written then")
+				"the change to %s is only in memory: the disk of node %s is full, and no other node has stored the change", what, s.Config.Name).
+				WithHint("free space on that disk before the agent restarts, so that the change can be written")
 		default:
 			return recs, nil
 		}
 	}
-	return nil, api.Errorf(api.Stale, "%s was changed elsewhere at the same time", what).
-		WithHint("look at it again, and repeat what is still wanted")
+	return nil, api.Errorf(api.Stale, "%s was changed by a concurrent request", what).
+		WithHint("check the current state, and repeat your change if it is still needed")
 }
 
 // WriteRecord is WriteRecords for one record, or none if next returns nil. It reports whether there was one.

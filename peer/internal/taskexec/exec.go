@@ -30,7 +30,7 @@ const (
 var execLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: api.MaxExec + 64}
 
 // errSilent is the cause of a context if a node does not take a command in time.
-var errSilent = errors.New("it does not answer")
+var errSilent = errors.New("no response")
 
 // execRequest asks a node to run a command in one of its tasks. It begins a stream of [rpc.ExecProtocol], and package attach describes
 // the rest.
@@ -106,20 +106,20 @@ func (x *Executor) checkRelease(node api.NodeID, e api.Exec) error {
 	if !e.Detach && e.Archive == nil || x.state.View().Node(node).CanRead(api.FormatFive) {
 		return nil
 	}
-	const earlier = "node %s runs an earlier release of orch, which cannot %s"
+	const earlier = "node %s runs an older version of orch, which cannot %s"
 	if e.Detach {
-		return api.Errorf(api.Invalid, earlier, x.state.NameOf(node), "detach a command").WithHint("leave out -d, or upgrade that node")
+		return api.Errorf(api.Invalid, earlier, x.state.NameOf(node), "detach a command").WithHint("omit -d, or upgrade the node")
 	}
 	return api.Errorf(api.Invalid, earlier, x.state.NameOf(node), "copy files").
-		WithHint("orch upgrade upgrades it; until then, orch exec with cat or tar copies files")
+		WithHint("copy files with cat or tar through orch exec, or upgrade the node: orch upgrade")
 }
 
 // execHere runs a command in a task of this node.
 func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
 	k := record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}
 	driver, container := x.state.Container(k, q.Epoch)
-	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), x.state.Config.Name).
-		WithHint("orch ps %s says how it stands", q.Job)
+	gone := api.Errorf(api.NotRunning, "task %s is no longer running on node %s", q.task(), x.state.Config.Name).
+		WithHint("to check the task, run: orch ps %s", q.Job)
 	if x.state.Drivers[driver] == nil {
 		return api.ExecEnd{}, gone
 	}
@@ -131,18 +131,18 @@ func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient
 	}
 	run := x.state.Drivers[driver].Exec
 	if a := q.Exec.Archive; a == nil {
-		log.Info("a client runs a command in a task")
+		log.Info("client is running a command in a task")
 	} else if a.Action != api.ArchiveStat {
 		run = x.spooled(run)
 		log = log.WithFields(logrus.Fields{"action": a.Action, "path": fmt.Sprintf("%.*q", loggedWords, a.Path)})
-		log.Info("a client copies files of a task")
+		log.Info("client is copying files to or from a task")
 	}
 	if q.Exec.Main {
 		x.noteProgram(k, false)
 	}
 	end, err := run(ctx, container, q.Exec, c)
 	if errors.Is(err, runtime.ErrLeftRunning) {
-		log.WithError(err).Warn("the command goes on without its client")
+		log.WithError(err).Warn("the command keeps running without its client")
 	}
 	switch {
 	case err == nil && q.Exec.Main && end.ExitCode == 0:
@@ -183,7 +183,7 @@ func (x *Executor) execThere(ctx context.Context, node api.NodeID, q execRequest
 	case errors.Is(context.Cause(ctx), errSilent), errors.Is(err, attach.ErrBroken) && late.Stop():
 		return end, unreachable(errSilent)
 	case errors.Is(err, attach.ErrBroken):
-		return end, api.Errorf(api.NodeUnreachable, "the connection to node %s broke while the command ran there", x.state.NameOf(node))
+		return end, api.Errorf(api.NodeUnreachable, "lost the connection to node %s while the command was running", x.state.NameOf(node))
 	}
 	return end, err
 }
@@ -216,8 +216,8 @@ func (x *Executor) serveExec() {
 }
 
 func tooManyCommands(node string) *api.Error {
-	return api.Errorf(api.TooMany, "node %s runs %d commands in its tasks already, and allows no more at once", node, rpc.MaxCommands).
-		WithHint("end some of them")
+	return api.Errorf(api.TooMany, "node %s has reached its limit of %d concurrent commands in tasks", node, rpc.MaxCommands).
+		WithHint("stop some of the commands, and try again")
 }
 
 // execConn is a stream between nodes that carries the messages of package attach. Its calls fail when

@@ -54,7 +54,7 @@ func (c *Client) Send(ctx context.Context, rawURL string, format api.ReceiverFor
 	req.Header.Set("User-Agent", c.agent)
 	res, err := c.http.Do(req)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return &FinalError{text: fmt.Sprintf("it did not answer within %s", Timeout), Unanswered: true}
+		return &FinalError{text: fmt.Sprintf("no response within %s", Timeout), Unanswered: true}
 	}
 	if err != nil {
 		return withoutURL(err)
@@ -66,22 +66,23 @@ func (c *Client) Send(ctx context.Context, rawURL string, format api.ReceiverFor
 // withoutURL returns an error that says in its own words why a request has failed. Those of net/http have the URL or its host.
 func withoutURL(err error) error {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return errors.New("the name of its host cannot be resolved")
+		return errors.New("cannot resolve the host name")
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return errors.New("its certificate has expired, is for another host, or is from an authority that the node does not trust")
+		return errors.New(
+			"the server's certificate has expired, is for another host, or is from a certificate authority that the node does not trust")
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		return fmt.Errorf("it cannot be reached: %w", errno)
+		return fmt.Errorf("failed to connect: %w", errno)
 	}
 	timeout, ok := errors.AsType[net.Error](err)
 	switch {
 	case ok && timeout.Timeout():
-		return fmt.Errorf("it cannot be reached within %s", connectTimeout)
+		return fmt.Errorf("connection timed out after %s", connectTimeout)
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return errors.New("it answers without TLS, but its URL begins with https")
+		return errors.New("the server responded without TLS, but the URL begins with https")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("it closed the connection without an answer")
+		return errors.New("the server closed the connection without a response")
 	}
-	return errors.New("the connection has failed, or the answer is not HTTP")
+	return errors.New("the connection failed, or the response is not HTTP")
 }

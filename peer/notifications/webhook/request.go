@@ -55,7 +55,7 @@ func newRequest(ctx context.Context, rawURL string, format api.ReceiverFormat, m
 	default:
 		v := jsonValue(format, m)
 		if v == nil {
-			return nil, errors.New("this release does not know its format: upgrade the node")
+			return nil, errors.New("this version of orch does not support the receiver's format: upgrade the node")
 		}
 		var err error
 		body, err = json.Marshal(v)
@@ -65,7 +65,7 @@ func newRequest(ctx context.Context, rawURL string, format api.ReceiverFormat, m
 	}
 	req, err := http.NewRequestWithContext(ctx, method, rawURL, bytes.NewReader(body))
 	if err != nil {
-		return nil, errors.New("its URL is not valid: remove the receiver, and add it again")
+		return nil, errors.New("invalid URL: remove the receiver, and add it again")
 	}
 	req.Header = header
 	if q := req.URL.Query(); format == api.ReceiverDiscord {

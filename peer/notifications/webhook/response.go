@@ -32,14 +32,14 @@ func (e *FinalError) Error() string { return e.text }
 // checkResponse returns nil if res says that the receiver has taken the message.
 func checkResponse(res *http.Response, format api.ReceiverFormat) error {
 	status := res.StatusCode
-	answered := strings.TrimSpace(fmt.Sprintf("it answered %d %s", status, http.StatusText(status)))
+	answered := strings.TrimSpace(fmt.Sprintf("the server responded %d %s", status, http.StatusText(status)))
 	body, _ := io.ReadAll(io.LimitReader(res.Body, maxResponse)) // without the body, the status counts
 	pause := pauseOf(res.Header, body)
 	switch {
 	case status/100 == 2:
 		return checkPing(string(body))
 	case status/100 == 3:
-		return fmt.Errorf("%s, and orch follows no redirect: add the URL that it leads to", answered)
+		return fmt.Errorf("%s, but orch does not follow redirects: add the target URL instead", answered)
 	case status == http.StatusTooManyRequests, pause > 0:
 		return &FinalError{text: answered, Pause: pause}
 	case status == http.StatusBadRequest, status == http.StatusRequestEntityTooLarge, status == http.StatusUnprocessableEntity:
@@ -56,9 +56,9 @@ func checkResponse(res *http.Response, format api.ReceiverFormat) error {
 func checkPing(body string) error {
 	switch strings.TrimSpace(body) {
 	case "OK (not found)":
-		return &FinalError{text: "it answered that the check is not found: remove the receiver, and add the right URL"}
+		return &FinalError{text: "the server reported that the check is not found: remove the receiver, and add the correct URL"}
 	case "OK (rate limited)":
-		return &FinalError{text: "it answered that the call is rate limited, and has ignored it"}
+		return &FinalError{text: "the server ignored the request: rate limited"}
 	}
 	return nil
 }

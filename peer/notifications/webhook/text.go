@@ -79,7 +79,7 @@ func (m Message) escapedText(limit int, escaper *strings.Replacer) string {
 		return "This is a test. Alerts will arrive here.\n" + footer
 	}
 	if m.Others > 0 {
-		footer = fmt.Sprintf("Other alerts that go on: %d. See orch status\n%s", m.Others, footer)
+		footer = fmt.Sprintf("Other active alerts: %d. See orch status\n%s", m.Others, footer)
 	}
 	const more = "and %d more: orch status\n"
 	var b strings.Builder
@@ -119,7 +119,7 @@ func describeEnd(item notifications.Item) string {
 	about := oneLine(item.Alert.About, maxAbout)
 	line := "OVER for " + about
 	if item.Partly {
-		line = "CHANGED for " + about + ", which still has an alert. One has ended"
+		line = "CHANGED for " + about + ", which still has an alert. One alert was resolved"
 	}
 	if item.Lasted > 0 {
 		line += " after " + span(item.Lasted)
@@ -133,9 +133,9 @@ func describeEnd(item notifications.Item) string {
 		began += " as seen from node " + oneLine(item.SeenBy, 64)
 	}
 	if item.Times > 1 {
-		return fmt.Sprintf("%s (came and went, last %s)\n", line, began)
+		return fmt.Sprintf("%s (intermittent, last %s)\n", line, began)
 	}
-	return fmt.Sprintf("%s (%s, and ended before this could be sent)\n", line, began)
+	return fmt.Sprintf("%s (%s, resolved before a notification could be sent)\n", line, began)
 }
 
 func beginning(item notifications.Item) string {

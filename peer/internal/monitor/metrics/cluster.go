@@ -21,12 +21,12 @@ var (
 
 	alerts = family(&clusterFamilies, "orch_alerts", "", "Alerts that orch status lists; 0 if all is well.")
 	alert  = family(&clusterFamilies, "orch_alert", "kind about node project job_name volume",
-		"1 for each alert. Its sentence and its command are in orch status, since they can change while it lasts.")
-	nodeUp     = family(&clusterFamilies, "orch_node_up", "node", "1 if a member is alive, else 0.")
+		"1 for each active alert. For its message and suggested command, see orch status.")
+	nodeUp     = family(&clusterFamilies, "orch_node_up", "node", "1 if a node is alive, else 0.")
 	jobWanted  = family(&clusterFamilies, "orch_job_tasks_wanted", "project job_name", "Tasks that a job should have.")
-	jobRunning = family(&clusterFamilies, "orch_job_tasks_running", "project job_name", "Tasks of a job that run.")
+	jobRunning = family(&clusterFamilies, "orch_job_tasks_running", "project job_name", "Running tasks of a job.")
 	expiry     = family(&clusterFamilies, "orch_domain_certificate_expiry_timestamp_seconds", "project domain",
-		"When the certificate of a domain that is served expires; missing for private names, which are signed anew as needed.")
+		"Expiry time of a served domain's certificate. Absent for private names, whose certificates are reissued as needed.")
 )
 
 // Series returns the series of c.

@@ -36,9 +36,10 @@ const taskLabels = "project job_name task attempt"
 var (
 	nodeFamilies []Family
 
-	taskCPU      = family(&nodeFamilies, "orch_task_cpu_seconds_total", taskLabels, "Time for which CPUs have worked for a task.")
-	taskMemory   = family(&nodeFamilies, "orch_task_memory_bytes", taskLabels, "Memory that a task uses, without inactive page cache.")
-	taskLimit    = family(&nodeFamilies, "orch_task_memory_limit_bytes", taskLabels, "Memory limit of a task, or else that of its machine.")
+	taskCPU    = family(&nodeFamilies, "orch_task_cpu_seconds_total", taskLabels, "CPU time used by a task.")
+	taskMemory = family(&nodeFamilies, "orch_task_memory_bytes", taskLabels, "Memory that a task uses, without inactive page cache.")
+	taskLimit  = family(&nodeFamilies, "orch_task_memory_limit_bytes", taskLabels,
+		"Memory limit of a task, or its host's memory if unlimited.")
 	taskPIDs     = family(&nodeFamilies, "orch_task_pids", taskLabels, "Processes and threads of a task.")
 	taskReceived = family(&nodeFamilies, "orch_task_network_received_bytes_total", taskLabels,
 		"Bytes received by a task that has a network of its own.")
@@ -48,19 +49,20 @@ var (
 	taskWritten = family(&nodeFamilies, "orch_task_disk_written_bytes_total", taskLabels, "Bytes that a task has written to block devices.")
 	measured    = family(&nodeFamilies, "orch_tasks_measured", "", "1 if this node could measure all its running tasks.")
 	jobFailures = family(&nodeFamilies, "orch_job_failures_total", "project job_name",
-		"Attempts at tasks of a job that failed on this node.")
+		"Task attempts that failed on this node.")
 	jobRestarts = family(&nodeFamilies, "orch_job_restarts_total", "project job_name",
-		"Times that this node started a task of a job again in place, as after a crash.")
+		"In-place restarts of a job's tasks on this node, such as after a crash.")
 	requests = family(&nodeFamilies, "orch_domain_requests_total", "job_name status",
 		"Requests for the domains of a job that came to this node, by the class of their status, such as 5xx.")
-	requestTimes = histogram(&nodeFamilies, "orch_domain_request_duration_seconds", "job_name", "Time until their answers began.")
-	copyAge      = family(&nodeFamilies, "orch_volume_copy_age_seconds", "volume",
-		"Age of the data in this node's copy of a volume; missing while the copy is not whole.")
-	relayed      = family(&nodeFamilies, "orch_relayed_connections", "", "Connections that this node relays between members behind NAT.")
-	relayedBytes = family(&nodeFamilies, "orch_relayed_bytes_total", "", "Bytes that this node has received and sent on for them.")
+	requestTimes = histogram(&nodeFamilies, "orch_domain_request_duration_seconds", "job_name",
+		"Time from a request to the start of its response.")
+	copyAge = family(&nodeFamilies, "orch_volume_copy_age_seconds", "volume",
+		"Age of the data in this node's copy of a volume. Absent while the copy is incomplete.")
+	relayed      = family(&nodeFamilies, "orch_relayed_connections", "", "Connections that this node relays between nodes behind NAT.")
+	relayedBytes = family(&nodeFamilies, "orch_relayed_bytes_total", "", "Bytes that this node has relayed between nodes behind NAT.")
 	diskSize     = family(&nodeFamilies, "orch_disk_size_bytes", "disk",
 		"Size of the file system with the data directory (data), or with a directory of Docker (its path). They can be the same.")
-	diskFree = family(&nodeFamilies, "orch_disk_free_bytes", "disk", "Free space of that file system, without what is reserved for root.")
+	diskFree = family(&nodeFamilies, "orch_disk_free_bytes", "disk", "Free space of the file system, excluding space reserved for root.")
 )
 
 // Series returns the series of n.
