@@ -53,11 +53,13 @@ func (l *Loop) beginAuction(c *core.Core, w *world.World, a action.Auction) func
 	if !ok {
 		return nil // the next tick asks again
 	}
+
 	l.state.Tracker(c).TimeRepairs(w, a)
 	return func(ctx context.Context) {
 		began := time.Now()
 		result, _ := l.Auctioneer.Hold(ctx, lot)
 		l.state.Metrics.Auctioned(time.Since(began), len(a.Slots), result)
+
 		followUp := func(context.Context) {}
 		l.update(func(c *core.Core) {
 			if f := c.Auctioneer.EndAuction(a, lot.ID, result, time.Now()); f != nil {
@@ -74,6 +76,7 @@ func (l *Loop) serveRelease(ctx context.Context, req rpc.ReleaseRequest) (rpc.Em
 		req.Owner = ""
 		return rpc.Release.Call(ctx, l.state.RPC, to, req)
 	}
+
 	r := action.Release{Key: record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, Epoch: req.Epoch, Job: req.Stamp}
 	l.state.Update(func(c *core.Core) { c.Tasks.Release(r, time.Now()) })
 	l.state.Wake()
@@ -93,56 +96,60 @@ func (l *Loop) beginRewrite(c *core.Core, a action.Rewrite) func(context.Context
 	}
 }
 
-// serveCoordinates reports whether this node acts as the coordinator of a job. If the core is too busy to say so in time, the response
-// is yes: another node that steps in would only make more work for all. If the core is stuck, the watchdog ends this node.
+// serveCoordinates reports whether this node coordinates a job. If the core is too busy to respond in time, it reports true, because a
+// second coordinator would only add load. The watchdog handles a core that is stuck.
 func (l *Loop) serveCoordinates(_ context.Context, req rpc.JobRequest) (resp rpc.CoordinatesResponse, _ error) {
-	late := time.Now().Add(rpc.Timeout / 2)
-	again := time.NewTicker(rpc.Timeout / 100)
-	defer again.Stop()
+	deadline := time.Now().Add(rpc.Timeout / 2)
+	retry := time.NewTicker(rpc.Timeout / 100)
+	defer retry.Stop()
+
 	for !l.state.TryRead(func(c *core.Core) { resp.Coordinates = c.Auctioneer.Coordinates(req.Job, req.Incarnation, time.Now()) }) {
-		if time.Now().After(late) {
+		if time.Now().After(deadline) {
 			return rpc.CoordinatesResponse{Coordinates: true}, nil
 		}
-		<-again.C
+		<-retry.C
 	}
 	return resp, nil
 }
 
-// beforeAward returns an award as it should be sent to a node now, or why it must not be sent. If its tasks run at most once, the award
-// is first noted on enough disks.
+// beforeAward returns the award to send to a node, or a refusal. An award of at-most-once tasks is first stored on enough disks.
 func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
 	var (
-		refusal *api.Refusal
-		job     string
-		once    bool
-		keys    []string
+		refusal    *api.Refusal
+		job        string
+		atMostOnce bool
+		keys       []string
 	)
 	l.state.Update(func(c *core.Core) {
 		aw, refusal = c.Auctioneer.AwardToSend(to, aw)
-		job, once = c.Auctioneer.AwardsOnce(aw)
+		job, atMostOnce = c.Auctioneer.AwardsOnce(aw)
 	})
-	if refusal != nil || !once {
+	if refusal != nil || !atMostOnce {
 		return aw, refusal
 	}
-	if refusal := l.onDisks(ctx, record.JobKey(job)); refusal != nil {
+
+	if refusal := l.awaitDisks(ctx, record.JobKey(job)); refusal != nil {
 		return aw, refusal // and write no note that the other nodes would not get
 	}
+
+	// The note must outlive this node, or the next coordinator could award the task again.
 	l.state.Update(func(c *core.Core) { aw, keys, refusal = c.Auctioneer.NoteAward(to, aw, time.Now()) })
 	if refusal == nil {
 		// If this fails, the node that was to get the award declines it after a while.
-		refusal = l.onDisks(ctx, keys...)
+		refusal = l.awaitDisks(ctx, keys...)
 	}
 	return aw, refusal
 }
 
-// onDisks waits until the records of these keys are on as many disks as an award needs. It
+// awaitDisks waits until the records of these keys are on as many disks as an award needs. It
 // returns a refusal if there are too few.
-func (l *Loop) onDisks(ctx context.Context, keys ...string) *api.Refusal {
+func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
 	wanted := state.Get(l.state, func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
 	ack, err := l.state.Table.CountDisks(ctx, wanted, keys...)
 	if err == nil && ack.Disks >= wanted {
 		return nil
 	}
+
 	return &api.Refusal{
 		Code: bidding.CodeTooFewDisks, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
 		Reason: fmt.Sprintf("the task runs at most once, so %d nodes must record its placement, but only %d did; "+
@@ -165,15 +172,17 @@ func (l *Loop) settle(_ context.Context, from api.NodeID, aw bidding.Award, ans 
 // bid answers a call for bids.
 func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid bidding.Bid) {
 	d := l.state.Drivers[call.Job.Driver]
+
 	// These facts may come from the engine, so they are found before the core is locked.
-	lacks := func(image string) bool { return !d.HasImage(image) }
-	here := l.volumes.BidFacts(ctx, call)
-	here.Image = d != nil && !slices.ContainsFunc(call.Job.Images(), lacks)
+	lacksImage := func(image string) bool { return !d.HasImage(image) }
+	facts := l.volumes.BidFacts(ctx, call)
+	facts.Image = d != nil && !slices.ContainsFunc(call.Job.Images(), lacksImage)
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
 	}
+
 	l.state.Metrics.Bids.Inc()
-	l.state.Update(func(c *core.Core) { bid = c.Bidder.Bid(from, call, here, time.Now()) })
+	l.state.Update(func(c *core.Core) { bid = c.Bidder.Bid(from, call, facts, time.Now()) })
 	return bid
 }
 
@@ -184,17 +193,20 @@ func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (an
 	if refusal == nil {
 		refusal = l.volumes.RefuseAward(ctx, name, aw)
 	}
+
 	refusals := core.RefuseAll(aw, refusal)
 	if refusal == nil {
 		l.prepareFor(aw, job)
 		if l.hasPorts(name) {
 			l.lookUpAddresses()
 		}
+
 		lost := l.volumes.LostVolumes(ctx, name, awardedSlots(aw))
 		var recs []gossip.Record
 		l.update(func(c *core.Core) { recs, refusals = c.Bidder.Accept(from, aw, job, lost, time.Now()) })
 		l.storeAccepted(ctx, recs)
 	}
+
 	l.state.Metrics.Awarded(refusals)
 	l.state.Update(func(c *core.Core) { answer = c.Bidder.Answer(aw, job, refusals, time.Now()) })
 	return answer
@@ -215,8 +227,8 @@ func awardedSlots(aw bidding.Award) (slots []int) {
 	return slots
 }
 
-// mergeAward puts the records that come with an award into the table before anything is decided, and returns that of the job. It accepts
-// records only from nodes with which this one has compared tables.
+// mergeAward merges the records of an award into the table, and returns the job's record. It accepts records only from nodes that have
+// synced with this node.
 func (l *Loop) mergeAward(from api.NodeID, aw bidding.Award) (job gossip.Record, refusal *api.Refusal) {
 	recs, refusal := core.AwardRecords(aw, state.Zone)
 	if len(recs) == 0 {
@@ -225,10 +237,12 @@ func (l *Loop) mergeAward(from api.NodeID, aw bidding.Award) (job gossip.Record,
 	if refusal != nil || from == l.state.ID {
 		return recs[0], refusal
 	}
+
 	pid, err := l.state.RPC.PeerID(from)
 	if err != nil || aw.Unsynced || !l.state.Table.ReceiveAsync(pid, recs...) {
 		return recs[0], core.NotSynced()
 	}
+
 	l.state.CatchUp(recs)
 	return recs[0], nil
 }
@@ -239,20 +253,25 @@ func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 	if len(recs) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 	defer cancel()
+
 	delay := state.Get(l.state, func(c *core.Core) time.Duration { return c.SendDelay(recs...) })
 	onDisk, err := l.state.Table.Post(delay, recs...)
 	if err == nil {
 		err = onDisk(ctx)
 	}
-	if errors.Is(err, gossip.ErrStale) || errors.Is(err, gossip.ErrNotKept) || errors.Is(err, gossip.ErrFull) {
+
+	batchRejected := errors.Is(err, gossip.ErrStale) || errors.Is(err, gossip.ErrNotKept) || errors.Is(err, gossip.ErrFull)
+	if batchRejected {
 		for _, r := range recs { // one by one, so that a stale record does not hold up the others
 			l.state.HandlePutError(r, l.state.Table.Put(ctx, r))
 		}
 	} else if err != nil {
 		l.log.WithError(err).Warn("failed to store an accepted award")
 	}
+
 	l.state.Wake()
 }
 
@@ -263,28 +282,30 @@ const prepareWait = 300 * time.Millisecond
 // prepareFor begins to fetch the image that an award needs, and waits for it, but no longer than
 // prepareWait.
 func (l *Loop) prepareFor(aw bidding.Award, job gossip.Record) {
-	var over chan struct{}
+	var done chan struct{}
 	l.update(func(c *core.Core) {
 		f := c.Prefetcher.Prepare(aw, job, time.Now())
 		if f == nil {
 			return
 		}
+
 		run := l.startFlow(f)
-		over = make(chan struct{})
+		done = make(chan struct{})
 		l.queued = append(l.queued, func(ctx context.Context) {
-			defer close(over)
+			defer close(done)
 			run(ctx)
 		})
 	})
-	if over == nil {
+	if done == nil {
 		return
 	}
+
 	l.state.Wake()
-	wait := time.NewTimer(prepareWait)
-	defer wait.Stop()
+	timeout := time.NewTimer(prepareWait)
+	defer timeout.Stop()
 	select {
-	case <-over:
-	case <-wait.C:
+	case <-done:
+	case <-timeout.C:
 	}
 }
 

@@ -20,6 +20,7 @@ const (
 func (l *Loop) watchClocks(ctx context.Context) error {
 	tick := timing.NewTicker(clockPause)
 	defer tick.Stop()
+
 	for await(ctx, tick) {
 		var began time.Time
 		var due bool
@@ -30,6 +31,7 @@ func (l *Loop) watchClocks(ctx context.Context) error {
 		if !due {
 			continue
 		}
+
 		peers := l.state.Alive()
 		if ahead := l.compareClocks(ctx, peers); len(ahead) > 0 || len(peers) == 0 { // nodes that do not answer say nothing new
 			l.state.Update(func(c *core.Core) { c.Clock.SetComparison(ahead, began) })

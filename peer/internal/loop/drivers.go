@@ -30,40 +30,44 @@ const (
 // all by only one timeout. The pause after each list leaves the engines time for other work, and
 // lets callers that start many containers at once share more lists.
 func (l *Loop) ListContainers(ctx context.Context) {
-	asked := l.listAsked.Add(1)
+	request := l.listAsked.Add(1)
 	select {
 	case l.listing <- struct{}{}:
 		defer func() { <-l.listing }()
 	case <-ctx.Done():
 		return
 	}
-	if l.listBegun >= asked {
+
+	if l.listBegun >= request { // a list that began after this call has already finished
 		return
 	}
 	if !timing.Sleep(ctx, time.Until(l.listNext)) {
 		return
 	}
+
 	l.listBegun = l.listAsked.Load()
 	began := time.Now()
 	defer func() {
 		now := time.Now()
 		l.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + l.state.CrowdPause())
 	}()
+
 	names := slices.Sorted(maps.Keys(l.state.Drivers))
 	lists, errs := make([][]runtime.Container, len(names)), make([]error, len(names))
-	var asking sync.WaitGroup
+	var calls sync.WaitGroup
 	for i, name := range names { // all at once, so that one that hangs does not hold up the others
-		asking.Go(func() {
+		calls.Go(func() {
 			lctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 			defer cancel()
 			lists[i], errs[i] = l.state.Drivers[name].List(lctx)
 		})
 	}
-	asking.Wait()
+	calls.Wait()
 	if ctx.Err() != nil {
 		return
 	}
-	var all []action.Container
+
+	var containers []action.Container
 	unlisted := map[string]bool{}
 	for i, name := range names {
 		l.noteList(name, errs[i])
@@ -72,26 +76,31 @@ func (l *Loop) ListContainers(ctx context.Context) {
 			if !listed {
 				return // without a first list nothing can be decided
 			}
+
+			// Keep the previous list, so that the tasks do not count as gone.
 			unlisted[name] = true
-			all = append(all, old...)
+			containers = append(containers, old...)
 			continue
 		}
-		all = slices.Grow(all, len(lists[i]))
+
+		containers = slices.Grow(containers, len(lists[i]))
 		for _, c := range l.state.Claim(name, lists[i]) {
-			all = append(all, action.Container{Driver: name, Container: c})
+			containers = append(containers, action.Container{Driver: name, Container: c})
 		}
 	}
-	l.state.Update(func(c *core.Core) { c.Machine.SetContainers(all, unlisted, began) })
+
+	l.state.Update(func(c *core.Core) { c.Machine.SetContainers(containers, unlisted, began) })
 	l.network.TasksChanged()
 	l.state.Wake()
 }
 
-// noteList has the drivers checked at once if the list of one fails although its last check did not, or the other way round.
+// noteList triggers a check of the drivers if the result of a list contradicts the driver's last check.
 func (l *Loop) noteList(driver string, err error) {
 	usable := state.Get(l.state, func(c *core.Core) bool { return c.Machine.DriverFault(driver) == "" })
 	if (err == nil) == usable {
 		return
 	}
+
 	if err != nil {
 		l.log.WithError(err).WithField("driver", driver).Warn("failed to list containers")
 	}
@@ -116,6 +125,7 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 	defer watchers.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // before the watchers are waited for
+
 	for _, d := range l.state.Drivers {
 		watchers.Go(func() {
 			if err := d.Watch(ctx, func() { state.Signal(l.relist) }); err != nil && ctx.Err() == nil {
@@ -123,10 +133,13 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 			}
 		})
 	}
+
 	l.checkDrivers(ctx)
 	l.ListContainers(ctx)
+
 	// This has its own goroutine, since an engine that hangs holds up the loop below.
 	watchers.Go(func() { l.keepChecking(ctx) })
+
 	list := timing.NewTicker(relistEvery)
 	defer list.Stop()
 	for {
@@ -172,18 +185,20 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+
 		if _, ok := d.(runtime.NetworkDriver); ok && err == nil {
 			err = l.network.FilterFault()
 		}
-		why := ""
+		fault := ""
 		if err != nil {
-			why = err.Error()
+			fault = err.Error()
 		}
+
 		l.state.Update(func(c *core.Core) {
-			if c.Machine.DriverFault(name) != why {
-				l.log.WithField("driver", name).WithField("fault", why).Info("driver changed")
+			if c.Machine.DriverFault(name) != fault {
+				l.log.WithField("driver", name).WithField("fault", fault).Info("driver changed")
 			}
-			c.Machine.SetDriverFault(name, why)
+			c.Machine.SetDriverFault(name, fault)
 		})
 	}
 }

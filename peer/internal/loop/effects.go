@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// progressPause is the pause between two reports to a flow about how far an effect is.
+// progressPause is the minimum time between two progress reports to a flow.
 const progressPause = time.Second
 
 // A worker executes the effects of one flow, one after the other.
@@ -25,8 +25,8 @@ type worker struct {
 	executeData  func(context.Context, effect.Effect) error // executes the effects about data
 }
 
-// startFlow takes the first step of a flow, and returns a function that executes its effects and takes the other steps. It has to be
-// called inside [Loop.update], and the function outside. If the node ends, so does the flow, once the effect under way has.
+// startFlow takes the first step of a flow, and returns a function that runs the remaining steps. Call startFlow inside [Loop.update],
+// and the returned function outside. When the node stops, the flow stops after its current effect.
 func (l *Loop) startFlow(f *flow.Flow) func(context.Context) { return l.startFlowIn(l.state.Ctx, f) }
 
 // startFlowIn is startFlow for a flow that ends with the context parent, not with the node.
@@ -34,23 +34,26 @@ func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Co
 	ctx, cancel := context.WithCancel(parent)
 	f.Cancel = cancel
 	e := f.Resume(nil, time.Now())
-	return func(loop context.Context) {
+
+	return func(loopCtx context.Context) {
 		defer cancel()
 		w := &worker{Loop: l, flow: f}
 		execute, end := l.volumes.BeginFlow(w.progress)
 		w.executeData = execute
 		defer w.releaseStartSlot()
 		defer end()
+
 		for e != nil {
 			var err error
 			if _, ok := e.(effect.List); ok {
-				l.ListContainers(loop) // also if the flow was cancelled
+				l.ListContainers(loopCtx) // also if the flow was cancelled
 			} else {
 				err = w.execute(ctx, e)
 			}
 			if err != nil && parent.Err() != nil {
 				return
 			}
+
 			l.update(func(*core.Core) { e = f.Resume(err, time.Now()) })
 		}
 	}
@@ -150,16 +153,16 @@ func (w *worker) releaseStartSlot() {
 	}
 }
 
-// progress returns a function with which a driver reports how far an effect is. It passes that on to the flow at most once in
-// progressPause.
+// progress returns the progress callback for one effect. The callback forwards at most one report per progressPause to the flow.
 func (w *worker) progress() func(api.TaskState, string) {
-	var told time.Time
+	var lastReport time.Time
 	return func(state api.TaskState, detail string) {
 		now := time.Now()
-		if now.Sub(told) < progressPause {
+		if now.Sub(lastReport) < progressPause {
 			return
 		}
-		told = now
+
+		lastReport = now
 		w.observe(func() { w.flow.Progress(state, detail, now) })
 	}
 }
@@ -167,19 +170,23 @@ func (w *worker) progress() func(api.TaskState, string) {
 // run fetches the images of a task and starts its container.
 func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	defer w.releaseStartSlot()
+
 	if err := w.volumes.MayStart(ctx, e.Spec); err != nil {
 		return err
 	}
-	d, tell := w.state.Drivers[e.Driver], w.progress()
-	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {
+
+	d, report := w.state.Drivers[e.Driver], w.progress()
+	if err := w.fetchImages(ctx, d, e.Job, e.Spec, report); err != nil {
 		return err
 	}
-	over, err := w.volumes.Attach(ctx, &e.Spec) // only after the fetch, which can take minutes
+
+	startDone, err := w.volumes.Attach(ctx, &e.Spec) // only after the fetch, which can take minutes
 	if err != nil {
 		return err
 	}
-	e.Container, err = d.Start(ctx, e.Spec, tell)
-	over()
+
+	e.Container, err = d.Start(ctx, e.Spec, report)
+	startDone()
 	if err == nil {
 		w.state.Metrics.Starts.WithLabelValues(e.Driver).Inc()
 	}
@@ -197,11 +204,11 @@ func (w *worker) end(ctx context.Context, e effect.End) error {
 
 // fetch gets the images of a task, without starting it.
 func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
-	d, tell := w.state.Drivers[e.Driver], w.progress()
-	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {
+	d, report := w.state.Drivers[e.Driver], w.progress()
+	if err := w.fetchImages(ctx, d, e.Job, e.Spec, report); err != nil {
 		return err
 	}
-	return d.Prepare(ctx, e.Spec, tell)
+	return d.Prepare(ctx, e.Spec, report)
 }
 
 // fetchImages gets the images that a task needs which is about to start.

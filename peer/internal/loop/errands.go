@@ -21,7 +21,7 @@ func (l *Loop) runErrands(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case errand := <-l.state.Errands:
-			go errand(l) // who has asked waits for it
+			go errand(l) // the caller of AskLoop waits for the errand
 		}
 	}
 }
@@ -51,6 +51,7 @@ func (l *Loop) PrepareJob(ctx context.Context, job string) error {
 	if run == nil {
 		return errors.New("job " + job + " is unknown to the node or cannot run there")
 	}
+
 	defer context.AfterFunc(ctx, cancel)()
 	run(ctx)
 	return err
@@ -61,6 +62,7 @@ func (l *Loop) PrepareJob(ctx context.Context, job string) error {
 func (l *Loop) serveRestart(_ context.Context, req rpc.AttemptRequest) (_ rpc.TaskResponse, err error) {
 	k := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
 	now := time.Now()
+
 	var t api.Task
 	l.update(func(c *core.Core) {
 		var f *flow.Flow
@@ -70,6 +72,7 @@ func (l *Loop) serveRestart(_ context.Context, req rpc.AttemptRequest) (_ rpc.Ta
 			t = status.Task(c.World(now), c.Table.Job(k.Job), k)
 		}
 	})
+
 	l.state.Wake()
 	return rpc.TaskResponse{Task: &t}, err
 }

@@ -12,18 +12,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 )
 
-// hookOutput is how many bytes at the end of its output say why a hook has failed.
-const hookOutput = 200
+// hookOutputLimit is how many trailing bytes of a failed hook's output appear in the error.
+const hookOutputLimit = 200
 
 // runHooks runs the hooks of a task until one fails.
 func (w *worker) runHooks(ctx context.Context, e effect.RunHooks) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Within)
 	defer cancel()
+
 	d := w.state.Drivers[e.Container.Driver]
 	for _, h := range e.Hooks {
 		if err := h.Exec().Validate(); err != nil { // stored jobs are not validated again
 			return err
 		}
+
 		var out tail
 		end, err := d.Exec(ctx, e.Container.ID, h.Exec(), api.ExecClient{Stdout: &out, Stderr: &out})
 		switch {
@@ -38,7 +40,7 @@ func (w *worker) runHooks(ctx context.Context, e effect.RunHooks) error {
 	return nil
 }
 
-// A tail keeps the last hookOutput bytes that are written to it. It is safe for concurrent use.
+// A tail keeps the last hookOutputLimit bytes that are written to it. It is safe for concurrent use.
 type tail struct {
 	mu   sync.Mutex
 	last []byte
@@ -47,8 +49,8 @@ type tail struct {
 func (t *tail) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.last = append(t.last, b[max(0, len(b)-hookOutput):]...)
-	t.last = t.last[max(0, len(t.last)-hookOutput):]
+	t.last = append(t.last, b[max(0, len(b)-hookOutputLimit):]...)
+	t.last = t.last[max(0, len(t.last)-hookOutputLimit):]
 	return len(b), nil
 }
 

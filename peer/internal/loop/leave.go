@@ -34,6 +34,7 @@ func (w *worker) endAll(ctx context.Context, e effect.EndAll) error {
 			d, grace := w.state.Drivers[h.Driver], time.Duration(h.Labels.StopTimeout)
 			ctx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
 			defer cancel()
+
 			err := d.Stop(ctx, h.ID, grace)
 			if err == nil {
 				err = d.Remove(ctx, h.ID)
@@ -43,34 +44,38 @@ func (w *worker) endAll(ctx context.Context, e effect.EndAll) error {
 			}
 		})
 	}
+
 	ending.Wait()
 	return errors.Join(errs...)
 }
 
-// withdraw says in gossip that this node leaves, and removes from the engine what its tasks have shared.
+// withdraw announces in gossip that this node is leaving, and removes the views and the network of its tasks.
 func (w *worker) withdraw(ctx context.Context) error {
-	telling, cancel := context.WithTimeout(ctx, leaveTimeout)
+	leaveCtx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	err := w.state.Membership.Leave(telling)
+	err := w.state.Membership.Leave(leaveCtx)
 	if err != nil {
 		err = fmt.Errorf("failed to notify the other nodes: %w", err)
 	}
+
 	ctx, cancel = context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 	w.volumes.DropViews(ctx)
 	if d := state.DriverWith[runtime.NetworkDriver](w.state); d != nil {
-		if left := d.RemoveNetwork(ctx); left != nil {
-			err = errors.Join(err, fmt.Errorf("failed to remove the task network: %w", left))
+		if removeErr := d.RemoveNetwork(ctx); removeErr != nil {
+			err = errors.Join(err, fmt.Errorf("failed to remove the task network: %w", removeErr))
 		}
 	}
 	return err
 }
 
-// SayGoodbye tells everyone that this node stops and means to be back. Lingers says that it carries connections meanwhile.
+// SayGoodbye tells all live nodes that this agent is stopping and expects to return. Lingers means that it keeps proxying connections in
+// the meantime.
 func (l *Loop) SayGoodbye(lingers bool) {
 	req := rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot, Lingers: lingers}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
+
 	var wg sync.WaitGroup
 	for _, id := range l.state.Alive() {
 		wg.Go(func() {
@@ -83,7 +88,7 @@ func (l *Loop) SayGoodbye(lingers bool) {
 	wg.Wait()
 }
 
-// serveGoodbye tells the core that the calling node stops and means to be back.
+// serveGoodbye tells the core that the calling agent is stopping and expects to return.
 func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
 	l.state.Update(func(c *core.Core) {
 		c.Peers.NoteGoodbye(rpc.From(ctx), req.Boot, req.For, time.Now())
@@ -91,6 +96,7 @@ func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Em
 			c.Peers.NoteLingering(rpc.From(ctx))
 		}
 	})
+
 	l.state.Revisions.Bump("") // its tasks may take no more connections
 	l.state.Wake()
 	return rpc.Empty{}, nil

@@ -47,8 +47,8 @@ type Loop struct {
 	BeforeReady func(context.Context)
 
 	state *state.State
-	cfg   *state.Config      // that of state
-	log   logrus.FieldLogger // that of state
+	cfg   *state.Config      // shorthand for state.Config
+	log   logrus.FieldLogger // shorthand for state.Log
 
 	volumes  Volumes        // looks after the data of tasks
 	network  Network        // connects tasks with services
@@ -71,7 +71,7 @@ type Loop struct {
 	// The fields below have no mutex of their own: they are used only inside state.Update, since they change in one step with the core.
 	// So the tick that first sees what a queued flow has done to the core also begins that flow.
 	queued        []func(context.Context) // flows that were started outside a tick, for the next one to run
-	savesReplaced bool                    // earlier versions of jobs are being written to disk
+	savingHistory bool                    // earlier versions of jobs are being written to disk
 }
 
 // New returns the loop of a node, registers its RPC handlers, and begins to answer auctions.
@@ -81,12 +81,14 @@ func New(s *state.State, volumes Volumes, network Network, transfers *images.Ima
 		Left: make(chan struct{}, 1), relist: make(chan struct{}, 1), recheck: make(chan struct{}, 1),
 		startSlots: make(chan struct{}, state.MaxStarts()), listing: make(chan struct{}, 1),
 	}
+
 	for _, d := range s.Drivers {
 		if r, ok := d.(runtime.RegistryDriver); ok {
 			r.UseLogins(l.login)
 		}
 	}
 	s.Update(l.loadReplaced) // it reads files with the core locked, but nobody else needs the core much yet
+
 	l.openAuctions()
 	l.registerHandlers()
 	return l

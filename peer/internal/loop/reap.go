@@ -16,7 +16,8 @@ import (
 // reapEvery is how often this node looks for containers of dead nodes on its machine, at most.
 const reapEvery = 10 * time.Second
 
-// reapShare times the duration of a search is added to the pause after it: each agent of a machine lists the tasks of all the others.
+// reapShare lengthens the pause after a search by this multiple of the search's duration. Searches are costly on a shared host, where
+// each agent lists the tasks of all other agents.
 const reapShare = 20
 
 // watchSiblings ends the containers that dead nodes have left on the container engine which they share with this one, until ctx ends.
@@ -25,22 +26,24 @@ func (l *Loop) watchSiblings(ctx context.Context) error {
 	var took time.Duration
 	for timing.Sleep(ctx, reapEvery+rand.N(reapEvery)+reapShare*took) { // not all nodes of the machine at once
 		took = 0
-		some := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
+		anyLeftovers := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
 		for name, d := range l.state.Drivers {
-			r, ok := d.(runtime.Reaper)
-			if !ok || !some {
+			reaper, ok := d.(runtime.Reaper)
+			if !ok || !anyLeftovers {
 				continue
 			}
+
 			lctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 			began := time.Now()
-			siblings, err := r.Siblings(lctx)
+			siblings, err := reaper.Siblings(lctx)
 			took += time.Since(began)
 			cancel()
 			if err != nil && ctx.Err() == nil {
 				l.log.WithError(err).WithField("driver", name).Warn("failed to list the containers of other nodes on this host")
 			}
+
 			for _, c := range siblings {
-				l.reap(ctx, r, c)
+				l.reap(ctx, reaper, c)
 			}
 		}
 	}
@@ -54,6 +57,7 @@ func (l *Loop) reap(ctx context.Context, r runtime.Reaper, c runtime.Container) 
 	if why == nil || !identity.LockFree(labels.LockFile) {
 		return
 	}
+
 	log := l.log.WithField("task", labels.Task().String()).WithField("of", l.state.NameOf(labels.Node)).WithField("why", why.String())
 	rctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()

@@ -32,6 +32,7 @@ func (l *Loop) login(registry string) (login api.Login, ok bool) {
 	if len(sealed) == 0 {
 		return login, false
 	}
+
 	value, err := l.state.Unseal(name, sealed[0])
 	if err == nil {
 		err = json.Unmarshal(value, &login)

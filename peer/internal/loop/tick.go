@@ -27,6 +27,7 @@ const (
 func (l *Loop) runTicks(ctx context.Context) error {
 	tick := timing.NewTicker(tickEvery)
 	defer tick.Stop()
+
 	var next time.Time // when the next tick may begin
 	var took time.Duration
 	var pauseEnds time.Time
@@ -40,6 +41,7 @@ func (l *Loop) runTicks(ctx context.Context) error {
 		began := time.Now()
 		l.tick(ctx, began)
 		l.ticks.Add(1)
+
 		if earliest := began.Add(-tickCredit); next.Before(earliest) {
 			next = earliest
 		}
@@ -50,7 +52,7 @@ func (l *Loop) runTicks(ctx context.Context) error {
 	return nil
 }
 
-// await waits for the next tick of t, and reports whether ctx goes on.
+// await waits for the next tick of t. It returns false if ctx is done.
 func await(ctx context.Context, t *timing.Ticker) bool {
 	select {
 	case <-ctx.Done():
@@ -59,8 +61,8 @@ func await(ctx context.Context, t *timing.Ticker) bool {
 	return ctx.Err() == nil
 }
 
-// awaitChange waits until the next tick is due, and reports whether ctx goes on. A change that gives this node nothing to do makes it
-// due after delay.
+// awaitChange waits until the next tick is due, and returns false if ctx is done. A change that requires no action from this node makes
+// the tick due only after delay.
 func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time, delay time.Duration) bool {
 	var late <-chan time.Time
 	for nudged := l.state.Nudged; ; {
@@ -99,17 +101,20 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 			work = l.decide(c, now)
 		}
 	})
+
 	if becomesReady {
-		stored := l.storeMembership(ctx) // the disk may be slow, and others need the core
-		if stored == nil {
+		storeErr := l.storeMembership(ctx) // the disk may be slow, and others need the core
+		if storeErr == nil {
 			l.BeforeReady(ctx)
 		}
+
 		l.update(func(c *core.Core) {
 			now = time.Now()
-			c.Begin(now, stored)
+			c.Begin(now, storeErr)
 			work = l.decide(c, now)
 		})
 	}
+
 	for _, f := range work {
 		l.ops.Go(func() {
 			f(ctx)
@@ -143,6 +148,7 @@ func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []fu
 				f = l.startFlow(flow)
 			}
 		}
+
 		if f != nil {
 			l.log.WithField("action", a.String()).Debug("begin")
 			out = append(out, f)
@@ -153,9 +159,9 @@ func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []fu
 
 // observe queues a function that tells the core something. The next tick calls the queued functions in order, with the core locked. If
 // each task locked the core itself, the loop would have to wait while hundreds of them start at once.
-func (l *Loop) observe(take func()) {
+func (l *Loop) observe(callback func()) {
 	l.observedMu.Lock()
-	l.observed = append(l.observed, take)
+	l.observed = append(l.observed, callback)
 	l.observedMu.Unlock()
 	l.state.Wake()
 }
@@ -163,11 +169,12 @@ func (l *Loop) observe(take func()) {
 // runObserved calls the functions that observe has queued. It has to be called inside [Loop.update].
 func (l *Loop) runObserved() {
 	l.observedMu.Lock()
-	all := l.observed
+	callbacks := l.observed
 	l.observed = nil
 	l.observedMu.Unlock()
-	for _, take := range all {
-		take()
+
+	for _, callback := range callbacks {
+		callback()
 	}
 }
 
@@ -177,6 +184,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 	if tags := c.Publisher.TagsToGossip(now); tags != nil {
 		_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
 	}
+
 	if w, actions := c.Tick(now); w != nil {
 		l.state.KeepViewCurrent(c, now)
 		l.state.AddTickEvents(c, w, l.network)
@@ -186,14 +194,15 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 			state.Signal(l.Left)
 		}
 	}
+
 	if f := l.beginSaveReplaced(c); f != nil {
 		work = append(work, f)
 	}
 	return work
 }
 
-// update is [state.State.Update] for code that ticks, decides an award, or takes a step of a flow, also the first. The core decides
-// these by which disks are mounted, and does no I/O. So update asks the kernel before it locks the core, and tells the core first.
+// update is like [state.State.Update], but first tells the core which disks are unmounted, since the core does no I/O. Use it for ticks,
+// awards and every step of a flow, because these decisions depend on the mounts.
 func (l *Loop) update(f func(*core.Core)) {
 	unmounted := l.volumes.Unmounted()
 	l.state.Update(func(c *core.Core) {

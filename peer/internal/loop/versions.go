@@ -23,20 +23,22 @@ func (l *Loop) replacedPath(job string) string {
 	return filepath.Join(l.cfg.Dir.Path, identity.Replaced, job+".json")
 }
 
-// loadReplaced reads from disk the earlier versions of all jobs of the table into the core. It deletes the other files, such as those of
-// jobs that were removed while this node was away. What it cannot read it only logs: a node needs none of it to run.
+// loadReplaced loads the history of each job in the table into the core, and deletes all other files in the directory. Errors are only
+// logged, because a node can run without the history.
 func (l *Loop) loadReplaced(c *core.Core) {
 	dir := filepath.Join(l.cfg.Dir.Path, identity.Replaced)
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.log.WithError(err).Warn("failed to read the job history")
 	}
+
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name())
 		log := l.log.WithField("file", path)
+
 		job, needed := strings.CutSuffix(f.Name(), ".json")
 		needed = needed && api.ValidJobName(job)
-		if needed { // else a crash has left it
+		if needed { // any other file is left over from a crash
 			b, err := os.ReadFile(path)
 			if err == nil {
 				needed, err = c.Table.LoadHistory(job, b)
@@ -48,6 +50,7 @@ func (l *Loop) loadReplaced(c *core.Core) {
 		if needed {
 			continue
 		}
+
 		if err := atomicfile.Wipe(path); err != nil {
 			log.WithError(err).Warn("failed to remove an obsolete file")
 		}
@@ -57,14 +60,15 @@ func (l *Loop) loadReplaced(c *core.Core) {
 // beginSaveReplaced returns a function that writes the earlier versions of jobs to disk, or nil if there is nothing to write or the last
 // such function is still running.
 func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
-	if l.savesReplaced {
+	if l.savingHistory {
 		return nil
 	}
 	jobs := c.Table.ChangedHistories()
 	if len(jobs) == 0 {
 		return nil
 	}
-	l.savesReplaced = true
+
+	l.savingHistory = true
 	return func(context.Context) {
 		for _, job := range jobs {
 			if err := l.saveReplaced(job); err != nil {
@@ -72,18 +76,19 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 					Warn("failed to store the job history; this node may lose earlier versions when it restarts")
 			}
 		}
-		l.state.Update(func(*core.Core) { l.savesReplaced = false })
+		l.state.Update(func(*core.Core) { l.savingHistory = false })
 	}
 }
 
 // saveReplaced writes the earlier versions of one job to disk, or deletes its file if there are none.
 func (l *Loop) saveReplaced(job string) error {
-	all := state.Get(l.state, func(c *core.Core) index.Replaced { return c.Table.History(job) })
+	history := state.Get(l.state, func(c *core.Core) index.Replaced { return c.Table.History(job) })
 	path := l.replacedPath(job)
-	if len(all) == 0 {
+	if len(history) == 0 {
 		return atomicfile.Wipe(path)
 	}
-	b, err := all.Encode(l.cfg.Secret.ClusterID())
+
+	b, err := history.Encode(l.cfg.Secret.ClusterID())
 	if err != nil {
 		return err
 	}

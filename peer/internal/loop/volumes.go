@@ -28,12 +28,12 @@ type Volumes interface {
 
 	// MayStart returns an error if a task must not write to its data.
 	MayStart(ctx context.Context, spec runtime.Spec) error
-	// Attach makes the data of a task ready right before its start, after which the caller calls over.
-	Attach(ctx context.Context, spec *runtime.Spec) (over func(), err error)
+	// Attach makes the data of a task ready right before its start, after which the caller must call done.
+	Attach(ctx context.Context, spec *runtime.Spec) (done func(), err error)
 	// DropViews removes what was kept for tasks that have ended.
 	DropViews(ctx context.Context)
 
 	// BeginFlow returns the function that executes those effects of one flow which the loop does not know, and one to
-	// call when the flow has ended. Progress makes a function by which one effect says how far it is.
+	// call when the flow has ended. Progress creates the progress callback for one effect.
 	BeginFlow(progress func() func(api.TaskState, string)) (execute func(context.Context, effect.Effect) error, end func())
 }

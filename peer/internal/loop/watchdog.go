@@ -27,12 +27,16 @@ func (s *watchdogState) check(ticks, locks uint64, overloaded bool) (stuck bool)
 		*s = watchdogState{ticks: ticks, locks: locks}
 		return false
 	}
+
 	s.still++
 	s.held++
 	if locks != s.locks || overloaded {
 		s.locks, s.held = locks, 0
 	}
-	return s.held == stuckAfter || s.still == stillAfter && s.held < stuckAfter
+
+	lockStuck := s.held == stuckAfter
+	loopStuck := s.still == stillAfter && s.held < stuckAfter
+	return lockStuck || loopStuck
 }
 
 // watchdog calls Config.Stuck when the node is stuck, until ctx ends. It counts its own checks and not time: a machine that slept, or has
@@ -46,6 +50,7 @@ func (l *Loop) watchTicks(ctx context.Context, isOverloaded func() bool) error {
 	seen := watchdogState{ticks: l.ticks.Load(), locks: l.state.LockCount()}
 	tick := timing.NewTicker(time.Second)
 	defer tick.Stop()
+
 	for await(ctx, tick) {
 		if seen.check(l.ticks.Load(), l.state.LockCount(), isOverloaded()) && l.cfg.Stuck != nil {
 			l.cfg.Stuck()
