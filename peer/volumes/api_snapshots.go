@@ -18,15 +18,16 @@ const (
 	undoWait    = 30 * time.Second // to remove a volume that has not got its data
 )
 
-// addSnapshots asks the nodes with replicas of a volume which snapshots they can restore, and adds these to the replicas among all.
-func (m *Manager) addSnapshots(ctx context.Context, name string, all []api.VolumeCopy) {
-	if !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Copy }) {
+// addSnapshots queries the nodes for the snapshots of a volume that they can restore, and adds the snapshots to entries.
+func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy) {
+	if !slices.ContainsFunc(entries, func(v api.VolumeCopy) bool { return v.Copy }) {
 		return
 	}
-	told := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
-	for i := range all {
-		for _, t := range told {
-			if v := &all[i]; v.Copy && v.Node == t.Node {
+
+	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
+	for i := range entries {
+		for _, t := range reports {
+			if v := &entries[i]; v.Copy && v.Node == t.Node {
 				v.Past = t.Past
 			}
 		}
@@ -39,12 +40,15 @@ func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 	if err != nil {
 		return nil, err
 	}
+
+	// A restore must never overwrite an existing volume.
 	if _, err := m.Volume(ctx, v.Name); api.CodeOf(err) != api.VolumeNotFound {
 		if err == nil {
 			err = api.Errorf(api.VolumeDiffers, "volume %s already exists: choose another name", v.Name)
 		}
 		return nil, err
 	}
+
 	if v.Node != "" {
 		on, err := m.node(v.Node)
 		if err != nil {
@@ -56,23 +60,27 @@ func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 	if from == "" {
 		return nil, noSnapshot(v, copies, oldest)
 	}
+
 	req := rpc.RestoreVolumeRequest{From: []string{v.From}, Volume: &api.Volume{Source: v.Name}, At: at}
 	if _, err := rpc.RestoreVolume.Allow(restoreWait).Call(ctx, m.state.RPC, from, req); err != nil {
+		// Remove the new volume, so that nobody mistakes partial data for the snapshot.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
 		defer cancel()
-		_, undo := m.state.WriteRecords(ctx, "volume "+v.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		_, undoErr := m.state.WriteRecords(ctx, "volume "+v.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 			return c.Volumes.WithdrawVolume(v.Name, now)
 		})
-		if undo != nil {
-			m.log.WithError(undo).WithField("volume", v.Name).Warn("failed to remove an incompletely restored volume; remove it with orch volume rm")
+		if undoErr != nil {
+			m.log.WithError(undoErr).WithField("volume", v.Name).
+				Warn("failed to remove an incompletely restored volume; remove it with orch volume rm")
 		}
 		return nil, err
 	}
-	made, err := m.Volume(ctx, v.Name)
-	for i := range made {
-		made[i].Shows = &at
+
+	created, err := m.Volume(ctx, v.Name)
+	for i := range created {
+		created[i].Shows = &at
 	}
-	return made, err
+	return created, err
 }
 
 // noSnapshot returns the error that no node has a snapshot for the time that v names. Oldest is the time of the oldest one, or zero.
@@ -81,6 +89,7 @@ func noSnapshot(v api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time)
 		return api.Errorf(api.VolumeNotFound, "volume %s has no snapshots before %s", v.From, oldest.UTC().Format(time.RFC3339)).
 			WithHint("to list snapshots, run: orch volume history %s", v.From)
 	}
+
 	err := api.Errorf(api.VolumeNotFound, "volume %s has no copy to restore from", v.From)
 	for _, c := range copies {
 		if len(c.Jobs) > 0 && !c.Copy {

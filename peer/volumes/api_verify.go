@@ -20,18 +20,19 @@ func (m *Manager) VerifyVolume(ctx context.Context, name, node string, each func
 	if err != nil {
 		return err
 	}
-	var telling sync.Mutex
+
+	var reportMu sync.Mutex
 	work, ctx := errgroup.WithContext(ctx)
 	for _, c := range copies {
-		tell := func(v api.Verification) error {
-			telling.Lock()
-			defer telling.Unlock()
+		report := func(v api.Verification) error {
+			reportMu.Lock()
+			defer reportMu.Unlock()
 			v.Volume = name
 			v.Node = c.Node
 			v.NodeName = c.NodeName
 			return each(v)
 		}
-		work.Go(func() error { return m.verifyReplica(ctx, c, tell) })
+		work.Go(func() error { return m.verifyReplica(ctx, c, report) })
 	}
 	return work.Wait()
 }
@@ -47,13 +48,15 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 	if err := m.state.May(ctx, ownsVolume, name); err != nil {
 		return nil, err
 	}
-	all, err := status.Volumes(m.state.View(), name)
+
+	entries, err := status.Volumes(m.state.View(), name)
 	if err != nil {
 		return nil, err
 	}
-	jobs := all[0].Jobs
-	all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return !c.Copy })
-	if len(all) == 0 {
+
+	jobs := entries[0].Jobs
+	entries = slices.DeleteFunc(entries, func(c api.VolumeCopy) bool { return !c.Copy })
+	if len(entries) == 0 {
 		err := api.Errorf(api.VolumeNotFound, "volume %s has no copies, and only copies have checksums", name)
 		if len(jobs) > 0 {
 			err = err.WithHint("to keep a copy on another node, run: orch update %s --copies 1", jobs[0])
@@ -61,28 +64,31 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 		return nil, err
 	}
 	if node == "" {
-		return all, nil
+		return entries, nil
 	}
+
 	on, err := m.node(node)
 	if err != nil {
 		return nil, err
 	}
+
 	engine := m.state.View().Node(on.ID).Engine()
-	all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine })
-	if len(all) == 0 {
+	entries = slices.DeleteFunc(entries, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine })
+	if len(entries) == 0 {
 		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", on.Name, name).WithHint(
 			"to list copies, run: orch volume ls")
 	}
-	return all, nil
+	return entries, nil
 }
 
-// verifyReplica has a node verify and repair its replica, and passes the reports to tell. What goes wrong on that node is in the last
-// report. The error is that of tell.
-func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func(api.Verification) error) error {
+// verifyReplica has a node verify and repair its replica, and passes the progress to report. A failure on the node appears in the final
+// report; only errors from report are returned.
+func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, report func(api.Verification) error) error {
 	last := api.Verification{State: api.CopyReading}
-	if err := tell(last); err != nil {
+	if err := report(last); err != nil {
 		return err
 	}
+
 	req := rpc.VerifyRequest{Volumes: []string{c.Name}, Repair: true}
 	err := rpc.Verify.Stream(ctx, m.state.RPC, c.Node, req, func(resp rpc.VerifyResponse) error {
 		if resp.Verification == nil {
@@ -92,8 +98,9 @@ func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func
 		if last.State.Final() {
 			return nil
 		}
-		return tell(last)
+		return report(last)
 	})
+
 	switch {
 	case rpc.IsUnknown(err):
 		last.State = api.CopyUnverified
@@ -103,16 +110,17 @@ func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func
 	case !last.State.Final():
 		last.State, last.Reason = api.CopyUnverified, "the node did not report a result"
 	}
-	return tell(last)
+	return report(last)
 }
 
-// notVerified returns a note for the user if a migration to a node with a replica will not verify that replica first, since one of the
+// unverifiedNote returns a note for the user if a migration to a node with a replica will not verify that replica first, since one of the
 // two nodes runs an earlier release. Otherwise it returns "".
-func (m *Manager) notVerified(ctx context.Context, s volumes.Source, to api.NodeID) string {
+func (m *Manager) unverifiedNote(ctx context.Context, s volumes.Source, to api.NodeID) string {
 	all, _ := status.Volumes(m.state.View(), s.Volumes[0]) // without the volume, there is no replica either
 	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == m.state.View().Node(to).Engine() }) {
 		return ""
 	}
+
 	for _, id := range []api.NodeID{to, s.From} {
 		if _, err := rpc.Verify.Call(ctx, m.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
 			return fmt.Sprintf(

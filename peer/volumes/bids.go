@@ -15,28 +15,30 @@ import (
 
 // BidFacts returns those facts for a bid that are about data. It may ask the engine, so the core must not be locked.
 func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts {
-	here := core.LocalFacts{Volumes: m.hasVolumes(ctx, m.state.Drivers[call.Job.Driver], call)}
+	facts := core.LocalFacts{Volumes: m.countUnrecordedVolumes(ctx, m.state.Drivers[call.Job.Driver], call)}
 	if name := m.missingReplica(ctx, call); name != "" {
-		here.Seen.Incomplete = []string{name}
+		facts.Seen.Incomplete = []string{name}
 	}
-	here.Seen.Empty = m.unfilledVolumes(ctx, call)
-	here.Found, here.Seen.Writers = m.foundVolumes(ctx, call)
-	return here
+	facts.Seen.Empty = m.unfilledVolumes(ctx, call)
+	facts.Found, facts.Seen.Writers = m.foundVolumes(ctx, call)
+	return facts
 }
 
-// hasVolumes counts the named volumes of a job that the engine has although the table does not know them. After the table was lost,
-// replicas do not count: their primaries are on other nodes.
-func (m *Manager) hasVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
+// countUnrecordedVolumes counts the named volumes of a job that the engine has although the table does not know them. After the table
+// was lost, replicas do not count: their primaries are on other nodes.
+func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
 	d, ok := driver.(runtime.VolumeDriver)
 	if !ok || len(call.Job.Volumes) == 0 {
 		return 0
 	}
+
 	var names []string
 	var tableLost bool
 	m.state.Read(func(c *core.Core) { names, tableLost = c.Volumes.NewVolumes(call), c.Table.Loss() != nil })
 	if len(names) == 0 {
 		return 0
 	}
+
 	lost, err := d.LostVolumes(ctx, names)
 	if err != nil {
 		return 0
@@ -46,8 +48,8 @@ func (m *Manager) hasVolumes(ctx context.Context, driver runtime.Driver, call bi
 	}))
 }
 
-// missingReplica returns "" if this node has a whole replica of each volume that some slot of a call for bids would read. Otherwise it
-// returns the name of a volume that is missing.
+// missingReplica returns "" if, for at least one slot of the call, this node has complete replicas of all volumes that the slot reads.
+// Otherwise it returns the name of a missing volume.
 func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) (name string) {
 	for _, slot := range call.Slots {
 		name = ""
@@ -83,8 +85,11 @@ func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) (names
 	}
 	for _, name := range state.Get(m.state, func(c *core.Core) []string { return c.Volumes.ToBeFilled(call) }) {
 		d := state.DriverWith[runtime.VolumeDriver](m.state)
-		has, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
-		if err != nil || has == volumes.NoData || has == volumes.SomeData && m.hasNoFile(ctx, name) {
+		contents, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
+
+		// An unreadable volume counts as unfilled, so that no task starts without its data.
+		unfilled := err != nil || contents == volumes.NoData || contents == volumes.SomeData && m.hasNoFile(ctx, name)
+		if unfilled {
 			names = append(names, name)
 		}
 	}
@@ -97,15 +102,17 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 	if len(call.Job.Volumes) == 0 {
 		return nil, nil
 	}
+
 	var names []string
 	var tableLost bool
 	m.state.Read(func(c *core.Core) {
 		names = c.Volumes.Unrecorded(call)
 		tableLost = c.Table.Loss() != nil
 	})
+
 	writers = map[string]string{}
 	for _, name := range names {
-		f, _ := m.find(ctx, name, lookedForBid)              // after an error, the inspector asks again
+		f, _ := m.find(ctx, name, bidScanLimit)              // after an error, the inspector asks again
 		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
 			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
 		}
@@ -116,17 +123,19 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 	return out, writers
 }
 
-// RefuseAward returns the refusal of an award whose tasks would mount data of another cluster, or nil. So they wait, and do not fail
-// again and again. A bid has no time to ask the engine.
+// RefuseAward refuses an award whose tasks would mount another cluster's data, so that the tasks wait instead of failing repeatedly.
+// Otherwise it returns nil. The check queries the engine, which is too slow for a bid.
 func (m *Manager) RefuseAward(ctx context.Context, job string, aw bidding.Award) *api.Refusal {
 	j := state.Get(m.state, func(c *core.Core) *record.Job { return c.Table.Job(job) })
 	if j == nil || len(j.Spec.Volumes) == 0 {
 		return nil
 	}
+
 	var mounts []api.Volume
 	for _, s := range aw.Slots {
 		mounts = append(mounts, j.Spec.Access().For(s.Slot).Volumes...)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, bidding.AwardTimeout/4)
 	defer cancel()
 	why, _ := m.whyTheirs(ctx, mounts) // the start asks again
@@ -145,10 +154,12 @@ func (m *Manager) LostVolumes(ctx context.Context, job string, slots []int) []st
 	if len(names) == 0 {
 		return nil
 	}
+
 	d, ok := m.state.Drivers[j.Spec.Driver].(runtime.VolumeDriver)
 	if !ok {
 		return nil
 	}
+
 	lost, err := d.LostVolumes(ctx, names)
 	if err != nil {
 		m.log.WithError(err).Debug("failed to list the volumes of the container engine")

@@ -35,12 +35,13 @@ func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	return err
 }
 
-// serveCheckDiverged lists this node's volumes for diverged data that are not as their records say: they are gone, or have data that
-// the record does not know. It changes no record: an engine that has started without its disk has them again later.
+// serveCheckDiverged lists this node's set-aside volumes that are missing or contain unrecorded data. It changes no record, because the
+// volumes reappear if the engine merely started without its disk.
 func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
 	if !m.canCopy {
 		return resp, nil
 	}
+
 	for _, v := range volumes.OwnAsides(m.state.View()) {
 		var why *reason.Reason
 		empty, err := m.replicator.IsEmpty(ctx, v.Key.Name)
@@ -52,6 +53,7 @@ func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc
 		default:
 			continue
 		}
+
 		resp.Volumes = append(resp.Volumes, api.VolumeCopy{
 			Name: v.Key.Name, Node: m.state.ID, Engine: v.Key.Engine, Reason: why.String(), SetAside: why.Is(reason.SetAside),
 		})
@@ -69,8 +71,10 @@ func (m *Manager) announce(volume string, t api.EventType, text string) {
 	now := time.Now()
 	e := &api.Event{Type: t, Time: now, Message: reason.Cut(fmt.Sprintf("volume %s on %s: %s", volume, m.cfg.Name, text), maxMessage)}
 	e.UID = events.UID(t, m.state.Boot, now.UnixNano(), e.Message)
+
 	m.log.WithField("volume", volume).Warn(text)
 	m.noteEvent(m.state.ID, e)
+
 	var others []api.NodeID
 	for id, n := range m.state.View().Nodes {
 		if n.Alive && id != m.state.ID {

@@ -10,10 +10,12 @@
 //
 // # Terms
 //
-// The primary of a volume is the node with its live data. A replica is those data on another node, as of one snapshot: the volume
-// as it was at one instant, which is named by its snapshot time. A volume group is the volumes that share their snapshots, because
-// the same tasks use them. Promotion makes a replica the primary, and demotion is the reverse. A replica has diverged if it has data
-// that its primary lacks. Data that orch would have to overwrite are set aside in a new volume instead.
+// The primary of a volume is the node with its live data. A replica, which messages and the manual call a copy, is one snapshot of that
+// data on another node. A snapshot is the volume as it was at one instant, and is identified by its snapshot time.
+//
+// A volume group is the volumes that share their snapshots, because the same tasks use them.
+// Promotion makes a replica the primary, and demotion is the reverse. A replica has diverged if it has data
+// that its primary lacks. Data that orch would have to overwrite is set aside in a new volume instead.
 //
 // # Packages
 //

@@ -16,8 +16,8 @@ type worker struct {
 	migrations migrations                         // volumes on their way to another node
 }
 
-// BeginFlow returns the function that executes the effects of one flow that are about data, and one to call when the
-// flow has ended. Progress makes a function by which one effect says how far it is.
+// BeginFlow returns a function that executes the data effects of one flow, and a function to call when the flow has finished. Progress
+// creates the progress callback for one effect.
 func (m *Manager) BeginFlow(
 	progress func() func(api.TaskState, string),
 ) (execute func(context.Context, effect.Effect) error, end func()) {

@@ -25,8 +25,8 @@ const (
 	compareSoon  = 100 * time.Millisecond // while the node does not act yet
 )
 
-// probeMade is the incarnation of the volume that is made to find out whether two nodes share a container engine.
-const probeMade = 1
+// probeIncarnation is the incarnation of the volume that is made to find out whether two nodes share a container engine.
+const probeIncarnation = 1
 
 // watchEngine compares this node's container engine with others of the same id whenever the core wants that, until ctx ends.
 func (m *Manager) watchEngine(ctx context.Context) {
@@ -34,23 +34,26 @@ func (m *Manager) watchEngine(ctx context.Context) {
 	if d == nil {
 		return
 	}
+
 	for {
-		var due *core.Comparison
+		var comparison *core.Comparison
 		wait := compareEvery
 		m.state.Update(func(c *core.Core) {
-			due = c.EngineCheck.ToCompare(time.Now())
+			comparison = c.EngineCheck.ToCompare(time.Now())
 			if c.Phase.Ready() != nil && time.Since(c.Phase.Started()) < time.Minute {
 				wait = compareSoon
 			}
 		})
-		if due != nil && m.state.RPC.Connected(due.With[0]) {
-			if err := m.compareEngines(ctx, d, due); err != nil && ctx.Err() == nil {
+
+		if comparison != nil && m.state.RPC.Connected(comparison.With[0]) {
+			if err := m.compareEngines(ctx, d, comparison); err != nil && ctx.Err() == nil {
 				m.log.WithError(err).Warn(
 					"another node reports the same container engine id; cannot determine yet whether the engine is shared or cloned")
 				wait = 5 * compareEvery
 			}
 			m.state.Wake()
 		}
+
 		if !timing.Sleep(ctx, wait) {
 			return
 		}
@@ -61,15 +64,18 @@ func (m *Manager) watchEngine(ctx context.Context) {
 func (m *Manager) compareEngines(ctx context.Context, d runtime.EngineRenamer, c *core.Comparison) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*state.EngineWait)
 	defer cancel()
+
 	if err := m.probe(ctx, d, c); err != nil {
 		return err
 	}
+
 	var id string
 	var keeper api.NodeID
 	m.state.Update(func(node *core.Core) { id, keeper = node.EngineCheck.EvaluateComparison(c) })
 	if id == "" {
 		return nil
 	}
+
 	lost, err := d.LostVolumes(ctx, c.Volumes)
 	if err != nil {
 		return err
@@ -84,6 +90,7 @@ func (m *Manager) compareEngines(ctx context.Context, d runtime.EngineRenamer, c
 		}
 		c.Here[name] = v.Made
 	}
+
 	return m.splitEngine(ctx, d, c, id, keeper)
 }
 
@@ -91,23 +98,27 @@ func (m *Manager) compareEngines(ctx context.Context, d runtime.EngineRenamer, c
 // engine. It puts their responses into c, and fails if the first of them has given none.
 func (m *Manager) probe(ctx context.Context, d runtime.VolumeDriver, c *core.Comparison) (err error) {
 	name := "orch-probe-" + m.state.ID.Short()
-	if _, err := d.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, probeMade); err != nil {
+	if _, err := d.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, probeIncarnation); err != nil {
 		return err
 	}
 	defer func() {
-		removing, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.EngineWait)
+		removeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.EngineWait)
 		defer cancel()
-		err = errors.Join(err, d.RemoveVolume(removing, name, probeMade))
+		err = errors.Join(err, d.RemoveVolume(removeCtx, name, probeIncarnation))
 	}()
+
 	views, errs := make([]core.EngineView, len(c.With)), make([]error, len(c.With))
-	var asking sync.WaitGroup
+	var calls sync.WaitGroup
 	for i, id := range c.With {
-		asking.Go(func() { views[i], errs[i] = m.askEngine(ctx, id, c, name) })
+		calls.Go(func() { views[i], errs[i] = m.askEngine(ctx, id, c, name) })
 	}
-	asking.Wait()
+	calls.Wait()
+
+	// If the probe was deleted meanwhile, a shared engine would look like a clone.
 	if lost, err := d.LostVolumes(ctx, []string{name}); err != nil || len(lost) > 0 {
 		return errors.Join(err, fmt.Errorf("volume %s disappeared while other nodes were checking for it", name))
 	}
+
 	for i, id := range c.With {
 		if errs[i] == nil {
 			c.Answers[id] = views[i]
@@ -123,6 +134,7 @@ func (m *Manager) askEngine(ctx context.Context, id api.NodeID, c *core.Comparis
 	if api.CodeOf(err) == api.BadRequest {
 		return core.EngineView{Unknown: true}, nil
 	}
+
 	for _, v := range resp.Volumes {
 		view.Has = append(view.Has, v.Name)
 	}
@@ -136,10 +148,12 @@ func (m *Manager) serveCompareEngine(ctx context.Context, req rpc.EngineRequest)
 	if d == nil {
 		return resp, errNoVolumes
 	}
+
 	invalid := func(name string) bool { return !api.ValidVolumeName(name) }
 	if slices.ContainsFunc(req.Volumes, invalid) || m.cfg.Dir.Engine(m.log) != req.Engine {
 		return resp, api.Errorf(api.Stale, "node %s has no such engine, or no such volumes", m.cfg.Name)
 	}
+
 	lost, err := d.LostVolumes(ctx, req.Volumes)
 	if err != nil {
 		return resp, err
@@ -157,6 +171,7 @@ func (m *Manager) serveCompareEngine(ctx context.Context, req rpc.EngineRequest)
 func (m *Manager) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *core.Comparison, id string, keeper api.NodeID) error {
 	m.engineMu.Lock()
 	defer m.engineMu.Unlock()
+
 	var split core.Split
 	var err error
 	m.state.Update(func(node *core.Core) { split, err = node.EngineCheck.SplitEngine(c, id, time.Now()) })
@@ -166,6 +181,7 @@ func (m *Manager) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *c
 	if _, err := m.state.StoreRecords(ctx, split.Before...); err != nil {
 		return err
 	}
+
 	if err := m.cfg.Dir.SetEngine(id); err != nil { // an engine without an id gets this one
 		return err
 	}
@@ -174,13 +190,15 @@ func (m *Manager) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *c
 	}
 	m.state.Update(func(c *core.Core) { c.SetEngine(id) })
 	m.state.Wake()
-	what := "this node's container engine had the same id as the " +
+
+	message := "this node's container engine had the same id as the " +
 		"engine of " + m.state.NameOf(keeper) + ", as on a cloned host, and was given a new id"
 	if len(split.Names) > 0 {
-		what += "; it keeps the volumes " + strings.Join(split.Names, ", ")
+		message += "; it keeps the volumes " + strings.Join(split.Names, ", ")
 	}
-	m.log.Warn(what)
-	m.state.AddCloneAlarm(what)
+	m.log.Warn(message)
+	m.state.AddCloneAlarm(message)
+
 	_, err = m.state.StoreRecords(ctx, split.After...)
 	return err
 }

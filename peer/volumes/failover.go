@@ -29,12 +29,14 @@ func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTi
 	if !m.canCopy {
 		return nil
 	}
-	var bad []string
+
+	var damaged []string
 	e.SnapshotTime, err = m.replicator.SnapshotTime(ctx, e.Volumes)
 	if err == nil && !e.SnapshotTime.IsZero() {
-		bad, err = m.replicator.Damaged(ctx, e.Volumes)
+		damaged, err = m.replicator.Damaged(ctx, e.Volumes)
 	}
-	e.Damaged = len(bad) > 0
+
+	e.Damaged = len(damaged) > 0
 	if errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
 		e.SnapshotTime = time.Time{}
 		e.Damaged = true
@@ -48,10 +50,12 @@ func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest)
 	if len(req.Volumes) == 0 {
 		return resp, nil
 	}
+
 	e := &effect.ReadSnapshotTime{Volumes: req.Volumes}
 	if err := m.readSnapshotTime(ctx, e); err != nil {
 		return resp, err
 	}
+
 	found := effect.ReplicaState{SnapshotTime: e.SnapshotTime, Damaged: e.Damaged}
 	m.state.Read(func(c *core.Core) {
 		now := time.Now()
@@ -69,6 +73,7 @@ func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas
 	if !m.canCopy {
 		return errNoVolumes
 	}
+
 	m.endReaders(ctx, e.Volumes)
 	e.SnapshotTime, err = m.replicator.Promote(ctx, e.Volumes)
 	return err

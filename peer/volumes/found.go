@@ -14,14 +14,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// find returns what an earlier cluster has left on this node under the name of a volume that should have no data here. Volumes that
-// orch has not made are not its business, and neither are those of a cluster that is rehearsed beside. It looks at no more than
-// limit files to find out when the data last changed.
+// find returns the data that an earlier cluster left on this node in the named volume. It ignores volumes that orch did not create, and
+// fails while the former cluster is running here. It scans at most limit files for the time of the last change.
 func (m *Manager) find(ctx context.Context, name string, limit int) (none foundVolume, err error) {
 	d := state.DriverWith[runtime.FilesDriver](m.state)
 	if d == nil {
 		return none, nil
 	}
+
 	files, err := d.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) || errors.As(err, new(runtime.HiddenError)) {
 		return none, nil
@@ -29,14 +29,17 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none foundV
 	if err != nil || files.Made == 0 || files.Shared {
 		return none, err
 	}
+
+	// While the former cluster runs, its volumes are not leftovers.
 	if err := m.checkFormer(ctx); err != nil {
 		return none, err
 	}
-	has, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
-	if err != nil || has == volumes.NoData {
+	contents, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
+	if err != nil || contents == volumes.NoData {
 		return none, err
 	}
-	f := foundVolume{Incarnation: files.Made, Replica: has == volumes.OnlyReplica}
+
+	f := foundVolume{Incarnation: files.Made, Replica: contents == volumes.OnlyReplica}
 	if len(files.Writers) > 0 {
 		f.Writer = files.Writers[0]
 	}
@@ -44,6 +47,7 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none foundV
 		f.Changed = lastChange(files.Dir, limit)
 		return f, nil
 	}
+
 	f.Changed, err = m.replicator.SnapshotTime(ctx, []string{name})
 	if err != nil {
 		return none, err
@@ -51,18 +55,18 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none foundV
 	return f, nil
 }
 
-// At how many files of a found volume a node looks. A bid cannot wait for long.
+// Limits on the number of files that are scanned in a found volume. A bid must be fast.
 const (
-	lookedForBid   = 20_000
-	lookedForAlert = 1_000_000
+	bidScanLimit   = 20_000
+	alertScanLimit = 1_000_000
 )
 
 // lastChange returns when a file below dir was last written, or the zero time if there are more than limit, or one is unreadable.
 func lastChange(dir string, limit int) (last time.Time) {
-	looked := 0
+	scanned := 0
 	err := filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
-		looked++
-		if err != nil || looked > limit {
+		scanned++
+		if err != nil || scanned > limit {
 			return cmp.Or(err, errors.ErrUnsupported)
 		}
 		info, err := e.Info()
@@ -87,6 +91,7 @@ func (m *Manager) hasNoFile(ctx context.Context, name string) bool {
 	if err != nil || files.Shared {
 		return false
 	}
+
 	err = filepath.WalkDir(files.Dir, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
 			return fs.ErrExist

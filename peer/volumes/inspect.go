@@ -50,21 +50,25 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 		look := func(w *world.World) []alerts.Condition { return in.lookAtReplicas(ctx, w, known) }
 		work.Go(func() { in.replicas.Run(ctx, view, look) })
 	}
+
 	if in.lost != nil {
 		known := &primaries{}
 		look := func(w *world.World) []alerts.Condition { return in.lookForVolumes(ctx, w, known) }
 		work.Go(func() { in.volumes.Run(ctx, view, look) })
 	}
+
 	if in.find != nil {
 		known := map[string]finding{}
 		look := func(w *world.World) []alerts.Condition { return in.lookForFound(ctx, w, known) }
 		work.Go(func() { in.found.Run(ctx, view, look) })
 	}
+
 	if in.left != nil {
 		var askAt time.Time
 		look := func(w *world.World) []alerts.Condition { return in.lookForLeft(ctx, w, &askAt) }
 		work.Go(func() { in.unnamed.Run(ctx, view, look) })
 	}
+
 	work.Wait()
 }
 
@@ -94,11 +98,12 @@ func (m *Manager) newInspector() *inspector {
 			return len(bad) > 0, err
 		}
 	}
+
 	if d := state.DriverWith[runtime.VolumeDriver](m.state); d != nil {
 		in.lost = d.LostVolumes
 		in.left = m.leftData
 		in.find = func(ctx context.Context, volume string) (foundVolume, error) {
-			return m.find(ctx, volume, lookedForAlert)
+			return m.find(ctx, volume, alertScanLimit)
 		}
 	}
 	return in

@@ -10,10 +10,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// findsPerRound is for how many volumes the engine is asked in one round at most.
+// findsPerRound limits how many new volume names are looked up in one round.
 const findsPerRound = 100
 
-// restFactor is how many times as long as a look at a large volume the pause after it lasts.
+// restFactor is the pause after scanning a large volume, as a multiple of the scan's duration.
 const restFactor = 100
 
 // A foundVolume is what an earlier cluster has left on an engine under the name of a volume. The zero value is nothing.
@@ -30,29 +30,35 @@ type finding struct {
 	askAt time.Time
 }
 
-// lookForFound returns a condition for each volume of other engines in which this one has data too. Known has the answers so far, by
-// name. The engine is asked again only for what it had, since nobody else makes such volumes while the agent runs.
+// lookForFound returns a condition for each volume that belongs on another engine but also has data here. Known caches the results by
+// name. Only volumes that were found are checked again, because no new leftovers appear while the agent runs.
 func (in *inspector) lookForFound(ctx context.Context, w *world.World, known map[string]finding) (out []alerts.Condition) {
 	names := alerts.VolumesElsewhere(w)
 	maps.DeleteFunc(known, func(name string, _ finding) bool {
 		_, still := slices.BinarySearch(names, name)
 		return !still
 	})
+
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
-	fresh := 0
+
+	newNames := 0
 	for _, name := range names {
 		f, asked := known[name]
 		if !asked {
-			fresh++
+			newNames++
 		}
-		if f.Incarnation != 0 && !time.Now().Before(f.askAt) || !asked && fresh <= findsPerRound {
+
+		recheckDue := f.Incarnation != 0 && !time.Now().Before(f.askAt)
+		firstCheckDue := !asked && newNames <= findsPerRound
+		if recheckDue || firstCheckDue {
 			began := time.Now()
-			if now, err := in.find(ctx, name); err == nil {
-				f = finding{now, time.Now().Add(max(askEvery, restFactor*time.Since(began)))}
+			if volume, err := in.find(ctx, name); err == nil {
+				f = finding{volume, time.Now().Add(max(askEvery, restFactor*time.Since(began)))}
 				known[name] = f
 			}
 		}
+
 		if f.Incarnation != 0 {
 			data := alerts.FoundData{Volume: name, Incarnation: f.Incarnation, Replica: f.Replica, Changed: f.Changed}
 			out = append(out, alerts.Condition{Fact: data})

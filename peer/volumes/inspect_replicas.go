@@ -13,7 +13,7 @@ import (
 const (
 	engineWait = 30 * time.Second // how long the engine may take to say where a replica is
 	checkEvery = time.Hour        // how often a replica in which nothing was found is checked for damage
-	checkShare = 20               // checks of a damaged replica, which wait for its repair, take one part in so many of the time at most
+	checkShare = 20               // rechecking a damaged replica takes at most 1/checkShare of the time
 )
 
 // A seenReplica is what the inspector remembers of one replica on this node.
@@ -39,12 +39,14 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known m
 	in.mu.Unlock()
 
 	maps.DeleteFunc(known, func(name string, _ *seenReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
+
 	found := map[string]alerts.Replica{}
 	blocked := map[string]string{}
 	for name := range w.Index.Volumes {
 		if !w.Index.HasReplica(name, w.Engine) {
 			continue
 		}
+
 		if known[name] == nil {
 			known[name] = &seenReplica{}
 		}
@@ -52,6 +54,7 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known m
 		if slices.Contains(suspects, name) {
 			r.checkAt = time.Time{}
 		}
+
 		in.read(ctx, name, r)
 		if !r.seen.IsZero() {
 			r.Unchanged = time.Since(r.seen)
@@ -59,6 +62,7 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known m
 		found[name] = r.Replica
 		blocked[name] = r.Writer
 	}
+
 	in.blocked(blocked)
 	return alerts.ReplicaConditions(w, found)
 }
@@ -67,13 +71,16 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known m
 func (in *inspector) read(ctx context.Context, volume string, r *seenReplica) {
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
+
 	if at, err := in.snapshotTime(ctx, volume); err == nil {
 		r.noteSnapshot(at, time.Now())
 	}
+
 	r.Writer = "" // what is not known must not hold up a failover, which asks the engine itself
 	if names, err := in.writers(ctx, volume); err == nil && len(names) > 0 {
 		r.Writer = names[0]
 	}
+
 	began := time.Now()
 	if began.Before(r.checkAt) {
 		return
@@ -82,14 +89,15 @@ func (in *inspector) read(ctx context.Context, volume string, r *seenReplica) {
 	if err == nil {
 		r.Damaged = damaged
 	}
+
 	r.checkAt = began.Add(checkEvery)
 	if r.Damaged || err != nil {
 		r.checkAt = began.Add(checkShare * time.Since(began))
 	}
 }
 
-// noteSnapshot notes that the replica has the snapshot time at now. Only the first one is compared with this node's clock, so that a
-// restart does not make an old replica look new.
+// noteSnapshot records the replica's snapshot time. The age of the first snapshot is taken from this node's clock, so that a restart
+// does not make an old replica look new. Later snapshots age from when they were first seen.
 func (r *seenReplica) noteSnapshot(at, now time.Time) {
 	switch {
 	case r.seen.IsZero() && !at.IsZero():

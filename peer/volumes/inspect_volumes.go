@@ -26,11 +26,14 @@ func (in *inspector) lookForVolumes(ctx context.Context, w *world.World, known *
 		*known = primaries{}
 		return nil
 	}
-	if len(known.lost) > 0 || !slices.Equal(idle, known.asked) || !time.Now().Before(known.askAt) {
+
+	checkDue := len(known.lost) > 0 || !slices.Equal(idle, known.asked) || !time.Now().Before(known.askAt)
+	if checkDue {
 		if lost, err := in.lost(ctx, idle); err == nil {
 			*known = primaries{idle, lost, time.Now().Add(askEvery)}
 		}
 	}
+
 	for _, name := range known.lost {
 		if slices.Contains(idle, name) {
 			out = append(out, alerts.Condition{Fact: alerts.LostVolume{Volume: name}})

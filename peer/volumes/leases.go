@@ -34,31 +34,34 @@ func (m *Manager) requestLeases(ctx context.Context, e *effect.RequestLeases) er
 func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Resp], to []api.NodeID, req Req) map[api.NodeID]Resp {
 	ctx, cancel := context.WithTimeout(ctx, callEachWait)
 	defer cancel()
-	var all sync.WaitGroup
+
+	var calls sync.WaitGroup
 	var mu sync.Mutex // guards out
 	out := map[api.NodeID]Resp{}
 	for _, id := range to {
-		all.Go(func() {
+		calls.Go(func() {
 			resp, err := op.Call(ctx, m.state.RPC, id, req)
 			if err != nil {
 				m.log.WithError(err).WithField("op", op.String()).Debug("request to a node failed")
 				return
 			}
+
 			mu.Lock()
 			defer mu.Unlock()
 			out[id] = resp
 		})
 	}
-	all.Wait()
+
+	calls.Wait()
 	return out
 }
 
-// serveLeaseRequests grants the calling node leases on volumes, as far as the core allows. It responds when the records by which that
-// was decided are on disk, so that this node still has them if it restarts. If the disk is full, it grants leases only on volumes whose
-// records are on it.
+// serveLeaseRequests grants the calling node the leases that the core allows. It responds only after the underlying records are on disk,
+// so that they survive a restart. If the disk is full, it omits volumes with unwritten records.
 func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest) (rpc.LeasesResponse, error) {
 	var granted []string
 	m.state.Update(func(c *core.Core) { granted = c.Volumes.Grant(rpc.From(ctx), req.Requests, time.Now()) })
+
 	err := m.state.Table.Flush(ctx)
 	if err != nil && m.state.Table.DiskFull() != nil {
 		unwritten := func(name string) bool { return m.state.Table.Unwritten(record.VolumePrefix + name + "/") }

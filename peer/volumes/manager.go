@@ -39,8 +39,8 @@ type Alerter interface {
 // A Manager looks after the volumes of one node. It is safe for concurrent use.
 type Manager struct {
 	state   *state.State
-	cfg     *state.Config      // that of state
-	log     logrus.FieldLogger // that of state
+	cfg     *state.Config      // shorthand for state.Config
+	log     logrus.FieldLogger // shorthand for state.Log
 	alerter Alerter
 
 	// canCopy says that a driver shows the files of volumes, and that there are tunnels through which to send them.
@@ -68,11 +68,13 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	if state.DriverWith[runtime.EngineRenamer](s) != nil {
 		s.Update(func(c *core.Core) { c.EngineCheck.EnableComparisons() })
 	}
+
 	m.inspector = m.newInspector()
 	m.loadMounts()
 	if m.canCopy {
 		m.openCopying(files, tunnels)
 	}
+
 	m.registerHandlers()
 	return m
 }
@@ -80,19 +82,23 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 // openCopying begins to accept migrations and replicas of named volumes from other nodes.
 func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel) {
 	d := paths.Recovering{FilesDriver: driver}
-	turns, keeper := &paths.Locks{}, &aside.Saver{Engine: d, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
+	locks := &paths.Locks{}
+	saver := &aside.Saver{Engine: d, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
+
 	m.replicator = replicate.Open(replicate.Config{
 		Engine: d, Freezer: state.DriverWith[runtime.Freezer](m.state), Tunnel: tunnels, Prepare: m.prepareForData,
-		Accepts: m.acceptsReplica, Locks: turns, Log: m.log,
-		Aside: keeper, Known: m.volumeFacts, Notify: m.announce, Fault: m.noteFault,
+		Accepts: m.acceptsReplica, Locks: locks, Log: m.log,
+		Aside: saver, Known: m.volumeFacts, Notify: m.announce, Fault: m.noteFault,
 		Now: m.cfg.Now, Dir: filepath.Join(m.cfg.Dir.Path, "copies"),
 	})
+
 	m.migrator = migrate.Open(migrate.Config{
 		Dir: filepath.Join(m.cfg.Dir.Path, "carried"), Engine: d, Tunnel: tunnels,
-		Prepare: m.prepareForData, Removed: m.isRemoved, Locks: turns, MayReplace: m.mayReplace,
-		Aside: keeper, Log: m.log,
+		Prepare: m.prepareForData, Removed: m.isRemoved, Locks: locks, MayReplace: m.mayReplace,
+		Aside: saver, Log: m.log,
 		Vacate: m.replicator.Vacate, Left: func(name string) time.Time { return m.volumeFacts(name).Left },
 	})
+
 	m.scrubber = scrub.New(scrub.Config{
 		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
 		Verify:  m.verifyAndTell, Verified: m.replicator.Verified, Check: m.replicator.Check, Update: m.askForUpdate, Log: m.log,

@@ -40,32 +40,36 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 	if e.HasReplicas {
 		return w.migrateReplicated(ctx, e, to)
 	}
-	tell := w.progress()
+
+	report := w.progress()
 	e.Incarnations, e.Existing = map[string]int64{}, nil
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
-		s := w.migrations[name]
-		if s == nil {
+		migration := w.migrations[name]
+		if migration == nil {
 			v := migrate.Volume{Name: name, Incarnation: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
 			v.Chosen = e.Chosen
 			v.Unnamed = e.Unnamed[name]
 			v.InUse = slices.Contains(e.InUse, name)
 
-			s, err = w.migrator.Begin(ctx, to, v)
+			migration, err = w.migrator.Begin(ctx, to, v)
 			e.Unprepared = errors.As(err, new(migrate.UnpreparedError))
 			if err != nil {
 				return err
 			}
-			w.migrations[name] = s
+			w.migrations[name] = migration
 		}
-		if s.Foreign {
+
+		// The target has other data under this name, which must not be overwritten.
+		if migration.Foreign {
 			e.Existing = append(e.Existing, name)
 			continue
 		}
-		e.Incarnations[name] = s.Made
+
+		e.Incarnations[name] = migration.Made
 		if e.Last {
-			err = s.Finish(ctx)
+			err = migration.Finish(ctx)
 		} else {
-			err = s.Precopy(ctx, func(detail string) { tell(api.Running, detail) })
+			err = migration.Precopy(ctx, func(detail string) { report(api.Running, detail) })
 		}
 		if err != nil {
 			return err
@@ -80,6 +84,7 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 	if !m.canCopy {
 		return resp, api.Errorf(api.NotMovable, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
+
 	check := m.migrator.Check
 	if req.Send {
 		check = m.migrator.Lost
@@ -94,6 +99,7 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 		resp.Mounts = found.AllMounts()
 		names = slices.Concat(names, slices.DeleteFunc(found.Lost, func(name string) bool { return slices.Contains(names, name) }))
 	}
+
 	for _, name := range names {
 		resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: name, Node: m.state.ID, NodeName: m.cfg.Name})
 	}

@@ -15,13 +15,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
-// loadMounts reads from disk on which file systems the data of tasks were, and tells the core.
+// loadMounts loads the stored mount points of task data into the core.
 func (m *Manager) loadMounts() {
 	path := m.cfg.Dir.File(identity.Mounts)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
+
 	var all map[string]core.Mounted
 	if err == nil {
 		err = json.Unmarshal(b, &all)
@@ -30,6 +31,7 @@ func (m *Manager) loadMounts() {
 		m.log.WithError(err).WithField("file", path).Warn(
 			"failed to read which disks hold task data; tasks will not wait for their disks to be mounted")
 	}
+
 	m.state.Update(func(c *core.Core) { c.Mounts.SetMounted(all) })
 	m.mounted.Store(&all)
 }
@@ -45,15 +47,17 @@ func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	return ctx.Err()
 }
 
-// saveMounts writes to disk on which file systems the core knows the data of tasks to be.
+// saveMounts stores the mount points of task data on disk.
 func (m *Manager) saveMounts() error {
 	m.mountsMu.Lock()
 	defer m.mountsMu.Unlock()
+
 	var all map[string]core.Mounted
 	m.state.Read(func(c *core.Core) {
 		all = c.Mounts.Mounted()
 		m.mounted.Store(&all)
 	})
+
 	b, err := json.Marshal(all)
 	if err == nil {
 		err = atomicfile.Save(m.cfg.Dir.File(identity.Mounts), b)
@@ -64,8 +68,8 @@ func (m *Manager) saveMounts() error {
 	return err
 }
 
-// Unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Mounts.SetUnmounted]. It is called outside
-// the core's lock, and reads nothing while all data are on the root file system.
+// Unmounted returns the mount points of task data at which nothing is mounted, for [core.Mounts.SetUnmounted]. Call it outside the
+// core's lock. It does no I/O if all data is on the root file system.
 func (m *Manager) Unmounted() []string {
 	noted := m.mounted.Load()
 	d := state.DriverWith[runtime.MountDriver](m.state)

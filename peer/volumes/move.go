@@ -28,6 +28,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 	if err != nil {
 		return api.Task{}, err
 	}
+
 	var to api.Node
 	if how.Node != "" {
 		to, err = m.node(how.Node)
@@ -38,14 +39,17 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 			return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s is %s: %s cannot run there", to.Name, to.Status, t.ID)
 		}
 	}
+
 	mv := &move{Manager: m, slot: record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}, to: to, withoutData: how.WithoutData}
 	mv.dryRun = how.DryRun
 	if err := mv.run(ctx); err != nil {
 		return api.Task{}, err
 	}
+
 	if to.ID != "" && t.Home == to.ID && m.state.View().Node(to.ID).Moving() {
 		mv.note = reason.Join(mv.note, reason.New(reason.StaysForNow, to.Name).String())
 	}
+
 	if mv.follows && !mv.dryRun {
 		t.Home = status.HomeAfterMove(m.state.View(), t, to.ID)
 	} else if moved, err := m.state.Task(ctx, id); err == nil {
@@ -57,20 +61,20 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 	return t, nil
 }
 
-// replicaIsDamaged is what a person is told who moves a task to a damaged replica.
+// replicaIsDamaged is the warning for a move to a damaged replica.
 const replicaIsDamaged = "the copy has damaged or missing files (to list them, run: orch events)"
 
-// move is the wish of a person that a task with data runs on another node.
+// A move is a user's request to run a task with data on another node.
 type move struct {
 	*Manager
 	slot        record.SlotKey
-	to          api.Node // the zero Node is any
+	to          api.Node // the zero value means any node
 	withoutData bool
-	dryRun      bool     // only the note is made
+	dryRun      bool     // compute the note, and change nothing
 	keep        []string // the volumes whose records [move.record] leaves as they are
 
-	follows bool   // the task gets there when its data have
-	note    string // what the person should know about them
+	follows bool   // the task moves once its data has arrived
+	note    string // tells the user what happens to the data
 }
 
 // run chooses how the task gets to its node: with a migration of its volumes, with a replica, or without its data.
@@ -102,6 +106,7 @@ func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
 		if id != mv.to.ID {
 			mv.to = api.Node{ID: id, Name: w.NameOf(id)}
 		}
+
 		if replicas == nil || replicas.Primary != "" {
 			mv.note = "starts with the data that " + mv.to.Name + " has"
 			return mv.record(ctx, mv.to, volumes.Promoted{})
@@ -110,40 +115,50 @@ func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
 	return mv.fromPrimaries(ctx, w, replicas)
 }
 
-// fromPrimaries moves the task by which primaries of its volumes are up. Replicas is nil if the volumes have none.
+// fromPrimaries chooses how to move the task, depending on which primaries of its volumes are up. Replicas is nil if the volumes are not
+// replicated.
 func (mv *move) fromPrimaries(ctx context.Context, w *world.World, replicas *world.Replicas) error {
 	if up, away := volumes.ByReach(w, mv.slot); len(up) > 0 && len(away) > 0 && !mv.withoutData {
 		return mv.fromBoth(ctx, w, up, away)
 	}
+
+	primaryUp := replicas != nil && replicas.Primary != ""
+	primaryDown := replicas != nil && replicas.Primary == ""
+	leavesUncopiedData := replicas == nil && mv.withoutData
 	switch {
-	case w.AwaitsDisk(mv.slot, mv.to.ID), replicas == nil && mv.withoutData, replicas != nil && replicas.Primary != "" && mv.to.ID == "":
+	case w.AwaitsDisk(mv.slot, mv.to.ID), leavesUncopiedData, primaryUp && mv.to.ID == "":
 		return mv.record(ctx, mv.to, volumes.Promoted{})
-	case mv.withoutData && (replicas.Primary == "" || !volumes.OnEngineOf(w, mv.to.ID, replicas.Nodes...) || mv.primaryHasLost(ctx, replicas)):
+	case mv.withoutData && (primaryDown || !volumes.OnEngineOf(w, mv.to.ID, replicas.Nodes...) || mv.primaryHasLost(ctx, replicas)):
 		return mv.startWithout(ctx, replicas)
-	case replicas != nil && replicas.Primary == "":
+	case primaryDown:
 		return mv.startWithReplica(ctx, replicas)
 	}
 	return mv.withData(ctx, w, replicas)
 }
 
-// fromBoth moves a task of which some volumes have a primary that is up, and some have not. The latter go on with
+// fromBoth moves a task whose volumes have both reachable and unreachable primaries. Volumes with an unreachable primary fail over to
 // their replicas, if they have any.
 func (mv *move) fromBoth(ctx context.Context, w *world.World, up, away []string) error {
 	if mv.to.ID == "" {
 		return api.Errorf(api.NotMovable, "%s, and that node is up: specify the node to move %s to",
 			w.DescribeVolume(w.PrimaryOf(up[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
 	}
+
 	nodes := volumes.ReplicaNodes(w, away)
 	if len(nodes) == 0 {
 		return mv.withData(ctx, w, nil)
 	}
+
+	// Check first, so that no copy is promoted for a move that cannot finish.
 	if err := volumes.MigrationOf(w, mv.slot, mv.to.ID).Check(w); err != nil {
 		return err
 	}
+
 	mv.keep = up
 	if err := mv.startWithReplica(ctx, &world.Replicas{Volumes: away, Nodes: nodes}); err != nil {
 		return err
 	}
+
 	if mv.dryRun { // the rest would need the records of the first part
 		mv.note = reason.Join(mv.note, "copies the data that "+mv.to.Name+" is missing from "+strings.Join(up, ", "))
 		return nil
@@ -167,6 +182,7 @@ func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted)
 	if mv.note == "" {
 		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, on.ID, mv.keep)
 	}
+
 	return mv.write(ctx, "the placement of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.MoveToReplica(mv.slot, on, taken, now)
 	})
@@ -182,7 +198,7 @@ func (mv *move) write(ctx context.Context, what string, next func(*core.Core, ti
 	return err
 }
 
-// stay has the task go on with the data that its primary has now, whatever the replicas have.
+// stay keeps the task on its primary with the current data, even if the replicas differ.
 func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
 	lost, _, err := mv.checkVolumes(ctx, replicas.Primary, rpc.CheckVolumesRequest{Volumes: replicas.Volumes, Send: true})
 	if err != nil {
@@ -191,13 +207,14 @@ func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
 	if len(lost) > 0 {
 		return volumes.LostAtPrimary(mv.state.View(), mv.slot, replicas.Primary, lost)
 	}
+
 	mv.note = "stays on " + mv.to.Name + " with the data on that node; differing data in copies is set aside"
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.KeepPrimary(replicas.Volumes, now)
 	})
 }
 
-// startWithReplica has the task go on with the best replica of its volumes, whose primary is away.
+// startWithReplica fails the task over to the best replica of its volumes, whose primary is unreachable.
 func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) error {
 	found := mv.replicaStates(ctx, replicas.Nodes, replicas.Volumes)
 	w := mv.state.View()
@@ -205,11 +222,13 @@ func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) 
 	if err != nil {
 		return err
 	}
+
 	on := api.Node{ID: id, Name: w.NameOf(id)}
 	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if err := mv.promote(ctx, on, replicas.Volumes, found[id].Damaged, taken); err != nil {
 		return err
 	}
+
 	mv.follows = mv.to.ID != "" && id != mv.to.ID
 	if mv.follows {
 		then := "then copies the data to " + mv.to.Name
@@ -219,6 +238,7 @@ func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) 
 		}
 		taken.Then, mv.note = mv.to.ID, reason.Join(mv.note, then)
 	}
+
 	if found[id].Damaged {
 		mv.note = reason.Join(mv.note, replicaIsDamaged)
 	}
@@ -238,37 +258,42 @@ func (mv *move) startWithout(ctx context.Context, replicas *world.Replicas) erro
 		}
 		on = api.Node{ID: id, Name: w.NameOf(id)}
 	}
+
 	mv.note = "starts with the data that " + on.Name + " has, or with empty volumes; the data of the copies is set aside"
 	if !volumes.OnEngineOf(w, on.ID, replicas.Nodes...) {
 		return mv.record(ctx, on, taken)
 	}
+
 	damaged := false
 	for _, name := range replicas.Volumes {
-		has, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
-		if !answered {
+		replica, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
+		if !answered { // the node may have a complete copy, which must not be passed over for an empty volume
 			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of %s is complete", on.Name, name)
 		}
-		if has.SnapshotTime.IsZero() {
+		if replica.SnapshotTime.IsZero() {
 			continue
 		}
+
 		if err := mv.promote(ctx, on, []string{name}, true, taken); err != nil {
 			return err
 		}
-		damaged = damaged || has.Damaged
+		damaged = damaged || replica.Damaged
 	}
+
 	if damaged {
 		mv.note = reason.Join(mv.note, replicaIsDamaged)
 	}
 	return mv.record(ctx, on, taken)
 }
 
-// checkReplica fails if the volumes of slot k have replicas, and none of those of the lost volumes would let the task go on at the node
-// to. It reports whether the best of them is damaged.
+// checkReplica fails if the volumes of slot k are replicated, but no replica of the lost volumes lets the task run on the target node.
+// It reports whether the best replica is damaged.
 func (m *Manager) checkReplica(ctx context.Context, k record.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
 	replicas := m.state.View().ReplicasOf(k)
 	if replicas == nil {
 		return false, nil
 	}
+
 	replicas.Volumes = lost
 	found := m.replicaStates(ctx, replicas.Nodes, lost)
 	id, err := volumes.PickReplica(m.state.View(), k, replicas, found, to)
@@ -301,14 +326,16 @@ func (mv *move) promote(ctx context.Context, on api.Node, names []string, damage
 		}
 		mv.note = "starts from the snapshot of " + snapshot.Format(time.RFC3339) + " in the copy on " + on.Name
 	}
+
 	if mv.dryRun {
-		has, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, names)[on.ID]
+		replica, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, names)[on.ID]
 		if !answered {
 			return api.Errorf(api.NodeUnreachable, "node %s did not report the age of its copy", on.Name)
 		}
-		note(has.SnapshotTime)
+		note(replica.SnapshotTime)
 		return nil
 	}
+
 	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, mv.state.RPC, on.ID, rpc.PromoteRequest{Volumes: names, Damaged: damaged})
 	for _, v := range resp.Volumes {
 		note(*v.Shows)

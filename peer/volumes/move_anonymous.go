@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
-// withAnonymous moves a task whose only data are set, its anonymous volumes.
+// withAnonymous moves a task whose only data is in the given anonymous volumes.
 func (mv *move) withAnonymous(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
 	paths, from := reason.List(set.Paths()), w.NameOf(set.Node)
 	switch {

@@ -17,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// withData moves the task volume by volume: what the target lacks is sent, if a node can send it. Unless replicas is
-// nil, a move to the node that has all data decides for these and against the replicas.
+// withData moves the task and transfers each volume that the target lacks, if a node can send it. For replicated volumes, a move to the
+// current primary means that its data wins over the replicas.
 func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Replicas) error {
 	if mv.to.ID == "" {
 		return mv.record(ctx, mv.to, volumes.Promoted{})
@@ -27,30 +27,35 @@ func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Re
 	if err != nil {
 		return err
 	}
-	s := volumes.MigrationOf(w, mv.slot, mv.to.ID)
-	lacks := false
-	for _, src := range s.Sources {
-		sends, err := mv.askSource(ctx, w, s, src)
+
+	migration := volumes.MigrationOf(w, mv.slot, mv.to.ID)
+	needsTransfer := false
+	for _, src := range migration.Sources {
+		sends, err := mv.askSource(ctx, w, migration, src)
 		if err != nil {
 			return err
 		}
-		lacks = lacks || sends
+		needsTransfer = needsTransfer || sends
 	}
-	if len(volumes.ReplicaNodes(w, s.Behind)) > 0 {
+
+	// Giving up a replicated volume requires --without-data.
+	if len(volumes.ReplicaNodes(w, migration.Behind)) > 0 {
 		return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.to.Name).
 			WithHint("with --without-data, the task starts there with empty volumes; for the cause, run: orch explain %s", mv.slot)
 	}
-	mv.note = reason.Join(mv.note, volumes.VolumesLeftBehind(w, s))
+
+	mv.note = reason.Join(mv.note, volumes.VolumesLeftBehind(w, migration))
 	switch {
-	case lacks || s.Cancels:
-		return mv.migrate(ctx, w, s)
-	case len(s.Sources) > 0: // a person has copied the volumes
-		mv.keep = slices.Concat(s.There, volumes.Without(w.GroupOf(mv.slot).Volumes, slices.Concat(s.Sent(), s.Behind)))
+	case needsTransfer || migration.Cancels:
+		return mv.migrate(ctx, w, migration)
+	case len(migration.Sources) > 0: // a person has copied the volumes
+		mv.keep = slices.Concat(migration.There, volumes.Without(w.GroupOf(mv.slot).Volumes, slices.Concat(migration.Sent(), migration.Behind)))
 		return mv.record(ctx, mv.to, volumes.Promoted{Group: true})
-	case replicas != nil && !s.LeavesData(w) && volumes.OnEngineOf(w, mv.to.ID, replicas.Primary):
+	case replicas != nil && !migration.LeavesData(w) && volumes.OnEngineOf(w, mv.to.ID, replicas.Primary):
 		return mv.stay(ctx, replicas)
 	}
-	mv.keep = mv.present(ctx, w, s.There)
+
+	mv.keep = mv.present(ctx, w, migration.There)
 	return mv.record(ctx, mv.to, volumes.Promoted{})
 }
 
@@ -60,10 +65,12 @@ func (mv *move) withConfirmed(ctx context.Context, w *world.World) (*world.World
 	if api.CallerOf(ctx).Role != api.AdminRole {
 		return w, nil
 	}
+
 	for _, v := range volumes.Unconfirmed(w, mv.slot) {
 		if policy.Moves(w).WhyNotSendable(v) != nil || v.Key.Engine == w.Node(mv.to.ID).Engine() {
 			continue
 		}
+
 		lost, _, err := mv.checkVolumes(ctx, w.NodeOfVolume(v), rpc.CheckVolumesRequest{Volumes: []string{v.Key.Name}, Send: true})
 		switch {
 		case api.CodeOf(err) == api.NotMovable: // the node cannot send it, and the user is told that it stays behind
@@ -76,12 +83,13 @@ func (mv *move) withConfirmed(ctx context.Context, w *world.World) (*world.World
 	return w, nil
 }
 
-// present returns those of the target's primaries that it really has. A move must not record that these may be empty: that would
-// end the wait for data from a backup.
+// present returns the named primaries that actually exist on the target. A move must not mark them as possibly empty, because tasks
+// would stop waiting for data from a backup.
 func (mv *move) present(ctx context.Context, w *world.World, names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
+
 	lost, _, err := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: names, Send: true})
 	return slices.DeleteFunc(volumes.Without(names, lost), func(name string) bool {
 		primary := w.PrimaryOf(name)
@@ -98,18 +106,21 @@ func (mv *move) migrate(ctx context.Context, w *world.World, s *volumes.Migratio
 	if err := s.Check(w); err != nil {
 		return err
 	}
+
 	if s.LeavesData(w) {
 		mv.keep = volumes.Without(w.Job(mv.slot.Job).Spec.BindingVolumes(mv.slot.Slot), s.Behind)
 		if err := mv.record(ctx, mv.to, volumes.Promoted{}); err != nil {
 			return err
 		}
 	}
+
 	if len(s.Sources) == 0 {
 		mv.note = "stays on " + mv.to.Name
 	}
 	if s.Damaged {
 		mv.note = reason.Join(mv.note, replicaIsDamaged)
 	}
+
 	mv.follows = true
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.Migrate(s, now)
@@ -124,12 +135,14 @@ func (mv *move) askSource(ctx context.Context, w *world.World, s *volumes.Migrat
 		return false, api.Errorf(api.NotMovable, "Docker on %s is not responding, and the task may still be writing to its data there", from).
 			WithHint("on %s, run: systemctl restart docker; no data is lost. If that fails, power off %s and run: orch status", from, from)
 	}
+
 	var lost, mounts []string
-	there, err := mv.volumesOnTarget(ctx, w, src)
-	missing := volumes.Without(src.Volumes, there)
+	existing, err := mv.volumesOnTarget(ctx, w, src)
+	missing := volumes.Without(src.Volumes, existing)
 	if err == nil && len(missing) > 0 {
 		lost, mounts, err = mv.checkVolumes(ctx, src.From, rpc.CheckVolumesRequest{Volumes: src.Volumes, Send: true})
 	}
+
 	replicated := len(volumes.ReplicaNodes(w, src.Volumes)) > 0
 	var note string
 	switch {
@@ -146,18 +159,19 @@ func (mv *move) askSource(ctx context.Context, w *world.World, s *volumes.Migrat
 		return false, api.Errorf(api.NotMovable, "%s has lost its volume %s and runs an older version of orch", from, lost[0]).
 			WithHint("upgrade %s so that the task can fail over to a copy", from)
 	case len(lost) > 0:
-		// Without a replica to go on with, the primary would try for ever, and nobody would hear of it.
+		// Without a usable copy, the primary would retry forever without telling the user.
 		s.Damaged, err = mv.checkReplica(ctx, mv.slot, lost, s.To)
 		note = "fails over to a copy of its data, because " + from + " has lost its volume " + strings.Join(lost, ", ")
 	case volumes.WarnedOfDamage(w, mv.slot, s.To):
 		s.Damaged, note = true, "fails over to the copy on "+to
 	case replicated && w.AwaitsDisk(mv.slot, src.From):
 		note = "fails over to a copy of its data, because the data disk is not mounted on " + from
-	case len(there) > 0:
-		note = describeExisting(to, there, missing)
+	case len(existing) > 0:
+		note = describeExisting(to, existing, missing)
 	default:
-		note = reason.Join("copies its data to "+to, volumes.MountsLeftOut(w, mounts, src.From), mv.notVerified(ctx, src, s.To))
+		note = reason.Join("copies its data to "+to, volumes.MountsLeftOut(w, mounts, src.From), mv.unverifiedNote(ctx, src, s.To))
 	}
+
 	if note != mv.note {
 		mv.note = reason.Join(mv.note, note)
 	}
@@ -173,9 +187,9 @@ func (mv *move) volumesOnTarget(ctx context.Context, w *world.World, src volumes
 	return there, err
 }
 
-// describeExisting tells users that a task uses the volumes that are there on a node, and that the missing are copied.
-func describeExisting(node string, there, missing []string) string {
-	note := node + " already has volume " + strings.Join(there, ", ") + ": the task uses the existing data there"
+// describeExisting returns the note that a task will use the existing volumes on a node, and that the missing volumes will be copied.
+func describeExisting(node string, existing, missing []string) string {
+	note := node + " already has volume " + strings.Join(existing, ", ") + ": the task uses the existing data there"
 	if len(missing) > 0 {
 		note = reason.Join(note, "copies "+strings.Join(missing, ", ")+" there")
 	}

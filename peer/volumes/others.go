@@ -16,17 +16,19 @@ import (
 
 // This file keeps a node from the volumes and directories that other clusters use on its engine.
 
-// whyTheirs says why the data of one of the mounts have to be left to another cluster, or returns nil.
+// whyTheirs returns the reason why one of the mounts belongs to another cluster, or nil.
 func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
 	d := state.DriverWith[runtime.SharedDriver](m.state)
 	mounts = volumes.Exclusive(mounts)
 	if d == nil || len(mounts) == 0 {
 		return nil, nil
 	}
+
 	others, err := m.findOthers(ctx, d)
 	if err != nil || len(others.Containers)+len(others.Agents) == 0 {
 		return nil, err
 	}
+
 	for _, v := range mounts {
 		mount, err := d.Resolve(ctx, v)
 		if err != nil {
@@ -46,6 +48,7 @@ func (m *Manager) findOthers(ctx context.Context, d runtime.SharedDriver) (other
 	if err != nil || !m.isRestored() {
 		return others, err
 	}
+
 	nodes, err := d.OtherNodes(ctx)
 	others.Agents = slices.DeleteFunc(nodes, func(n runtime.OtherNode) bool { return !m.otherAgentRuns(n.DataDir) && !isStillMember(n) })
 	return others, err

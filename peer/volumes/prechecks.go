@@ -44,11 +44,12 @@ func (m *Manager) mayReplace(ctx context.Context, name string) error {
 	if !local.MayBeFormer() {
 		return nil
 	}
-	has, err := m.contentsOf(ctx, state.DriverWith[runtime.VolumeDriver](m.state), api.NamedVolume(name, ""))
+
+	contents, err := m.contentsOf(ctx, state.DriverWith[runtime.VolumeDriver](m.state), api.NamedVolume(name, ""))
 	if err != nil {
 		return err
 	}
-	return local.MayReplace(has)
+	return local.MayReplace(contents)
 }
 
 // mayAdopt applies [volumes.Local.MayAdopt] to a volume that a user wants on this node.
@@ -58,16 +59,18 @@ func (m *Manager) mayAdopt(ctx context.Context, v api.Volume) error {
 	if use.Theirs != nil {
 		use.Former = m.checkFormer(ctx)
 	}
+
 	local := m.local(v.Source)
 	var writer string
 	if local.MayBeFound() {
 		found, _ := m.find(ctx, v.Source, 0) // the next step fails too if the engine does not answer
 		writer = found.Writer
 	}
+
 	return local.MayAdopt(use, writer)
 }
 
-// revive makes a replica that lies beside an empty volume its data, if [volumes.Local.Revives] says so.
+// revive fills an empty volume from the replica stored beside it, if [volumes.Local.Revives] allows.
 func (m *Manager) revive(ctx context.Context, name string) error {
 	whole, damaged := m.local(name).Revives()
 	if !m.canCopy || !whole {

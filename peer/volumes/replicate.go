@@ -42,6 +42,7 @@ func (m *Manager) volumeFacts(volume string) replicate.Known {
 	if m.isRestored() {
 		restored = m.cfg.Secret.ClusterID() + " "
 	}
+
 	return state.Get(m.state, func(c *core.Core) replicate.Known {
 		known := replicate.Known{Node: m.cfg.Name, Tenure: restored + c.Volumes.Term(volume), Restored: restored}
 		if own := c.Volumes.OwnRecord(volume); own != nil {
@@ -72,22 +73,25 @@ func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) e
 		}
 		u.To = append(u.To, to)
 	}
+
 	updated, err := w.replicator.Update(ctx, u)
 	e.SnapshotTime = updated.At
 	e.Failed = map[api.NodeID]string{}
 	e.Refused = nil
 	e.Incarnations, e.Newer = map[api.NodeID]map[string]int64{}, nil
+
 	for i, id := range e.To {
 		e.Incarnations[id] = updated.Made[u.To[i]]
-		why := cmp.Or(updated.Failed[u.To[i]], err)
-		if errors.Is(why, replicate.ErrNewer) {
+		failure := cmp.Or(updated.Failed[u.To[i]], err)
+		if errors.Is(failure, replicate.ErrNewer) {
 			e.Newer = append(e.Newer, id)
 		}
-		if why == nil {
+		if failure == nil {
 			continue
 		}
-		e.Failed[id] = why.Error()
-		if errors.Is(why, replicate.ErrRefused) {
+
+		e.Failed[id] = failure.Error()
+		if errors.Is(failure, replicate.ErrRefused) {
 			e.Refused = append(e.Refused, id)
 		}
 	}
@@ -113,23 +117,27 @@ func (w *worker) verifyReplicas(ctx context.Context, e effect.VerifyReplicas) er
 // migrateReplicated does one round of a migration of volumes that have replicas: it updates the replicas on the target node. After
 // the last round, that node promotes them.
 func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes, to peer.ID) error {
-	tell := w.progress()
+	report := w.progress()
 	u := replicate.Update{
 		Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Last: e.Last,
-		Progress: func(detail string) { tell(api.Running, detail) },
+		Progress: func(detail string) { report(api.Running, detail) },
 	}
+
+	// The copy is about to become the primary, so repair it while the tasks still run.
 	if !e.Last {
 		if err := w.repairReplicas(ctx, e.To, u); err != nil {
 			return err
 		}
 	}
+
 	updated, err := w.replicator.Update(ctx, u)
 	e.Newer = errors.Is(updated.Failed[to], replicate.ErrNewer)
 	if err = cmp.Or(err, updated.Failed[to]); err != nil || !e.Last {
 		return err
 	}
+
 	at, err := w.promoteOn(ctx, e.To, rpc.PromoteRequest{Volumes: u.Volumes, Planned: true})
-	if err == nil && at.Before(updated.At) {
+	if err == nil && at.Before(updated.At) { // the task would lose its last writes
 		err = errors.New("the copy on the target node is out of date")
 	}
 	e.Incarnations, e.SnapshotTime = updated.Made[to], updated.At
@@ -150,6 +158,7 @@ func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (res
 	if !m.canCopy {
 		return resp, errNoVolumes
 	}
+
 	m.endReaders(ctx, req.Volumes)
 	at, err := m.replicator.PromoteWith(ctx, req.Volumes, replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged})
 	if err != nil {
@@ -163,23 +172,25 @@ func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest)
 	if !m.canCopy {
 		return resp, nil
 	}
+
 	groups := [][]string{req.Volumes}
 	if len(req.Volumes) == 0 {
 		groups = volumes.OwnReplicas(m.state.View())
 	}
+
 	for _, names := range groups {
-		v := m.describeReplicas(ctx, names)
+		group := m.describeReplicas(ctx, names)
 		for _, name := range slices.Sorted(slices.Values(names)) {
-			one := v
-			if v.Shows == nil && len(names) > 1 { // whole data must not look like a transfer that was never finished
-				one = m.describeReplicas(ctx, []string{name})
-				if one.Shows != nil {
-					one.Reason = reason.Join(one.Reason,
+			entry := group
+			if group.Shows == nil && len(names) > 1 { // whole data must not look like a transfer that was never finished
+				entry = m.describeReplicas(ctx, []string{name})
+				if entry.Shows != nil {
+					entry.Reason = reason.Join(entry.Reason,
 						"no automatic failover: this node lacks the same snapshot of the other volumes that the tasks use")
 				}
 			}
-			one.Name = name
-			resp.Volumes = append(resp.Volumes, one)
+			entry.Name = name
+			resp.Volumes = append(resp.Volumes, entry)
 		}
 	}
 	return resp, nil
@@ -193,6 +204,7 @@ func (m *Manager) describeReplicas(ctx context.Context, names []string) api.Volu
 	if err == nil && found.SnapshotTime.IsZero() {
 		err = m.replicator.CheckPromotable(ctx, names)
 	}
+
 	v := api.VolumeCopy{Node: m.state.ID, NodeName: m.cfg.Name, Copy: true}
 	switch {
 	case err != nil:

@@ -38,11 +38,13 @@ func (m *Manager) checkFormer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, cluster := range origin.Clusters {
 		use, err := d.UseBy(ctx, cluster)
 		if err != nil {
 			return fmt.Errorf("cannot determine whether the backed-up cluster still uses the container engine: %w", err)
 		}
+
 		agents := slices.DeleteFunc(slices.Clone(use.DataDirs), func(dir string) bool { return !m.otherAgentRuns(dir) })
 		if why := volumes.WhyFormerRuns(cluster, agents, use.Tasks); why != nil {
 			return why.Err()
@@ -59,6 +61,7 @@ func (m *Manager) CheckJoin(ctx context.Context) error {
 			return nil
 		}
 	}
+
 	if m.isMember() { // as the node of the restore is from the beginning, so that a rehearsal needs no second machine
 		return nil
 	}
@@ -90,8 +93,8 @@ func (m *Manager) prepareForData(ctx context.Context, job string) error {
 	return m.state.AskLoop(ctx, func(loop state.Executor) error { return loop.PrepareJob(ctx, job) })
 }
 
-// takeVolume records that this node has the volume v, which is awaited or lost. It makes an empty one if there is none and no task would
-// start with that.
+// takeVolume records that this node has the awaited or lost volume v. If v does not exist, it is created empty, unless a task would then
+// start without its data.
 func (m *Manager) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.Volume, lost bool) error {
 	if err := m.mayTouchData(ctx, v); err != nil {
 		return err
@@ -99,26 +102,30 @@ func (m *Manager) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.
 	if err := m.NoteEngine(ctx, d); err != nil {
 		return err
 	}
-	has, err := m.contentsOf(ctx, d, v)
-	if err == nil && v.Directory() == "" { // else the directory may have data, which show once the engine has the volume
-		err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayTake(v.Source, has) })
+
+	contents, err := m.contentsOf(ctx, d, v)
+	if err == nil && v.Directory() == "" { // a directory's data is visible only after the engine has created the volume
+		err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayTake(v.Source, contents) })
 	}
 	if err != nil {
 		return err
 	}
-	got, err := d.MakeVolume(ctx, v, time.Now().UnixMilli())
+
+	created, err := d.MakeVolume(ctx, v, time.Now().UnixMilli())
 	if err == nil && v.Directory() != "" {
-		has, err = m.contentsOf(ctx, d, v)
+		contents, err = m.contentsOf(ctx, d, v)
 	}
+
 	if err == nil && lost {
 		_, err = m.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes.Replace(v.Source, got, has, now)
+			return c.Volumes.Replace(v.Source, created, contents, now)
 		})
 		return err
 	}
+
 	for more := true; more && err == nil; {
 		_, err = m.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			next, err := c.Volumes.Take(v.Source, got, has, now)
+			next, err := c.Volumes.Take(v.Source, created, contents, now)
 			more = next != nil
 			if !more {
 				return nil, err
@@ -134,13 +141,14 @@ func (m *Manager) contentsOf(ctx context.Context, d runtime.VolumeDriver, v api.
 	if v.Anywhere() {
 		return volumes.SomeData, nil
 	}
+
 	if m.canCopy {
 		empty, err := m.replicator.IsEmpty(ctx, v.Source)
 		switch {
 		case errors.Is(err, runtime.ErrNoVolume):
 			return volumes.NoData, nil
-		case errors.As(err, new(runtime.HiddenError)):
-		case err != nil || !empty:
+		case errors.As(err, new(runtime.HiddenError)): // the files are not visible, so only the existence of the volume counts
+		case err != nil || !empty: // when in doubt, assume that there is data
 			return volumes.SomeData, err
 		default:
 			at, err := m.replicator.SnapshotTime(ctx, []string{v.Source})
@@ -150,6 +158,7 @@ func (m *Manager) contentsOf(ctx context.Context, d runtime.VolumeDriver, v api.
 			return volumes.OnlyReplica, err
 		}
 	}
+
 	lost, err := d.LostVolumes(ctx, []string{v.Source})
 	if len(lost) > 0 {
 		return volumes.NoData, err

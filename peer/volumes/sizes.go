@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	sizesKept = 5 * time.Minute        // measuring reads every inode, so an open dashboard must not repeat it all the time
+	sizesTTL  = 5 * time.Minute        // measuring reads every inode, so an open dashboard must not repeat it all the time
 	sizesWait = 500 * time.Millisecond // how long a response waits for a new measurement
 )
 
@@ -71,7 +71,7 @@ func (m *Manager) beginMeasuring(names []string) <-chan struct{} {
 	s := &m.sizes
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.done != nil || time.Since(s.measured) < sizesKept && slices.Equal(names, s.names) {
+	if s.done != nil || time.Since(s.measured) < sizesTTL && slices.Equal(names, s.names) {
 		return nil
 	}
 

@@ -14,6 +14,7 @@ func (m *Manager) serveListSnapshots(ctx context.Context, req rpc.VolumesRequest
 	if !m.canCopy || len(req.Volumes) != 1 {
 		return resp, nil
 	}
+
 	snapshots, err := m.replicator.Snapshots(ctx, req.Volumes[0])
 	if err != nil {
 		return resp, err
@@ -26,6 +27,7 @@ func (m *Manager) serveRestoreVolume(ctx context.Context, req rpc.RestoreVolumeR
 	if !m.canCopy || req.Volume == nil || len(req.From) != 1 {
 		return none, errNoVolumes
 	}
+
 	volume, err := m.replicator.OnSameDisk(ctx, req.From[0], req.Volume.Source)
 	if err == nil {
 		if _, err := m.serveCreateVolume(ctx, rpc.CreateVolumeRequest{Volume: &volume}); err != nil {

@@ -16,6 +16,8 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 			return err
 		}
 	}
+
+	// The records that locate the data must be on disk first, or a restart could lose track of what the task writes.
 	full := m.state.Table.DiskFull()
 	if full != nil && slices.ContainsFunc(volumes.DataRecords(spec.Labels, mounts), m.state.Table.Unwritten) {
 		return full
@@ -23,12 +25,13 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 	return nil
 }
 
-// Attach makes the data of a task ready right before its start, and gives spec its view and its lease. Call over when
-// the start is over.
-func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (over func(), err error) {
+// Attach prepares the data of a task just before its start, and sets the view and the lease in spec. Call done after the start.
+func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (done func(), err error) {
 	if err := m.checkOthers(ctx, spec.Access.Volumes...); err != nil {
 		return nil, err
 	}
+
+	// An empty volume may have its data in a copy beside it. Without that data, the task would start from scratch.
 	for _, v := range spec.Access.Volumes {
 		if !v.Named() {
 			continue
@@ -37,7 +40,8 @@ func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (over func(), 
 			return nil, err
 		}
 	}
-	spec.View, over = m.view(*spec)
+
+	spec.View, done = m.view(*spec)
 	spec.Lease = m.firstLease(spec.Labels)
-	return over, nil
+	return done, nil
 }

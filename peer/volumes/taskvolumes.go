@@ -18,8 +18,8 @@ import (
 // The unnamed volumes of tasks, such as those for the VOLUME lines of images, have no volume records in the table. Each node asks its
 // engine for them.
 
-// endWait is how long a node waits for the end of a task whose volume it is to delete.
-const endWait = time.Minute
+// taskExitTimeout is how long a node waits for the end of a task whose volume it is to delete.
+const taskExitTimeout = time.Minute
 
 // taskVolumes asks all nodes for the anonymous volumes of their tasks, or with a name for that one. Nodes that do not respond, and those
 // of earlier releases, have none.
@@ -41,6 +41,7 @@ func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.V
 	if err != nil {
 		return resp, err
 	}
+
 	w := m.state.View()
 	for _, v := range all {
 		if !w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: w.Engine}).Exists() { // else a job has mounted it by name since
@@ -55,7 +56,7 @@ func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.V
 func (m *Manager) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
 	all := slices.DeleteFunc(m.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
 	for _, v := range all {
-		if _, err := rpc.RemoveTaskVolume.Allow(endWait).Call(ctx, m.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
+		if _, err := rpc.RemoveTaskVolume.Allow(taskExitTimeout).Call(ctx, m.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
 			return nil, err
 		}
 	}
@@ -63,7 +64,7 @@ func (m *Manager) removeTaskVolume(ctx context.Context, name string, from api.No
 }
 
 // serveRemoveTaskVolume deletes an anonymous volume of this node, unless a task uses it. A task that is being stopped may still have it
-// mounted, so it tries for endWait.
+// mounted, so it tries for taskExitTimeout.
 func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (none rpc.Empty, _ error) {
 	own, err := m.serveTaskVolumes(ctx, none)
 	i := slices.IndexFunc(own.Volumes, func(v api.VolumeCopy) bool { return v.Name == req.Name })
@@ -76,7 +77,8 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 		return none, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, own.Volumes[i].Jobs[0]).
 			WithHint("to remove a job with its volumes, run: orch rm --volumes JOB")
 	}
-	ctx, cancel := context.WithTimeout(ctx, endWait)
+
+	ctx, cancel := context.WithTimeout(ctx, taskExitTimeout)
 	defer cancel()
 	for {
 		err := state.DriverWith[runtime.VolumeDriver](m.state).RemoveTaskVolume(ctx, req.Name)

@@ -25,6 +25,7 @@ func (m *Manager) serveVerify(
 	if !m.canCopy || len(req.Volumes) != 1 || !api.ValidVolumeName(req.Volumes[0]) {
 		return resp, api.Errorf(api.VolumeNotFound, "node %s has no such copy", m.cfg.Name)
 	}
+
 	progress := func(v api.Verification) error { return send(rpc.VerifyResponse{Verification: &v}) }
 	found, err := m.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
 	if errors.Is(err, replicate.ErrNoReplica) {
@@ -33,6 +34,7 @@ func (m *Manager) serveVerify(
 		}
 		return resp, api.Errorf(api.VolumeNotFound, "node %s has no complete copy yet", m.cfg.Name)
 	}
+
 	found.Reason = reason.Join(found.Reason, m.replicator.LostHistory(ctx, req.Volumes[0]))
 	return rpc.VerifyResponse{Verification: &found}, nil
 }
@@ -44,6 +46,7 @@ func (m *Manager) askForUpdate(ctx context.Context, volume string) (scrub.Primar
 	if primary == "" {
 		return scrub.PrimaryStatus{}, errors.New("the volume has no primary to fetch the files from")
 	}
+
 	resp, err := rpc.ReplicateNow.Call(ctx, m.state.RPC, primary, rpc.VolumesRequest{Volumes: []string{volume}})
 	if rpc.IsUnknown(err) {
 		err = fmt.Errorf("the primary, %s, runs an older version of orch and will send the files with its next updates: upgrade orch on %[1]s",
@@ -58,6 +61,7 @@ func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest)
 	if len(req.Volumes) != 1 {
 		return resp, api.Errorf(api.Invalid, "the request must specify exactly one volume")
 	}
+
 	var kept bool
 	m.state.Update(func(c *core.Core) {
 		kept, resp.Busy, resp.Fault = c.Volumes.ReplicateNow(req.Volumes[0], rpc.From(ctx), time.Now())
@@ -66,6 +70,7 @@ func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest)
 		return rpc.ReplicateNowResponse{}, api.Errorf(api.NotReady,
 			"the primary, %s, is not updating its copies: updates require a job with --copies that is not being moved", m.cfg.Name)
 	}
+
 	m.state.Wake()
 	return resp, nil
 }
@@ -77,7 +82,7 @@ const maxRepairs = 2
 // they match, or if there is nothing to verify.
 func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, u replicate.Update) error {
 	for _, volume := range u.Volumes {
-		var failed error
+		var updateErr error
 		for repairs := 0; ; repairs++ {
 			found, err := w.verifyAt(ctx, node, volume, u.Progress)
 			if err != nil {
@@ -87,25 +92,27 @@ func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, u replicat
 				break
 			}
 			if repairs == maxRepairs {
-				return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cmp.Or(failed, errors.New("its disk may be failing")))
+				return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cmp.Or(updateErr, errors.New("its disk may be failing")))
 			}
+
 			updated, err := w.replicator.Update(ctx, u)
-			failed = cmp.Or(err, updated.Failed[u.To[0]])
+			updateErr = cmp.Or(err, updated.Failed[u.To[0]])
 		}
 	}
 	return nil
 }
 
-// verifyAt has a node read its replica of a volume against the checksums. The result has no state if the node has no whole replica, of
-// which the next update reads all anyway, or if it runs a release that keeps no checksums.
-func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, tell func(string)) (found api.Verification, err error) {
+// verifyAt has a node verify its replica of a volume. The result has no state if the node's version keeps no checksums, or if the
+// replica is incomplete, in which case the next update reads all of it anyway.
+func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, report func(string)) (found api.Verification, err error) {
 	err = rpc.Verify.Stream(ctx, w.state.RPC, node, rpc.VerifyRequest{Volumes: []string{volume}}, func(resp rpc.VerifyResponse) error {
 		if resp.Verification != nil {
 			found = *resp.Verification
-			tell(fmt.Sprintf("verifying the copy, %d%% of %s in %s", 100*found.Read/max(1, found.Size), api.Bytes(found.Size), volume))
+			report(fmt.Sprintf("verifying the copy, %d%% of %s in %s", 100*found.Read/max(1, found.Size), api.Bytes(found.Size), volume))
 		}
 		return nil
 	})
+
 	switch {
 	case rpc.IsUnknown(err):
 		w.log.WithField("volume", volume).WithField("node", w.state.View().NameOf(node)).

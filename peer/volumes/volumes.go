@@ -23,11 +23,13 @@ import (
 func (m *Manager) NoteEngine(ctx context.Context, d runtime.VolumeDriver) error {
 	m.engineMu.Lock()
 	defer m.engineMu.Unlock()
+
 	known := m.cfg.Dir.Engine(m.log)
 	id, err := d.EngineID(ctx, known)
 	if err != nil {
 		return err
 	}
+
 	if id != known {
 		if err := m.cfg.Dir.SetEngine(id); err != nil {
 			return err
@@ -43,6 +45,7 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error
 	if d == nil {
 		return errNoVolumes
 	}
+
 	switch e := e.(type) {
 	case effect.AskEngine:
 		err = m.NoteEngine(ctx, d)
@@ -57,19 +60,22 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error
 			err = m.revive(ctx, e.Volume.Source)
 		}
 	case effect.DeleteVolume:
+		// Another cluster on this engine may be using the volume.
 		if err := m.mayTouchData(ctx, api.NamedVolume(e.Name, "")); err != nil {
 			return err
 		}
-		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
+
+		deleteCtx, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine keeps deleting a large volume after the timeout
 		defer cancel()
 		why := erase.Named
 		if e.Unfinished {
 			why = erase.Unfinished
 		}
+
 		if !m.canCopy { // the driver does not show the files
-			return erase.Do(why, e.Name, func() error { return d.RemoveVolume(asking, e.Name, e.Incarnation) })
+			return erase.Do(why, e.Name, func() error { return d.RemoveVolume(deleteCtx, e.Name, e.Incarnation) })
 		}
-		err = m.replicator.Delete(asking, e.Name, e.Incarnation, why)
+		err = m.replicator.Delete(deleteCtx, e.Name, e.Incarnation, why)
 	}
 	return err
 }
@@ -80,16 +86,20 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	if req.Volume == nil || d == nil {
 		return none, api.Errorf(api.Invalid, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
+
 	name := req.Volume.Source
 	if err := m.mayAdopt(ctx, *req.Volume); err != nil {
 		return none, api.Errorf(api.VolumeInUse, "%v", err)
 	}
+
+	// A new, empty volume must not take the place of a lost volume whose copies still have the data.
 	missing, _ := d.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
 	if len(missing) > 0 {
 		if err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.RefuseBesideReplicas(name, time.Now()) }); err != nil {
 			return none, err
 		}
 	}
+
 	err = m.state.AskLoop(ctx, func(loop state.Executor) error { return m.makeOrTake(ctx, loop, d, req, len(missing) > 0) })
 	switch {
 	case ctx.Err() != nil:
@@ -130,10 +140,12 @@ func (m *Manager) serveFindVolumes(ctx context.Context, req rpc.VolumesRequest) 
 	if d == nil {
 		return resp, nil
 	}
+
 	lost, err := d.LostVolumes(ctx, req.Volumes)
 	if err != nil {
 		return resp, err
 	}
+
 	for _, name := range req.Volumes {
 		if !slices.Contains(lost, name) {
 			resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: name})
