@@ -85,28 +85,28 @@ func (all Roles) MayHideHolder() bool {
 
 // Check returns nil if one node holds the address, and all that stand by hear it. Otherwise it says what is wrong.
 func (all Roles) Check(ip netip.Addr) error {
-	const needsARP = "the nodes of the subnet have to hear each other's ARP broadcasts; in a cloud, use its load balancer instead"
+	const needsARP = "nodes in the subnet must receive each other's ARP broadcasts; in a cloud, use the provider's load balancer instead"
 	holders := all.In(api.AddressHolds)
 	standbys := all.In(api.AddressStandsBy)
 	switch {
 	case all.AreUnable():
 		return api.Errorf(api.Invalid, "no node can hold %s: %s", ip, all.reasons()).
-			WithHint("it has to be a free address of a wired LAN that has nodes")
+			WithHint("choose a free address on a wired LAN with at least one node")
 	case len(holders) > 1:
-		return api.Errorf(api.Invalid, "%s do not hear each other, so each takes %s", holders.Names(), ip).WithHint(needsARP)
+		return api.Errorf(api.Invalid, "%s do not receive each other's ARP packets, so each claims %s", holders.Names(), ip).WithHint(needsARP)
 	}
 	for _, r := range slices.Concat(holders, standbys) {
 		if mac := all.stranger(r); mac != "" {
-			return api.Errorf(api.Invalid, "another device answers at %s: it has the MAC address %s", ip, mac).
+			return api.Errorf(api.Invalid, "%s is already in use by another device (MAC address %s)", ip, mac).
 				WithHint("choose a free address outside the range of your DHCP server")
 		}
 	}
 	if len(holders) == 0 {
-		return api.Errorf(api.Invalid, "no node has taken %s in time", ip).WithHint("look at the agents' logs on %s", standbys.Names())
+		return api.Errorf(api.Invalid, "timed out waiting for a node to claim %s", ip).WithHint("check the agent logs on %s", standbys.Names())
 	}
 	deaf := slices.DeleteFunc(standbys, func(r Role) bool { return r.Hears == holders[0].MAC })
 	if len(deaf) > 0 {
-		return api.Errorf(api.Invalid, "%s takes %s, and is not heard by %s", holders[0].Node, ip, deaf.Names()).WithHint(needsARP)
+		return api.Errorf(api.Invalid, "%s claims %s, but its ARP packets do not reach %s", holders[0].Node, ip, deaf.Names()).WithHint(needsARP)
 	}
 	return nil
 }

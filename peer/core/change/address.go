@@ -23,13 +23,13 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 	}
 	for _, m := range e.Index.Members { // one that is away answers no probe
 		if own, _ := netip.ParseAddrPort(m.Address); !m.Removed && own.Addr() == ip {
-			return nil, nil, api.Errorf(api.Invalid, "%s is the own address of node %s", ip, m.Name).
-				WithHint("choose a free address of the same subnet")
+			return nil, nil, api.Errorf(api.Invalid, "%s is already the address of node %s", ip, m.Name).
+				WithHint("choose a free address in the same subnet")
 		}
 	}
 	if count := len(e.Index.SortedAddresses()); old == nil && count >= api.MaxAddresses {
-		return nil, nil, api.Errorf(api.TableFull, "there are %d floating addresses already (at most %d)", count, api.MaxAddresses).
-			WithHint("orch address ls lists them, and orch address rm removes one")
+		return nil, nil, api.Errorf(api.TableFull, "too many floating addresses: %d exist (limit %d)", count, api.MaxAddresses).
+			WithHint("remove an address with orch address rm; to list addresses, run: orch address ls")
 	}
 	a := &record.Address{IP: ip, Stamp: e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Addresses[ip]))}
 	r, err := a.Record(now)
@@ -59,7 +59,7 @@ func (e *Editor) RemoveAddress(address string, now time.Time) (*record.Address, 
 	ip, _ := netip.ParseAddr(address) // no record has the zero address
 	old := e.Index.Address(ip)
 	if old == nil {
-		return nil, nil, api.Errorf(api.AddressNotFound, "%.80q is no floating address", address).WithHint("orch address ls lists them")
+		return nil, nil, api.Errorf(api.AddressNotFound, "floating address %.80q not found", address).WithHint("to list addresses, run: orch address ls")
 	}
 	r, err := e.removedAddress(old).Record(now)
 	return old, &r, err

@@ -74,8 +74,8 @@ func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
 	case old.Previous != nil && only(old.Previous.Template):
 		next.Previous = old.Previous
 	default:
-		return api.Errorf(api.Invalid, "job %s cannot have canaries yet, since its last update has not replaced all tasks", old.Spec.Name).
-			WithHint("orch ps %s shows how far that is; --canary 0 updates all tasks", old.Spec.Name)
+		return api.Errorf(api.Invalid, "job %s cannot have canaries yet: its last update has not replaced all tasks", old.Spec.Name).
+			WithHint("to update all tasks, use --canary 0; to check progress, run: orch ps %s", old.Spec.Name)
 	}
 	return cmp.Or(e.allRead(api.FormatFive, next, "canaries", now), checkCanaries(next, now))
 }
@@ -104,11 +104,11 @@ func (e *Editor) lastGood(j *record.Job, slots []int) (good []string) {
 // checkCanaries returns an error if the two versions of j cannot both be kept running.
 func checkCanaries(j *record.Job, now time.Time) error {
 	refuse := func(why string) error {
-		return api.Errorf(api.Invalid, "job %s cannot have canaries, since %s", j.Spec.Name, why).WithHint("--canary 0 updates all tasks")
+		return api.Errorf(api.Invalid, "job %s cannot have canaries: %s", j.Spec.Name, why).WithHint("to update all tasks, use --canary 0")
 	}
 	spec, stable := &j.Spec, j.Previous
 	if spec.Type != stable.Type || spec.Driver != stable.Driver || spec.NetworkOf() != stable.NetworkOf() {
-		return refuse("the update changes its type, its driver or whose network it uses")
+		return refuse("the update changes its type, driver or network mode")
 	}
 	if !slices.Equal(dataOf(spec), dataOf(stable)) { // only the data of the current version are leased, copied and moved
 		return refuse("the update changes where it keeps data")

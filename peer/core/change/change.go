@@ -136,7 +136,7 @@ func dropsUnknownFields(old, next *record.Job) bool {
 func (e *Editor) checkPrecondition(ch Change, old *record.Job, now time.Time) error {
 	if old == nil || old.Removed {
 		if !ch.Options.Meets("") {
-			return api.Errorf(api.Stale, "the request is for an existing job, and there is no job %s", ch.Name).
+			return api.Errorf(api.Stale, "precondition failed: job %s does not exist", ch.Name).
 				WithHint(reason.TryJobs)
 		}
 	} else if !ch.Options.Meets(old.ETag) {

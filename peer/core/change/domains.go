@@ -35,7 +35,7 @@ func (e *Editor) takesDomain(old, next *record.Job, now time.Time) error {
 			continue
 		}
 		if owner := e.otherProjectWith(d.Name, next); owner != nil {
-			return api.Errorf(api.DomainTaken, "job %s cannot have the domain %s: it belongs to project %s, whose job %s has it",
+			return api.Errorf(api.DomainTaken, "job %s cannot use domain %s: already in use by project %s (job %s)",
 				next.Spec.Name, d.Name, cmp.Or(owner.Spec.Project(), api.DefaultProject), owner.Spec.Name).
 				WithHint(reason.TryOtherDomain, owner.Spec.Name)
 		}
@@ -65,7 +65,7 @@ func (e *Editor) hidesWildcard(d api.Domain, j *record.Job) error {
 	if owner == nil {
 		return nil
 	}
-	return api.Errorf(api.DomainTaken, "job %s cannot have the domain %s: that would take all of %s from project %s, whose job %s has *.%s",
+	return api.Errorf(api.DomainTaken, "job %s cannot use domain %s: it would take all of %s from project %s, whose job %s serves *.%s",
 		j.Spec.Name, d.Name+d.Path, d.Name, cmp.Or(owner.Spec.Project(), api.DefaultProject), owner.Spec.Name, parent).
 		WithHint(reason.TryWholeName, d.Name)
 }
@@ -97,10 +97,10 @@ func (e *Editor) takesDomainPort(old, next *record.Job) error {
 			switch {
 			case name == next.Spec.Name:
 			case gainsDomain && ingress(other, port):
-				return api.Errorf(api.PortTaken, "job %s cannot have a domain: that needs port %d of all nodes, which belongs to %s",
+				return api.Errorf(api.PortTaken, "job %s cannot have a domain: domains require port %d on all nodes, which is in use by %s",
 					next.Spec.Name, port, name).WithHint(reason.TryFreePort, name)
 			case gainsIngress && other.HasDomainPort(port):
-				return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: they serve the domains of %s there",
+				return api.Errorf(api.PortTaken, "job %s cannot publish port %d on all nodes: the port serves the domains of %s",
 					next.Spec.Name, port, name).WithHint(reason.TryDomainInstead)
 			}
 		}
@@ -116,7 +116,7 @@ func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
 // allRead returns an error that names a member whose release does not read the format, which j needs to have that feature.
 func (e *Editor) allRead(format int, j *record.Job, feature string, now time.Time) error {
 	if node := e.memberWithout(format, now); node != "" {
-		return api.Errorf(api.NewerRelease, "job %s cannot have %s, since node %s runs an earlier release of orch",
+		return api.Errorf(api.NewerRelease, "job %s cannot have %s: node %s runs an older version of orch",
 			j.Spec.Name, feature, node).WithHint(reason.TryUpgrade, node)
 	}
 	return nil

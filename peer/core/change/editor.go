@@ -34,8 +34,8 @@ func (e *Editor) mayCreate() error {
 	if off <= record.ClockLimit {
 		return nil
 	}
-	err := api.Errorf(api.ClockOff, "the clock of node %s is %s off from the other nodes'", e.Name, off.Round(time.Second)).
-		WithHint("set the clocks right (chrony, systemd-timesyncd) or ask another node")
+	err := api.Errorf(api.ClockOff, "the clock of node %s differs from the other nodes by %s", e.Name, off.Round(time.Second)).
+		WithHint("synchronize the clocks (chrony, systemd-timesyncd), or connect to another node")
 	err.RetryAfter = 30 * time.Second
 	return err
 }

@@ -14,7 +14,7 @@ import (
 func (e *Editor) nameTaken(old *record.Job, now time.Time) error {
 	job := status.Job(e.World(now), old)
 	return &api.Error{
-		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (version %d)", old.Spec.Name, old.Version()),
+		Code: api.JobExists, Detail: fmt.Sprintf("job %s already exists (version %d)", old.Spec.Name, old.Version()),
 		Current: &job, Hint: TakenHint(old.Spec.Name),
 	}
 }
@@ -27,9 +27,9 @@ func TakenHint(name string) string {
 // stale returns the error that job j does not meet the precondition of a write, such as an ETag.
 func (e *Editor) stale(j *record.Job, now time.Time) error {
 	job := status.Job(e.World(now), j)
-	err := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at version %d, ETag %s",
+	err := api.Errorf(api.Stale, "precondition failed: job %s is at version %d, ETag %s",
 		j.Spec.Name, j.Version(), j.ETag).
-		WithHint("look at it again, and repeat what is still wanted")
+		WithHint("check the current job, and retry if the change is still needed")
 	err.Current = &job
 	return err
 }
@@ -37,7 +37,7 @@ func (e *Editor) stale(j *record.Job, now time.Time) error {
 // newerRelease returns the error that a write to j would lose a field that this release does not know.
 func (e *Editor) newerRelease(j *record.Job, now time.Time) error {
 	return api.Errorf(api.NewerRelease,
-		"job %s has the field %.80s, which this node (%s, orch %s) does not know and would lose; node %s wrote it",
+		"cannot change job %s: its field %.80s is unknown to this node (%s, orch %s) and would be lost; the job was written by node %s",
 		j.Spec.Name, j.Unknown, e.Name, e.Version, e.World(now).DescribeWriter(j.Stamp)).
-		WithHint("ask a node of the release that wrote it, or upgrade this one")
+		WithHint("upgrade this node, or connect to a node with the version of orch that wrote the job")
 }

@@ -32,7 +32,7 @@ func (e *Editor) checkDomainOptions(ch Change, old, next *record.Job, now time.T
 	case slices.ContainsFunc(gained, addsGuard):
 		err = e.allEnforceGuards(next, now)
 	case hasDomainOptions(next.Spec) && !hasDomainOptions(had):
-		err = e.allRead(api.FormatFive, next, "these options of a domain", now)
+		err = e.allRead(api.FormatFive, next, "these domain options", now)
 	}
 	if err != nil || ch.Dry {
 		return err
@@ -60,7 +60,7 @@ func (e *Editor) allEnforceGuards(j *record.Job, now time.Time) error {
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
 		if n := w.Nodes[id]; n.IsMember() && !n.CanRead(api.FormatFive) {
 			name := cmp.Or(w.NameOf(id), id.Short())
-			return api.Errorf(api.NewerRelease, "job %s cannot have a guard on a domain, since node %s is away and its release is not known",
+			return api.Errorf(api.NewerRelease, "job %s cannot have a guard on a domain: node %s is unreachable and its version is unknown",
 				j.Spec.Name, name).WithHint(reason.TryBringBack, name)
 		}
 	}

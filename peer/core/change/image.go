@@ -14,7 +14,7 @@ type AskRegistry struct {
 
 // Error names the image that has to be looked up.
 func (e *AskRegistry) Error() string {
-	return "it is not known yet what the registry has as " + e.Image
+	return "a registry lookup is required for image " + e.Image
 }
 
 // resolveVersions sets the versions of the secrets and the image digest in spec, with which ch replaces old, or creates a job if

@@ -111,7 +111,7 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		switch {
 		case quarantined == nil:
-			return nil, api.Errorf(api.JobNotFound, "node %s has set aside no job %.80q", e.Name, r.Job).WithHint(reason.TryRecover)
+			return nil, api.Errorf(api.JobNotFound, "node %s has not set aside a job named %.80q", e.Name, r.Job).WithHint(reason.TryRecover)
 		case old != nil && !old.Removed:
 			return nil, e.nameTaken(old, now)
 		case quarantined.Unknown != "":
@@ -146,11 +146,11 @@ func Remove(name string, o api.WriteOptions) Change {
 func Scale(name string, replicas int, o api.WriteOptions) Change {
 	return edited(newChange("scale", name, o, replicas), func(_ *Editor, j *record.Job) (bool, error) {
 		if j.Lifecycle().Batch {
-			return false, api.Errorf(api.NotScalable, "job %s is a batch job: its number of tasks never changes", name).
-				WithHint("submit another job with the number wanted")
+			return false, api.Errorf(api.NotScalable, "cannot scale batch job %s: its number of tasks is fixed", name).
+				WithHint("submit a new job with the number of tasks you need")
 		}
 		if j.Lifecycle().Global {
-			return false, api.Errorf(api.NotScalable, "job %s is a global job: it has one task on each node", name).
+			return false, api.Errorf(api.NotScalable, "cannot scale global job %s: it runs one task on each node", name).
 				WithHint(reason.TryConstraint, name)
 		}
 		changed := j.Spec.Replicas != replicas
@@ -181,12 +181,12 @@ func Restart(name string, o api.WriteOptions) Change {
 			return true, nil
 		}
 		if j.HasCanaries() {
-			return false, api.Errorf(api.Invalid, "job %s waits at its canaries, so only these would restart", name).
+			return false, api.Errorf(api.Invalid, "job %s is paused at the canary, so only its canary tasks would restart", name).
 				WithHint(reason.TryPromote, name)
 		}
 		if j.Lifecycle().Batch && !e.anyOver(j) {
-			return false, api.Errorf(api.Invalid, "job %s is a batch job: what is complete is not run again", name).
-				WithHint("submit it under another name")
+			return false, api.Errorf(api.Invalid, "cannot restart batch job %s: completed tasks do not run again", name).
+				WithHint("submit the job under another name")
 		}
 		j.RestartSeq++
 		return true, nil

@@ -20,14 +20,14 @@ func (e *Editor) takesPort(old, next *record.Job) error {
 		if !p.Ingress() {
 			had := existed && slices.Contains(old.Spec.Ports, p)
 			if e.hidesOwnPort(p) && next.Rollback == nil && !had {
-				return api.Errorf(api.PortTaken, "job %s cannot have port %d: it is one of orch itself", next.Spec.Name, p.Published).
+				return api.Errorf(api.PortTaken, "job %s cannot publish port %d: the port is reserved for orch", next.Spec.Name, p.Published).
 					WithHint("choose another port")
 			}
 			continue
 		}
 		had := existed && old.Spec.HasIngress(p.Published)
 		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil && !had {
-			return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: it is one of orch itself",
+			return api.Errorf(api.PortTaken, "job %s cannot publish port %d on all nodes: the port is reserved for orch",
 				next.Spec.Name, p.Published).
 				WithHint("choose another port")
 		}

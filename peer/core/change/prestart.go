@@ -20,7 +20,7 @@ func (e *Editor) checkPreStart(j *record.Job, now time.Time) error {
 	for name, step := range e.Index.Jobs {
 		isStep := step.Spec.Labels[api.LabelPreStartOf] == j.Spec.Name && step.Spec.Project() == j.Spec.Project()
 		if isStep && !step.Removed && !step.Spec.Attended && mayRun(e.World(now), step) { // an attended one only fetches an image
-			return api.Errorf(api.VolumeInUse, "job %s cannot start while its pre_start step %s runs", j.Spec.Name, name).
+			return api.Errorf(api.VolumeInUse, "job %s cannot start while its pre_start step %s is running", j.Spec.Name, name).
 				WithHint(reason.TryAwaitStep, j.Spec.Name, name)
 		}
 	}

@@ -19,12 +19,12 @@ func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, 
 		return nil, err
 	}
 	if e.Index.Receiver(r.Name) != nil {
-		return nil, api.Errorf(api.Invalid, "there is a receiver %s with another URL", r.Name).
-			WithHint("choose another name, or remove that one first: orch notify rm %s", r.Name)
+		return nil, api.Errorf(api.Invalid, "receiver %s already exists with a different URL", r.Name).
+			WithHint("choose another name, or remove the existing receiver first: orch notify rm %s", r.Name)
 	}
 	if count := len(e.Index.SortedReceivers()); count >= api.MaxReceivers {
-		return nil, api.Errorf(api.TableFull, "there are %d receivers already (at most %d)", count, api.MaxReceivers).
-			WithHint("orch notify ls lists them, and orch notify rm removes one")
+		return nil, api.Errorf(api.TableFull, "too many receivers: %d exist (limit %d)", count, api.MaxReceivers).
+			WithHint("remove a receiver with orch notify rm; to list receivers, run: orch notify ls")
 	}
 	r.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Receivers[r.Name]))
 	rec, err := r.Record(now)

@@ -19,7 +19,7 @@ func settleSchedule(spec, old *api.Job) error {
 	spec.Schedule = record.NormalizeSchedule(spec.Schedule)
 	if strings.EqualFold(path.Base(spec.TimeZone), "localtime") && (old == nil || old.TimeZone != spec.TimeZone) {
 		return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{
-			{Pointer: "#/time_zone", Detail: "localtime can be another zone on each node: write one such as Europe/Berlin"},
+			{Pointer: "#/time_zone", Detail: "localtime can differ between nodes: use a time zone such as Europe/Berlin"},
 		}}
 	}
 	return nil

@@ -57,7 +57,7 @@ func (e *Editor) newSecret(name string, v record.SealedValue, now time.Time) (*r
 		return nil, err
 	}
 	if count := len(e.Index.SecretNames()); count >= api.MaxSecrets {
-		return nil, api.Errorf(api.TableFull, "there are %d secrets already (at most %d)", count, api.MaxSecrets).
+		return nil, api.Errorf(api.TableFull, "too many secrets: %d exist (limit %d)", count, api.MaxSecrets).
 			WithHint(reason.TryFewSecrets)
 	}
 	stamp := e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Secrets[name]))
@@ -71,8 +71,8 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 		return nil, err
 	}
 	if len(e.Index.Unreadable) > 0 {
-		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use secret %s", e.Name, name).
-			WithHint("ask a node of the latest release, or upgrade this one")
+		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so secret %s may still be in use", e.Name, name).
+			WithHint("upgrade this node, or connect to a node with the latest version of orch")
 	}
 	old := e.Index.Secret(name)
 	if old == nil {

@@ -18,7 +18,7 @@ func (e *Editor) SendValue(project, name string, v record.SealedValue, now time.
 		return nil, err
 	}
 	if node := e.memberWithout(api.FormatFive, now); node != "" {
-		return nil, api.Errorf(api.NewerRelease, "node %s runs an earlier release of orch", node).WithHint(reason.TryUpgrade, node)
+		return nil, api.Errorf(api.NewerRelease, "node %s runs an older version of orch", node).WithHint(reason.TryUpgrade, node)
 	}
 	v.Length = len(v.Sealed)
 	key := record.DeployedKey{Project: project, Secret: name, Version: v.Version}

@@ -19,8 +19,8 @@ func withStopTimeout(ch Change) Change {
 			return nil, err
 		}
 		if node := e.memberWithout(api.FormatFive, now); node != "" {
-			return nil, api.Errorf(api.NewerRelease, "node %s runs an earlier release of orch, which knows only the job's own stop timeout", node).
-				WithHint("leave out -t, or upgrade that node")
+			return nil, api.Errorf(api.NewerRelease, "cannot override the stop timeout: node %s runs an older version of orch", node).
+				WithHint("omit -t, or upgrade that node")
 		}
 		next.StopTimeout = ch.Options.StopTimeout
 		return next, nil

@@ -21,10 +21,10 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	}
 	old := e.Index.Tokens[r.Name]
 	if old != nil && !old.Removed && !old.Expired(now) {
-		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
+		return nil, api.Errorf(api.TokenExists, "token %s already exists", r.Name).WithHint(reason.TryOtherToken, r.Name)
 	}
 	if count := len(status.Tokens(e.World(now))); count >= api.MaxTokens {
-		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).
+		return nil, api.Errorf(api.TableFull, "too many tokens: %d exist (limit %d)", count, api.MaxTokens).
 			WithHint(reason.TryFewTokens)
 	}
 	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow, Domains: r.Domains}
@@ -43,7 +43,7 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 	}
 	old := e.Index.Tokens[name]
 	if old == nil || old.Removed {
-		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(reason.TryTokens)
+		return nil, api.Errorf(api.TokenNotFound, "token %.80q not found", name).WithHint(reason.TryTokens)
 	}
 	gone := record.Token{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
 	r, err := gone.Record(now)

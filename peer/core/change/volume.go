@@ -27,7 +27,7 @@ func (e *Editor) changesVolume(spec, old *api.Job) error {
 				continue
 			}
 			if unlike := e.volumeMismatch(v, was, name); unlike != "" {
-				return api.Errorf(api.VolumeDiffers, "volume %s exists, and cannot be changed: %s", name, unlike).
+				return api.Errorf(api.VolumeDiffers, "volume %s already exists and cannot be changed: %s", name, unlike).
 					WithHint(reason.TryNewVolume, name)
 			}
 		}

@@ -35,7 +35,7 @@ func (e *Edit) Records() (recs []gossip.Record, err error) {
 			return nil, err
 		}
 		if len(r.Value) > gossip.MaxValue {
-			return nil, api.Errorf(api.TooLarge, "the list of the services of %s has %d bytes (at most %d)",
+			return nil, api.Errorf(api.TooLarge, "the service list of %s is too large: %d bytes (limit %d)",
 				e.Name, len(r.Value), gossip.MaxValue)
 		}
 		recs = append(recs, r)

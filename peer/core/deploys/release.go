@@ -13,8 +13,8 @@ import (
 // Begin begins the next release, and returns its number. A repeated request returns the same.
 func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 	if e.holder() != b.Deploy {
-		return 0, api.Errorf(api.Stale, "this deploy does not have the lock of %s any more", e.Name).
-			WithHint("orch history -p %s shows what was deployed meanwhile", e.Name)
+		return 0, api.Errorf(api.Stale, "this deploy no longer holds the lock on %s", e.Name).
+			WithHint("to see what was deployed since, run: orch history -p %s", e.Name)
 	}
 	if r := e.openBy(b.Deploy); r != nil {
 		return r.Number, nil

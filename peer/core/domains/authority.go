@@ -69,11 +69,11 @@ func CheckAuthority(from, to string, all []api.DomainStatus, now time.Time) erro
 	if len(names) == 0 {
 		return nil
 	}
-	worse := "ones that clients may not trust"
+	worse := "certificates that clients may not trust"
 	if IsStaging(to) {
 		worse = "staging certificates, which no browser trusts"
 	}
-	return api.Errorf(api.Invalid, "that authority would replace the valid certificates of %s by %s", names, worse).
+	return api.Errorf(api.Invalid, "changing the certificate authority would replace the valid certificates of %s with %s", names, worse).
 		WithHint(reason.TryForceAuthority)
 }
 

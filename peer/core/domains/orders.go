@@ -251,17 +251,17 @@ func (n Name) Renew(by record.Writer) (*record.Order, error) {
 	at := allowedAt(o, n.World.Now)
 	switch {
 	case n.Source != api.SourceAuthority:
-		return nil, api.Errorf(api.Invalid, "orch orders no certificate for %s, whose source is %s", n.Name, n.Source)
+		return nil, api.Errorf(api.Invalid, "cannot order a certificate for %s: its certificate source is %s", n.Name, n.Source)
 	case !n.Runs:
-		return nil, api.Errorf(api.Invalid, "no certificate is ordered for %s, since %s", n.Name, reason.New(reason.DomainStopped))
+		return nil, api.Errorf(api.Invalid, "cannot order a certificate for %s: %s", n.Name, reason.New(reason.DomainStopped))
 	case o.By != "" && !n.IsDue():
 		return nil, nil
 	case at.After(n.World.Now):
-		return nil, api.Errorf(api.Invalid, "the limits of the authority allow no order for %s before %s", n.Name, timestamp(at)).
-			WithHint("orch tries again by itself")
+		return nil, api.Errorf(api.Invalid, "the certificate authority's rate limit blocks orders for %s until %s", n.Name, timestamp(at)).
+			WithHint("orch retries automatically")
 	case n.isFresh():
-		return nil, api.Errorf(api.Invalid, "%s has a good certificate of %s, and Let's Encrypt issues only five a week for a name",
-			n.Name, timestamp(n.Certificate().OrderedAt)).WithHint("it can be replaced when it is two days old")
+		return nil, api.Errorf(api.Invalid, "%s has a valid certificate from %s, and Let's Encrypt issues only five per name per week",
+			n.Name, timestamp(n.Certificate().OrderedAt)).WithHint("try again when the certificate is two days old")
 	}
 	o.Asked = true
 	o.Next = time.Time{}

@@ -25,11 +25,11 @@ func (o Own) WhyBad(now time.Time) string {
 	case o.Fault != "":
 		return o.Fault
 	case !now.Before(o.NotAfter):
-		return "it has expired at " + timestamp(o.NotAfter)
+		return "the certificate expired at " + timestamp(o.NotAfter)
 	case o.NotBefore.Sub(now) > record.ClockLimit:
-		return "it is not valid before " + timestamp(o.NotBefore)
+		return "the certificate is not valid before " + timestamp(o.NotBefore)
 	case isStagingIssuer(o.Issuer):
-		return "it is from a staging authority"
+		return "the certificate is from a staging certificate authority"
 	}
 	return ""
 }

@@ -171,7 +171,7 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 	}
 	changed, err := s.apply(x, r, at)
 	if err != nil {
-		x.log.WithError(err).Warn("cannot read a record: keeping it and passing it on, but not acting on it")
+		x.log.WithError(err).Warn("ignoring an unreadable record; it is still stored and synced to other nodes")
 	}
 	return changed
 }

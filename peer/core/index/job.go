@@ -55,7 +55,7 @@ func (x *Index) WasDone(name string, k record.UsedKey) (bool, error) {
 	for _, j := range x.Jobs {
 		if slices.ContainsFunc(j.Keys, func(u record.UsedKey) bool { return u.Key == k.Key }) {
 			return false, api.Errorf(api.KeyReused, "the idempotency key was used for another request, which changed job %s", j.Spec.Name).
-				WithHint("use a new key for every request; the same only to repeat one")
+				WithHint("use a new key for each request, and reuse a key only for retries")
 		}
 	}
 	return false, nil
@@ -118,7 +118,7 @@ func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error)
 	}
 	if record.Conflicting(old, j) {
 		x.log.WithField("job", name).WithField("lost", x.WriterName(old.Stamp)).WithField("won", x.WriterName(j.Stamp)).
-			Warn("job.conflict: two nodes changed the job at the same time; one of the changes is void")
+			Warn("job.conflict: two nodes changed the job at the same time; one change was discarded")
 	}
 	if j.Overrules(old) {
 		Own(x.Owned, &x.Overruled)[name] = old

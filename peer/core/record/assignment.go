@@ -383,10 +383,10 @@ func DecodeAssignment(r gossip.Record) (*Assignment, error) {
 		return nil, err
 	}
 	if !a.State.Live() && !a.State.Final() && a.State != api.Stopping && a.State != Awarded {
-		return nil, fmt.Errorf("decode %s: it is in the state %.40q, which this release of orch does not know", r.Key, a.State)
+		return nil, fmt.Errorf("decode %s: state %.40q is unknown to this version of orch", r.Key, a.State)
 	}
 	if len(a.Hash) > maxHash {
-		return nil, fmt.Errorf("decode %s: its template hash has %d bytes (at most %d)", r.Key, len(a.Hash), maxHash)
+		return nil, fmt.Errorf("decode %s: template hash is too long: %d bytes (limit %d)", r.Key, len(a.Hash), maxHash)
 	}
 	a.Failures, a.Restarts = max(a.Failures, 0), max(a.Restarts, 0)
 	a.WorkingSet = plausibleMemory(a.WorkingSet)

@@ -41,27 +41,27 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 	text := NormalizeSchedule(job.Schedule)
 	loc, err := zones(job.TimeZone) // "" is UTC
 	if err != nil || job.TimeZone == "Local" {
-		return invalid("time_zone", "%.80q is no time zone: write one such as Europe/Berlin", job.TimeZone)
+		return invalid("time_zone", "unknown time zone %.80q: expected a name such as Europe/Berlin", job.TimeZone)
 	}
 	if strings.HasPrefix(text, "TZ=") || strings.HasPrefix(text, "CRON_TZ=") {
-		return invalid("schedule", "the time zone is a field of its own (--time-zone)")
+		return invalid("schedule", "set the time zone with --time-zone, not in the schedule")
 	}
 	if strings.HasPrefix(text, "@every") {
-		return invalid("schedule", `@every is not known: write "*/5 * * * *" for every five minutes`)
+		return invalid("schedule", `@every is not supported: use "*/5 * * * *" for every five minutes`)
 	}
 	read, err := crontab.Parse(text)
 	fields, ok := read.(*cron.SpecSchedule)
 	if err != nil && len(strings.Fields(text)) == 5 {
-		return invalid("schedule", "%.80q is no schedule: %.200v", job.Schedule, err)
+		return invalid("schedule", "invalid schedule %.80q: %.200v", job.Schedule, err)
 	}
 	if err != nil || !ok {
-		return invalid("schedule", `%.80q is no schedule: write five fields (minute, hour, day of the month, month, day of the week), `+
+		return invalid("schedule", `%.80q is not a valid schedule: use five fields (minute, hour, day of the month, month, day of the week), `+
 			`such as "0 3 * * *", or @daily`, text)
 	}
 	fields.Location = time.UTC
 	s := Schedule{fields, loc}
 	if s.Next(time.Unix(0, 0)).IsZero() {
-		return invalid("schedule", "%.80q never comes: there is no such day", text)
+		return invalid("schedule", "%.80q would never run: no such date exists", text)
 	}
 	return s, nil
 }

@@ -301,7 +301,7 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)
 	}
 	if r.Key != JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) || r.Stamp.Major > 1<<62 {
-		return nil, fmt.Errorf("decode %.80q: it names job %.80q", r.Key, j.Spec.Name)
+		return nil, fmt.Errorf("decode %.80q: invalid record for job %.80q", r.Key, j.Spec.Name)
 	}
 	j.Spec = j.Spec.Spec()
 	j.Stamp, j.Removed = r.Stamp, r.Removed
@@ -334,10 +334,10 @@ func ReadJob(b []byte) (*Job, error) {
 		}
 	}
 	if j.Format > Format {
-		return nil, fmt.Errorf("it is of format %d, and this release of orch reads %d: upgrade orch here", j.Format, Format)
+		return nil, fmt.Errorf("unsupported format %d (this version of orch reads up to %d): upgrade this node", j.Format, Format)
 	}
 	if len(j.Hash) > maxHash {
-		return nil, fmt.Errorf("its template hash has %d bytes (at most %d)", len(j.Hash), maxHash)
+		return nil, fmt.Errorf("template hash is too long: %d bytes (limit %d)", len(j.Hash), maxHash)
 	}
 	return j, j.Spec.Workable()
 }

@@ -153,7 +153,7 @@ func (k *Kind[K, V]) reseal(v Value, seal Sealer) (Value, bool) {
 	return k.Seal(old, seal)
 }
 
-var errUnknownKind = errors.New("this release does not know such records")
+var errUnknownKind = errors.New("record type is unknown to this version of orch")
 
 // Restore returns what r, a record of a backup, becomes in a new cluster, or nil if its kind is transient. Seal seals
 // with the key of that cluster, and fresh is the stamp of a record that is new there.
@@ -179,7 +179,7 @@ func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (
 	if k.Seal != nil {
 		sealed, ok := k.Seal(v, seal)
 		if !ok {
-			return nil, fmt.Errorf("no key of the cluster opens %s", k.Sealed)
+			return nil, fmt.Errorf("no cluster secret can decrypt %s", k.Sealed)
 		}
 		v = sealed
 	}

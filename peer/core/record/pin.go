@@ -40,7 +40,7 @@ func ParsePinKey(key string) (PinKey, error) {
 			return k, nil
 		}
 	}
-	return PinKey{}, fmt.Errorf("%.80q is not the key of a home", key)
+	return PinKey{}, fmt.Errorf("%.80q is not the key of a task's data location", key)
 }
 
 // Pin ties a slot to the node that has its data in host directories. Only that node takes the slot, for as long as the job mounts

@@ -22,7 +22,7 @@ type ProjectKey struct{ Project, ID string }
 func parseProjectKey(key string) (ProjectKey, error) {
 	project, id, _ := strings.Cut(key[len(PrefixOf(key)):], "/")
 	if !api.ValidProjectName(project) || id == "" {
-		return ProjectKey{}, fmt.Errorf("%.80q names nothing of a project", key)
+		return ProjectKey{}, fmt.Errorf("%.80q is not the key of a project record", key)
 	}
 	return ProjectKey{project, id}, nil
 }
@@ -114,7 +114,7 @@ func decodeReleasedJob(r gossip.Record) (*ReleasedJob, error) {
 		return nil, err
 	}
 	if j.Format > Format {
-		return nil, fmt.Errorf("decode %s: it is of format %d, and this version of orch reads %d", r.Key, j.Format, Format)
+		return nil, fmt.Errorf("decode %s: unsupported format %d (this version of orch reads up to %d)", r.Key, j.Format, Format)
 	}
 	j.Key, j.Stamp, j.Removed = key, r.Stamp, r.Removed
 	return j, nil

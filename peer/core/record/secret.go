@@ -128,13 +128,13 @@ func DecodeSecret(r gossip.Record) (*Secret, error) {
 	for i := range s.Values {
 		v := &s.Values[i]
 		if v.Length < 0 || v.Length > len(sealed) {
-			err = errors.Join(err, errors.New("a value is cut off"))
+			err = errors.Join(err, errors.New("a value is truncated"))
 			break
 		}
 		v.Sealed, sealed = sealed[:v.Length:v.Length], sealed[v.Length:]
 	}
 	if err == nil && len(s.Values) == 0 && !r.Removed {
-		err = errors.New("it has no value")
+		err = errors.New("secret has no value")
 	}
 	if err != nil && !r.Removed {
 		return nil, fmt.Errorf("decode %s: %w", r.Key, err)

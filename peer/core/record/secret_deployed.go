@@ -93,7 +93,7 @@ func DecodeDeployed(r gossip.Record) (*Deployed, error) {
 		return nil, fmt.Errorf("decode %.200q: %w", r.Key, err)
 	}
 	if len(sealed) == 0 || d.Value.Length != len(sealed) || d.Value.Version != key.Version {
-		return nil, fmt.Errorf("decode %.200q: its value is cut off, or of another version", r.Key)
+		return nil, fmt.Errorf("decode %.200q: value is truncated or has the wrong version", r.Key)
 	}
 	d.Value.Sealed = sealed
 	return d, nil

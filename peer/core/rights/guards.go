@@ -27,8 +27,8 @@ func (c *Cluster) mayUseOptions(who api.Token, next *api.Job, d api.Domain) erro
 		return nil
 	}
 	name, _, _ := d.AuthService()
-	return api.Errorf(api.Forbidden, "job %s shares no network with a service %s, so token %s cannot name it in forward-auth",
-		next.Name, name, who.Name).WithHint("an admin can give the job that option, and the token may then keep it")
+	return api.Errorf(api.Forbidden, "job %s shares no network with service %s, so token %s cannot use that service for forward-auth",
+		next.Name, name, who.Name).WithHint("ask an admin to set the option; later deploys with this token can keep it")
 }
 
 // mayAsk reports whether the service in the forward-auth of d is one of the token's own, or one that the tasks of next reach.
@@ -62,14 +62,14 @@ func keepsServerGuards(who api.Token, was, next *api.Job) error {
 		if before, _ := api.MatchDomain(was.Domains, now.Name, now.Path); before.To != now.To {
 			return serverForbidden(who, now)
 		}
-		return api.Errorf(api.Forbidden, "token %s cannot remove the guard of %s, which leads to a server outside the cluster",
-			who.Name, d.Name+d.Path).WithHint("have an admin do it")
+		return api.Errorf(api.Forbidden, "token %s cannot remove the guard of %s, which routes to a server outside the cluster",
+			who.Name, d.Name+d.Path).WithHint("ask an admin to make this change")
 	}
 	return nil
 }
 
 // serverForbidden returns the error for a token that adds or changes d, which leads to a server outside the cluster.
 func serverForbidden(who api.Token, d api.Domain) error {
-	return api.Errorf(api.Forbidden, "token %s cannot lead %s to a server outside the cluster", who.Name, d.Name+d.Path).
-		WithHint("an admin can give the job a domain with to=, and the token may then keep it as it is")
+	return api.Errorf(api.Forbidden, "token %s cannot route %s to a server outside the cluster", who.Name, d.Name+d.Path).
+		WithHint("ask an admin to add the domain with to=; later deploys with this token can keep it unchanged")
 }

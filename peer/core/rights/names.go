@@ -14,7 +14,7 @@ import (
 // and that other programs may look for.
 func (c *Cluster) mayName(who api.Token, name string) error {
 	if owner := c.owner(who, name, "-"); owner != "" && !slices.Contains(who.Projects, owner) {
-		return api.Errorf(api.Forbidden, "the name %s is one of project %s, and token %s is for %s", name, owner, who.Name, projects(who)).
+		return api.Errorf(api.Forbidden, "the name %s belongs to project %s, but token %s is limited to %s", name, owner, who.Name, projects(who)).
 			WithHint("choose another name")
 	}
 	return nil
@@ -44,9 +44,9 @@ func (c *Cluster) mayResolveAs(who api.Token, was, next *api.Job) error {
 			}
 			if whose := c.nameConflict(who, name, rivals); whose != "" {
 				return api.Errorf(api.Forbidden,
-					"job %s would answer for %s on the shared network %s, and that name %s; token %s is for %s",
+					"job %s cannot use the name %s on the shared network %s: the name %s; token %s is limited to %s",
 					next.Name, name, network, whose, who.Name, projects(who)).
-					WithHint("choose a name without a dot that no other project has, or have an admin run the job")
+					WithHint("choose a name that has no dot and that no other project uses, or have an admin run the job")
 			}
 		}
 	}
@@ -58,17 +58,17 @@ func (c *Cluster) mayResolveAs(who api.Token, was, next *api.Job) error {
 func (c *Cluster) nameConflict(who api.Token, name string, others []*api.Job) string {
 	for _, o := range others {
 		if name == o.Name || name == o.NameInProject() || slices.Contains(aliases(o), name) {
-			return "is one of job " + o.Name
+			return "belongs to job " + o.Name
 		}
 	}
 	if _, domain, dotted := strings.Cut(name, "."); dotted {
 		if slices.Contains(who.Projects, domain) {
 			return ""
 		}
-		return "may be that of a service of another project, or of a host on the internet"
+		return "may belong to another project's service or to an internet host"
 	}
 	if owner := c.owner(who, name, "-_"); owner != "" && !slices.Contains(who.Projects, owner) {
-		return "is one of project " + owner
+		return "belongs to project " + owner
 	}
 	return ""
 }
@@ -95,13 +95,13 @@ func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 			continue
 		}
 		if !p.Ingress() && slices.Contains(c.OwnPorts, p.Published) {
-			return api.Errorf(api.Forbidden, "port %d is one of orch itself, and token %s cannot publish it", p.Published, who.Name).
+			return api.Errorf(api.Forbidden, "port %d is reserved for orch, so token %s cannot publish it", p.Published, who.Name).
 				WithHint("choose another port")
 		}
 		for _, j := range c.Jobs {
 			if version := j.Versions[0]; p.Ingress() && j.Runs && !who.Has(*version) &&
 				slices.ContainsFunc(version.HostPorts(), p.Collides) {
-				return api.Errorf(api.Forbidden, "job %s has port %d on its nodes, and token %s is for %s",
+				return api.Errorf(api.Forbidden, "job %s already publishes host port %d, and token %s is limited to %s",
 					version.Name, p.Published, who.Name, projects(who)).WithHint("choose another port")
 			}
 		}

@@ -19,13 +19,13 @@ func (c *Cluster) mayJoin(who api.Token, next *api.Job) error {
 		switch {
 		case c.ownsNetwork(who, network):
 		case !c.usedBy(who, joins):
-			return api.Errorf(api.Forbidden, "job %s would join the network %s, and token %s is for %s",
+			return api.Errorf(api.Forbidden, "job %s cannot join network %s: token %s is limited to %s",
 				next.Name, network, who.Name, projects(who)).
 				WithHint("choose a name that begins with %s_, or have an admin run the job once", projectOf(next))
 		case marks(next) && !c.usedBy(who, marks):
-			return api.Errorf(api.Forbidden, "job %s would make the network %s internal, and token %s is for %s",
+			return api.Errorf(api.Forbidden, "job %s cannot make network %s internal: token %s is limited to %s",
 				next.Name, network, who.Name, projects(who)).
-				WithHint("leave out internal, or have an admin run the job once")
+				WithHint("remove the internal option, or have an admin run the job once")
 		}
 	}
 	return nil

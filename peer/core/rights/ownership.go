@@ -83,13 +83,13 @@ func (v Volume) Permit(who api.Token, name string) error {
 	if slices.Contains(who.Allow, api.AllowHostMounts) {
 		return nil
 	}
-	const hint = "choose another name for the volume. Or an admin can run the job, or create a token with --allow " + api.AllowHostMounts
+	const hint = "choose another volume name, or ask an admin to run the job or to create a token with --allow " + api.AllowHostMounts
 	switch {
 	case slices.Contains(api.Access{Volumes: v.As}.Needs(), api.AllowHostMounts):
-		return api.Errorf(api.Forbidden, "volume %s shows files of its node, and token %s does not allow %s",
+		return api.Errorf(api.Forbidden, "volume %s exposes host files, but token %s does not allow %s",
 			name, who.Name, api.AllowHostMounts).WithHint(hint)
 	case v.Foreign:
-		return api.Errorf(api.Forbidden, "a node has a volume %s that orch did not make, and token %s does not allow %s",
+		return api.Errorf(api.Forbidden, "volume %s was created outside orch, and token %s does not allow %s",
 			name, who.Name, api.AllowHostMounts).WithHint(hint)
 	}
 	return nil
@@ -127,8 +127,8 @@ func (c *Cluster) usedBy(who api.Token, uses func(*api.Job) bool) bool {
 func (c *Cluster) unshared(who api.Token, what string, uses func(*api.Job) bool) error {
 	for j, version := range c.versions() {
 		if uses(version) && !who.Has(*j.Versions[0]) {
-			return api.Errorf(api.Forbidden, "job %s uses %s, and token %s is for %s", version.Name, what, who.Name, projects(who)).
-				WithHint("choose another name, or have an admin do it")
+			return api.Errorf(api.Forbidden, "job %s uses %s, but token %s is limited to %s", version.Name, what, who.Name, projects(who)).
+				WithHint("choose another name, or ask an admin to make this change")
 		}
 	}
 	return nil
@@ -141,8 +141,8 @@ func (c *Cluster) ownsByName(who api.Token, kind, name, noted string) error {
 		return who.NotNamed(kind + " " + name)
 	}
 	if owner := cmp.Or(noted, c.owner(who, name, "_")); !slices.Contains(who.Projects, owner) {
-		return api.Errorf(api.Forbidden, "%s %s belongs to project %s, and token %s is for %s", kind, name, owner, who.Name, projects(who)).
-			WithHint("choose another name, or have an admin do it")
+		return api.Errorf(api.Forbidden, "%s %s belongs to project %s, but token %s is limited to %s", kind, name, owner, who.Name, projects(who)).
+			WithHint("choose another name, or ask an admin to make this change")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func MayGrow(who api.Token, was, next *api.Job) error {
 		return nil
 	}
 	return api.Errorf(api.Forbidden, "token %s cannot %s job %s, whose priority %d would stop tasks of other projects",
-		who.Name, what, next.Name, next.Priority).WithHint("an admin can make this change; the token can if it sets the priority to 0")
+		who.Name, what, next.Name, next.Priority).WithHint("set the priority to 0, or ask an admin to make this change")
 }
 
 // mayReachMoreNodes reports whether the global job next may have tasks on nodes where was has none.

@@ -86,7 +86,7 @@ func mayPrioritize(who api.Token, was, next *api.Job) error {
 		return nil
 	}
 	return api.Errorf(api.Forbidden, "token %s cannot raise the priority of job %s above %d", who.Name, next.Name, limit).
-		WithHint("an admin can set the priority, and the token may then keep it")
+		WithHint("ask an admin to set the priority; later deploys with this token can keep it")
 }
 
 // OnlyScales reports whether next differs from old in no more than the number of its tasks, and what orch itself notes in a job.
@@ -209,8 +209,8 @@ func (c *Cluster) versions() iter.Seq2[*Job, *api.Job] {
 
 func unknownVersion(who api.Token, job string) error {
 	return api.Errorf(api.Forbidden,
-		"a task of job %s runs an earlier version that this node does not know, and that may have more than token %s allows", job, who.Name).
-		WithHint("wait until the task is replaced, or ask another node")
+		"a task runs an older version of job %s that is unknown to this node and may exceed the permissions of token %s", job, who.Name).
+		WithHint("wait until the task is replaced, or connect to another node")
 }
 
 // refuse prefixes err with "the token cannot WHAT: ". It returns nil if err is nil.

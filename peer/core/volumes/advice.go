@@ -77,19 +77,19 @@ func PickReplica(
 	tooOld := w.WhyCannotRead(w.Node(best), k)
 	switch {
 	case tooOld != nil: // it could neither run the task nor pass its volumes on
-		return "", api.Errorf(api.NotMovable, "the newest copy of %s cannot be used, since %s", names, tooOld)
+		return "", api.Errorf(api.NotMovable, "cannot use the newest copy of %s: %s", names, tooOld)
 	case best != "":
 		return best, nil
 	case silent != "":
-		return "", api.Errorf(api.NotMovable, "%s has a copy of %s, and does not answer", w.NameOf(silent), names).
-			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back, and move the task then", without))
+		return "", api.Errorf(api.NotMovable, "%s has a copy of %s but is not responding", w.NameOf(silent), names).
+			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back online, then move the task", without))
 	case damaged != "" && sameEngine(w, damaged, to):
 		return to, nil
 	case damaged != "":
-		return "", api.Errorf(api.NotMovable, "no copy of %s is whole", names).
+		return "", api.Errorf(api.NotMovable, "no copy of %s is intact", names).
 			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), without))
 	}
-	return "", api.Errorf(api.NotMovable, "no node has a whole copy of %s", names).
+	return "", api.Errorf(api.NotMovable, "no node has a complete copy of %s", names).
 		WithHint(reason.TrySomeReplicas, k, w.NameOf(c.Nodes[0]))
 }
 
@@ -109,7 +109,7 @@ func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 	if free := policy.Recovery(w).NodeWithoutData(j, k, policy.Recovery(w).OldDataOf(j, k)); free != "" {
 		return free, nil
 	}
-	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).
+	return "", api.Errorf(api.NotMovable, "every node that can run %s already has some of its data", k).
 		WithHint("%s", policy.Recovery(w).AdviseReplica(k))
 }
 
@@ -218,7 +218,7 @@ func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) e
 		}
 
 		if misfit := w.WhyMisfit(j, w.Node(to)); misfit != nil {
-			return api.Errorf(api.NotMovable, "%s mounts directories of %s, and %s %s", slot, w.NameOf(a.Owner()), w.NameOf(to), misfit).
+			return api.Errorf(api.NotMovable, "%s mounts host directories on %s, and %s %s", slot, w.NameOf(a.Owner()), w.NameOf(to), misfit).
 				WithHint("stop %s, copy the directories to %s, move the task, and deploy it there", slot.Job, w.NameOf(to))
 		}
 	}

@@ -58,7 +58,7 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 	var out []ToMake
 	for _, v := range spec.NamedVolumes(index) {
 		if m.engine == "" {
-			return nil, fmt.Errorf("volume %s: the container engine has not answered yet", v.Source)
+			return nil, fmt.Errorf("volume %s: the container engine has not responded yet", v.Source)
 		}
 		key, records := record.VolumeKey{Name: v.Source, Engine: m.engine}, m.index.Volumes[v.Source]
 		own := m.index.Volume(key)
@@ -254,7 +254,7 @@ func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, k re
 func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 	if v.Discard.Incarnation != 0 {
 		if err := f.Do(effect.DeleteOf(v.Discard)); err != nil {
-			return runtime.Volume{}, fmt.Errorf("an earlier one of that name was removed, and is still there: %w", err)
+			return runtime.Volume{}, fmt.Errorf("failed to delete a removed volume with the same name: %w", err)
 		}
 	}
 	if v.Find {
@@ -263,7 +263,7 @@ func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error)
 			return runtime.Volume{}, err
 		}
 		if len(find.Lost) > 0 {
-			return runtime.Volume{}, errors.New("this node does not have it: if its data is on the network, make it here too, with docker volume create")
+			return runtime.Volume{}, errors.New("not found on this node; if it is on network storage, add it here with docker volume create")
 		}
 	}
 	m := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Incarnation}

@@ -69,7 +69,7 @@ func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 		wait(whileRunning)
 		if err := f.demote(a); err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
-				Warn("what tasks have left here cannot become a copy yet, trying again")
+				Warn("failed to turn the former primary into a copy, retrying")
 		}
 		wait(discardPause)
 	})
@@ -80,7 +80,7 @@ func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 func (f *volumeFlow) demote(a action.Demote) error {
 	m, w := f.m, f.m.host.World(f.Now)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
-		return errors.New("somebody has moved it meanwhile")
+		return errors.New("the volume was moved by another operation")
 	}
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}

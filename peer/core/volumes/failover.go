@@ -115,13 +115,13 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 		note(promotePause)
 		if err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
-				Info("does not take over yet")
+				Info("cannot fail over to this node yet")
 		}
 	})
 }
 
 // errUnusable says that this node's replicas could not be turned into plain volumes, so that other replicas need not wait for them.
-var errUnusable = errors.New("the copies here cannot be used")
+var errUnusable = errors.New("cannot use the copies on this node")
 
 // promote gets the votes for a failover, turns this node's replicas into plain volumes, gets the votes again, and records this node as
 // the primary.
@@ -167,7 +167,7 @@ func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
 	}
 	own := effect.ReplicaState{SnapshotTime: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
 	if own.SnapshotTime.IsZero() || here.Damaged {
-		return errors.New("the copies here are not whole")
+		return errors.New("the copies on this node are incomplete or damaged")
 	}
 	w = m.host.World(f.Now)
 	var before []*reason.Reason
@@ -208,7 +208,7 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) 
 	for _, name := range a.Volumes {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		if primary == nil || primary.Quorum == nil {
-			return 0, 0, errors.New("somebody has moved it meanwhile")
+			return 0, 0, errors.New("the volume was moved by another operation")
 		}
 		primaries = append(primaries, primary)
 		ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: name, Stamp: primary.Stamp, Failover: true})
@@ -229,7 +229,7 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) 
 			return got, need, reason.New(reason.TooFewAgree, got, need, primary.Key.Name).Err()
 		}
 		if f.Now.Sub(asked) > primary.Quorum.Margin()/2 {
-			return got, need, errors.New("the members have answered too late")
+			return got, need, errors.New("timed out waiting for votes from other nodes")
 		}
 		agreed, of = got, len(primary.Quorum.Voters)
 	}
@@ -304,7 +304,7 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 	m, e := f.m, &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	if err := f.Do(e); err != nil {
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
-			Debug("it is not known which moment the copies here show")
+			Debug("failed to read the snapshot time of the copies on this node")
 		delete(m.timeRecorded, a.Volumes[0])
 		return
 	}

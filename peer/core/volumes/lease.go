@@ -91,7 +91,7 @@ func (m *Manager) extensionFlow(a action.ExtendLeases) *flow.Flow {
 		for _, l := range a.Leases {
 			if err := f.Do(l); err != nil {
 				m.extendAt = f.Now.Add(leaseRetry)
-				m.log.WithError(err).Warn("tasks whose data have copies could not be given a lease, trying again")
+				m.log.WithError(err).Warn("failed to extend the leases of tasks with replicated volumes, retrying")
 				continue
 			}
 			for _, id := range l.Containers {

@@ -90,7 +90,7 @@ func (t *migration) noteIntruder(w *world.World, name string) {
 	}
 	for _, k := range policy.Moves(w).SlotsNeeding(primary) {
 		if !slices.Contains(t.Slots, k) {
-			t.intruder = fmt.Errorf("%s has begun to use volume %s meanwhile", k, name)
+			t.intruder = fmt.Errorf("%s started using volume %s during the move", k, name)
 		}
 	}
 }

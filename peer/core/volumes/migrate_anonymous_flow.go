@@ -145,7 +145,7 @@ func (f *volumeFlow) sendAnonymous(tr *anonymousTransfer, t *migration, last boo
 		return unsentError{fmt.Errorf("%s: %w", target, err)}
 	case len(e.Existing) > 0:
 		t.nameTaken = true
-		return unsentError{fmt.Errorf("%s has a volume %s of its own", target, e.Existing[0])}
+		return unsentError{fmt.Errorf("%s already has a different volume named %s", target, e.Existing[0])}
 	}
 	return nil
 }
@@ -186,12 +186,12 @@ func (tr *anonymousTransfer) records(m *Manager, a action.Migrate, to api.Node, 
 func checkUnchanged(w *world.World, a action.Migrate, j *record.Job, k record.SlotKey, sent *record.AnonymousSet) error {
 	now := w.AnonymousOf(j, k)
 	if now == nil || now.Node != sent.Node || !slices.Equal(now.Volumes, sent.Volumes) {
-		return errors.New("its anonymous volumes have changed meanwhile")
+		return errors.New("the task's anonymous volumes changed during the move")
 	}
 
 	for _, sharer := range policy.Moves(w).SharersOf(k) {
 		if !slices.Contains(a.Slots, sharer) {
-			return fmt.Errorf("%s has begun to use the anonymous volumes of %s meanwhile", sharer, k)
+			return fmt.Errorf("%s started using the anonymous volumes of %s during the move", sharer, k)
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 		t.tries++
 		t.retryAt = f.Now.Add(timing.Backoff{Min: migratePause, Max: migratePauseMax}.At(t.tries - 1))
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Keys(), ", ")).
-			Warn("volumes were not copied to another node, trying again")
+			Warn("failed to move volumes to another node, retrying")
 		var why *reason.Reason
 		if t.tries > 1 { // a single failure may be transient, and users are not told
 			why = reason.FromError(err)
@@ -131,7 +131,7 @@ func (f *volumeFlow) migrateTo(a action.Migrate, t *migration, to api.NodeID, an
 	f.OnProgress = func(_ api.TaskState, detail string) {
 		m.noteMigration(a.VolumeGroup, "to "+name+": "+detail, nil, f.Now)
 	}
-	f.OnProgress("", "first it gets what the task needs")
+	f.OnProgress("", "preparing the target node")
 	if err := sendNamed(); e.Newer {
 		return f.fallBack(a, t, whyBehind(m.host.World(f.Now), m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
 	} else if err != nil {
@@ -238,7 +238,7 @@ func (f *volumeFlow) findTarget(a action.Migrate) (api.NodeID, error) {
 func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, give func() error) error {
 	m := f.m
 	if m.migrations[a.Keys()[0]] != t {
-		return errors.New("it is not wanted any more")
+		return errors.New("the move was canceled")
 	}
 	for _, name := range a.Volumes {
 		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Quorum.Fences() {
@@ -250,7 +250,7 @@ func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, giv
 		return err
 	}
 	t.committed = true
-	m.noteMigration(a.VolumeGroup, "to "+m.host.World(f.Now).NameOf(to)+": stops, to go on there", nil, f.Now)
+	m.noteMigration(a.VolumeGroup, "to "+m.host.World(f.Now).NameOf(to)+": stopping the task to finish the move", nil, f.Now)
 	if err := f.lockSlots(a.Slots); err != nil {
 		return err
 	}
@@ -274,7 +274,7 @@ func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
 	m := f.m
 	for until := f.Now.Add(handoverWait); slices.ContainsFunc(slots, m.host.Busy); {
 		if !f.Now.Before(until) {
-			return errors.New("its tasks are being started or stopped")
+			return errors.New("timed out waiting for the volume's tasks to start or stop")
 		}
 		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
 			return err
@@ -300,7 +300,7 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 		}
 		err := f.m.host.Stop(f.Flow, h)
 		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-			return fmt.Errorf("%s does not stop: %w", h.Labels.Task(), err)
+			return fmt.Errorf("failed to stop %s: %w", h.Labels.Task(), err)
 		}
 	}
 	return nil
@@ -315,13 +315,13 @@ func (f *volumeFlow) recordHandover(
 	to := api.Node{ID: id, Name: w.NameOf(id)}
 	// A target that leaves may be gone before it hears of the volumes.
 	if n := w.Node(id); (!n.IsMember() || n.State == world.StateLeaving) && m.bug != planted.MigratesToLeaver {
-		return fmt.Errorf("%s leaves the cluster", to.Name)
+		return fmt.Errorf("%s is leaving the cluster", to.Name)
 	}
 	recs := m.movedUnmade(w, a.VolumeGroup, to)
 	for _, name := range a.Volumes {
 		primary := w.PrimaryOf(name)
 		if primary == nil || primary.Key.Engine != m.engine {
-			return errors.New("somebody has moved it meanwhile")
+			return errors.New("the volume was moved by another operation")
 		}
 		t := m.migrations[name]
 		t.noteIntruder(w, name)
@@ -343,7 +343,7 @@ func (f *volumeFlow) recordHandover(
 
 	_, err = f.Store(append(all, named...)...)
 	if m.stillHas(a, anonymous) {
-		return errors.Join(errors.New("the new place of the volumes could not be recorded"), err)
+		return errors.Join(errors.New("failed to record the new location of the volumes"), err)
 	}
 	for _, k := range a.Slots {
 		m.reportMoved(k, to.Name, f.Now)

@@ -117,8 +117,8 @@ func (s *Migration) Check(w *world.World) error {
 	j := w.Index.Jobs[s.Slot.Job]
 	for _, src := range s.Sources {
 		if policy.Moves(w).IsInOnlyRun(j, s.Slot) {
-			return api.Errorf(api.NotMovable, "%s runs at most once, and still uses its volumes", s.Slot).
-				WithHint("move it when it has ended")
+			return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", s.Slot).
+				WithHint("move the task after it exits")
 		}
 		whole := len(s.Sources) == 1 && len(s.There) == 0 && !slices.ContainsFunc(s.Behind, w.HasData)
 		plain := whole && w.Pin(j, s.Slot) == nil && !j.Lifecycle().AtMostOnce && j.Spec.Replicas > 0

@@ -59,16 +59,16 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	abandonsLiveData := to.ID == "" && h != nil && (w.AnyUp(h) || hasLiveData(w, j, k))
 	switch {
 	case j.Lifecycle().Global:
-		return nil, api.Errorf(api.NotMovable, "%s is a global job: each node has its own task, and none moves", k.Job).
+		return nil, api.Errorf(api.NotMovable, "cannot move tasks of global job %s: each node runs its own task", k.Job).
 			WithHint(reason.TryConstraint, k.Job)
 	case h == nil && len(old) == 0:
-		return nil, api.Errorf(api.NotMovable, "no node has data of %s that would keep it there", k).
+		return nil, api.Errorf(api.NotMovable, "%s has no data that ties it to a node", k).
 			WithHint(reason.TryCordon)
 	case abandonsLiveData && !h.Fenced && policy.Moves(w).WhyNotMigratable(j, k) == nil:
-		return nil, api.Errorf(api.NotMovable, "%s, and is up: name the node that %s is to move to", h.Why, k).
+		return nil, api.Errorf(api.NotMovable, "%s, and is up: specify a target node for %s", h.Why, k).
 			WithHint(reason.TryMoveWithData, k)
 	case abandonsLiveData:
-		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, name a node", h.Why, k).
+		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, specify a target node", h.Why, k).
 			WithHint(reason.TryCopyData, k)
 	case to.ID == "":
 		if o, hint := policy.Recovery(w).LiveOldData(j, k, old); hint != nil {
@@ -138,7 +138,7 @@ func (m *Manager) moveVolumes(
 			continue
 		}
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
-			return nil, api.Errorf(api.NotMovable, "node %s has no container engine that could have volume %s", to.Name, name)
+			return nil, api.Errorf(api.NotMovable, "node %s has no container engine to store volume %s", to.Name, name)
 		}
 		if chosen, again := promoted.Written[name]; again && primary != nil && primary.Key.Engine == engine && primary.Priority >= chosen {
 			continue
@@ -187,7 +187,7 @@ func wouldSplit(w *world.World, k record.SlotKey, g record.VolumeGroup, names []
 			return !slices.Contains(names, name) && w.PrimaryOf(name) != nil && w.PrimaryOf(name).Key.Engine != engine
 		})
 		if shared >= 0 && stays >= 0 {
-			return api.Errorf(api.NotMovable, "%s would go on writing to volume %s on %s, since it also has volume %s there",
+			return api.Errorf(api.NotMovable, "%s would keep writing to volume %s on %s, because it also uses volume %s there",
 				other, own[shared], w.NameOf(a.Owner()), own[stays]).WithHint(reason.TryMoveTogether, k, to.Name, other.Job)
 		}
 	}
@@ -314,5 +314,5 @@ func notMovable(w *world.World, j *record.Job, k record.SlotKey) *api.Error {
 	if h == nil || w.DataHolders(j, k) != nil {
 		return nil
 	}
-	return api.Errorf(api.NotMovable, "%s runs with another task: %s", k, h.Why).WithHint("move that task, and %s follows", k)
+	return api.Errorf(api.NotMovable, "%s must run on the same node as another task: %s", k, h.Why).WithHint("move the other task, and %s will follow", k)
 }

@@ -27,7 +27,7 @@ func (m *Manager) MoveAnonymous(k record.SlotKey, to api.NodeID, withoutData boo
 	w := m.host.World(now)
 	set := OnlyAnonymous(w, k)
 	if set == nil {
-		return nil, api.Errorf(api.NotMovable, "the data of %s have changed meanwhile", k).WithHint("try again")
+		return nil, api.Errorf(api.NotMovable, "the volumes of %s changed during the request", k).WithHint("try again")
 	}
 	if err := refuseAnonymousMove(w, k, set, to); err != nil {
 		return nil, err
@@ -55,17 +55,17 @@ func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.Anonymous
 	case to == set.Node:
 		return nil
 	case to == "":
-		return api.Errorf(api.NotMovable, "%s has the data of %s, and is up: name the node to move it to", w.NameOf(set.Node), k).
+		return api.Errorf(api.NotMovable, "a target node is required: %s is up and has the data of %s", w.NameOf(set.Node), k).
 			WithHint(reason.TryMoveWithData, k)
 	case policy.Moves(w).IsInOnlyRun(w.Job(k.Job), k):
-		return api.Errorf(api.NotMovable, "%s runs at most once, and still uses its volumes", k).WithHint("move it when it has ended")
+		return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", k).WithHint("move the task after it exits")
 	case misfit != nil:
 		return api.Errorf(api.NotMovable, "%s %s", w.NameOf(to), misfit).WithHint(reason.TryConstraint, k.Job)
 	case policy.Anonymous(w).WhyNoMoves() != nil:
-		return api.Errorf(api.NotMovable, "%s", policy.Anonymous(w).WhyNoMoves()).WithHint("upgrade all nodes, and move the task then")
+		return api.Errorf(api.NotMovable, "%s", policy.Anonymous(w).WhyNoMoves()).WithHint("upgrade all nodes, then move the task")
 	case w.IsDrainOver(w.Node(set.Node)):
-		return api.Errorf(api.NotMovable, "%s sends no more data, since its drain was forced", w.NameOf(set.Node)).
-			WithHint("run orch node resume %s, and move the task then", w.NameOf(set.Node))
+		return api.Errorf(api.NotMovable, "cannot copy data from %s because its drain was forced", w.NameOf(set.Node)).
+			WithHint("resume the node before moving the task: orch node resume %s", w.NameOf(set.Node))
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func MayTouchData(node string, use Use) error {
 	case use.Former != nil:
 		return reason.New(reason.FormerHasData, node, use.Former).Err()
 	case use.Unknown != nil:
-		return fmt.Errorf("the engine does not say whether another cluster uses the data: %w", use.Unknown)
+		return fmt.Errorf("failed to ask Docker whether another cluster uses the data: %w", use.Unknown)
 	case use.Theirs != nil:
 		return use.Theirs.Err()
 	}

@@ -229,7 +229,7 @@ func (f *volumeFlow) awaitNoQuorum(g record.VolumeGroup) error {
 	}
 	for until := f.Now.Add(handoverWait); slices.ContainsFunc(g.Volumes, hasQuorum); {
 		if !f.Now.Before(until) {
-			return errors.New("too few members answer")
+			return errors.New("too few nodes are reachable")
 		}
 		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
 			return err

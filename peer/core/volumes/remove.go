@@ -68,7 +68,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
 		}
 		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.MissedBy(v).Spec.Name).
-			Warn("a volume was removed on a node that did not know of its job: keeping it")
+			Warn("keeping a removed volume: the node that removed it did not know that a job uses it")
 		m.host.Put(next.Record, w.Now)
 	}
 }
@@ -120,8 +120,8 @@ func (m *Manager) WithdrawReplica(k record.VolumeKey, now time.Time) ([]gossip.R
 // former primary there, so that node sets them aside.
 func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
 	if len(m.index.Unreadable) > 0 {
-		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use volume %s", m.name, name).
-			WithHint("ask a node of the latest release, or upgrade this one")
+		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so volume %s may still be in use", m.name, name).
+			WithHint("upgrade this node, or connect to a node with the latest version of orch")
 	}
 	w, by := m.host.World(now), m.index.JobsMounting(name)
 	var out []*record.Volume
@@ -134,8 +134,8 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 				WithHint(reason.TryRemoveJob)
 		}
 		if !v.IsReplica() && len(by) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
-			return nil, api.Errorf(api.VolumeInUse, "a task on %s still has volume %s", w.NameOf(w.NodeOfVolume(v)), name).
-				WithHint("orch ps shows it")
+			return nil, api.Errorf(api.VolumeInUse, "a task on %s is still using volume %s", w.NameOf(w.NodeOfVolume(v)), name).
+				WithHint("to find the task, run: orch ps")
 		}
 		gone := m.writer.Remove(v)
 		if len(by) > 0 {
@@ -155,7 +155,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 // discard has the engine delete a removed volume, and records that it is gone.
 func (f *volumeFlow) discard(a action.Discard) {
 	if err := f.Do(effect.DeleteOf(a)); err != nil {
-		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
+		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("failed to delete a removed volume, retrying")
 		return
 	}
 	f.m.NoteDiscarded(a, f.Now)

@@ -51,7 +51,7 @@ func (m *Manager) Replace(name string, got runtime.Volume, has Contents, now tim
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
 	if primary == nil || primary.Key.Engine != m.engine && !policy.Recovery(w).IsGone(name) {
-		return nil, api.Errorf(api.VolumeDiffers, "another node has taken or removed volume %s meanwhile", name)
+		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed or removed by another node", name)
 	}
 	if err := m.MayTake(name, has); err != nil {
 		return nil, err

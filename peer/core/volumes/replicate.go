@@ -273,7 +273,7 @@ func (m *Manager) whyNotReplicated(w *world.World, t *replication, lacks *reason
 			continue
 		}
 		_, obstacle := m.blocksGroup(w, t, n)
-		why := cmp.Or(obstacle.String(), t.failures[engine], "it has not answered")
+		why := cmp.Or(obstacle.String(), t.failures[engine], "the node has not responded")
 		if !n.Up() {
 			why = reason.New(reason.ReplicaNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
 		}

@@ -104,7 +104,7 @@ func (m *Manager) whyNotCopyable(g record.VolumeGroup, now time.Time) *reason.Re
 // one of them.
 func (f *volumeFlow) storeReplicas(t *replication, recs []*record.Volume) (greater bool, err error) {
 	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.Now), t.Volumes) {
-		return false, errors.New("too few other machines answer")
+		return false, errors.New("too few other nodes are reachable")
 	}
 	return f.StoreVolumes(recs...)
 }
@@ -248,7 +248,7 @@ const (
 
 // refusalOf returns why an auction has found no node.
 func refusalOf(r bidding.Result) string {
-	refused := "none has answered"
+	refused := "no node responded"
 	for _, left := range r.Unplaced {
 		refused = cmp.Or(left.Why, refused)
 	}

@@ -75,7 +75,7 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 	case taken, has == OnlyReplica && m.index.HasReplica(name, m.engine):
 		return nil, nil
 	case !primary.Awaited():
-		return nil, api.Errorf(api.VolumeDiffers, "another node has taken volume %s meanwhile", name)
+		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
 	}
 	if err := m.MayTake(name, has); err != nil {
 		return nil, err

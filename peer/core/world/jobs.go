@@ -22,7 +22,7 @@ func (w *World) AllJobs() []*record.Job {
 
 // JobNotFound returns the error that there is no job of that name.
 func JobNotFound(name string) *api.Error {
-	return api.Errorf(api.JobNotFound, "no job is named %.80q", name).WithHint(reason.TryJobs)
+	return api.Errorf(api.JobNotFound, "job %.80q not found", name).WithHint(reason.TryJobs)
 }
 
 // WhyNoSecret says that tasks of j cannot start because a secret or value that they mount does not exist, or because the job does
@@ -95,7 +95,7 @@ func (w *World) Images() ([]string, error) {
 	for name, u := range w.Index.Unreadable {
 		images, err := imagesIn(u.Value)
 		if err != nil {
-			return nil, fmt.Errorf("it is not known which image job %s needs: %w", name, err)
+			return nil, fmt.Errorf("cannot determine the image of job %s: %w", name, err)
 		}
 		all = append(all, images...)
 	}
@@ -114,7 +114,7 @@ func imagesIn(value []byte) ([]string, error) {
 		return nil, err
 	}
 	if j.Spec.Image == "" {
-		return nil, fmt.Errorf("its record names none where this release looks")
+		return nil, fmt.Errorf("this version of orch finds no image in the job's record")
 	}
 	var images []string
 	for _, p := range []part{j.Spec, j.Previous} {

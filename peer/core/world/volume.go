@@ -113,7 +113,7 @@ func (w *World) DescribeVolume(v *record.Volume) *reason.Reason {
 
 // VolumeNotFound returns the error that there is no volume of that name.
 func VolumeNotFound(name string) error {
-	return api.Errorf(api.VolumeNotFound, "no volume is named %.80q", name).WithHint(reason.TryVolumes)
+	return api.Errorf(api.VolumeNotFound, "volume %.80q not found", name).WithHint(reason.TryVolumes)
 }
 
 // GroupOf returns the volume group of a slot: the slots and volumes that have to move with it. Those are its volumes, the

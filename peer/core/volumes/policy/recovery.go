@@ -178,10 +178,10 @@ type OldData struct {
 	age      time.Duration // how long ago until was
 }
 
-// String describes the data for users: "n1 has an old copy of its volume data, last used 112 days ago (2026-09-01)".
+// String describes the data for users: "n1 has an old copy of the task's volume data, last used 112 days ago (2026-09-01)".
 func (o OldData) String() string {
 	if o.replica {
-		return fmt.Sprintf("%s has a copy of its volume %s, of %s", o.nodeName, o.volume, o.until.UTC().Format(time.RFC3339))
+		return fmt.Sprintf("%s has a copy of volume %s from %s", o.nodeName, o.volume, o.until.UTC().Format(time.RFC3339))
 	}
 
 	what := "volume " + o.volume
@@ -194,9 +194,9 @@ func (o OldData) String() string {
 		ago = fmt.Sprint(days, " days")
 	}
 	if o.age < time.Minute {
-		ago = "a moment"
+		ago = "less than a minute"
 	}
-	return fmt.Sprintf("%s has an old copy of its %s, last used %s ago (%s)", o.nodeName, what, ago, o.until.UTC().Format(time.DateOnly))
+	return fmt.Sprintf("%s has an old copy of the task's %s, last used %s ago (%s)", o.nodeName, what, ago, o.until.UTC().Format(time.DateOnly))
 }
 
 // OldDataOf lists the data of slot k of j that its tasks do not use, on all nodes, the newest first.
