@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OutdatedOn lists the replicated volumes of slot k of which a node has old data: tasks have left them there, or a user has given them up.
-// A migration to that node sets these data aside, even if they have changed since: for a job with replicas, nobody brings data by hand.
+// OutdatedOn lists the replicated volumes of slot k whose data on the node is outdated, because tasks moved away or a user gave it up.
+// A migration to that node sets the data aside even if it has changed since, as replicated volumes are not copied by hand.
 func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
 	replicas, n := w.ReplicasOf(k), w.Node(node)
 	if replicas == nil || !n.SetsAside {
@@ -38,6 +38,7 @@ func VolumesLeftBehind(w *world.World, s *Migration) string {
 	if j == nil || node == "" {
 		return ""
 	}
+
 	var all []string
 	for _, name := range s.Behind {
 		if primary := w.PrimaryOf(name); primary != nil && w.IsReachable(primary) {
@@ -50,44 +51,47 @@ func VolumesLeftBehind(w *world.World, s *Migration) string {
 	return reason.Join(all...)
 }
 
-// PickReplica returns the node whose replicas slot k goes on with if a user moves it to the node to, which may be "". Found has the
-// responses of the nodes in c. Among intact replicas it prefers those of to, and then the newest. It picks damaged ones only if the user
-// has named their node, and no other can be intact. The error tells the user what to do.
+// PickReplica chooses the node whose replicas slot k uses when a user moves it. The target, to, may be "". Found holds the responses
+// of the nodes in c.
+//
+// An intact replica on the target comes first, then the newest intact one. A damaged replica is chosen only if it is on the target
+// and no other can be intact. The error tells the user what to do.
 func PickReplica(
 	w *world.World, k record.SlotKey, c *world.Replicas, found map[api.NodeID]effect.ReplicaState, to api.NodeID,
 ) (api.NodeID, error) {
 	var best, silent, damaged api.NodeID
 	for _, id := range c.Nodes {
-		has, answered := found[id]
+		replica, answered := found[id]
 		switch {
 		case !answered && !w.Node(id).Left:
 			silent = id
-		case has.SnapshotTime.IsZero():
-		case has.Damaged && (damaged == "" || sameEngine(w, id, to)):
+		case replica.SnapshotTime.IsZero(): // no complete snapshot
+		case replica.Damaged && (damaged == "" || sameEngine(w, id, to)):
 			damaged = id
-		case has.Damaged:
+		case replica.Damaged:
 		case sameEngine(w, id, to):
 			return to, nil
-		case best == "" || has.Compare(found[best]) > 0:
+		case best == "" || replica.Compare(found[best]) > 0:
 			best = id
 		}
 	}
+
 	names := strings.Join(c.Volumes, ", ")
-	without := policy.Recovery(w).AdviseEmpty(w.Index.Jobs[k.Job], k).String()
+	startEmpty := policy.Recovery(w).AdviseEmpty(w.Index.Jobs[k.Job], k).String()
 	tooOld := w.WhyCannotRead(w.Node(best), k)
 	switch {
 	case tooOld != nil: // it could neither run the task nor pass its volumes on
 		return "", api.Errorf(api.NotMovable, "cannot use the newest copy of %s: %s", names, tooOld)
 	case best != "":
 		return best, nil
-	case silent != "":
+	case silent != "": // its replica may be intact, so do not settle for a damaged one
 		return "", api.Errorf(api.NotMovable, "%s has a copy of %s but is not responding", w.NameOf(silent), names).
-			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back online, then move the task", without))
+			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back online, then move the task", startEmpty))
 	case damaged != "" && sameEngine(w, damaged, to):
 		return to, nil
 	case damaged != "":
 		return "", api.Errorf(api.NotMovable, "no copy of %s is intact", names).
-			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), without))
+			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), startEmpty))
 	}
 	return "", api.Errorf(api.NotMovable, "no node has a complete copy of %s", names).
 		WithHint(reason.TrySomeReplicas, k, w.NameOf(c.Nodes[0]))
@@ -113,8 +117,8 @@ func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 		WithHint("%s", policy.Recovery(w).AdviseReplica(k))
 }
 
-// KeepPrimary returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now.
-// They begin a new [Manager.Term], so replicas with newer data set these aside, and follow the primary again.
+// KeepPrimary returns the records for a user's decision to keep the primary's current data. The records start a new [Manager.Term],
+// so a replica with newer data sets that data aside and follows the primary again.
 func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range volumes {
@@ -174,10 +178,12 @@ func OwnReplicas(w *world.World) (out [][]string) {
 		if seen[name] || !w.Index.HasReplica(name, w.Engine) {
 			continue
 		}
+
 		names := []string{name}
 		if slots := w.Index.SlotsMounting(name); len(slots) > 0 && w.HasData(name) && !w.Index.IsSplit(slots[0]) {
 			names = w.GroupOf(slots[0]).Volumes
 		}
+
 		for _, name := range names {
 			seen[name] = true
 		}
@@ -186,11 +192,11 @@ func OwnReplicas(w *world.World) (out [][]string) {
 	return out
 }
 
-// RefuseMove returns an error for a user's move of slot k to the node to, which may be "", if that node cannot read its job. Unless
-// withoutData is set, it also refuses a move after which the task would only wait: while a volume of the slot is half filled, or if
-// [refuseLeavingDirectories] does.
+// RefuseMove returns an error if a user must not move slot k to the target node, which may be "". The target must be able to read
+// the job. Unless withoutData is set, the task must also be able to start there: no volume may be half filled, and
+// [refuseLeavingDirectories] must pass.
 func RefuseMove(w *world.World, k record.SlotKey, to api.NodeID, withoutData bool) error {
-	if why := w.WhyCannotRead(w.Node(to), w.GroupOf(k).Slots...); why != nil && !isHome(w, k, to) {
+	if why := w.WhyCannotRead(w.Node(to), w.GroupOf(k).Slots...); why != nil && !hasAllData(w, k, to) {
 		return api.Errorf(api.NotMovable, "%s", why)
 	}
 	if held := policy.GateAtHome(w, w.Job(k.Job), k).In(policy.DataUnfilled); held != nil && !withoutData {
@@ -225,8 +231,8 @@ func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) e
 	return nil
 }
 
-// isHome reports whether a node has all data of slot k.
-func isHome(w *world.World, k record.SlotKey, node api.NodeID) bool {
+// hasAllData reports whether a node has all data of slot k.
+func hasAllData(w *world.World, k record.SlotKey, node api.NodeID) bool {
 	h := w.DataHolders(w.Job(k.Job), k)
 	return h != nil && slices.Contains(h.Nodes, node)
 }

@@ -158,12 +158,12 @@ func merged(older, newer []record.AnonymousVolume) []record.AnonymousVolume {
 	return slices.CompactFunc(all, func(a, b record.AnonymousVolume) bool { return a.Path == b.Path })
 }
 
-// leftBehind describes the volumes of old, a set on another node, that the task now has new ones for in next. It returns nil if there
-// are none, or if their node has failed, which has an alert of its own.
+// leftBehind describes the volumes in old that stayed on another node and were replaced by new ones in next. It returns nil if there
+// are none, or if their node failed, which raises a separate alert.
 func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolumes {
 	left := old.Only(func(v record.AnonymousVolume) bool {
-		now, ok := next.At(v.Path)
-		sameVolume := old.Engine == next.Engine && now.Name == v.Name
+		current, ok := next.At(v.Path)
+		sameVolume := old.Engine == next.Engine && current.Name == v.Name
 		return ok && !v.Idle && !sameVolume && v.Name != "" && (v.Named || old.Incarnation == next.Incarnation)
 	})
 

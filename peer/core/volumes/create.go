@@ -60,28 +60,35 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 		if m.engine == "" {
 			return nil, fmt.Errorf("volume %s: the container engine has not responded yet", v.Source)
 		}
+
 		key, records := record.VolumeKey{Name: v.Source, Engine: m.engine}, m.index.Volumes[v.Source]
 		own := m.index.Volume(key)
 		primary := record.PrimaryOf(records)
-		had := false
+		hadData := false
 		if slices.Contains(binding, v.Source) && primary != nil && m.bug != planted.SkipsGate {
 			if primary.Key != key {
 				return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
 			}
-			had = !primary.MayBeEmpty
-			if had && primary.Driver != "" {
+			hadData = !primary.MayBeEmpty
+			if hadData && primary.Driver != "" {
 				continue
 			}
 		}
+
 		todo := ToMake{
 			Volume: v, Project: spec.Project(), Origin: originFor(spec, v), Incarnation: m.index.NextVolumeIncarnation(key, now),
 			Unbound: !slices.Contains(binding, v.Source), OnlyRead: !spec.WritesVolume(v.Source),
 		}
+
+		// A replica can be neither updated nor promoted while a task writes to its volume.
 		if todo.Unbound && !todo.OnlyRead && own.IsReplica() {
 			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToReplica, v.Source)}
 		}
+
+		// Creating a volume that should already exist would start the task without its data.
 		shared := len(records) > 0 && records[0].Shared
-		todo.Find = had || shared && !v.Anywhere() && !spec.StaysOnNode(v.Source)
+		todo.Find = hadData || shared && !v.Anywhere() && !spec.StaysOnNode(v.Source)
+
 		switch {
 		case own == nil:
 		case own.Removed && m.index.MissedBy(own) == nil:
@@ -101,8 +108,8 @@ type Made struct {
 	runtime.Volume
 }
 
-// RecordVolumes returns the records of volumes that this node's engine has just made or found, except those that the table has already.
-// They have to be stored durably before the task starts.
+// RecordVolumes returns the new or changed records for volumes that this node's engine has just created or found. The caller must
+// store them durably before the task starts.
 func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 	for _, got := range made {
 		v := &record.Volume{
@@ -115,8 +122,10 @@ func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 		v.Stamp = m.writer.First(uint64(got.Incarnation))
 		m.setOwner(v, got)
 
-		switch old := m.index.Volume(v.Key); {
-		case !old.Exists() && got.Made == got.Incarnation:
+		old := m.index.Volume(v.Key)
+		justCreated := got.Made == got.Incarnation // an existing volume keeps its earlier incarnation
+		switch {
+		case !old.Exists() && justCreated:
 			v.MarkUnused()
 			v.ForReaders = got.Unbound && got.OnlyRead
 		case !old.Exists(): // the engine had it already
@@ -145,16 +154,17 @@ func (m *Manager) keepsRecord(old *record.Volume, got Made) bool {
 	return old.IsSettled() && old.Driver != "" && old.Shared == got.Shared
 }
 
-// WithdrawVolumes returns the removals of the volumes that this node has just made for slot k, if another node made one of them a moment
-// earlier and so is its primary. The task has to run there, and the volumes here would pull it back. Volumes that another task here may
-// use are kept.
+// WithdrawVolumes resolves a race in which another node created a volume of slot k first, and so is its primary. It returns records
+// that remove the volumes just created here, which would otherwise tie the task to this node. Volumes that other tasks may use are kept.
 func (m *Manager) WithdrawVolumes(k record.SlotKey, made []Made) (out []*record.Volume) {
-	if !slices.ContainsFunc(made, func(got Made) bool {
+	hasPrimaryElsewhere := func(got Made) bool {
 		primary := record.PrimaryOf(m.index.Volumes[got.Source])
 		return primary != nil && primary.Key.Engine != m.engine
-	}) {
+	}
+	if !slices.ContainsFunc(made, hasPrimaryElsewhere) {
 		return nil
 	}
+
 	for _, got := range made {
 		v := m.index.Volume(record.VolumeKey{Name: got.Source, Engine: m.engine})
 		justMade := v.Exists() && got.Made == got.Incarnation && int64(v.Stamp.Major) == got.Incarnation
@@ -172,10 +182,12 @@ func (m *Manager) VolumesHere(job string, slots []int) (names []string) {
 	if j == nil || m.engine == "" {
 		return nil
 	}
+
 	for _, i := range slots {
 		for _, name := range j.Spec.BindingVolumes(i) {
-			if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Key.Engine == m.engine &&
-				!primary.MayBeEmpty && !slices.Contains(names, name) {
+			primary := record.PrimaryOf(m.index.Volumes[name])
+			hasDataHere := primary != nil && primary.Key.Engine == m.engine && !primary.MayBeEmpty
+			if hasDataHere && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
@@ -210,6 +222,7 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKe
 	if todo, err := needed(); err != nil || len(todo) == 0 {
 		return err
 	}
+
 	if err := f.Do(effect.AskEngine{Driver: driver}); err != nil {
 		return err
 	}
@@ -217,6 +230,7 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKe
 	if err != nil {
 		return err
 	}
+
 	var made []Made
 	for _, v := range todo {
 		got, err := f.makeVolume(driver, v)
@@ -228,6 +242,7 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKe
 		}
 		made = append(made, Made{v, got})
 	}
+
 	recs := m.RecordVolumes(made)
 	if len(recs) == 0 {
 		return nil
@@ -235,6 +250,8 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKe
 	if _, err := f.StoreVolumes(recs...); err != nil {
 		return err
 	}
+
+	// Another node may have created one of the volumes at the same time.
 	if _, err = needed(); errors.As(err, new(action.ElsewhereError)) {
 		if _, fault := f.StoreVolumes(m.WithdrawVolumes(k, made)...); fault != nil {
 			return fault
@@ -257,6 +274,7 @@ func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error)
 			return runtime.Volume{}, fmt.Errorf("failed to delete a removed volume with the same name: %w", err)
 		}
 	}
+
 	if v.Find {
 		find := &effect.FindVolumes{Driver: driver, Names: []string{v.Source}}
 		if err := f.Do(find); err != nil {
@@ -266,9 +284,10 @@ func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error)
 			return runtime.Volume{}, errors.New("not found on this node; if it is on network storage, add it here with docker volume create")
 		}
 	}
-	m := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Incarnation}
-	err := f.Do(m)
-	return m.Made, err
+
+	create := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Incarnation}
+	err := f.Do(create)
+	return create.Made, err
 }
 
 // CreateVolume returns a flow that makes a named volume on this node before any task needs it, or records one that the engine has
@@ -284,10 +303,12 @@ func (f *volumeFlow) createVolume(driver string, v api.Volume, project string) e
 	if err != nil {
 		return err
 	}
+
 	made := f.m.index.Volume(record.VolumeKey{Name: v.Source, Engine: f.m.engine})
 	if made == nil || !made.Unused {
 		return nil
 	}
+
 	next := *made
 	next.MarkUsed() // else a task that fails to start would give it up
 	next.Stamp = f.m.writer.Next(made.Stamp)
@@ -334,9 +355,11 @@ func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
 	if !ran && !a.State.Final() {
 		return
 	}
+
 	if ran {
 		m.noteFilled(a, now)
 	}
+
 	pin, volumes := m.unusedData(a)
 	if pin != nil {
 		next := &record.Pin{Left: pin.Left, Key: pin.Key, Stamp: pin.Stamp}
@@ -347,6 +370,7 @@ func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
 		next.Stamp = m.writer.Next(pin.Stamp)
 		m.host.Put(next.Record, now)
 	}
+
 	for _, v := range volumes {
 		next := *v
 		next.MarkUsed()
@@ -354,7 +378,7 @@ func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
 		switch {
 		case ran:
 			m.host.Put(next.Record, now)
-		case m.index.OthersMount(a.Key, v.Key):
+		case m.index.OthersMount(a.Key, v.Key): // another task may be writing to it
 		case int64(v.Stamp.Major) < m.started.UnixMilli(): // a task may have written to it before an earlier agent could record that
 			m.host.Put(m.writer.Withdraw(v).Record, now)
 		default: // it has at most what the engine has copied from the image

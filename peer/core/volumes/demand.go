@@ -44,18 +44,20 @@ func (m *Manager) keepDemands(w *world.World, volumes []string) {
 	}
 }
 
-// outdateRemovals marks the deleted replicas of the named volume as withdrawn, while a job asks for more than there are. Else their
-// removal would lower the number once that job is gone, although the job has asked later.
+// outdateRemovals marks the deleted replicas of a volume as withdrawn while a job asks for more replicas than exist. Otherwise those
+// earlier removals would lower the number of replicas as soon as the job is removed.
 func (m *Manager) outdateRemovals(w *world.World, name string) {
 	if d := w.PrimaryOf(name).Demand; d == nil || d.Job == "" || d.Count <= len(ReplicaNodes(w, []string{name})) {
 		return
 	}
+
 	var removed []*record.Volume
 	for k, v := range m.index.VolumeRecords {
 		if k.Name == name && v.Removed && v.Replica && !v.Unfinished && v.Incarnation == 0 {
 			removed = append(removed, v)
 		}
 	}
+
 	slices.SortFunc(removed, record.PrimaryFirst)
 	for _, v := range removed {
 		m.host.Put(m.writer.Withdraw(v).Record, w.Now)
@@ -83,6 +85,7 @@ func (f *volumeFlow) dropReplicas(t *replication) error {
 		if !ok || !current() {
 			return nil
 		}
+
 		var recs []*record.Volume
 		for _, engine := range surplus {
 			end := m.writer.Remove
@@ -95,6 +98,7 @@ func (f *volumeFlow) dropReplicas(t *replication) error {
 			return err
 		}
 	}
+
 	if current() {
 		m.recordDemands(t.VolumeGroup, f.Now)
 	}
@@ -107,6 +111,7 @@ func (f *volumeFlow) surplusReplicas(t *replication) (surplus []string, ok bool)
 	if t.count == 0 && f.updateReplicas(t) != nil { // only an update tells whether a replica has newer data
 		return nil, false
 	}
+
 	engines, usable := f.m.replicaEngines(f.m.host.World(f.Now), t)
 	switch {
 	case t.count == 0:
@@ -114,6 +119,7 @@ func (f *volumeFlow) surplusReplicas(t *replication) (surplus []string, ok bool)
 	case len(engines) <= t.count:
 		return nil, true
 	case usable < t.count, t.snapshotTimes[engines[t.count-1]].IsZero(), len(f.m.newerReplicas(t.VolumeGroup, f.Now)) > 0:
+		// A surplus replica may still be the best one.
 		return nil, false
 	}
 	return engines[t.count:], f.intact(t, engines[:t.count])

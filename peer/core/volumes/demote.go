@@ -28,10 +28,13 @@ func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 			due = append(due, k.Name)
 		}
 	}
+
 	slices.Sort(due)
 	for _, name := range due {
 		g := policy.Replicas(w).CopyGroupOf(name)
 		names := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return !slices.Contains(due, name) })
+
+		// Demote each group once, and only when nothing writes to it and its disk is mounted.
 		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(g) == "" {
 			out = append(out, action.Demote{Volumes: names})
 		}
@@ -82,6 +85,7 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
 		return errors.New("the volume was moved by another operation")
 	}
+
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
 	if settingsOf(w, policy.Replicas(w).CopyGroupOf(a.Volumes[0])).count > 0 {
@@ -89,16 +93,19 @@ func (f *volumeFlow) demote(a action.Demote) error {
 			return err
 		}
 	}
+
 	var next []*record.Volume
 	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
 		v, _ := m.replicaRecord(name, w.Node(m.self), f.Now)
 		if !slices.Contains(e.Demoted, name) {
 			left := *m.index.Volume(v.Key)
-			left.Stamp, v = v.Stamp, &left
+			left.Stamp = v.Stamp
+			v = &left
 		}
 		v.EndDemotion(!e.Sent.IsZero())
 		next = append(next, v)
 	}
+
 	_, _ = f.StoreVolumes(next...) // if too few disks have them, they are in the table of this node all the same
 	return nil
 }
@@ -124,6 +131,7 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 		*next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
+
 	of.Why = reason.Cut(of.Why, maxStatusText)
 	next.Aside = &of
 	return record.EncodeVolumes([]*record.Volume{next}, now)
@@ -139,8 +147,8 @@ func OwnAsides(w *world.World) (out []*record.Volume) {
 	return out
 }
 
-// NoteFault writes to this node's record of a volume what the node keeps failing to do with it, such as to demote it, so that every node
-// can tell users. An empty text clears that. It writes nothing unless the node is the primary and has the lease, or awaits demotion.
+// NoteFault records a persistent failure with a volume, such as a failing demotion, so that every node can report it. An empty text
+// clears the fault. Nothing is written unless this node is the primary and holds the lease, or is awaiting demotion.
 func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
 	text = reason.Cut(text, maxStatusText)
@@ -150,6 +158,7 @@ func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	if !m.awaitsDemotion(volume) && !m.holds(m.host.World(now), []string{volume}) { // other nodes may be writing the record
 		return
 	}
+
 	next := *own
 	next.Fault, next.Stamp = text, m.writer.Next(own.Stamp)
 	m.host.Put(next.Record, now)

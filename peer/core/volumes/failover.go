@@ -43,22 +43,26 @@ func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
 	if m.engine == "" || w.Node(m.self).Moving() || !w.IsCurrent() {
 		return nil
 	}
-	var away []string
+
+	var orphaned []string
 	for name, records := range m.index.Volumes {
 		if m.index.HasReplica(name, m.engine) && primaryIsGone(w, record.PrimaryOf(records)) {
-			away = append(away, name)
+			orphaned = append(orphaned, name)
 		}
 	}
-	slices.Sort(away)
+	slices.Sort(orphaned)
+
 	seen := map[string]bool{}
-	for _, name := range away {
+	for _, name := range orphaned {
 		if seen[name] {
 			continue
 		}
+
 		g := policy.Replicas(w).CopyGroupOf(name)
 		for _, name := range g.Volumes {
 			seen[name] = true
 		}
+
 		if m.canPromote(w, g) && !w.Now.Before(m.candidacies[name].retryAt) {
 			out = append(out, action.Promote{VolumeGroup: g})
 		}
@@ -69,7 +73,11 @@ func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
 // primaryIsGone reports whether a primary has a quorum and all nodes on its engine have been away for its lease time, so that failover
 // may begin.
 func primaryIsGone(w *world.World, primary *record.Volume) bool {
-	return primary != nil && primary.Quorum != nil && !slices.ContainsFunc(w.NodesWith(primary), func(id api.NodeID) bool {
+	if primary == nil || primary.Quorum == nil {
+		return false
+	}
+
+	return !slices.ContainsFunc(w.NodesWith(primary), func(id api.NodeID) bool {
 		return w.Node(id).PresenceAt(w.Now, time.Duration(primary.Quorum.LeaseTime)) != world.Gone
 	})
 }
@@ -91,28 +99,32 @@ func failsOver(w *world.World, g record.VolumeGroup) bool {
 // promotionFlow returns the flow of one try to promote this node's replicas of a volume group.
 func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
-		t := m.candidacies[a.Volumes[0]]
-		if f.Now.Sub(t.triedAt) > betterReplicaWait { // the earlier tries belong to another outage
-			t = candidacy{}
+		attempt := m.candidacies[a.Volumes[0]]
+		if f.Now.Sub(attempt.triedAt) > betterReplicaWait { // the earlier tries belong to another outage
+			attempt = candidacy{}
 		}
-		note := func(pause time.Duration) {
-			t.triedAt, t.retryAt = f.Now, f.Now.Add(pause)
+
+		retryAfter := func(pause time.Duration) {
+			attempt.triedAt, attempt.retryAt = f.Now, f.Now.Add(pause)
 			for _, name := range a.Volumes {
-				m.candidacies[name] = t
+				m.candidacies[name] = attempt
 			}
 		}
-		note(whileRunning)
+
+		retryAfter(whileRunning)
 		err := m.checkFit(a.Volumes, f.Now)
 		if err == nil {
-			err = f.checkNewest(a, &t)
+			err = f.checkNewest(a, &attempt)
 		}
-		t.best = err == nil
-		if t.best {
-			note(whileRunning)
+
+		attempt.best = err == nil
+		if attempt.best {
+			retryAfter(whileRunning)
 			err = f.promote(a)
-			t.best = !errors.Is(err, errUnusable)
+			attempt.best = !errors.Is(err, errUnusable)
 		}
-		note(promotePause)
+
+		retryAfter(promotePause)
 		if err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Info("cannot fail over to this node yet")
@@ -130,65 +142,75 @@ func (f *volumeFlow) promote(a action.Promote) error {
 	if _, _, err := f.requestVotes(a); err != nil {
 		return err
 	}
-	take := &effect.PromoteReplicas{Volumes: a.Volumes}
-	if err := f.Do(take); err != nil {
+
+	promotion := &effect.PromoteReplicas{Volumes: a.Volumes}
+	if err := f.Do(promotion); err != nil {
 		delete(m.timeRecorded, a.Volumes[0]) // they may have turned out to be damaged
 		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
-	agreed, of, err := f.requestVotes(a) // that may have taken long
+
+	// The first votes may have expired during the promotion.
+	agreed, voters, err := f.requestVotes(a)
 	if err != nil {
 		return err
 	}
-	_, err = f.StoreVolumes(m.promotedRecords(a, take.SnapshotTime, agreed, of, f.Now)...)
+
+	_, err = f.StoreVolumes(m.promotedRecords(a, promotion.SnapshotTime, agreed, voters, f.Now)...)
 	return err
 }
 
-// checkNewest returns nil if this node's replicas of a volume group are intact and the best: no other node has a newer snapshot, or the
-// same one and room for the tasks that this node lacks. The lower node id breaks a tie. A node that is up but silent, or does not promote
-// its better replicas, is waited for only for betterReplicaWait.
-func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
+// checkNewest returns nil if this node has the best intact replicas of a volume group. Replicas rank by snapshot time, then by whether
+// their node has capacity for the tasks, then by lowest node id.
+//
+// It waits at most betterReplicaWait for each live node that does not respond, or that has better replicas and does not promote them.
+func (f *volumeFlow) checkNewest(a action.Promote, attempt *candidacy) error {
 	m := f.m
-	find := &effect.AskReplicas{Volumes: a.Volumes}
-	here := &effect.ReadSnapshotTime{Volumes: a.Volumes}
+	remote := &effect.AskReplicas{Volumes: a.Volumes}
+	local := &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	w := m.host.World(f.Now)
 	for _, v := range m.index.Volumes[a.Volumes[0]] {
 		if v.IsReplica() && v.Key.Engine != m.engine {
-			find.At = append(find.At, w.NodeOfVolume(v))
+			remote.At = append(remote.At, w.NodeOfVolume(v))
 		}
 	}
-	if err := f.Do(find); err != nil {
+
+	if err := f.Do(remote); err != nil {
 		return err
 	}
-	if err := f.Do(here); err != nil {
+	if err := f.Do(local); err != nil {
 		return err
 	}
 	if m.bug == planted.PromotesAnyReplica {
 		return nil
 	}
-	own := effect.ReplicaState{SnapshotTime: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
-	if own.SnapshotTime.IsZero() || here.Damaged {
+
+	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
+	if own.SnapshotTime.IsZero() || local.Damaged {
 		return errors.New("the copies on this node are incomplete or damaged")
 	}
+
 	w = m.host.World(f.Now)
-	var before []*reason.Reason
-	for _, id := range find.At {
-		other, answered := find.Found[id]
+	var waitReasons []*reason.Reason
+	for _, id := range remote.At {
+		other, answered := remote.Found[id]
 		switch {
-		case !answered && w.Node(id).Up():
-			before = append(before, reason.New(reason.ReplicaSilent, w.NameOf(id)))
-		case !answered, other.Damaged, cmp.Or(other.Compare(own), cmp.Compare(m.self, id)) < 0:
+		case !answered && w.Node(id).Up(): // it may have a newer snapshot
+			waitReasons = append(waitReasons, reason.New(reason.ReplicaSilent, w.NameOf(id)))
+		case !answered, other.Damaged: // not a candidate
+		case cmp.Or(other.Compare(own), cmp.Compare(m.self, id)) < 0: // ranks below this node
 		case other.Promoting:
-			t.waitsSince = time.Time{}
+			attempt.waitsSince = time.Time{}
 			return reason.New(reason.ReplicaNewer, w.NameOf(id)).Err()
 		default:
-			before = append(before, reason.New(reason.ReplicaNewer, w.NameOf(id)))
+			waitReasons = append(waitReasons, reason.New(reason.ReplicaNewer, w.NameOf(id)))
 		}
 	}
-	if t.waitsSince.IsZero() || len(before) == 0 {
-		t.waitsSince = f.Now
+
+	if attempt.waitsSince.IsZero() || len(waitReasons) == 0 {
+		attempt.waitsSince = f.Now
 	}
-	if f.Now.Sub(t.waitsSince) < time.Duration(len(before))*betterReplicaWait {
-		return before[0].Err()
+	if f.Now.Sub(attempt.waitsSince) < time.Duration(len(waitReasons))*betterReplicaWait {
+		return waitReasons[0].Err()
 	}
 	return nil
 }
@@ -201,9 +223,9 @@ func (m *Manager) Promoting(volumes []string, now time.Time) bool {
 
 // requestVotes asks the voters to grant this node the leases of a group's volumes for a failover. It fails if too few do, or if they
 // respond too late. Otherwise it returns how many of how many voters have agreed.
-func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) {
+func (f *volumeFlow) requestVotes(a action.Promote) (agreed, voters int, err error) {
 	m, w := f.m, f.m.host.World(f.Now)
-	ask := &effect.RequestLeases{}
+	request := &effect.RequestLeases{}
 	var primaries []*record.Volume
 	for _, name := range a.Volumes {
 		primary := record.PrimaryOf(m.index.Volumes[name])
@@ -211,29 +233,33 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) 
 			return 0, 0, errors.New("the volume was moved by another operation")
 		}
 		primaries = append(primaries, primary)
-		ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: name, Stamp: primary.Stamp, Failover: true})
-		ask.To = append(ask.To, m.otherVoters(w, primary.Quorum)...)
+		request.Requests = append(request.Requests, effect.LeaseRequest{Volume: name, Stamp: primary.Stamp, Failover: true})
+		request.To = append(request.To, m.otherVoters(w, primary.Quorum)...)
 	}
-	slices.Sort(ask.To)
-	ask.To = slices.Compact(ask.To)
-	own, asked := m.Grant(m.self, ask.Requests, f.Now), f.Now
-	if err := f.Do(ask); err != nil {
+
+	slices.Sort(request.To)
+	request.To = slices.Compact(request.To)
+	ownGrants, askedAt := m.Grant(m.self, request.Requests, f.Now), f.Now
+	if err := f.Do(request); err != nil {
 		return 0, 0, err
 	}
+
 	for _, primary := range primaries {
 		granted := func(id api.NodeID) bool {
-			return id == m.self && slices.Contains(own, primary.Key.Name) || slices.Contains(ask.Granted[id], primary.Key.Name)
+			return id == m.self && slices.Contains(ownGrants, primary.Key.Name) || slices.Contains(request.Granted[id], primary.Key.Name)
 		}
 		got, need := countVotes(m.index, primary.Quorum, granted, m.bug != planted.PromotesWithHalf)
 		if got < need {
 			return got, need, reason.New(reason.TooFewAgree, got, need, primary.Key.Name).Err()
 		}
-		if f.Now.Sub(asked) > primary.Quorum.Margin()/2 {
+
+		// A vote for a failover lasts only for the margin. After that, the voter may grant the volume to another node.
+		if f.Now.Sub(askedAt) > primary.Quorum.Margin()/2 {
 			return got, need, errors.New("timed out waiting for votes from other nodes")
 		}
-		agreed, of = got, len(primary.Quorum.Voters)
+		agreed, voters = got, len(primary.Quorum.Voters)
 	}
-	return agreed, of, nil
+	return agreed, voters, nil
 }
 
 // countVotes returns how many voters of q have granted a lease, and how many have to, see [policy.QuorumSize]. While the voters change,
@@ -261,6 +287,7 @@ func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agre
 		return primary != nil && w.IsReachable(primary)
 	})
 	out = m.movedUnmade(w, record.VolumeGroup{Unmade: unmade}, self)
+
 	for _, name := range a.Volumes {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		own := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
@@ -290,6 +317,7 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 			delete(m.timeRecorded, name)
 			continue
 		}
+
 		if g := policy.Replicas(w).CopyGroupOf(name); m.index.HasReplicas(g, m.engine) && g.Volumes[0] == name && !m.timeRecorded[name] {
 			m.timeRecorded[name] = true
 			out = append(out, action.RecordSnapshotTime{VolumeGroup: g})
@@ -308,12 +336,14 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 		delete(m.timeRecorded, a.Volumes[0])
 		return
 	}
+
 	var recs []*record.Volume
 	for _, name := range a.Volumes {
 		v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
 		if !v.IsReplica() || v.SnapshotTime.Equal(e.SnapshotTime) && v.Damaged == e.Damaged {
 			continue
 		}
+
 		next := *v
 		next.SnapshotTime = e.SnapshotTime.UTC()
 		next.Damaged = e.Damaged

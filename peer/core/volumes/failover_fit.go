@@ -18,9 +18,9 @@ func wantedSlots(w *world.World, g record.VolumeGroup) []record.SlotKey {
 	return slices.DeleteFunc(policy.Replicas(w).FailoverSlots(g), func(k record.SlotKey) bool { return !w.Index.Jobs[k.Job].Wants(k.Slot) })
 }
 
-// readsNone reports whether tasks are to run with the named volume, and n can read the job of none. Such a node may still ask for
-// votes, by an earlier version of a job.
-func readsNone(w *world.World, n *world.Node, volume string) bool {
+// cannotReadAnyJob reports whether the volume has tasks to run and n is too old to read any of their jobs. Such a node may still ask for
+// votes, based on an earlier version of a job.
+func cannotReadAnyJob(w *world.World, n *world.Node, volume string) bool {
 	slots := wantedSlots(w, policy.Replicas(w).CopyGroupOf(volume))
 	return len(slots) > 0 && !slices.ContainsFunc(slots, func(k record.SlotKey) bool { return w.WhyCannotRead(n, k) == nil })
 }
@@ -55,12 +55,13 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() || m.whyBlocked(volumes) != nil {
 		return false
 	}
+
 	j, slot := m.index.CombinedJob(slots)
 	return m.bug == planted.PromotesUnfit || len(m.refusals(slots, now)) == 0 && m.host.Refusal(j, slot, now) == nil
 }
 
-// checkFit fails if this node would bid for none of the tasks that use the volumes, so that a failover would give up the
-// last writes in vain, or if a container is in the way. It notes the reason in the records of its replicas, for users.
+// checkFit fails if a container blocks the promotion, or if this node could run none of the tasks that use the volumes. A failover
+// would then lose the latest writes for nothing. The reason is stored in the replicas' records, where users see it.
 func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	w := m.host.World(now)
 	slots := withoutSidecars(w, wantedSlots(w, policy.Replicas(w).CopyGroupOf(volumes[0])))
@@ -68,6 +69,7 @@ func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	if all := m.refusals(slots, now); len(all) > 0 && len(all) == len(slots) && m.bug != planted.PromotesUnfit {
 		why = reason.Cut(all[0], maxStatusText)
 	}
+
 	if w.SeesHalf() { // else it is this node that is away, and the primary may be writing these records
 		m.noteRefusal(volumes, why, now)
 	}
@@ -104,6 +106,7 @@ func Successors(w *world.World, name string, k record.SlotKey) (nodes []api.Node
 	if !failsOver(w, g) || !slices.Contains(wantedSlots(w, g), k) {
 		return nil
 	}
+
 	for _, v := range w.Volumes(name) {
 		if w.Index.HasReplicas(g, v.Key.Engine) {
 			nodes = append(nodes, w.NodesWith(v)...)

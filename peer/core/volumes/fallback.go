@@ -22,6 +22,7 @@ func (f *volumeFlow) inspectPrimary(g record.VolumeGroup) (*effect.InspectVolume
 	if err := f.Do(found); err != nil || m.missingDiskOf(g) != "" {
 		return found, err
 	}
+
 	m.updatePrimaries(g, f.Now, func(v *record.Volume) {
 		v.Lost = slices.Contains(found.Lost, v.Key.Name)
 		v.Mounts = found.Mounts[v.Key.Name]
@@ -51,7 +52,12 @@ func (m *Manager) whyLost(g record.VolumeGroup, found *effect.InspectVolumes, no
 func (m *Manager) unsendable(g record.VolumeGroup, found *effect.InspectVolumes) []string {
 	return slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool {
 		primary := record.PrimaryOf(m.index.Volumes[name])
-		return !slices.Contains(found.Lost, name) && (primary == nil || len(primary.Options) == 0 || m.missingDiskOf(g) == "")
+		if slices.Contains(found.Lost, name) {
+			return false
+		}
+
+		mayBeUnmounted := primary != nil && len(primary.Options) > 0 && m.missingDiskOf(g) != ""
+		return !mayBeUnmounted
 	})
 }
 
@@ -65,8 +71,7 @@ func (m *Manager) whyNoSource(g record.VolumeGroup, found *effect.InspectVolumes
 	return why
 }
 
-// whyBehind returns the reason that the replica on the node newer has data of slot k which this node, the primary, lacks, with what a
-// user can do.
+// whyBehind explains that the replica on the given node has newer data of slot k than this node, the primary, and what a user can do.
 func whyBehind(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reason {
 	if n := w.Node(newer); n.Up() && !n.SetsAside {
 		return reason.New(reason.NewerOnOld, w.NameOf(newer))
@@ -80,6 +85,7 @@ func (m *Manager) newerReplicas(g record.VolumeGroup, now time.Time) (out []api.
 	if t == nil {
 		return nil
 	}
+
 	w := m.host.World(now)
 	for engine, newer := range t.newer {
 		if n := w.NodeOfEngine(engine); newer && n != nil && m.index.HasReplica(g.Volumes[0], engine) {
@@ -116,15 +122,17 @@ type fallbackReplica struct {
 	damaged bool
 }
 
-// fallBack completes a user's migration from a replica, since this node cannot send its own data for the reason why. Volumes that the
-// replica lacks are sent as usual. Unless among is empty, only the replicas on these nodes count. Lost lists the volumes that this node
-// cannot send. A migration for a drain fails instead, since only a user may accept older data.
+// fallBack completes a user's migration from a replica when this node cannot send the volumes in lost. Volumes that the replica lacks
+// are sent as usual. If among is not empty, only replicas on those nodes are considered.
+//
+// A migration for a drain fails with why instead, since only a user may accept older data.
 func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason, among []api.NodeID, lost []string) error {
 	m := f.m
 	replicas := m.host.World(f.Now).ReplicasOf(m.index.LeadingSlot(a.VolumeGroup))
 	if a.To == "" || replicas == nil {
 		return why.Err()
 	}
+
 	if len(among) > 0 {
 		replicas.Nodes = among
 	}
@@ -132,6 +140,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 	if err != nil {
 		return err
 	}
+
 	missing := slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) })
 	rest := m.migrateEffect(a.VolumeGroup, missing, from.on, f.Now)
 	rest.HasReplicas = false
@@ -145,6 +154,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 	if err := send(); err != nil {
 		return fmt.Errorf("%s: %w", m.host.World(f.Now).NameOf(from.on), err)
 	}
+
 	return f.handOver(a, t, from.on, func() error {
 		promote := &effect.PromoteReplicas{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
 		rest.Last = true
@@ -154,6 +164,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 		if err := f.Do(promote); err != nil {
 			return err
 		}
+
 		return f.recordHandover(a, from.on, &anonymousTransfer{}, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
 			if !slices.Contains(from.volumes, primary.Key.Name) {
 				return m.migratedVolume(w, primary, on, rest)
@@ -175,6 +186,7 @@ func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lo
 	if err := f.Do(find); err != nil {
 		return fallbackReplica{}, err
 	}
+
 	id, err := PickReplica(m.host.World(f.Now), k, replicas, find.Found, a.To)
 	volumes := a.Volumes
 	if err != nil && len(a.Volumes) > 1 {
@@ -192,11 +204,13 @@ func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lo
 	if err != nil {
 		return fallbackReplica{}, err
 	}
+
 	w, damaged := m.host.World(f.Now), find.Found[id].Damaged
-	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool {
+	acceptsDamage := func(name string) bool {
 		primary := w.PrimaryOf(name)
 		return primary != nil && primary.AcceptDamaged
-	}) {
+	}
+	if damaged && !slices.ContainsFunc(a.Volumes, acceptsDamage) {
 		names := strings.Join(volumes, ", ")
 		return fallbackReplica{}, reason.New(reason.NoneWhole, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
 	}
@@ -214,6 +228,7 @@ func (f *volumeFlow) findParts(
 		if err := f.Do(find); err != nil {
 			return nil, nil, err
 		}
+
 		for id, has := range find.Found {
 			best, known := found[id]
 			switch {
@@ -225,6 +240,7 @@ func (f *volumeFlow) findParts(
 			}
 		}
 	}
+
 	for id, has := range found {
 		if slices.ContainsFunc(lost, func(name string) bool { return !slices.Contains(parts[id], name) }) {
 			has.SnapshotTime = time.Time{}

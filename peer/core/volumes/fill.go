@@ -43,12 +43,14 @@ func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 	if j == nil || a == nil || len(j.Spec.Volumes) == 0 {
 		return
 	}
+
 	spec := j.SpecFor(a)
 	for _, name := range spec.BindingVolumes(k.Slot) {
 		v := m.OwnRecord(name)
 		if !v.Exists() {
 			continue
 		}
+
 		next := *v
 		switch {
 		case slices.Contains(v.FillFor, k.Job): // from now on its tasks may empty it
@@ -62,6 +64,7 @@ func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 		default:
 			continue
 		}
+
 		next.Stamp = m.writer.Next(v.Stamp)
 		m.host.Put(next.Record, now)
 	}

@@ -40,35 +40,39 @@ func (m *Manager) Grant(from api.NodeID, requests []effect.LeaseRequest, now tim
 	if w.NotReady != nil {
 		return nil // its table may be an old one
 	}
-	maps.DeleteFunc(m.given, func(_ string, p givenGrant) bool { return !now.Before(p.until) })
+
+	maps.DeleteFunc(m.given, func(_ string, grant givenGrant) bool { return !now.Before(grant.until) })
 	engine := w.Node(from).Engine()
-	for _, p := range requests {
-		primary := record.PrimaryOf(m.index.Volumes[p.Volume])
-		sameQuorum := primary != nil && primary.Quorum != nil && primary.Stamp == p.Stamp
-		if engine == "" || !sameQuorum || !m.mayGrant(w, engine, primary, p.Failover) {
+	for _, request := range requests {
+		primary := record.PrimaryOf(m.index.Volumes[request.Volume])
+		sameQuorum := primary != nil && primary.Quorum != nil && primary.Stamp == request.Stamp
+		if engine == "" || !sameQuorum || !m.mayGrant(w, engine, primary, request.Failover) {
 			continue
 		}
-		if p.Failover && readsNone(w, w.Node(from), p.Volume) {
+		if request.Failover && cannotReadAnyJob(w, w.Node(from), request.Volume) {
 			continue
 		}
+
 		until := now.Add(time.Duration(primary.Quorum.LeaseTime))
-		if p.Failover {
+		if request.Failover {
 			until = now.Add(primary.Quorum.Margin())
 		}
-		m.given[p.Volume] = givenGrant{engine, until, p.Failover}
-		out = append(out, p.Volume)
+		m.given[request.Volume] = givenGrant{engine, until, request.Failover}
+		out = append(out, request.Volume)
 	}
 	return out
 }
 
-// mayGrant reports whether this voter may grant the lease of a volume to a node on an engine. Failover says that the node asks in order
-// to be promoted. It gets no grant while the primary is reachable, while another engine has one, or while a grant from before this
-// agent's start may last.
+// mayGrant reports whether this voter may grant a volume's lease to a node on the given engine. Failover is set if that node wants to
+// be promoted. A failover is refused while the primary is reachable or another engine may still hold a grant.
 func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume, failover bool) bool {
 	last := m.given[primary.Key.Name]
-	elsewhere := last.engine != engine && w.Now.Before(last.until) && m.bug != planted.GrantsTwice
-	forgot := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && m.bug != planted.GrantsAfterRestart
-	free := !elsewhere && !forgot
+	grantedElsewhere := last.engine != engine && w.Now.Before(last.until) && m.bug != planted.GrantsTwice
+
+	// Grants are kept only in memory, so one from before a restart may still be valid.
+	mayHaveForgotten := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && m.bug != planted.GrantsAfterRestart
+	free := !grantedElsewhere && !mayHaveForgotten
+
 	switch {
 	case failover:
 		return primary.Key.Engine != engine && !w.IsReachable(primary) && free
@@ -77,7 +81,7 @@ func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume
 	case primary.Quorum.Unconfirmed:
 		return free
 	}
-	return !elsewhere || !last.failover
+	return !grantedElsewhere || !last.failover
 }
 
 // A receivedGrant is a voter's grant of a volume's lease to this node. It counts from when this node asked, so that it ends here before
@@ -91,13 +95,17 @@ type receivedGrant struct {
 // withQuorum lists the records of the primaries on this node's engine that have a quorum, sorted by name.
 func (m *Manager) withQuorum() (out []*record.Volume) {
 	for _, records := range m.index.Volumes {
-		if primary := record.PrimaryOf(records); primary != nil && primary.Quorum != nil && m.engine != "" &&
-			primary.Key.Engine == m.engine {
+		if primary := record.PrimaryOf(records); m.engine != "" && m.hasQuorumHere(primary) {
 			out = append(out, primary)
 		}
 	}
 	slices.SortFunc(out, func(a, b *record.Volume) int { return strings.Compare(a.Key.Name, b.Key.Name) })
 	return out
+}
+
+// hasQuorumHere reports whether primary, which may be nil, is on this node's engine and has a quorum.
+func (m *Manager) hasQuorumHere(primary *record.Volume) bool {
+	return primary != nil && primary.Quorum != nil && primary.Key.Engine == m.engine
 }
 
 // heldUntil returns when this node's lease of a volume ends, by the grants that it has. While the voters change, those of the old voters
@@ -121,24 +129,26 @@ func (m *Manager) holds(w *world.World, volumes []string) bool {
 // grantedUntil returns the time until which this node has grants for a volume from a quorum of the voters. With anew, only grants count
 // that were given for the present version of the primary's record.
 func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, anew bool) time.Time {
-	lasts, ends := time.Duration(primary.Quorum.LeaseTime), []time.Time{}
+	leaseTime, ends := time.Duration(primary.Quorum.LeaseTime), []time.Time{}
 	for _, id := range voters {
-		v, end := m.received[primary.Key.Name][id], time.Time{}
+		grant, end := m.received[primary.Key.Name][id], time.Time{}
 		switch {
 		case m.index.IsRemovedNode(id):
 			continue
 		case id == m.self && m.mayGrant(w, m.engine, primary, false):
-			end = w.Now.Add(lasts)
-		case !anew || v.stamp == primary.Stamp:
-			end = v.asked.Add(min(v.lasts, lasts))
+			end = w.Now.Add(leaseTime)
+		case !anew || grant.stamp == primary.Stamp:
+			end = grant.asked.Add(min(grant.lasts, leaseTime))
 		}
 		ends = append(ends, end)
 	}
+
 	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
-	if need := policy.QuorumSize(len(voters), len(ends), primary.Quorum.Unconfirmed && m.bug != planted.PromotesWithHalf); need > 0 {
+	needsMajority := primary.Quorum.Unconfirmed && m.bug != planted.PromotesWithHalf
+	if need := policy.QuorumSize(len(voters), len(ends), needsMajority); need > 0 {
 		return ends[need-1]
 	}
-	return w.Now.Add(lasts)
+	return w.Now.Add(leaseTime)
 }
 
 // dueRenewal returns one action that renews the leases of all of this node's volumes, as soon as that is due for any of them and no
@@ -147,14 +157,16 @@ func (m *Manager) dueRenewal(w *world.World) []action.Action {
 	var a action.RenewLeases
 	due := false
 	for _, primary := range m.withQuorum() {
-		lasts := time.Duration(primary.Quorum.LeaseTime)
-		pause := min(renewPause, lasts/renewShare)
-		if primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil || m.heldUntil(w, primary).Before(w.Now.Add(lasts/2)) {
+		leaseTime := time.Duration(primary.Quorum.LeaseTime)
+		pause := min(renewPause, leaseTime/renewShare)
+		quorumChanging := primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil
+		if quorumChanging || m.heldUntil(w, primary).Before(w.Now.Add(leaseTime/2)) {
 			pause = min(pause, renewSoon)
 		}
 		due = due || w.Now.Sub(m.renewedAt) >= pause
 		a.Volumes = append(a.Volumes, primary.Key.Name)
 	}
+
 	if !due || m.renewing {
 		return nil
 	}
@@ -174,10 +186,12 @@ func (m *Manager) renewalFlow() *flow.Flow {
 		}
 		slices.Sort(ask.To)
 		ask.To = slices.Compact(ask.To)
+
 		asked := f.Now
 		m.renewedAt = asked
 		_ = f.Do(ask) // a voter that does not respond grants nothing
 		m.renewing = false
+
 		for id, names := range ask.Granted {
 			for _, primary := range primaries {
 				if slices.Contains(names, primary.Key.Name) {
@@ -201,8 +215,8 @@ func (m *Manager) noteGrant(primary *record.Volume, by api.NodeID, asked time.Ti
 	m.received[primary.Key.Name][by] = receivedGrant{asked, time.Duration(primary.Quorum.LeaseTime), primary.Stamp}
 }
 
-// graceShare is the divisor of the lease time for which running tasks may go on without grants after their agent has started or stalled,
-// so that it has time to ask the voters.
+// After an agent starts or stalls, its running tasks may continue without grants for the lease time divided by graceShare. That gives
+// the agent time to ask the voters.
 const graceShare = 8
 
 // quorumVolumesOf lists the records of the volumes that slot k writes to whose primary is this node's engine, and that have a quorum.
@@ -214,7 +228,7 @@ func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
 
 	spec := j.SpecFor(a)
 	for _, name := range spec.BindingVolumes(k.Slot) {
-		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Quorum != nil && primary.Key.Engine == m.engine {
+		if primary := record.PrimaryOf(m.index.Volumes[name]); m.hasQuorumHere(primary) {
 			out = append(out, primary)
 		}
 	}
@@ -243,8 +257,9 @@ func holdsAny(v *record.Volume, paths []string) bool {
 func (m *Manager) MayWrite(w *world.World, k record.SlotKey, runs bool) bool {
 	for _, primary := range m.quorumVolumesOf(k) {
 		grace := m.collectsSince.Add(time.Duration(primary.Quorum.LeaseTime) / graceShare)
-		if !m.heldUntil(w, primary).Add(-primary.Quorum.Margin()).After(w.Now) && !(runs && grace.After(w.Now)) &&
-			m.bug != planted.WritesWithoutLease {
+		inGrace := runs && grace.After(w.Now)
+		hasLease := m.heldUntil(w, primary).Add(-primary.Quorum.Margin()).After(w.Now)
+		if !hasLease && !inGrace && m.bug != planted.WritesWithoutLease {
 			return false
 		}
 	}

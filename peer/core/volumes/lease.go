@@ -42,6 +42,7 @@ func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error)
 	if len(m.quorumVolumesOf(k)) == 0 || m.bug == planted.StartsWithoutLease {
 		return time.Time{}, nil
 	}
+
 	w := m.host.World(now)
 	if !m.MayWrite(w, k, false) {
 		return time.Time{}, runtime.ErrNoLease
@@ -55,32 +56,37 @@ func (m *Manager) dueExtensions(w *world.World) []action.Action {
 	if m.extending || w.Now.Before(m.extendAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
 		return nil
 	}
-	var a action.ExtendLeases
+
+	var extend action.ExtendLeases
 	listed := make(map[string]bool, len(m.host.Listing().Containers))
-	for _, h := range m.host.Listing().Containers {
-		listed[h.ID] = true
-		last, known := m.leases[h.ID] // an unknown container may have a lease from its start, or from an earlier agent
-		until := m.leaseOf(w, h.Key())
-		if h.State == runtime.Exited {
-			delete(m.leases, h.ID) // it may start again, with another lease
+	for _, container := range m.host.Listing().Containers {
+		listed[container.ID] = true
+		last, known := m.leases[container.ID] // an unknown container may have a lease from its start, or from an earlier agent
+		until := m.leaseOf(w, container.Key())
+		if container.State == runtime.Exited {
+			delete(m.leases, container.ID) // it may start again, with another lease
 			continue
 		}
+
 		expired := !until.IsZero() && !until.After(w.Now)
 		unchanged := known && last.IsZero() == until.IsZero() && until.Sub(last).Abs() < leasePause
 		if expired || unchanged {
 			continue
 		}
-		i := slices.IndexFunc(a.Leases, func(l action.Lease) bool { return l.Until.Equal(until) })
+
+		i := slices.IndexFunc(extend.Leases, func(l action.Lease) bool { return l.Until.Equal(until) })
 		if i < 0 {
-			i, a.Leases = len(a.Leases), append(a.Leases, action.Lease{Until: until})
+			i = len(extend.Leases)
+			extend.Leases = append(extend.Leases, action.Lease{Until: until})
 		}
-		a.Leases[i].Containers = append(a.Leases[i].Containers, h.ID)
+		extend.Leases[i].Containers = append(extend.Leases[i].Containers, container.ID)
 	}
+
 	maps.DeleteFunc(m.leases, func(id string, _ time.Time) bool { return !listed[id] })
-	if len(a.Leases) == 0 {
+	if len(extend.Leases) == 0 {
 		return nil
 	}
-	return []action.Action{a}
+	return []action.Action{extend}
 }
 
 // extensionFlow returns the flow that passes the leases of containers to the fence. Only one runs at a time, so that an earlier lease
@@ -102,15 +108,17 @@ func (m *Manager) extensionFlow(a action.ExtendLeases) *flow.Flow {
 	})
 }
 
-// leased reports whether the fence is known to have a lease for each container that writes to a volume here, and none is being started or
-// stopped.
+// leased reports whether the fence has a lease for every local container that writes to the volume. It returns false while such a
+// container is starting or stopping.
 func (m *Manager) leased(volume string) bool {
 	slots := m.index.SlotsMounting(volume)
 	if m.bug == planted.OpensFailoverEarly {
 		return true
 	}
-	return !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
-		return h.State != runtime.Exited && m.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) &&
-			len(m.quorumVolumesOf(h.Key())) > 0
-	})
+
+	lacksLease := func(c action.Container) bool {
+		unfenced := c.State != runtime.Exited && m.leases[c.ID].IsZero()
+		return unfenced && slices.Contains(slots, c.Key()) && len(m.quorumVolumesOf(c.Key())) > 0
+	}
+	return !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Containers, lacksLease)
 }

@@ -61,7 +61,8 @@ func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
 			}
 		}
 
-		if t.flow == nil && !w.Now.Before(t.retryAt) && m.hasTurn(w, a, out) && m.cancelReplication(a.Volumes) {
+		isDue := t.flow == nil && !w.Now.Before(t.retryAt)
+		if isDue && m.hasTurn(w, a, out) && m.cancelReplication(a.Volumes) {
 			out = append(out, a)
 		}
 	}
@@ -88,6 +89,7 @@ func (t *migration) noteIntruder(w *world.World, name string) {
 	if !t.committed || primary == nil {
 		return
 	}
+
 	for _, k := range policy.Moves(w).SlotsNeeding(primary) {
 		if !slices.Contains(t.Slots, k) {
 			t.intruder = fmt.Errorf("%s started using volume %s during the move", k, name)
@@ -140,11 +142,12 @@ func (m *Manager) namedMigrations(w *world.World) (out []action.Migrate) {
 			out = append(out, action.Migrate{VolumeGroup: g, To: primary.MigrateTo})
 		}
 	}
+
 	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
 		return out
 	}
 	for _, primary := range policy.Moves(w).NeededOn(m.self) {
-		if g := policy.Moves(w).GroupAt(primary); len(g.Volumes) > 0 && senderOf(w, g, primary) == m.self && mayTry(w, g) {
+		if g := policy.Moves(w).GroupAt(primary); len(g.Volumes) > 0 && senderOf(w, g, primary) == m.self && shouldTryMigration(w, g) {
 			out = append(out, action.Migrate{VolumeGroup: g})
 		}
 	}
@@ -161,9 +164,9 @@ func senderOf(w *world.World, g record.VolumeGroup, primary *record.Volume) api.
 	return w.NodeOfVolume(primary)
 }
 
-// mayTry reports whether a node that drains tries to send g: nothing keeps the group, or nothing keeps one of its
-// tasks, whose record then gets the reason.
-func mayTry(w *world.World, g record.VolumeGroup) bool {
+// shouldTryMigration reports whether a draining node should try to migrate g. It also tries a blocked group if one of its active
+// tasks could migrate alone, so that the failure is reported on that task.
+func shouldTryMigration(w *world.World, g record.VolumeGroup) bool {
 	return policy.Moves(w).WhyGroupStays(g, "") == nil || slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
 		return w.IsActiveOn(k, w.Engine) && policy.Moves(w).WhyNotMigratable(w.Index.Jobs[k.Job], k) == nil
 	})
@@ -186,6 +189,7 @@ func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, w
 		other := n.Engine() != m.engine || len(a.Volumes) == 0 && n.ID != m.self // anonymous volumes belong to a node, not to its engine
 		return wanted && n.CanMigrate() && other && !t.excluded[n.ID]
 	})
+
 	switch {
 	case some:
 		return lot, nil

@@ -95,8 +95,8 @@ func (m *Manager) cannotRun(w *world.World, j *record.Job, k record.SlotKey, set
 	return refusal != nil && slices.Contains(lasting, refusal.Code)
 }
 
-// hasTurn reports whether the migration a may begin, given those that begin in this tick. One that only anonymous volumes call for takes
-// the place of a rolling move, and so interrupts no more tasks of a job at a time than its max_parallel.
+// hasTurn reports whether migration a may start, given the actions already begun in this tick. A migration of only anonymous volumes
+// replaces a rolling move, so it interrupts at most max_parallel tasks of a job at a time.
 func (m *Manager) hasTurn(w *world.World, a action.Migrate, begun []action.Action) bool {
 	if len(a.Volumes) > 0 || a.To != "" {
 		return true
@@ -125,8 +125,8 @@ func (m *Manager) isSending(k record.SlotKey, begun []action.Action) bool {
 	return slices.ContainsFunc(begun, func(a action.Action) bool { return slices.Contains(a.(action.Migrate).Anonymous, k) })
 }
 
-// isInMotion reports whether slot k is on its way to run, so that the slot waiting should not be interrupted. Of two that migrate from
-// different nodes, the lower one goes first.
+// isInMotion reports whether slot k is moving or starting, in which case the waiting slot must not be interrupted yet. If both migrate
+// from different nodes, the lower slot goes first.
 func isInMotion(w *world.World, k, waiting record.SlotKey) bool {
 	a := w.Slots(k)
 	switch {
@@ -145,8 +145,8 @@ type unsentError struct{ error }
 
 func (e unsentError) Unwrap() error { return e.error }
 
-// asObstacle returns err, which keeps the migration a from beginning, as an [unsentError] if a has only anonymous volumes and waiting is of
-// no use. It is of use while a task that runs at most once has them.
+// asObstacle wraps err, which prevents migration a from starting, in an [unsentError] if a has only anonymous volumes. It leaves err
+// unwrapped while a task that runs at most once uses them, since that obstacle goes away when the task exits.
 func (m *Manager) asObstacle(a action.Migrate, err error, now time.Time) error {
 	w := m.host.World(now)
 	passes := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return policy.Moves(w).IsInOnlyRun(m.jobOf(k), k) })

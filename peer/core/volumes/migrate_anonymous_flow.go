@@ -101,7 +101,8 @@ func (m *Manager) addToTransfer(
 	}
 
 	_, _, usedThere := policy.Anonymous(w).SlotWith(there.Name, there.Engine)
-	if v.Named && k.Slot == 0 && mayKeepName && !usedThere && len(m.index.SlotsMounting(v.Name)) == 0 {
+	keepsName := v.Named && k.Slot == 0 && mayKeepName
+	if keepsName && !usedThere && len(m.index.SlotsMounting(v.Name)) == 0 {
 		if m.index.Volume(there).Exists() {
 			e.Outdated = append(e.Outdated, v.Name)
 		}
@@ -184,8 +185,8 @@ func (tr *anonymousTransfer) records(m *Manager, a action.Migrate, to api.Node, 
 
 // checkUnchanged fails unless sent is still what slot k of j has, and only tasks of the migration a use it.
 func checkUnchanged(w *world.World, a action.Migrate, j *record.Job, k record.SlotKey, sent *record.AnonymousSet) error {
-	now := w.AnonymousOf(j, k)
-	if now == nil || now.Node != sent.Node || !slices.Equal(now.Volumes, sent.Volumes) {
+	current := w.AnonymousOf(j, k)
+	if current == nil || current.Node != sent.Node || !slices.Equal(current.Volumes, sent.Volumes) {
 		return errors.New("the task's anonymous volumes changed during the move")
 	}
 

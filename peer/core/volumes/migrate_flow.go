@@ -32,10 +32,12 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 		if err == nil {
 			return
 		}
+
 		t.tries++
 		t.retryAt = f.Now.Add(timing.Backoff{Min: migratePause, Max: migratePauseMax}.At(t.tries - 1))
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Keys(), ", ")).
 			Warn("failed to move volumes to another node, retrying")
+
 		var why *reason.Reason
 		if t.tries > 1 { // a single failure may be transient, and users are not told
 			why = reason.FromError(err)
@@ -58,6 +60,7 @@ func (m *Manager) noteMigration(g record.VolumeGroup, progress string, failure *
 			})
 		}
 	}
+
 	w := m.host.World(now)
 	if failure == nil || slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool { return !w.IsActiveOn(k, m.engine) }) {
 		m.updatePrimaries(g, now, func(v *record.Volume) { v.MigrationError = reason.Cut(failure.String(), maxStatusText) })
@@ -137,6 +140,8 @@ func (f *volumeFlow) migrateTo(a action.Migrate, t *migration, to api.NodeID, an
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+
+	// Only a user may choose a node that already has other data under the same name.
 	if len(e.Existing) > 0 && a.To == "" {
 		t.excluded[to] = true
 		return reason.New(reason.TargetHasVolume, name, e.Existing[0]).Err()
@@ -178,6 +183,7 @@ func (m *Manager) migrateEffect(g record.VolumeGroup, volumes []string, to api.N
 		e.Volumes[name] = m.index.NextVolumeIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 	}
 	e.HasReplicas = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.HasReplica(name, engine) })
+
 	for _, k := range g.Slots {
 		if j := m.index.Jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
@@ -223,6 +229,7 @@ func (f *volumeFlow) findTarget(a action.Migrate) (api.NodeID, error) {
 	if why != nil {
 		return "", why.Err()
 	}
+
 	ask := &effect.DryAuction{Lot: lot}
 	if err := f.Do(ask); err != nil {
 		return "", err
@@ -240,20 +247,24 @@ func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, giv
 	if m.migrations[a.Keys()[0]] != t {
 		return errors.New("the move was canceled")
 	}
+
 	for _, name := range a.Volumes {
 		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Quorum.Fences() {
 			t.quorums[name] = primary.Quorum
 		}
 	}
+
 	t.handingOver = true
 	if err := f.awaitNoQuorum(a.VolumeGroup); err != nil {
 		return err
 	}
+
 	t.committed = true
 	m.noteMigration(a.VolumeGroup, "to "+m.host.World(f.Now).NameOf(to)+": stopping the task to finish the move", nil, f.Now)
 	if err := f.lockSlots(a.Slots); err != nil {
 		return err
 	}
+
 	err := m.checkMigration(a, f.Now) // a task that runs at most once may have begun
 	if err == nil {
 		err = f.stopAll(a.Slots)
@@ -261,6 +272,7 @@ func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, giv
 	if err == nil {
 		err = give()
 	}
+
 	_ = f.Do(effect.List{}) // the next decision has to know what was done
 	for _, k := range a.Slots {
 		m.host.EndWork(k)
@@ -294,13 +306,14 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	if err := f.Do(effect.List{}); err != nil {
 		return err
 	}
-	for _, h := range slices.Clone(f.m.host.Listing().Containers) {
-		if h.State == runtime.Exited || !slices.Contains(slots, h.Key()) {
+
+	for _, container := range slices.Clone(f.m.host.Listing().Containers) {
+		if container.State == runtime.Exited || !slices.Contains(slots, container.Key()) {
 			continue
 		}
-		err := f.m.host.Stop(f.Flow, h)
+		err := f.m.host.Stop(f.Flow, container)
 		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-			return fmt.Errorf("failed to stop %s: %w", h.Labels.Task(), err)
+			return fmt.Errorf("failed to stop %s: %w", container.Labels.Task(), err)
 		}
 	}
 	return nil
@@ -313,21 +326,25 @@ func (f *volumeFlow) recordHandover(
 ) error {
 	m, w := f.m, f.m.host.World(f.Now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
+
 	// A target that leaves may be gone before it hears of the volumes.
 	if n := w.Node(id); (!n.IsMember() || n.State == world.StateLeaving) && m.bug != planted.MigratesToLeaver {
 		return fmt.Errorf("%s is leaving the cluster", to.Name)
 	}
+
 	recs := m.movedUnmade(w, a.VolumeGroup, to)
 	for _, name := range a.Volumes {
 		primary := w.PrimaryOf(name)
 		if primary == nil || primary.Key.Engine != m.engine {
 			return errors.New("the volume was moved by another operation")
 		}
+
 		t := m.migrations[name]
 		t.noteIntruder(w, name)
 		if t.intruder != nil {
 			return t.intruder
 		}
+
 		recs = append(recs, moved(w, primary, to)...)
 		m.passQuorum(recs[len(recs)-1], id)
 	}

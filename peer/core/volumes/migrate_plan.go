@@ -37,6 +37,7 @@ func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
 	if j == nil || j.Incarnation() != k.Incarnation {
 		return s
 	}
+
 	own := j.Spec.BindingVolumes(k.Slot)
 	var along []string // have no data, and change their node with those that are sent
 	for _, name := range own {
@@ -54,6 +55,7 @@ func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
 			s.add(w.NodeOfVolume(primary), slices.DeleteFunc(g.Volumes, func(name string) bool { return !canSend(w, name) }))
 		}
 	}
+
 	s.Behind = Without(s.Behind, along)
 	if len(s.There) > 0 && w.Bug == planted.MovesAllOrNothing {
 		s.LeaveBehind(s.Sent())
@@ -120,6 +122,7 @@ func (s *Migration) Check(w *world.World) error {
 			return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", s.Slot).
 				WithHint("move the task after it exits")
 		}
+
 		whole := len(s.Sources) == 1 && len(s.There) == 0 && !slices.ContainsFunc(s.Behind, w.HasData)
 		plain := whole && w.Pin(j, s.Slot) == nil && !j.Lifecycle().AtMostOnce && j.Spec.Replicas > 0
 		if !plain && !w.Node(src.From).MovesByVolume {
@@ -139,12 +142,14 @@ func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) 
 			names = append(names, Without(pendingWith(w, primary), names)...)
 		}
 	}
+
 	var out []*record.Volume
 	for _, name := range names {
 		primary := w.PrimaryOf(name)
 		if primary == nil {
 			return nil, world.VolumeNotFound(name)
 		}
+
 		next := *primary
 		next.MigrateTo = s.To
 		if primary.Key.Engine == w.Node(s.To).Engine() {
@@ -154,6 +159,7 @@ func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) 
 			next.MarkPresent()
 			next.Options = optionsOf(w, primary)
 		}
+
 		next.MigrationError = ""
 		next.AcceptDamaged = s.Damaged
 		next.Stamp = m.writer.Next(primary.Stamp)
@@ -168,6 +174,7 @@ func ByReach(w *world.World, k record.SlotKey) (up, away []string) {
 	if j := w.Index.Jobs[k.Job]; j != nil {
 		names = append(names, Without(j.Spec.BindingVolumes(k.Slot), names)...)
 	}
+
 	for _, name := range names {
 		switch {
 		case !w.HasData(name):
@@ -210,6 +217,7 @@ func WithPresent(w *world.World, v *record.Volume) *world.World {
 	present.MarkPresent()
 	records := slices.Clone(w.Volumes(v.Key.Name))
 	records[slices.Index(records, v)] = &present
+
 	next := *w
 	next.Volumes = func(name string) []*record.Volume {
 		if name == v.Key.Name {

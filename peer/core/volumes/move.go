@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// When a user moves a task without migrating its data, these stay on the old node, and are old data from then on. A task must not find
-// them again by chance, so a node takes no task of which it has only old data, unless the user has named that node.
+// When a user moves a task without its data, the data stays on the old node and becomes old data. A task must not start on it by
+// accident, so a node that has only old data refuses the task unless the user chose that node.
 
 // maxLeft is how many nodes with old data a slot's pin remembers.
 const maxLeft = 16
@@ -37,7 +37,7 @@ type Promoted struct {
 	// Keep has the volumes whose records stay as they are, since they migrate or are on the node already.
 	Keep []string
 
-	// Present has the primaries that the node is known to have. They do not come to count as without data, which nobody would copy.
+	// Present lists the primaries that the node is known to have. They are not marked as possibly empty, so they are still copied.
 	Present []string
 
 	// Written, unless it is nil, gets the priority that MoveToReplica gives each new primary. A caller that repeats the write passes
@@ -52,10 +52,12 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
 	}
+
 	h, old := w.BoundNodes(j, k), policy.Recovery(w).OldDataOf(j, k)
 	if refused := notMovable(w, j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
+
 	abandonsLiveData := to.ID == "" && h != nil && (w.AnyUp(h) || hasLiveData(w, j, k))
 	switch {
 	case j.Lifecycle().Global:
@@ -75,6 +77,7 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 			return nil, api.Errorf(api.NotMovable, "%s", o).WithHint("%s", hint)
 		}
 	}
+
 	out, err := m.moveVolumes(w, j, k, to, promoted, now)
 	if next := m.movedPin(w, j, k, to); next != nil && err == nil {
 		var r gossip.Record
@@ -98,9 +101,12 @@ func (m *Manager) movedPin(w *world.World, j *record.Job, k record.SlotKey, to a
 	switch {
 	case old == nil || old.Node == to.ID:
 		return nil
-	case old.Node == "" && len(j.Spec.Data()) == 0, old.Node != "" && cmp.Or(w.FencingPin(j, k), w.Pin(j, k)) == nil:
+	case old.Node == "" && len(j.Spec.Data()) == 0: // already given up, and there are no directories to pin
+		return nil
+	case old.Node != "" && cmp.Or(w.FencingPin(j, k), w.Pin(j, k)) == nil: // the pin no longer binds the slot
 		return nil
 	}
+
 	next := &record.Pin{
 		Node: to.ID, NodeName: to.Name, Left: record.WithoutNode(old.Left, to.ID), Key: old.Key, Stamp: m.writer.First(old.Stamp.Major + 1),
 	}
@@ -110,6 +116,7 @@ func (m *Manager) movedPin(w *world.World, j *record.Job, k record.SlotKey, to a
 	if old.Awaited() && len(next.Sources) == 0 { // until its first start, only this ties the task to the node that the user has named
 		next.Anonymous, next.Unused = old.Anonymous, true
 	}
+
 	paths := slices.DeleteFunc(slices.Clone(old.Sources), func(source string) bool { return !record.IsPath(source) })
 	if old.Node != "" && !old.Unused && len(paths) > 0 {
 		next.Left = append(next.Left, record.LeftData{Node: old.Node, Sources: paths, Until: w.Now.UTC()})
@@ -131,6 +138,7 @@ func (m *Manager) moveVolumes(
 	} else if err := wouldSplit(w, k, g, names, to); err != nil {
 		return nil, err
 	}
+
 	for _, name := range names {
 		primary := w.PrimaryFor(j, k, name)
 		records := w.Volumes(name)
@@ -140,15 +148,20 @@ func (m *Manager) moveVolumes(
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
 			return nil, api.Errorf(api.NotMovable, "node %s has no container engine to store volume %s", to.Name, name)
 		}
-		if chosen, again := promoted.Written[name]; again && primary != nil && primary.Key.Engine == engine && primary.Priority >= chosen {
+
+		priority, isRetry := promoted.Written[name]
+		alreadyMoved := isRetry && primary != nil && primary.Key.Engine == engine && primary.Priority >= priority
+		if alreadyMoved {
 			continue
 		}
+
 		if snapshotTime, ok := promoted.SnapshotTimes[name]; ok && m.index.HasReplica(name, engine) {
 			next = append(next, m.movedToReplica(w, primary, m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), to,
 				snapshotTime, promoted.Then)...)
 		} else {
 			next = append(next, m.movedVolume(w, name, primary, to, notMigrated)...)
 		}
+
 		if to.ID != "" {
 			promoted.noteChosen(next[len(next)-1])
 		}
@@ -166,12 +179,13 @@ func (p Promoted) noteChosen(v *record.Volume) {
 	}
 }
 
-// wouldSplit returns an error if the named volumes of slot k moved to a node while a task of their group goes on writing to them where it
-// is, since it has other volumes there.
+// wouldSplit returns an error if moving the named volumes of slot k would leave a writer behind: another task of the group that shares
+// one of them, and that is tied to its current node by another volume.
 func wouldSplit(w *world.World, k record.SlotKey, g record.VolumeGroup, names []string, to api.Node) error {
 	if to.ID == "" {
 		return nil
 	}
+
 	engine := w.Node(to.ID).Engine()
 	for _, other := range g.Slots {
 		a, j := w.Slots(other), w.Index.Jobs[other.Job]
@@ -181,6 +195,7 @@ func wouldSplit(w *world.World, k record.SlotKey, g record.VolumeGroup, names []
 		if n := w.Node(a.Owner()); !n.Up() || n.Engine() == engine {
 			continue
 		}
+
 		own := j.Spec.BindingVolumes(other.Slot)
 		shared := slices.IndexFunc(own, func(name string) bool { return slices.Contains(names, name) })
 		stays := slices.IndexFunc(own, func(name string) bool {
@@ -197,9 +212,10 @@ func wouldSplit(w *world.World, k record.SlotKey, g record.VolumeGroup, names []
 // notMigrated stands in for the incarnation of a new primary that has not got the old primary's data.
 const notMigrated = -1
 
-// movedVolume returns the records of a volume that change when the node to becomes its primary, that of the new primary last. Primary is
-// the old one, or nil. If to is the zero Node, the volume is given up on all nodes. Made is the incarnation of the volume on the new
-// node, or notMigrated.
+// movedVolume returns the records that make the target node the primary of a volume. The new primary's record comes last. If the target
+// is the zero Node, the volume is given up on all nodes.
+//
+// Primary is the current primary, or nil. Made is the volume's incarnation on the target, or notMigrated.
 func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volume, to api.Node, made int64) (next []*record.Volume) {
 	key := record.VolumeKey{Name: name, Engine: w.Node(to.ID).Engine()}
 	records := w.Volumes(name)
@@ -211,6 +227,7 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 		left.MigrationError = ""
 		left.AcceptDamaged = false
 		left.Failover = nil
+
 		if v == primary {
 			left.Leave(w.Now.UTC())
 		}
@@ -220,6 +237,7 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 		if v.Awaited() {
 			left = *m.writer.Deleted(v)
 		}
+
 		if v.Key != key && (v == primary || !v.Shared && left.Priority != v.Priority) {
 			next = append(next, &left)
 		}
@@ -227,12 +245,14 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 	if to.ID == "" {
 		return next
 	}
+
 	chosen := m.primaryRecord(key, to, max(0, records[0].Priority)+1, w.Now)
 	if made != notMigrated {
 		chosen.Incarnation = made
 		chosen.MarkPresent()
 		chosen.Driver = "local"
 	}
+
 	if primary != nil {
 		chosen.Demand = primary.Demand
 	}
@@ -265,10 +285,12 @@ func (m *Manager) movedToReplica(
 	if primary == nil || primary.Awaited() {
 		return next
 	}
+
 	last := w.Node(w.NodesWith(primary)[0])
 	chosen.Failover = &record.Failover{
 		Engine: primary.Key.Engine, Node: last.ID, SnapshotTime: snapshotTime, Seen: last.AbsentSince, At: w.Now.UTC(),
 	}
+
 	for _, v := range next {
 		if v.Key == primary.Key {
 			v.BeginDemotion(time.Time{})
@@ -291,6 +313,7 @@ func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, n
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
+
 	next.Inherit(m.index.Volumes[key.Name])
 	next.Promote(chosen)
 	return &next
@@ -314,5 +337,6 @@ func notMovable(w *world.World, j *record.Job, k record.SlotKey) *api.Error {
 	if h == nil || w.DataHolders(j, k) != nil {
 		return nil
 	}
-	return api.Errorf(api.NotMovable, "%s must run on the same node as another task: %s", k, h.Why).WithHint("move the other task, and %s will follow", k)
+	return api.Errorf(api.NotMovable, "%s must run on the same node as another task: %s", k, h.Why).
+		WithHint("move the other task, and %s will follow", k)
 }

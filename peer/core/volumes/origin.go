@@ -37,8 +37,8 @@ func (m *Manager) setOwner(v *record.Volume, got Made) {
 	v.Project = cmp.Or(m.index.ProjectOfVolume(got.Source), got.Project)
 }
 
-// claimVolumes completes the origin of the volumes whose primary is on this node. A volume of unknown origin becomes the own of the
-// project that used it first, once a service of that project declares it.
+// claimVolumes fills in the missing origin of volumes whose primary is on this node. Such a volume belongs to the project that used it
+// first, once a service of that project declares it.
 func (m *Manager) claimVolumes(w *world.World) {
 	var names []string
 	for k, v := range m.index.VolumeRecords {

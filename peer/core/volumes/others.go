@@ -30,6 +30,7 @@ func (m *Manager) WhyTheirs(mount runtime.Mount, others Others) *reason.Reason {
 		}
 		users = append(users, c.Cluster)
 	}
+
 	if m.hasTaken(mount.Volume) {
 		return nil
 	}

@@ -67,8 +67,8 @@ type Local struct {
 	TableLost bool           // the node has lost its table
 }
 
-// Revives reports whether a replica that lies beside the empty volume becomes its data, and whether a damaged one does
-// too. That is for a primary whose disk was set back to a time when it was a replica.
+// Revives reports whether an empty volume should be filled from the replica stored beside it, and whether a damaged replica is
+// acceptable. This recovers a primary whose disk was rolled back to a time when it was a replica.
 func (l Local) Revives() (whole, damaged bool) {
 	r := l.Record
 	if !r.IsOriginal() || r.WasLeft() {

@@ -23,6 +23,7 @@ func Preview(w *world.World, next *record.Job) []api.PlanData {
 		p := slotPreview{w: w, old: old, next: next, slot: next.Slot(i)}
 		out = append(out, p.ofMounts()...)
 	}
+
 	if old != nil && !old.Removed {
 		for i := range old.Spec.Replicas {
 			p := slotPreview{w: w, old: old, next: next, slot: old.Slot(i)}
@@ -30,6 +31,7 @@ func Preview(w *world.World, next *record.Job) []api.PlanData {
 			out = append(out, p.ofAnonymous()...)
 		}
 	}
+
 	return append(out, previewReplicas(w, next)...)
 }
 
@@ -83,6 +85,7 @@ func (p slotPreview) ofMounts() (out []api.PlanData) {
 	if h := p.w.Holders(p.next, p.slot); h != nil && len(h.Nodes) == 0 {
 		return []api.PlanData{p.entry(api.DataAwaited, mounts[0], reason.New(reason.PlanAwaited, p.slot, "its data", h.Why), nil)}
 	}
+
 	nodes := p.candidates()
 	for _, v := range mounts {
 		out = append(out, p.ofMount(v, nodes))
@@ -106,15 +109,17 @@ func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
 	if len(open) == 0 && len(nodes) > 0 {
 		return p.held(v, nodes[0])
 	}
-	home := p.homeOf(v)
-	if was, ok := p.formerName(v, open); ok && p.w.Node(p.homeOf(was)).IsMember() {
-		home = p.homeOf(was)
+
+	home := p.nodeWithData(v)
+	if was, ok := p.formerName(v, open); ok && p.w.Node(p.nodeWithData(was)).IsMember() {
+		home = p.nodeWithData(was)
 		isOther := func(id api.NodeID) bool { return !sameEngine(p.w, id, home) }
 		if i := slices.IndexFunc(open, isOther); i >= 0 {
 			detail := reason.New(reason.PlanOther, p.slot, p.w.NameOf(open[i]), placeOf(v), placeOf(was), p.w.NameOf(home))
 			return p.entry(api.DataOther, v, detail, p.adviseKeeping(was, v))
 		}
 	}
+
 	if home == "" {
 		return p.entry(api.DataNew, v, reason.New(reason.PlanNew, p.slot, describeMount(v)), nil)
 	}
@@ -134,15 +139,15 @@ func (p slotPreview) whyHeld(v api.Volume, node api.NodeID) *reason.Reason {
 // held returns the entry for a mount that passes the gate on no node. Waiting is of no use if v is a directory whose data have gone to
 // another node as a volume: no move brings them back to a job that does not mount that volume.
 func (p slotPreview) held(v api.Volume, node api.NodeID) api.PlanData {
-	if volume, ok := p.volumeAround(v.Source); ok && !sameEngine(p.w, node, p.homeOf(volume)) {
-		detail := reason.New(reason.PlanBarred, p.slot, p.w.NameOf(node), v.Source, volume.Source, p.w.NameOf(p.homeOf(volume)))
+	if volume, ok := p.volumeAround(v.Source); ok && !sameEngine(p.w, node, p.nodeWithData(volume)) {
+		detail := reason.New(reason.PlanBarred, p.slot, p.w.NameOf(node), v.Source, volume.Source, p.w.NameOf(p.nodeWithData(volume)))
 		return p.entry(api.DataBarred, v, detail, p.adviseVolume(volume))
 	}
 	return p.entry(api.DataAwaited, v, reason.New(reason.PlanAwaited, p.slot, describeMount(v), p.whyHeld(v, node)), nil)
 }
 
-// homeOf returns the node that has the newest data of v for the slot, or "" if the table knows none.
-func (p slotPreview) homeOf(v api.Volume) api.NodeID {
+// nodeWithData returns the node that has the newest data of v for the slot, or "" if the table knows none.
+func (p slotPreview) nodeWithData(v api.Volume) api.NodeID {
 	if primary := p.w.PrimaryOf(v.Source); primary != nil {
 		return p.w.NodeOfVolume(primary)
 	}
@@ -167,20 +172,22 @@ func (p slotPreview) volumeAround(dir string) (api.Volume, bool) {
 	return api.Volume{}, false
 }
 
-// formerName returns another mount under which the table may know the directory that v mounts. The gate takes the two for different
-// data, but the user has named no others: x-orch-copies was added or removed, or the project's directory was renamed on one of the nodes.
+// formerName returns another mount that refers to the same directory as v. This happens when x-orch-copies is added or removed, or when
+// the project's directory is renamed on a node. The gate treats the two mounts as different data, although the user means the same.
 func (p slotPreview) formerName(v api.Volume, nodes []api.NodeID) (api.Volume, bool) {
 	dir, before := placeOf(v), bindingMounts(p.old, p.slot.Slot)
 	if !record.IsPath(dir) || hasSource(before, v.Source) {
 		return api.Volume{}, false
 	}
-	mayBeRenamed := p.next.Spec.Project() != "" && p.homeOf(v) == ""
+
+	mayBeRenamed := p.next.Spec.Project() != "" && p.nodeWithData(v) == ""
 	for _, was := range before {
 		alike := was.Target == v.Target && record.IsPath(placeOf(was)) && path.Base(placeOf(was)) == path.Base(dir)
 		if placeOf(was) == dir || mayBeRenamed && alike && p.isOutdatedOn(was, nodes) {
 			return was, true
 		}
 	}
+
 	if v.Named() {
 		return api.Volume{Type: "bind", Source: dir}, true
 	}
@@ -207,8 +214,8 @@ func (p slotPreview) adviseKeeping(was, v api.Volume) *reason.Reason {
 		return reason.New(reason.PlanKeepPath, placeOf(was))
 	case was.Named():
 		return p.adviseVolume(was)
-	case p.homeOf(v) == "":
-		return reason.New(reason.PlanTakeThere, v.Source, p.w.NameOf(p.homeOf(was)), was.Source)
+	case p.nodeWithData(v) == "":
+		return reason.New(reason.PlanTakeThere, v.Source, p.w.NameOf(p.nodeWithData(was)), was.Source)
 	}
 	return reason.New(reason.PlanKeepMount)
 }
@@ -226,7 +233,7 @@ func (p slotPreview) ofFormerMounts() (out []api.PlanData) {
 			return !v.OfCopy() && (v.Source == was.Source || placeOf(v) == placeOf(was))
 		}
 		stays := p.slot.Slot < p.next.Spec.Replicas && slices.ContainsFunc(p.next.Spec.Volumes, same)
-		if home := p.homeOf(was); home != "" && !stays {
+		if home := p.nodeWithData(was); home != "" && !stays {
 			out = append(out, p.entry(api.DataLeft, was, reason.New(reason.PlanLeft, p.slot, describeMount(was), p.w.NameOf(home)), nil))
 		}
 	}
@@ -239,7 +246,7 @@ func DataLeftOut(w *world.World, k record.SlotKey, to api.NodeID, sent []string)
 	p := slotPreview{w: w, slot: k}
 	var all []string
 	for _, v := range bindingMounts(w.Index.Jobs[k.Job], k.Slot) {
-		if home := p.homeOf(v); home != "" && !OnEngineOf(w, to, home) && !slices.Contains(sent, v.Source) {
+		if home := p.nodeWithData(v); home != "" && !OnEngineOf(w, to, home) && !slices.Contains(sent, v.Source) {
 			all = append(all, reason.New(reason.MovesWithout, describeMount(v), w.NameOf(home)).String())
 		}
 	}

@@ -39,8 +39,8 @@ func (p slotPreview) keeps(v record.AnonymousVolume) bool {
 	return p.next.Spec.Mounts(v.Name) || p.next.Spec.Keeps(v.Storage()) && (sameJob || v.Named)
 }
 
-// formerNameAt returns the name of the volume that the next version mounts at path, if that was once an anonymous volume of the slot, and
-// otherwise "". Its user has copied the name before a move.
+// formerNameAt returns the name of the volume that the next version mounts at path, if it is a former anonymous volume of the slot.
+// That happens when a user copies the name into the job and the task then moves. Otherwise it returns "".
 func (p slotPreview) formerNameAt(path string) string {
 	for _, v := range p.next.Spec.Volumes {
 		if v.Target == path && v.Named() && runtime.IsTaskVolumeName(v.Source, p.slot.Job, p.slot.Slot) {

@@ -27,9 +27,11 @@ func previewReplicas(w *world.World, next *record.Job) (out []api.PlanData) {
 			}
 		}
 	}
+
 	if next.Spec.Copies == 0 {
 		maps.DeleteFunc(names, func(name string, _ bool) bool { return len(ReplicaNodes(w, []string{name})) == 0 })
 	}
+
 	done := map[string]bool{}
 	for _, first := range slices.Sorted(maps.Keys(names)) {
 		group := policy.Replicas(after).CopyGroupOf(first).Volumes
@@ -63,6 +65,7 @@ func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 			commands = append(commands, reason.New(reason.PlanEndCopy, name, node).String())
 		}
 	}
+
 	entry := func(effect api.DataEffect, detail, hint *reason.Reason) api.PlanData {
 		return api.PlanData{Effect: effect, Source: name, Detail: detail.String(), Hint: hint.String()}
 	}

@@ -28,16 +28,19 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 		names = append(names, primary.Key.Name)
 	}
 	slices.Sort(names)
+
 	for _, name := range slices.Compact(names) {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		if m.engine == "" || !m.manages(w, primary) {
 			continue
 		}
+
 		failover := slices.Contains(replicated, name) && m.mayFailOver(w, primary) && !m.handingOver(name)
 		quorum, confirmed := m.nextQuorum(w, primary, failover)
 		if quorum == primary.Quorum {
 			continue
 		}
+
 		next := *primary
 		next.Quorum, next.Stamp = quorum, m.writer.Next(primary.Stamp)
 		if confirmed {
@@ -65,6 +68,7 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 	if !m.host.Listing().Complete() {
 		return
 	}
+
 	var names []string
 	for k, v := range m.index.VolumeRecords {
 		leftWithQuorum := v.Quorum != nil && !v.Removed && v.WasLeft()
@@ -72,11 +76,13 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 			names = append(names, k.Name)
 		}
 	}
+
 	slices.Sort(names)
 	for _, name := range names {
 		if m.usesVolume(name) || slices.ContainsFunc(m.index.SlotsMounting(name), m.host.Busy) {
 			continue
 		}
+
 		next := *m.OwnRecord(name)
 		next.Quorum, next.Stamp = nil, m.writer.Next(next.Stamp)
 		m.host.Put(next.Record, w.Now)
@@ -130,21 +136,24 @@ func awaitsUpgrade(w *world.World, g record.VolumeGroup) bool {
 // Confirmed reports that a majority has just acknowledged this node's promotion.
 func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, replicated bool) (next *record.Quorum, confirmed bool) {
 	q, alone := primary.Quorum, []api.NodeID{m.self}
-	voters, lasts := alone, m.leaseTimeOf(primary)
+	voters, leaseTime := alone, m.leaseTimeOf(primary)
 	if replicated {
 		voters = m.votersOf(w, q)
 	}
+
 	switch {
 	case q == nil && len(voters) > 1:
-		return &record.Quorum{Voters: voters, OldVoters: alone, LeaseTime: lasts}, false
-	case q == nil || !m.heldUntil(w, primary).After(w.Now):
+		return &record.Quorum{Voters: voters, OldVoters: alone, LeaseTime: leaseTime}, false
+	case q == nil || !m.heldUntil(w, primary).After(w.Now): // without the lease, a failover may be in progress
 		return q, false
 	case q.Unconfirmed:
 		return &record.Quorum{Voters: q.Voters, OldVoters: q.OldVoters, LeaseTime: q.LeaseTime}, true
 	case q.OldVoters != nil && (!m.grantedUntil(w, primary, q.OldVoters, true).After(w.Now) ||
 		!m.grantedUntil(w, primary, q.Voters, true).After(w.Now)):
+		// Both the old and the new voters must have seen the joint quorum.
 		return q, false
 	case q.OpensFailover() && !m.leased(primary.Key.Name):
+		// A container without a lease would keep writing after a failover.
 		return q, false
 	case q.OldVoters != nil && slices.Equal(q.Voters, alone):
 		return nil, false
@@ -154,8 +163,8 @@ func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, replicated 
 		return &record.Quorum{Voters: voters, LeaseTime: q.LeaseTime}, false
 	case !slices.Equal(voters, q.Voters):
 		return &record.Quorum{Voters: voters, OldVoters: q.Voters, LeaseTime: q.LeaseTime}, false
-	case lasts != q.LeaseTime:
-		return &record.Quorum{Voters: q.Voters, LeaseTime: lasts}, false
+	case leaseTime != q.LeaseTime:
+		return &record.Quorum{Voters: q.Voters, LeaseTime: leaseTime}, false
 	}
 	return q, false
 }
@@ -163,26 +172,27 @@ func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, replicated 
 // maxVoters limits the voters of a volume. More would only mean more requests.
 const maxVoters = 15
 
-// votersOf returns the voters that a replicated volume with its primary here should have, sorted: those of the present quorum now (which
-// may be nil) that are still members, and further members up to maxVoters, oldest first. Nodes whose release knows no lease requests are
-// left out.
-func (m *Manager) votersOf(w *world.World, now *record.Quorum) []api.NodeID {
-	out := []api.NodeID{m.self}
-	if now != nil { // those that are away stay
-		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemovedNode)
+// votersOf returns the sorted voters for a volume whose primary is here. It keeps the voters of the current quorum (which may be nil)
+// that are still members, and adds the oldest other members up to maxVoters. Nodes too old to grant leases are not added.
+func (m *Manager) votersOf(w *world.World, current *record.Quorum) []api.NodeID {
+	voters := []api.NodeID{m.self}
+	if current != nil { // those that are away stay
+		voters = slices.DeleteFunc(slices.Clone(current.Voters), m.index.IsRemovedNode)
 	}
-	for _, n := range byAge(w) {
+
+	for _, n := range nodesByAge(w) {
 		canVote := n.Member && n.Coordinates() && n.CanRead(api.FormatThree)
-		if canVote && len(out) < maxVoters && !slices.Contains(out, n.ID) {
-			out = append(out, n.ID)
+		if canVote && len(voters) < maxVoters && !slices.Contains(voters, n.ID) {
+			voters = append(voters, n.ID)
 		}
 	}
-	slices.Sort(out)
-	return out
+
+	slices.Sort(voters)
+	return voters
 }
 
-// byAge lists the nodes in the order in which they joined.
-func byAge(w *world.World) (out []*world.Node) {
+// nodesByAge lists the nodes in the order in which they joined.
+func nodesByAge(w *world.World) (out []*world.Node) {
 	for _, n := range w.Nodes {
 		out = append(out, n)
 	}
@@ -201,6 +211,7 @@ func (m *Manager) leaseTimeOf(primary *record.Volume) (out api.Duration) {
 	if primary.Quorum != nil {
 		out = primary.Quorum.LeaseTime
 	}
+
 	forWriters := primary.Demand != nil && primary.Demand.Count > primary.Demand.ForReaders
 	longest := api.Duration(0)
 	for _, name := range m.index.JobsMounting(primary.Key.Name) {
@@ -210,6 +221,7 @@ func (m *Manager) leaseTimeOf(primary *record.Volume) (out api.Duration) {
 			longest = max(longest, j.Spec.FailoverAfter)
 		}
 	}
+
 	return cmp.Or(longest, out, api.Duration(2*time.Minute))
 }
 
@@ -227,6 +239,7 @@ func (f *volumeFlow) awaitNoQuorum(g record.VolumeGroup) error {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		return primary != nil && primary.Quorum != nil
 	}
+
 	for until := f.Now.Add(handoverWait); slices.ContainsFunc(g.Volumes, hasQuorum); {
 		if !f.Now.Before(until) {
 			return errors.New("too few nodes are reachable")

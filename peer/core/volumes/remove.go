@@ -29,25 +29,31 @@ type deletion struct {
 // dueDiscards returns an action for each removed volume that this node's engine may still have. If another node has restored the record
 // of a volume that is deleted by now, it records the deletion again.
 func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
-	var late []*record.Volume
+	var restoredTooLate []*record.Volume
 	for k, v := range m.index.VolumeRecords {
 		d := m.deletions[k]
-		deleted := d != nil && d.incarnation == v.Incarnation && d.retryAt.IsZero()
+		attempted := d != nil && d.incarnation == v.Incarnation
+		deleted := attempted && d.retryAt.IsZero()
+
 		switch {
 		case k.Engine != m.engine || v.Incarnation == 0:
 		case !v.Removed && deleted: // another node has restored the record, and did not know yet that the volume is gone
-			late = append(late, v)
-		case !v.Removed, deleted, d != nil && d.incarnation == v.Incarnation && now.Before(d.retryAt), m.index.MissedBy(v) != nil:
+			restoredTooLate = append(restoredTooLate, v)
+		case !v.Removed, deleted:
+		case attempted && now.Before(d.retryAt):
+		case m.index.MissedBy(v) != nil: // a job still uses the volume, so its removal will be undone
 		default:
 			m.deletions[k] = &deletion{v.Incarnation, now.Add(discardPause)}
 			out = append(out, action.DiscardOf(v))
 		}
 	}
+
 	maps.DeleteFunc(m.deletions, func(k record.VolumeKey, _ *deletion) bool { return m.index.VolumeRecords[k] == nil })
-	slices.SortFunc(late, record.PrimaryFirst)
-	for _, v := range late {
+	slices.SortFunc(restoredTooLate, record.PrimaryFirst)
+	for _, v := range restoredTooLate {
 		m.host.Put(m.writer.Deleted(v).Record, now)
 	}
+
 	slices.SortFunc(out, func(a, b action.Action) int { return cmp.Compare(a.String(), b.String()) })
 	return out
 }
@@ -61,12 +67,14 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 			missed = append(missed, v)
 		}
 	}
+
 	slices.SortFunc(missed, record.PrimaryFirst)
 	for _, v := range missed {
 		next := m.writer.Restore(v)
 		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
 			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
 		}
+
 		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.MissedBy(v).Spec.Name).
 			Warn("keeping a removed volume: the node that removed it did not know that a job uses it")
 		m.host.Put(next.Record, w.Now)
@@ -96,8 +104,8 @@ func (m *Manager) NoteDiscarded(a action.Discard, now time.Time) {
 	}
 }
 
-// WithdrawVolume returns the records that remove a volume which orch has made in vain, on all engines. If it has complete data, its node
-// sets them aside instead of deleting them.
+// WithdrawVolume returns the records that remove, from all engines, a volume that orch created but did not need. If the volume has
+// complete data, its node sets the data aside instead of deleting it.
 func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, v := range m.index.Volumes[name] {
@@ -115,37 +123,40 @@ func (m *Manager) WithdrawReplica(k record.VolumeKey, now time.Time) ([]gossip.R
 	return record.EncodeVolumes([]*record.Volume{m.writer.Withdraw(v)}, now)
 }
 
-// RemoveVolume returns the records that remove a named volume from a node, or from all nodes if node is "". While jobs mount the volume
-// it refuses to remove the data that they use, such as the primary. A user who names a node has not given up the late writes of a
-// former primary there, so that node sets them aside.
+// RemoveVolume returns the records that remove a named volume from one node, or from all nodes if node is "". It refuses to remove
+// data that a job uses. If node is a former primary with writes that were never replicated, that node sets them aside.
 func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
 	if len(m.index.Unreadable) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so volume %s may still be in use", m.name, name).
 			WithHint("upgrade this node, or connect to a node with the latest version of orch")
 	}
-	w, by := m.host.World(now), m.index.JobsMounting(name)
+
+	w, users := m.host.World(now), m.index.JobsMounting(name)
 	var out []*record.Volume
 	for _, v := range m.index.Volumes[name] {
 		if node != "" && !slices.Contains(w.NodesWith(v), node) {
 			continue
 		}
-		if len(by) > 0 && policy.Replicas(w).IsUsed(v) {
-			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
+
+		if len(users) > 0 && policy.Replicas(w).IsUsed(v) {
+			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(users, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
-		if !v.IsReplica() && len(by) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
+		if !v.IsReplica() && len(users) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
 			return nil, api.Errorf(api.VolumeInUse, "a task on %s is still using volume %s", w.NameOf(w.NodeOfVolume(v)), name).
 				WithHint("to find the task, run: orch ps")
 		}
-		gone := m.writer.Remove(v)
-		if len(by) > 0 {
-			gone.MarkUnused()
+
+		removal := m.writer.Remove(v)
+		if len(users) > 0 {
+			removal.MarkUnused()
 		}
 		if node != "" && v.IsOriginal() && policy.Replicas(w).HasLateWrites(v, nil) {
-			gone.Unfinished = true
+			removal.Unfinished = true
 		}
-		out = append(out, gone)
+		out = append(out, removal)
 	}
+
 	if len(out) == 0 {
 		return nil, world.VolumeNotFound(name)
 	}

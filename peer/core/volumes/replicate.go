@@ -67,14 +67,17 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 		if kept[name] || !m.isSource(w, name) {
 			continue
 		}
+
 		g := policy.Replicas(w).CopyGroupOf(name)
 		for _, name := range g.Volumes {
 			kept[name] = true
 		}
+
 		migrating := slices.ContainsFunc(g.Volumes, func(name string) bool { return m.isMigrating(name, w.Now) })
 		if !m.holds(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || migrating {
 			continue
 		}
+
 		t := m.ensureReplication(g, w.Now)
 		if soon := w.Now.Add(divergedPause); t.due.After(soon) && m.hasUntriedDiverged(w, t) {
 			t.due = soon
@@ -84,6 +87,7 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 			out = append(out, action.Replicate{VolumeGroup: g})
 		}
 	}
+
 	maps.DeleteFunc(m.replications, func(name string, t *replication) bool { return !kept[name] && t.flow == nil })
 	return out
 }
@@ -160,23 +164,25 @@ func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []stri
 			}
 		}
 	}
-	can := map[string]bool{}
+
+	isUsable := map[string]bool{}
 	for _, engine := range engines {
 		if n := w.NodeOfEngine(engine); n != nil && m.canHoldReplica(w, t.VolumeGroup, n) {
-			can[engine] = true
+			isUsable[engine] = true
 		}
 	}
+
 	slices.SortFunc(engines, func(a, b string) int {
 		switch {
-		case can[a] && !can[b]:
+		case isUsable[a] && !isUsable[b]:
 			return -1
-		case can[b] && !can[a]:
+		case isUsable[b] && !isUsable[a]:
 			return 1
 		}
 		return cmp.Or(t.snapshotTimes[b].Compare(t.snapshotTimes[a]),
 			cmp.Compare(m.index.VolumeCreatedAt(t.Volumes[0], a), m.index.VolumeCreatedAt(t.Volumes[0], b)), strings.Compare(a, b))
 	})
-	return engines, len(can)
+	return engines, len(isUsable)
 }
 
 // AcceptsReplica reports whether this node should accept replication of a volume from another node: the table has to name this engine as
@@ -194,6 +200,7 @@ func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) 
 	if primary == nil || !m.index.HasReplica(volume, m.engine) {
 		return 0, false
 	}
+
 	if w := m.host.World(now); w.NotReady != nil || w.Node(from).Engine() != primary.Key.Engine {
 		return 0, false
 	}
@@ -209,22 +216,25 @@ func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.
 	}
 	return !slices.ContainsFunc(policy.Replicas(w).WriterSlots(g), func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
-		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.WhyMisfit(j, n) != nil || w.WhyCannotRead(n, k) != nil
+		lacksDriver := !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up()
+		return lacksDriver || w.WhyMisfit(j, n) != nil || w.WhyCannotRead(n, k) != nil
 	})
 }
 
-// replicaRecord returns the record of a replica of the named volume on a node's engine. News is false if the table has that already.
-func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *record.Volume, news bool) {
+// replicaRecord returns the record of a replica of the named volume on a node's engine, and whether that record has yet to be stored.
+func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *record.Volume, isNew bool) {
 	key := record.VolumeKey{Name: name, Engine: on.Engine()}
 	old := m.index.Volume(key)
 	if old.IsReplica() {
 		return old, false
 	}
+
 	incarnation := m.index.NextVolumeIncarnation(key, now)
 	if old != nil && old.Replica && old.Incarnation != 0 {
 		// The node has not confirmed the removal, so it may yet promote that replica. [record.Overruling] has to win then.
 		incarnation = int64(old.Stamp.Major) + 1
 	}
+
 	next := record.Volume{
 		Node: on.ID, NodeName: on.Name, Driver: "local", Incarnation: incarnation, Key: key, Stamp: m.writer.First(uint64(incarnation)),
 	}
@@ -232,6 +242,7 @@ func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
+
 	if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
 		next.Options = primary.Options
 	}
@@ -262,26 +273,31 @@ func (m *Manager) whyNotReplicated(w *world.World, t *replication, lacks *reason
 	if usable < t.count && lacks != nil {
 		return reason.New(reason.FewReplicas, usable, t.count, lacks)
 	}
+
 	late := w.Now.Add(-2*t.every - staleGrace)
 	for i, engine := range engines {
 		n, at := w.NodeOfEngine(engine), t.snapshotTimes[engine]
 		if n == nil || at.After(late) || t.began.After(late) {
 			continue
 		}
+
 		keepsFailing := t.failures[engine] != "" && staysUp(n) && w.Now.Sub(n.Since) > staleGrace
 		if i >= t.count && !keepsFailing { // a surplus replica may be away, but tasks can read one that is not
 			continue
 		}
+
 		_, obstacle := m.blocksGroup(w, t, n)
 		why := cmp.Or(obstacle.String(), t.failures[engine], "the node has not responded")
 		if !n.Up() {
 			why = reason.New(reason.ReplicaNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
 		}
+
 		if at.IsZero() {
 			return reason.New(reason.NoReplicaYet, w.NameOf(n.ID), why)
 		}
 		return reason.New(reason.StaleReplica, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
 	}
+
 	if mounts := mountsOf(w, t.VolumeGroup); len(mounts) > 0 {
 		return reason.New(reason.MountsNotReplicated, mounts)
 	}
@@ -294,6 +310,7 @@ func (m *Manager) ReplicateNow(volume string, on api.NodeID, now time.Time) (kep
 	if m.isMigrating(volume, now) { // a migration repairs the target's replica, and the new primary the others
 		return false, false, ""
 	}
+
 	for _, t := range m.replications {
 		if !slices.Contains(t.Volumes, volume) {
 			continue

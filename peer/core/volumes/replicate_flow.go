@@ -32,6 +32,7 @@ func (m *Manager) replicationFlow(a action.Replicate) *flow.Flow {
 			t.due = time.Time{}
 			return
 		}
+
 		for _, k := range t.Slots {
 			if s := m.index.Slot(k); s != nil {
 				m.host.UpdateSlot(k, s.Epoch(), f.Now, func(s *record.Assignment) {
@@ -48,8 +49,8 @@ func (m *Manager) replicationFlow(a action.Replicate) *flow.Flow {
 // returns what is wrong with the replicas, or nil.
 func (f *volumeFlow) replicate(t *replication) *reason.Reason {
 	m := f.m
-	stays := m.whyNotCopyable(t.VolumeGroup, f.Now)
-	if stays == nil { // before any replica is dropped: it may have the only data that are left
+	notCopyable := m.whyNotCopyable(t.VolumeGroup, f.Now)
+	if notCopyable == nil { // before any replica is dropped: it may have the only data that are left
 		found, err := f.inspectPrimary(t.VolumeGroup)
 		if engines, _ := m.replicaEngines(m.host.World(f.Now), t); err != nil && len(engines) > 0 {
 			return reason.New(reason.NotUpdated, err)
@@ -60,21 +61,24 @@ func (f *volumeFlow) replicate(t *replication) *reason.Reason {
 			return why
 		}
 	}
+
 	if err := f.dropReplicas(t); err != nil {
 		return reason.FromText(err.Error())
 	}
 	if t.count == 0 {
 		return nil
 	}
-	if stays != nil {
-		return reason.New(reason.FewReplicas, 0, t.count, stays)
+	if notCopyable != nil {
+		return reason.New(reason.FewReplicas, 0, t.count, notCopyable)
 	}
+
 	isNew := func(name string) bool { return len(ReplicaNodes(m.host.World(f.Now), []string{name})) == 0 }
 	if len(t.snapshotTimes) == 0 || slices.ContainsFunc(t.Volumes, isNew) {
 		if err := f.awaitQuorum(t.VolumeGroup); err != nil {
 			return reason.FromText(err.Error())
 		}
 	}
+
 	lacks := f.addReplicas(t)
 	if err := f.updateReplicas(t); err != nil {
 		for engine := range t.snapshotTimes {
@@ -99,9 +103,8 @@ func (m *Manager) whyNotCopyable(g record.VolumeGroup, now time.Time) *reason.Re
 	return nil
 }
 
-// storeReplicas stores records of replicas, but fails unless this node is still the group's primary and has its lease. Another node may
-// have been promoted while the flow waited, and its data must not be removed. Greater reports that the table has a record which wins over
-// one of them.
+// storeReplicas stores records of replicas. It fails unless this node is still the group's primary and holds the lease: another node
+// may have been promoted while the flow waited, and its data must not be removed. Greater is set if a record lost to one in the table.
 func (f *volumeFlow) storeReplicas(t *replication, recs []*record.Volume) (greater bool, err error) {
 	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.Now), t.Volumes) {
 		return false, errors.New("too few other nodes are reachable")
@@ -109,9 +112,8 @@ func (f *volumeFlow) storeReplicas(t *replication, recs []*record.Volume) (great
 	return f.StoreVolumes(recs...)
 }
 
-// forgetReplicas forgets what t knows about the replicas on an engine, and returns their records as changed by without, which says how
-// they go.
-func (m *Manager) forgetReplicas(t *replication, engine string, without func(*record.Volume) *record.Volume) (recs []*record.Volume) {
+// forgetReplicas clears what t knows about the replicas on an engine. It passes each of their records to remove, and returns the results.
+func (m *Manager) forgetReplicas(t *replication, engine string, remove func(*record.Volume) *record.Volume) (recs []*record.Volume) {
 	delete(t.snapshotTimes, engine)
 	delete(t.newer, engine)
 	delete(t.failures, engine)
@@ -120,7 +122,7 @@ func (m *Manager) forgetReplicas(t *replication, engine string, without func(*re
 		if !v.IsReplica() {
 			continue
 		}
-		recs = append(recs, without(v))
+		recs = append(recs, remove(v))
 	}
 	return recs
 }
@@ -132,6 +134,7 @@ func (f *volumeFlow) addReplicas(t *replication) *reason.Reason {
 	if why := f.assignReplicas(t, m.replicasToComplete(m.host.World(f.Now), t)...); why != nil {
 		return why
 	}
+
 	for range t.count {
 		engines, usable := m.replicaEngines(m.host.World(f.Now), t)
 		if usable >= t.count {
@@ -189,11 +192,12 @@ func (f *volumeFlow) assignReplicas(t *replication, on ...*world.Node) *reason.R
 			if demoting && f.m.bug != planted.SkipsDemotion {
 				continue
 			}
-			if v, news := f.m.replicaRecord(name, n, f.Now); news {
+			if v, isNew := f.m.replicaRecord(name, n, f.Now); isNew {
 				recs = append(recs, v)
 			}
 		}
 	}
+
 	if _, err := f.storeReplicas(t, recs); err != nil {
 		return reason.FromText(err.Error())
 	}
@@ -275,7 +279,7 @@ func (m *Manager) replicaLot(w *world.World, slots []record.SlotKey, nodes []api
 // lists the engines that have one.
 func (m *Manager) replicaCandidates(w *world.World, t *replication, have []string) (nodes []api.NodeID, why *reason.Reason) {
 	why = reason.New(reason.NoTarget)
-	for _, n := range byAge(w) {
+	for _, n := range nodesByAge(w) {
 		blocked, obstacle := m.blocksGroup(w, t, n)
 		switch {
 		case n.Engine() == "", !n.Up(), n.Engine() == m.engine, slices.Contains(have, n.Engine()):
@@ -324,11 +328,13 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 		if n == nil || !n.Up() {
 			continue
 		}
-		e.To, engineOf[n.ID] = append(e.To, n.ID), engine
+		e.To = append(e.To, n.ID)
+		engineOf[n.ID] = engine
 	}
 	if len(e.To) == 0 {
 		return nil
 	}
+
 	writers := policy.Replicas(w).WriterSlots(t.VolumeGroup)
 	for _, k := range policy.Replicas(w).FailoverSlots(t.VolumeGroup) {
 		// A node takes no update until it has the images of these jobs. That of a reader which does not run may not exist.
@@ -338,9 +344,11 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 			e.Jobs = append(e.Jobs, k.Job)
 		}
 	}
+
 	if err := f.Do(e); err != nil {
 		return err
 	}
+
 	var recs []*record.Volume
 	for _, id := range e.To {
 		engine := engineOf[id]
@@ -350,14 +358,19 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 		} else if t.snapshotTimes[engine].IsZero() {
 			t.due = f.Now.Add(firstSnapshotPause)
 		}
+
+		// A failed update proves nothing, so a replica that had newer data keeps that mark.
 		t.newer[engine] = slices.Contains(e.Newer, id) || t.newer[engine] && e.Failed[id] != ""
+
 		if slices.Contains(e.Refused, id) {
-			t.refusedUntil[engine], recs = f.Now.Add(refusedFor), append(recs, m.forgetReplicas(t, engine, m.refusedReplica)...)
+			t.refusedUntil[engine] = f.Now.Add(refusedFor)
+			recs = append(recs, m.forgetReplicas(t, engine, m.refusedReplica)...)
 			t.failures[engine] = e.Failed[id]
 		} else {
 			recs = append(recs, m.correctedReplicas(engine, e.Incarnations[id], e.Failed[id] == "")...)
 		}
 	}
+
 	_, err := f.storeReplicas(t, recs)
 	return err
 }
@@ -370,6 +383,7 @@ func (m *Manager) correctedReplicas(engine string, made map[string]int64, curren
 		if !m.index.HasReplica(name, engine) {
 			continue
 		}
+
 		v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
 		next := *v
 		next.Incarnation = cmp.Or(made[name], v.Incarnation)
@@ -378,6 +392,7 @@ func (m *Manager) correctedReplicas(engine string, made map[string]int64, curren
 		if made[name] == 0 && v.WasLeft() { // an earlier release has demoted an adopted volume, and kept no record of the adoption
 			next.Origin = api.OriginAdopted
 		}
+
 		if !reflect.DeepEqual(&next, v) {
 			next.Stamp = m.writer.Next(v.Stamp)
 			recs = append(recs, &next)

@@ -49,6 +49,7 @@ func (m *Manager) MayTake(name string, has Contents) error {
 	if has != NoData {
 		return nil
 	}
+
 	starting := slices.DeleteFunc(m.index.JobsMounting(name), func(job string) bool {
 		j := m.index.Jobs[job]
 		return !j.ShouldRun() || j.Lifecycle().Global
@@ -59,16 +60,17 @@ func (m *Manager) MayTake(name string, has Contents) error {
 	return m.refuseApart(name)
 }
 
-// Take returns the next record to store, so that got, a volume of this node's engine, takes the place of an awaited one, or nil when
-// that is done. The awaited record goes last, so that no node ever sees the volume without a record, and starts its task empty.
+// Take replaces an awaited volume with got, a volume on this node's engine. Each call returns the next record to store, or nil when
+// done. The awaited record is deleted last: a node that saw no record at all would start the task with an empty volume.
 //
-// If the engine has only a replica, the record lists that, and the tasks go on waiting: to promote it would end its history.
+// If the engine has only a replica, Take records it as one and the tasks keep waiting, since a promotion would discard its snapshots.
 func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.Time) (*record.Volume, error) {
 	key := record.VolumeKey{Name: name, Engine: m.engine}
 	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
 	primary := record.PrimaryOf(m.index.Volumes[name])
 	own := m.index.Volume(key)
 	taken := own.IsOriginal()
+
 	switch {
 	case taken && former.Awaited():
 		return m.writer.Deleted(former), nil
@@ -77,15 +79,18 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 	case !primary.Awaited():
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
 	}
+
 	if err := m.MayTake(name, has); err != nil {
 		return nil, err
 	}
+
 	own = &record.Volume{
 		Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made, Project: former.Project, Origin: former.Origin,
 		Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
 		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	own.Outrank(former)
+
 	switch has {
 	case NoData:
 		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
@@ -108,6 +113,7 @@ func TargetOfAwaited(w *world.World, k record.SlotKey, a *policy.Awaited, to api
 		}
 		return to, nil
 	}
+
 	byReplica := replicas != nil && replicas.Primary == ""
 	elsewhere := to != "" && w.Node(to).Engine() != w.Node(a.Rest).Engine()
 	lacksVolumes := len(a.Anonymous) > 0 || len(a.Volumes) > 0 && !byReplica

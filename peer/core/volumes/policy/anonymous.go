@@ -55,7 +55,7 @@ func (r AnonymousRules) Following(j *record.Job, k record.SlotKey) *record.Anony
 	return set
 }
 
-// WhyStay says why the node of set will not send it to another one, or returns nil.
+// WhyStay returns why the anonymous volumes in set cannot follow their task to another node, or nil.
 func (r AnonymousRules) WhyStay(set *record.AnonymousSet) *reason.Reason {
 	if set.GivenUp {
 		return reason.FromText(set.Error)

@@ -165,9 +165,8 @@ func (r RecoveryRules) NodeWithoutData(j *record.Job, k record.SlotKey, old []Ol
 	return first
 }
 
-// OldData is data of a slot on one node that the slot's tasks do not use: what stayed behind when a user moved the task, or
-// a replica. A task must not find such data again by chance, so a node refuses a slot of which it has only old data, unless
-// the user has named that node.
+// OldData is data of a slot that its tasks no longer use: a replica, or what stayed on a node when a user moved the task. A task must
+// not start on such data by accident, so the node refuses the slot unless the user chose that node.
 type OldData struct {
 	node     api.NodeID
 	nodeName string        // the name of the node
@@ -196,7 +195,8 @@ func (o OldData) String() string {
 	if o.age < time.Minute {
 		ago = "less than a minute"
 	}
-	return fmt.Sprintf("%s has an old copy of the task's %s, last used %s ago (%s)", o.nodeName, what, ago, o.until.UTC().Format(time.DateOnly))
+	return fmt.Sprintf("%s has an old copy of the task's %s, last used %s ago (%s)",
+		o.nodeName, what, ago, o.until.UTC().Format(time.DateOnly))
 }
 
 // OldDataOf lists the data of slot k of j that its tasks do not use, on all nodes, the newest first.

@@ -48,8 +48,8 @@ func Replicas(w *world.World) ReplicaRules {
 // slowUpdate is how long an update of a replica may take, as after a large import, before its readers take it for stuck.
 const slowUpdate = time.Hour
 
-// replicatesWell reports whether the node of a primary with the demand d would tell of a failed update, and has not. It does so in
-// the records of its running tasks.
+// replicatesWell reports whether the primary is known to replicate without errors. Errors are reported in the records of its running
+// tasks, so it returns false if no task is running.
 func (r ReplicaRules) replicatesWell(primary *record.Volume, d record.ReplicaDemand) bool {
 	if len(d.Asks) == 0 && !primary.Demand.OutlastsJobs() { // an earlier release has stopped replicating, and says nothing
 		return false
@@ -60,17 +60,24 @@ func (r ReplicaRules) replicatesWell(primary *record.Volume, d record.ReplicaDem
 	return len(active) > 0 && !slices.ContainsFunc(active, func(k record.SlotKey) bool { return r.slotRecord(k).ReplicationError != "" })
 }
 
-// WhyTooOld says that no task may read this node's replica of the named volume, which has that snapshot time, or returns
-// nil. While the primary is away or has lost the volume, there are no newer data to be had.
+// WhyTooOld returns a reason if this node's replica, last updated at snapshot, is too stale for tasks to read. Otherwise it returns
+// nil. Any age is accepted while the primary is unreachable or has lost the volume, since no newer data is available.
 func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
 	if !r.CanUpdate(name) {
 		return nil
 	}
+
 	d, _ := r.DemandOf(name)
 	late := r.now.Sub(snapshot) - d.Patience()
-	if late <= 0 || late <= slowUpdate && r.replicatesWell(r.facts.PrimaryOf(name), d) {
+	if late <= 0 {
 		return nil
 	}
+
+	// A large update may still be in progress.
+	if late <= slowUpdate && r.replicatesWell(r.facts.PrimaryOf(name), d) {
+		return nil
+	}
+
 	return reason.New(reason.CopyStale, name, r.facts.NameOf(r.self), snapshot.UTC().Format(time.RFC3339))
 }
 
@@ -90,8 +97,13 @@ func (r ReplicaRules) ReplicationError(name string) string {
 
 	for _, job := range x.JobsMounting(name) {
 		for k, a := range x.Slots[job] {
-			if a.ReplicationError != "" && !a.State.Final() && primary != nil && slices.Contains(r.facts.NodesWith(primary), a.Owner()) &&
-				slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
+			hasError := a.ReplicationError != "" && !a.State.Final()
+			if !hasError || primary == nil {
+				continue
+			}
+
+			onPrimary := slices.Contains(r.facts.NodesWith(primary), a.Owner())
+			if onPrimary && slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
 				return a.ReplicationError
 			}
 		}
@@ -115,17 +127,17 @@ func (r ReplicaRules) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reas
 	}
 
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
-		on, by := r.facts.ReplicaNodes(name), r.index.JobsMounting(name)
-		replicating := slices.IndexFunc(by, func(job string) bool { return r.index.Jobs[job].Spec.Copies > 0 })
-		up := slices.ContainsFunc(on, (*world.Node).Up)
+		nodes, jobs := r.facts.ReplicaNodes(name), r.index.JobsMounting(name)
+		replicating := slices.IndexFunc(jobs, func(job string) bool { return r.index.Jobs[job].Spec.Copies > 0 })
+		up := slices.ContainsFunc(nodes, (*world.Node).Up)
 		switch {
 		case up:
-		case len(on) > 0:
-			return reason.New(reason.ReplicasAway, name, r.facts.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
+		case len(nodes) > 0:
+			return reason.New(reason.ReplicasAway, name, r.facts.NameOf(nodes[0].ID), nodes[0].AbsentSince.UTC().Format(time.RFC3339))
 		case replicating >= 0:
-			return reason.New(reason.ReplicaSoon, name, by[replicating], r.ReplicationError(name))
-		case len(by) > 0:
-			return reason.New(reason.NoReplicas, name, by[0])
+			return reason.New(reason.ReplicaSoon, name, jobs[replicating], r.ReplicationError(name))
+		case len(jobs) > 0:
+			return reason.New(reason.NoReplicas, name, jobs[0])
 		case len(r.volumeRecords(name)) > 0:
 			return reason.New(reason.ReplicasUnwanted, name)
 		default:

@@ -75,8 +75,8 @@ func (r ReplicaRules) settleDemand(name string, asking []*record.Job, kept recor
 	return d, lowered
 }
 
-// namesNumber reports whether a user has given j its number of replicas for the named volume. That is not so if j was rolled back, or
-// had the number before it got the volume.
+// namesNumber reports whether a user explicitly set j's number of replicas for the volume. A number that came from a rollback, or that
+// j had before it mounted the volume, does not count.
 func namesNumber(j *record.Job, volume string) bool {
 	broughtAlong := j.Previous != nil && j.Previous.Copies == j.Spec.Copies && !j.Previous.Mounts(volume)
 	return j.Rollback == nil && !broughtAlong
