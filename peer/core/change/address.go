@@ -14,10 +14,12 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 	if err := e.NotReady; err != nil {
 		return nil, nil, err
 	}
+
 	old := e.Index.Address(ip)
 	if old != nil && !old.Off {
 		return old, nil, nil
 	}
+
 	if err := e.mayCreate(); err != nil {
 		return nil, nil, err
 	}
@@ -31,6 +33,7 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 		return nil, nil, api.Errorf(api.TableFull, "too many floating addresses: %d exist (limit %d)", count, api.MaxAddresses).
 			WithHint("remove an address with orch address rm; to list addresses, run: orch address ls")
 	}
+
 	a := &record.Address{IP: ip, Stamp: e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Addresses[ip]))}
 	r, err := a.Record(now)
 	return a, &r, err
@@ -43,6 +46,7 @@ func (e *Editor) UndoAddress(before, added *record.Address, now time.Time) (*gos
 	if before == added || current == nil || current.Stamp != added.Stamp {
 		return nil, nil
 	}
+
 	next := e.removedAddress(added)
 	if before != nil {
 		next = &record.Address{IP: added.IP, Off: true, Stamp: e.Writer.Next(added.Stamp)}
@@ -56,10 +60,12 @@ func (e *Editor) RemoveAddress(address string, now time.Time) (*record.Address, 
 	if err := e.NotReady; err != nil {
 		return nil, nil, err
 	}
+
 	ip, _ := netip.ParseAddr(address) // no record has the zero address
 	old := e.Index.Address(ip)
 	if old == nil {
-		return nil, nil, api.Errorf(api.AddressNotFound, "floating address %.80q not found", address).WithHint("to list addresses, run: orch address ls")
+		return nil, nil, api.Errorf(api.AddressNotFound, "floating address %.80q not found", address).
+			WithHint("to list addresses, run: orch address ls")
 	}
 	r, err := e.removedAddress(old).Record(now)
 	return old, &r, err

@@ -30,10 +30,12 @@ func (e *Editor) settlePrevious(old, next *record.Job, now time.Time) error {
 	if keepsStable || e.keepsPrevious(old, next) {
 		next.Previous = inheritedPrevious(old, next)
 	}
+
 	if !inPlace || next.Removed || next.Spec.Update.Canary == 0 {
 		endCanaries(next)
 		return nil
 	}
+
 	e.chooseCanarySlots(next, now)
 	if !old.HasCanaries() {
 		return e.beginCanaries(old, next, now)
@@ -48,6 +50,7 @@ func (e *Editor) chooseCanarySlots(j *record.Job, now time.Time) {
 	if !j.Lifecycle().Global || j.Stopped {
 		return
 	}
+
 	var kept, others []int
 	for i := range e.World(now).Wanted(j) {
 		if slices.Contains(j.CanarySlots, i) {
@@ -56,6 +59,7 @@ func (e *Editor) chooseCanarySlots(j *record.Job, now time.Time) {
 			others = append(others, i)
 		}
 	}
+
 	all := slices.Concat(kept, others)
 	j.CanarySlots = all[:min(len(all), j.Spec.Update.Canary)]
 }
@@ -77,7 +81,8 @@ func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
 		return api.Errorf(api.Invalid, "job %s cannot have canaries yet: its last update has not replaced all tasks", old.Spec.Name).
 			WithHint("to update all tasks, use --canary 0; to check progress, run: orch ps %s", old.Spec.Name)
 	}
-	return cmp.Or(e.allRead(api.FormatFive, next, "canaries", now), checkCanaries(next, now))
+
+	return cmp.Or(e.requireFormat(api.FormatFive, next, "canaries", now), checkCanaries(next, now))
 }
 
 // stableTemplates returns the template hashes of the last good tasks in the slots that j holds. If there are such slots and none has
@@ -106,6 +111,7 @@ func checkCanaries(j *record.Job, now time.Time) error {
 	refuse := func(why string) error {
 		return api.Errorf(api.Invalid, "job %s cannot have canaries: %s", j.Spec.Name, why).WithHint("to update all tasks, use --canary 0")
 	}
+
 	spec, stable := &j.Spec, j.Previous
 	if spec.Type != stable.Type || spec.Driver != stable.Driver || spec.NetworkOf() != stable.NetworkOf() {
 		return refuse("the update changes its type, driver or network mode")
@@ -113,6 +119,7 @@ func checkCanaries(j *record.Job, now time.Time) error {
 	if !slices.Equal(dataOf(spec), dataOf(stable)) { // only the data of the current version are leased, copied and moved
 		return refuse("the update changes where it keeps data")
 	}
+
 	r, err := record.Encode(record.JobKey(spec.Name), j, j.Stamp, false, now)
 	if len(r.Value) > gossip.MaxValue-keysRoom {
 		return refuse("its two versions are too large for one record")

@@ -81,6 +81,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if !e.Index.CanRead(ch.Name) {
 		return nil, status.CheckReadable(e.World(now), ch.Name)
 	}
+
 	old := e.Index.Jobs[ch.Name]
 	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // first: other errors tell of other projects
 		return nil, err
@@ -88,6 +89,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err := e.checkPrecondition(ch, old, now); err != nil {
 		return nil, err
 	}
+
 	next, err := ch.next(e, ch, old, now)
 	if err != nil || next == nil {
 		return nil, err
@@ -97,18 +99,21 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 			return nil, err
 		}
 	}
+
 	// A new version only has the fields that this release knows. An unknown field cannot just be
 	// kept, since it may not fit the change. Refusing loses nothing: the node that wrote
 	// the field can make the change.
 	if dropsUnknownFields(old, next) {
 		return nil, e.newerRelease(old, now)
 	}
-	if err := e.takesPort(old, next); err != nil {
+
+	if err := e.checkPorts(old, next); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(e.takesDomain(old, next, now), e.checkDomainOptions(ch, old, next, now)); err != nil {
+	if err := cmp.Or(e.checkDomains(old, next, now), e.checkDomainOptions(ch, old, next, now)); err != nil {
 		return nil, err
 	}
+
 	if err := e.settleTimer(next, now); err != nil {
 		return nil, err
 	}
@@ -117,8 +122,10 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err := cmp.Or(e.settlePrevious(old, next, now), e.allKnowOptions(old, next, now)); err != nil {
 		return nil, err
 	}
+
 	next.Deployed = e.Index.KeptValues(&next.Spec)
 	next.SetFormat()
+
 	if ch.Options.Key != "" {
 		next.Keys = record.WithKey(next.Keys, ch.key)
 	}
@@ -150,9 +157,8 @@ func (e *Editor) Done(ch Change) bool {
 	return ch.Options.Key != "" && e.Index.Jobs[ch.Name].HasKey(ch.key)
 }
 
-// keepsPrevious reports whether next, the version after old, should inherit old.Previous instead of having old as its previous
-// version. That is so while tasks of that earlier template are the last good ones, and none has worked with the template of old.
-// The job can then be rolled back to what worked, and its nodes can start these tasks again.
+// keepsPrevious reports whether next should inherit old.Previous as its rollback target, instead of old. It should if no task has
+// become good with old's template and some slot last worked with the template before it. A rollback then returns to a working version.
 func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 	if old == nil || old.Previous == nil {
 		return false
@@ -160,10 +166,12 @@ func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 	if old.Rollback != nil || next.Rollback != nil || next.Incarnation() != old.Incarnation() {
 		return false
 	}
-	last, still := old.Previous.Template, false
-	if last == "" || last == old.Hash || last == next.Hash {
+
+	previousHash, previousWorked := old.Previous.Template, false
+	if previousHash == "" || previousHash == old.Hash || previousHash == next.Hash {
 		return false
 	}
+
 	for k, a := range e.Index.Slots[old.Spec.Name] {
 		if k.Incarnation != old.Incarnation() || !old.Wants(k.Slot) {
 			continue
@@ -172,9 +180,9 @@ func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 		if good == old.Hash && next.Hash != old.Hash {
 			return false
 		}
-		still = still || good == last
+		previousWorked = previousWorked || good == previousHash
 	}
-	return still
+	return previousWorked
 }
 
 // newIncarnation returns the first version of a new incarnation of a job, or an error if this node's clock is too far off for that. Old

@@ -13,19 +13,21 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// takesDomain returns an error if next, a job's version after old, gains a domain that it cannot have, or if domains and ingress ports
+// checkDomains returns an error if next, a job's version after old, gains a domain that it cannot have, or if domains and ingress ports
 // would need the same port. Both can still come about on the two sides of a partition. Then package domains decides. An automatic
 // rollback is never refused, since nobody could be told.
-func (e *Editor) takesDomain(old, next *record.Job, now time.Time) error {
+func (e *Editor) checkDomains(old, next *record.Job, now time.Time) error {
 	if next.Removed || next.Rollback != nil {
 		return nil
 	}
 	if old == nil || old.Removed {
 		old = &record.Job{Removed: true}
 	}
-	if err := e.takesDomainPort(old, next); err != nil || len(next.Spec.Domains) == 0 {
+
+	if err := e.checkDomainPorts(old, next); err != nil || len(next.Spec.Domains) == 0 {
 		return err
 	}
+
 	sameProject := old.Spec.Project() == next.Spec.Project()
 	for _, d := range next.Spec.Domains {
 		if d.Cert != "" && !old.Spec.HasCertificate(d.Cert) && e.Index.Secret(d.Cert) == nil {
@@ -39,27 +41,30 @@ func (e *Editor) takesDomain(old, next *record.Job, now time.Time) error {
 				next.Spec.Name, d.Name, cmp.Or(owner.Spec.Project(), api.DefaultProject), owner.Spec.Name).
 				WithHint(reason.TryOtherDomain, owner.Spec.Name)
 		}
-		if err := e.hidesWildcard(d, next); err != nil {
+		if err := e.checkWildcard(d, next); err != nil {
 			return err
 		}
 	}
+
 	if len(old.Spec.Domains) > 0 {
 		return nil
 	}
 	return e.allServeDomains(next, now)
 }
 
-// hidesWildcard returns an error if j asks for only paths of a name that another project's wildcard serves. It would take the whole name,
+// checkWildcard returns an error if j asks for only paths of a name that another project's wildcard serves. It would take the whole name,
 // and nobody would serve the other paths.
-func (e *Editor) hidesWildcard(d api.Domain, j *record.Job) error {
+func (e *Editor) checkWildcard(d api.Domain, j *record.Job) error {
 	if d.Path == "" || slices.ContainsFunc(j.Spec.Domains, func(o api.Domain) bool { return o.Name == d.Name && o.Path == "" }) {
 		return nil
 	}
+
 	for _, other := range e.Index.Jobs {
 		if !other.Removed && other.Spec.HasDomain(d.Name) { // the wildcard does not serve it now either
 			return nil
 		}
 	}
+
 	_, parent, _ := strings.Cut(d.Name, ".")
 	owner := e.otherProjectWith("*."+parent, j)
 	if owner == nil {
@@ -70,7 +75,7 @@ func (e *Editor) hidesWildcard(d api.Domain, j *record.Job) error {
 		WithHint(reason.TryWholeName, d.Name)
 }
 
-// otherProjectWith returns the oldest job of another project than that of j with a domain of that name, or nil.
+// otherProjectWith returns the oldest job outside j's project that has the named domain, or nil.
 func (e *Editor) otherProjectWith(name string, j *record.Job) (owner *record.Job) {
 	project := func(j *record.Job) string { return cmp.Or(j.Spec.Project(), api.DefaultProject) }
 	for _, other := range e.Index.Jobs {
@@ -82,9 +87,9 @@ func (e *Editor) otherProjectWith(name string, j *record.Job) (owner *record.Job
 	return owner
 }
 
-// takesDomainPort returns a PortTaken error if next would have port 80 or 443 for its domains and another job as an ingress port, or the
+// checkDomainPorts returns a PortTaken error if next would have port 80 or 443 for its domains and another job as an ingress port, or the
 // other way round.
-func (e *Editor) takesDomainPort(old, next *record.Job) error {
+func (e *Editor) checkDomainPorts(old, next *record.Job) error {
 	ingress := func(j *record.Job, port int) bool { return j.ShouldRun() && j.Spec.HasIngress(port) }
 	for _, port := range []int{api.HTTPPort, api.HTTPSPort} {
 		gainsDomain := next.HasDomainPort(port) && !old.HasDomainPort(port)
@@ -110,11 +115,11 @@ func (e *Editor) takesDomainPort(old, next *record.Job) error {
 
 // allServeDomains returns an error that names a member whose release knows no domains, and so could not be in their DNS records.
 func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
-	return e.allRead(api.FormatFour, j, "a domain", now)
+	return e.requireFormat(api.FormatFour, j, "a domain", now)
 }
 
-// allRead returns an error that names a member whose release does not read the format, which j needs to have that feature.
-func (e *Editor) allRead(format int, j *record.Job, feature string, now time.Time) error {
+// requireFormat returns an error that names a member whose release does not read the format, which j needs to have that feature.
+func (e *Editor) requireFormat(format int, j *record.Job, feature string, now time.Time) error {
 	if node := e.memberWithout(format, now); node != "" {
 		return api.Errorf(api.NewerRelease, "job %s cannot have %s: node %s runs an older version of orch",
 			j.Spec.Name, feature, node).WithHint(reason.TryUpgrade, node)

@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// checkDomainOptions returns an error if next, which ch makes of old or nil, gains an option of a domain that some member would ignore,
-// or names a secret with passwords that does not exist. A dry run needs no secret, since a deploy stores it afterwards.
+// checkDomainOptions returns an error if next adds a domain option that some member would ignore, or names a password secret that does
+// not exist. A dry run skips the second check, since a deploy stores the secret afterwards. Old may be nil.
 func (e *Editor) checkDomainOptions(ch Change, old, next *record.Job, now time.Time) error {
 	var had api.Job
 	if old != nil && !old.Removed {
@@ -22,21 +22,24 @@ func (e *Editor) checkDomainOptions(ch Change, old, next *record.Job, now time.T
 	if next.Removed || next.Rollback != nil {
 		return nil
 	}
+
 	gained := slices.DeleteFunc(slices.Clone(next.Spec.Domains), func(d api.Domain) bool { return slices.Contains(had.Domains, d) })
 	addsGuard := func(d api.Domain) bool {
 		before, _ := api.MatchDomain(had.Domains, d.Name, d.Path)
 		return before.WithGuards(d) != before
 	}
+
 	var err error
 	switch {
 	case slices.ContainsFunc(gained, addsGuard):
 		err = e.allEnforceGuards(next, now)
 	case hasDomainOptions(next.Spec) && !hasDomainOptions(had):
-		err = e.allRead(api.FormatFive, next, "these domain options", now)
+		err = e.requireFormat(api.FormatFive, next, "these domain options", now)
 	}
 	if err != nil || ch.Dry {
 		return err
 	}
+
 	for _, d := range gained {
 		if d.Auth != "" && !had.HasPasswords(d.Auth) && e.Index.Secret(d.Auth) == nil {
 			return status.SecretNotFound(d.Auth)
@@ -53,9 +56,10 @@ func hasDomainOptions(spec api.Job) bool {
 // allEnforceGuards returns an error unless each member is known to enforce guards. One that does not would go on serving the last
 // version of j that it can read.
 func (e *Editor) allEnforceGuards(j *record.Job, now time.Time) error {
-	if err := e.allRead(api.FormatFive, j, "a guard on a domain", now); err != nil {
+	if err := e.requireFormat(api.FormatFive, j, "a guard on a domain", now); err != nil {
 		return err
 	}
+
 	w := e.World(now)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
 		if n := w.Nodes[id]; n.IsMember() && !n.CanRead(api.FormatFive) {
@@ -67,13 +71,15 @@ func (e *Editor) allEnforceGuards(j *record.Job, now time.Time) error {
 	return nil
 }
 
-// keepUnseenGuards gives spec the guards that the client of ch cannot know of: those of old, the job so far or nil, and those that a
-// domain which is new to the job has in its version before, or in the job from which it moves. Guards that the client names itself
-// count, unless it sends an earlier version back.
+// keepUnseenGuards adds to spec the guards that an older client cannot see, and would otherwise remove. They come from old, the current
+// job or nil. For a domain that is new to the job, they come from its previous version or from another job of the project.
+//
+// Guards that the client sends take precedence, except in a rollback.
 func (e *Editor) keepUnseenGuards(ch Change, spec *api.Job, old *record.Job) {
 	if ch.Options.Knows(api.FormatFive) || len(spec.Domains) == 0 {
 		return
 	}
+
 	var current, elsewhere []api.Domain
 	if old != nil {
 		current = old.Spec.Domains
@@ -81,12 +87,14 @@ func (e *Editor) keepUnseenGuards(ch Change, spec *api.Job, old *record.Job) {
 			elsewhere = slices.Clone(old.Previous.Domains)
 		}
 	}
+
 	for _, j := range e.Index.SortedJobs() {
 		if j.Spec.Project() == spec.Project() {
 			elsewhere = append(elsewhere, j.Spec.Domains...)
 		}
 	}
 	elsewhere = slices.DeleteFunc(elsewhere, func(d api.Domain) bool { return !d.Guarded() })
+
 	sent := spec.Domains
 	spec.Domains = slices.Clone(api.KeepGuards(sent, current))
 	for i, d := range sent {

@@ -34,6 +34,7 @@ func (e *Editor) resolveVersions(ch Change, spec, old *api.Job) error {
 	case old != nil && !same && spec.Digest == old.Digest:
 		spec.Digest = "" // the client has read the job and changed only the name of the image
 	}
+
 	switch {
 	case spec.Digest != "", spec.Pull == "never":
 	case ch.Digest != "":
@@ -54,6 +55,7 @@ func (e *Editor) resolveAgain(ch Change, next, old *record.Job) error {
 	if next.Spec.Pull != "always" || next.Spec.Digest == "" {
 		return nil
 	}
+
 	ch.Options = api.WriteOptions{} // the options apply only to a specification that a user sends
 	next.Spec.Digest = ""
 	err := e.resolveVersions(ch, &next.Spec, &old.Spec)

@@ -31,11 +31,13 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		if old == nil || old.Removed {
 			return e.firstVersion(ch, spec, old, now)
 		}
+
 		spec := o.Replacing(old.Spec, spec)
 		e.keepUnseenGuards(ch, &spec, old)
-		if err := cmp.Or(settleSchedule(&spec, &old.Spec), e.changesVolume(&spec, &old.Spec)); err != nil {
+		if err := cmp.Or(settleSchedule(&spec, &old.Spec), e.checkVolumeOptions(&spec, &old.Spec)); err != nil {
 			return nil, err
 		}
+
 		keepsSecrets := onlyReprioritizes(old, spec)
 		if err := e.resolveVersions(ch, &spec, &old.Spec); err != nil {
 			return nil, err
@@ -43,11 +45,13 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		if keepsSecrets {
 			spec.Secrets = old.Spec.Secrets
 		}
+
 		if !o.Knows(max(api.FormatThree, spec.Format())) { // fields that an older client does not know were kept, and may not fit the rest
 			if err := spec.Validate(); err != nil {
 				return nil, err
 			}
 		}
+
 		dropIdleCanaries(&spec, old)
 		if len(spec.Differs(old.Spec)) == 0 {
 			return nil, nil
@@ -57,7 +61,8 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		// The tasks of a batch job may have run to their end, so another specification begins a new incarnation.
 		keeps := old.KeepsRun(&spec)
 		if keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
-			next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{})
+			next.Timer.Set = now.UTC()
+			next.Timer.Last = time.Time{}
 			if !record.LifecycleOf(&spec).Scheduled {
 				next.Timer = record.Timer{}
 			}
@@ -71,6 +76,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 				next.EarlierRuns = e.runsBefore(next, old, now)
 			}
 		}
+
 		next.Spec, next.Previous = spec, old.AsRead()
 		return next, nil
 	}
@@ -95,7 +101,7 @@ func onlyReprioritizes(old *record.Job, spec api.Job) bool {
 // firstVersion returns the first version of a job that a user creates. Old is the removed job of that name, or nil.
 func (e *Editor) firstVersion(ch Change, spec api.Job, old *record.Job, now time.Time) (*record.Job, error) {
 	e.keepUnseenGuards(ch, &spec, nil)
-	if err := cmp.Or(settleSchedule(&spec, nil), e.changesVolume(&spec, nil)); err != nil {
+	if err := cmp.Or(settleSchedule(&spec, nil), e.checkVolumeOptions(&spec, nil)); err != nil {
 		return nil, err
 	}
 	if err := e.resolveVersions(ch, &spec, nil); err != nil {
@@ -117,6 +123,7 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 		case quarantined.Unknown != "":
 			return nil, e.newerRelease(quarantined, now)
 		}
+
 		next, err := e.newIncarnation(quarantined.Spec, old, now)
 		if err != nil {
 			return nil, err
@@ -153,6 +160,7 @@ func Scale(name string, replicas int, o api.WriteOptions) Change {
 			return false, api.Errorf(api.NotScalable, "cannot scale global job %s: it runs one task on each node", name).
 				WithHint(reason.TryConstraint, name)
 		}
+
 		changed := j.Spec.Replicas != replicas
 		j.Spec.Replicas = replicas
 		return changed, j.Spec.Workable() // the rest of a stored job is not checked again
@@ -169,8 +177,8 @@ func Stop(name string, o api.WriteOptions) Change {
 	return withStopTimeout(ch)
 }
 
-// Restart returns the change that starts a stopped job again, or replaces all tasks of one that is not stopped. A job that has a
-// schedule, or runs its tasks at most once, begins a new run; the former not with o.NoRun.
+// Restart returns the change that starts a stopped job, or replaces all tasks of a running one. A job that is scheduled or runs at most
+// once starts a new run. With o.NoRun, a scheduled job only resumes its schedule.
 func Restart(name string, o api.WriteOptions) Change {
 	ch := edited(newChange("restart", name, o, o.StopTimeout), func(e *Editor, j *record.Job) (bool, error) {
 		if j.Stopped {
@@ -180,6 +188,7 @@ func Restart(name string, o api.WriteOptions) Change {
 			}
 			return true, nil
 		}
+
 		if j.HasCanaries() {
 			return false, api.Errorf(api.Invalid, "job %s is paused at the canary, so only its canary tasks would restart", name).
 				WithHint(reason.TryPromote, name)
@@ -188,14 +197,17 @@ func Restart(name string, o api.WriteOptions) Change {
 			return false, api.Errorf(api.Invalid, "cannot restart batch job %s: completed tasks do not run again", name).
 				WithHint("submit the job under another name")
 		}
+
 		j.RestartSeq++
 		return true, nil
 	})
-	again := ch.next
+
+	restartTasks := ch.next
 	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if err := e.checkPreStart(old, now); err != nil {
 			return nil, err
 		}
+
 		if old != nil && !old.Removed && (old.Lifecycle().AtMostOnce || old.Lifecycle().Scheduled) {
 			if err := e.mayCreate(); err != nil {
 				return nil, err
@@ -205,10 +217,12 @@ func Restart(name string, o api.WriteOptions) Change {
 			}
 			return e.runAgain(ch, old, now, now) // a task that may have run does not run again in this incarnation
 		}
-		next, err := again(e, ch, old, now)
+
+		next, err := restartTasks(e, ch, old, now)
 		if err != nil || next == nil {
 			return nil, err
 		}
+
 		// If the last change replaced no task, the version before it has the same template, and a failed restart would go back to that.
 		if next.RestartSeq != old.RestartSeq && old.Previous != nil && old.Previous.Template == old.Hash {
 			next.Previous = old.AsRead()

@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// allKnowHooks returns an error if next, the version after old or nil, gets hooks that some member does not know. That node would leave the
-// job alone: it would neither stop its old tasks, nor lead connections to the new ones.
+// allKnowHooks returns an error if next adds hooks while some member does not support them. That node would ignore the job: it would
+// neither stop the old tasks nor route connections to the new ones. Old may be nil.
 func (e *Editor) allKnowHooks(old, next *record.Job, now time.Time) error {
 	has := func(j *record.Job) bool {
 		return j != nil && !j.Removed && len(j.Spec.PostStart)+len(j.Spec.PreStop) > 0
@@ -16,15 +16,15 @@ func (e *Editor) allKnowHooks(old, next *record.Job, now time.Time) error {
 	if has(old) || !has(next) {
 		return nil
 	}
-	return e.allRead(api.FormatFive, next, "post_start or pre_stop", now)
+	return e.requireFormat(api.FormatFive, next, "post_start or pre_stop", now)
 }
 
-// allKnowPriority returns an error if next, the version after old or nil, gets a priority while some member knows none. That node would
-// leave the job alone, although it may run a task of it.
+// allKnowPriority returns an error if next adds a priority while some member does not support priorities. That node would ignore the
+// job, even if it runs one of its tasks. Old may be nil.
 func (e *Editor) allKnowPriority(old, next *record.Job, now time.Time) error {
 	has := func(j *record.Job) bool { return j != nil && !j.Removed && j.Spec.Priority != 0 }
 	if has(old) || !has(next) {
 		return nil
 	}
-	return e.allRead(api.FormatFive, next, "a priority", now)
+	return e.requireFormat(api.FormatFive, next, "a priority", now)
 }

@@ -8,13 +8,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// takesPort returns a PortTaken error if next, a job's version after old, gains a port of orch itself, or an ingress port that
+// checkPorts returns a PortTaken error if next, a job's version after old, gains a port of orch itself, or an ingress port that
 // another running job has. Two jobs can still come to have the same ingress port, on both sides of a partition or through a node
 // of an earlier release. Then [record.IngressOwners] decides.
-func (e *Editor) takesPort(old, next *record.Job) error {
+func (e *Editor) checkPorts(old, next *record.Job) error {
 	if next.Removed {
 		return nil
 	}
+
 	existed := old != nil && !old.Removed
 	for _, p := range next.Spec.Ports {
 		if !p.Ingress() {
@@ -25,6 +26,7 @@ func (e *Editor) takesPort(old, next *record.Job) error {
 			}
 			continue
 		}
+
 		had := existed && old.Spec.HasIngress(p.Published)
 		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil && !had {
 			return api.Errorf(api.PortTaken, "job %s cannot publish port %d on all nodes: the port is reserved for orch",

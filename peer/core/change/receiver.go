@@ -18,6 +18,7 @@ func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, 
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
+
 	if e.Index.Receiver(r.Name) != nil {
 		return nil, api.Errorf(api.Invalid, "receiver %s already exists with a different URL", r.Name).
 			WithHint("choose another name, or remove the existing receiver first: orch notify rm %s", r.Name)
@@ -26,6 +27,7 @@ func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, 
 		return nil, api.Errorf(api.TableFull, "too many receivers: %d exist (limit %d)", count, api.MaxReceivers).
 			WithHint("remove a receiver with orch notify rm; to list receivers, run: orch notify ls")
 	}
+
 	r.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Receivers[r.Name]))
 	rec, err := r.Record(now)
 	return &rec, err
@@ -37,11 +39,13 @@ func (e *Editor) EditReceiver(name string, edit func(*record.Receiver), now time
 	if err != nil {
 		return nil, err
 	}
+
 	next := *old
 	edit(&next)
 	if next.Off == old.Off && next.Format == old.Format && next.ClusterName == old.ClusterName && bytes.Equal(next.URL, old.URL) {
 		return nil, nil
 	}
+
 	next.Stamp = e.Writer.Next(old.Stamp)
 	rec, err := next.Record(now)
 	return &rec, err

@@ -46,6 +46,7 @@ func rollBack(a action.RollBack) Change {
 		if old == nil || old.Removed || old.ETag != a.ETag || old.Previous == nil {
 			return nil, nil // somebody has changed the job since
 		}
+
 		next := e.nextOf(old, now)
 		next.Spec, next.Previous = previousWithGuards(old), old.AsRead()
 		next.Rollback = &record.Rollback{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.DropTakenPorts(old, next)}
@@ -62,6 +63,7 @@ func followSecrets(a action.FollowSecrets) Change {
 		if old == nil || old.Removed || old.ETag != a.ETag {
 			return nil, nil // somebody has changed the job since
 		}
+
 		next := e.nextOf(old, now)
 		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
 		next.Previous = old.AsRead()

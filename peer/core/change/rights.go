@@ -63,27 +63,31 @@ func sign(j *record.Job, who *api.Token) {
 	j.Keys = append([]record.UsedKey{record.SignatureOf(j.Stamp, who.Name)}, j.Keys[max(0, len(j.Keys)-record.KeysKept+1):]...)
 }
 
-// confine records in j, which ch has made of old, the token to whose rights the job is limited: the last one that gave the job a
-// specification, other than by scaling it. Nothing is recorded for an admin. See [record.ConfinementPrefix].
+// confine records in j the token whose rights limit the job: the last token that changed its specification, not counting scaling.
+// Nothing is recorded for an admin. See [record.ConfinementPrefix].
 func confine(j *record.Job, ch Change, old *record.Job) {
 	var who *api.Token
 	exists := old != nil && !old.Removed
 	if exists {
 		who = old.Creator()
 	}
+
 	limited := who != nil || ch.By != nil && ch.By.Role != api.AdminRole
 	if ch.wants != nil && limited && (!exists || !rights.OnlyScales(old.Spec, j.Spec)) {
 		who = ch.By
 	}
+
 	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {
 		return strings.HasPrefix(k.Key, record.ConfinementPrefix)
 	})
 	if who == nil || who.Role == api.AdminRole {
 		return
 	}
+
 	if len(j.Keys) >= record.KeysKept {
 		j.Keys = slices.Delete(j.Keys, 1, 2) // the first one may be the signature
 	}
+
 	// The key differs in each version: record.Conflicting takes an entry that two versions share as a sign of one retried request.
 	note := record.UsedKey{
 		Key:     record.ConfinementPrefix + record.SignatureOf(j.Stamp, "").Key,

@@ -25,19 +25,22 @@ func settleSchedule(spec, old *api.Job) error {
 	return nil
 }
 
-// settleTimer computes the next run of a job version that is about to be written, and clears Timer.Last if that makes no
-// difference. If a user writes the version, a last run that lies in the future stops counting at once, unless only another node
-// may begin runs: that node may be of a release without Timer.Last.
+// settleTimer computes the next run of a job version before it is written, and clears Timer.Last if it is redundant.
+//
+// A user's write also discards a last run that is dated in the future. That is skipped if another node is the awarder, since its
+// release may not support Timer.Last.
 func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 	if err := j.SetDue(e.Zones); err != nil || j.Due.IsZero() {
 		return err
 	}
+
 	byUser := j.Timer.Follows == (gossip.Stamp{})
 	mayAward := j.Awarder == nil || j.Awarder.Node == e.Self
 	if byUser && record.InFuture(j.LastRun(), now) && e.mayCreate() == nil && mayAward {
 		j.Timer.Last = now.UTC()
 		j.Due = j.Schedule.Next(now)
 	}
+
 	without := *j
 	without.Timer.Last = time.Time{}
 	if j.Schedule.Next(without.LastRun()).Equal(j.Due) && !record.InFuture(without.LastRun(), now) {
@@ -46,14 +49,14 @@ func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 	return nil
 }
 
-// allKnowTimeLimit returns an error if next, the version after old or nil, gets a time limit that some member does not know. That node
-// would leave the job alone, although it may run a task of it or be its awarder.
+// allKnowTimeLimit returns an error if next adds a time limit while some member does not support time limits. That node would ignore
+// the job, even if it runs one of its tasks or is its awarder. Old may be nil.
 func (e *Editor) allKnowTimeLimit(old, next *record.Job, now time.Time) error {
 	had := old != nil && !old.Removed && old.Spec.TimeLimit != 0
 	if had || next.Spec.TimeLimit == 0 {
 		return nil
 	}
-	return e.allRead(api.FormatFive, next, "a time limit", now)
+	return e.requireFormat(api.FormatFive, next, "a time limit", now)
 }
 
 // beginRun returns the change that begins or skips a scheduled run.
@@ -87,10 +90,12 @@ func onSchedule(job, etag string, last time.Time, edit func(*Editor, Change, *re
 		if old == nil || old.Removed || old.ETag != etag {
 			return nil, nil // somebody has changed the job since
 		}
+
 		next, err := edit(e, ch, old, now)
 		if err != nil {
 			return nil, err
 		}
+
 		next.Timer.Last, next.Timer.Follows = last, old.UserStamp()
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
@@ -122,11 +127,13 @@ func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 	if was := e.Index.Runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
 		r.Runs = slices.Clone(was.Runs)
 	}
+
 	run := record.EarlierRun{Incarnation: old.Incarnation()}
 	for k, a := range e.Index.Slots[r.Job] {
 		if k.Incarnation != run.Incarnation || !a.Accepted() || a.Unreadable {
 			continue
 		}
+
 		ended := *a
 		if !a.State.Final() {
 			ended.State, ended.FinishedAt = api.Stopped, now
@@ -134,6 +141,7 @@ func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 		}
 		run.Tasks = append(run.Tasks, record.RunTask{Slot: k.Slot, Stamp: a.Stamp, Ended: ended})
 	}
+
 	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })
 	if !old.Timer.Waits { // else that incarnation only waited for its first run
 		r.Runs = append(r.Runs, run)

@@ -22,6 +22,7 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
+
 	v.Length = len(v.Sealed)
 	old := e.Index.Secret(name)
 	if old == nil {
@@ -34,9 +35,12 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 	if old.Version() == v.Version && !e.keepsOtherValue(old) {
 		return nil, nil
 	}
+
 	next := &record.Secret{
 		Name: name, Project: old.Project, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}, Stamp: e.Writer.Next(old.Stamp),
 	}
+
+	// The write must be dated after every value that it overrides, even if this node's clock is behind.
 	earlier := []time.Time{old.LastSet()}
 	deployed := e.Index.DeployedValues(name)
 	for _, d := range deployed {
@@ -45,6 +49,7 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 	if last := slices.MaxFunc(earlier, time.Time.Compare); !next.UpdatedAt.After(last) {
 		next.UpdatedAt = last.Add(time.Nanosecond)
 	}
+
 	if len(deployed) > 0 {
 		next.Stamp.Minor += userLead
 	}
@@ -70,10 +75,12 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
+
 	if len(e.Index.Unreadable) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read some jobs, so secret %s may still be in use", e.Name, name).
 			WithHint("upgrade this node, or connect to a node with the latest version of orch")
 	}
+
 	old := e.Index.Secret(name)
 	if old == nil {
 		return nil, status.SecretNotFound(name)
@@ -82,6 +89,7 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
 			WithHint(reason.TryOtherSecret)
 	}
+
 	gone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
 	r, err := gone.Record(now)
 	return &r, err

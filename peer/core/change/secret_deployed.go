@@ -20,13 +20,16 @@ func (e *Editor) SendValue(project, name string, v record.SealedValue, now time.
 	if node := e.memberWithout(api.FormatFive, now); node != "" {
 		return nil, api.Errorf(api.NewerRelease, "node %s runs an older version of orch", node).WithHint(reason.TryUpgrade, node)
 	}
+
 	v.Length = len(v.Sealed)
 	key := record.DeployedKey{Project: project, Secret: name, Version: v.Version}
 	writes := e.adoptValues(key, now.Add(-time.Millisecond))
+
 	// A value that no job has may be about to be collected. A new incarnation wins over that removal.
 	if e.Index.ValueInForce(key) == nil || len(e.Index.JobsWithValue(key)) == 0 {
 		writes = append(writes, e.newValue(key, v, now))
 	}
+
 	if e.Index.Secret(name) == nil {
 		s, err := e.newSecret(name, v, now)
 		if err != nil {
@@ -35,20 +38,22 @@ func (e *Editor) SendValue(project, name string, v record.SealedValue, now time.
 		s.Deployed = true
 		writes = append(writes, s)
 	}
+
 	return encodeAll(writes, now)
 }
 
-// adoptValues returns records for the values that jobs of a project have from the secret itself, and that the value sent is to replace.
-// Without them, these jobs could not go back.
+// adoptValues returns records that preserve the secret's own values which the project's jobs use, before the sent value replaces them.
+// A rollback needs those values.
 func (e *Editor) adoptValues(sent record.DeployedKey, at time.Time) (out []record.Value) {
 	s := e.Index.Secret(sent.Secret)
 	if s == nil {
 		return nil
 	}
+
 	for _, v := range s.Values {
 		key := record.DeployedKey{Project: sent.Project, Secret: s.Name, Version: v.Version}
-		staysWithIt := func(j *record.Job) bool { return v.Version == s.Version() || j.Rollback != nil }
-		if key != sent && e.Index.ValueInForce(key) == nil && slices.ContainsFunc(e.Index.JobsWithValue(key), staysWithIt) {
+		keepsValue := func(j *record.Job) bool { return v.Version == s.Version() || j.Rollback != nil }
+		if key != sent && e.Index.ValueInForce(key) == nil && slices.ContainsFunc(e.Index.JobsWithValue(key), keepsValue) {
 			out = append(out, e.newValue(key, v, at))
 		}
 	}
@@ -101,8 +106,8 @@ func (e *Editor) resolveSecrets(ch Change, spec *api.Job) {
 	}
 }
 
-// mayChooseValues returns a Forbidden error if next gains a deployed value to which the token who could not set the secret. Such a value
-// reaches the job, and later all others that use the secret.
+// mayChooseValues returns a Forbidden error if next starts using a deployed value of a secret that the token may not set. The value
+// would later reach every other job that uses the secret.
 func (e *Editor) mayChooseValues(all *rights.Cluster, who api.Token, next *api.Job) error {
 	for _, f := range next.Secrets {
 		key := record.DeployedKeyOf(next, f)

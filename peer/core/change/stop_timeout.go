@@ -18,6 +18,7 @@ func withStopTimeout(ch Change) Change {
 		if err != nil || next == nil {
 			return nil, err
 		}
+
 		if node := e.memberWithout(api.FormatFive, now); node != "" {
 			return nil, api.Errorf(api.NewerRelease, "cannot override the stop timeout: node %s runs an older version of orch", node).
 				WithHint("omit -t, or upgrade that node")

@@ -19,6 +19,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
+
 	old := e.Index.Tokens[r.Name]
 	if old != nil && !old.Removed && !old.Expired(now) {
 		return nil, api.Errorf(api.TokenExists, "token %s already exists", r.Name).WithHint(reason.TryOtherToken, r.Name)
@@ -27,6 +28,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 		return nil, api.Errorf(api.TableFull, "too many tokens: %d exist (limit %d)", count, api.MaxTokens).
 			WithHint(reason.TryFewTokens)
 	}
+
 	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow, Domains: r.Domains}
 	if r.Expires > 0 {
 		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
@@ -41,10 +43,12 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
+
 	old := e.Index.Tokens[name]
 	if old == nil || old.Removed {
 		return nil, api.Errorf(api.TokenNotFound, "token %.80q not found", name).WithHint(reason.TryTokens)
 	}
+
 	gone := record.Token{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
 	r, err := gone.Record(now)
 	return &r, err

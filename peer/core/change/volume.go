@@ -9,10 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// changesVolume returns an error if spec asks for a volume that exists, but with another driver or other options. No engine
-// changes those, so the tasks would go on with the old ones. Old is the current specification of the job, or nil; what that asks
-// for already is not refused.
-func (e *Editor) changesVolume(spec, old *api.Job) error {
+// checkVolumeOptions returns an error if spec changes the driver or options of an existing volume. Engines cannot change either, so tasks
+// would silently keep the old settings. Settings already in old, the job's current specification or nil, are accepted.
+func (e *Editor) checkVolumeOptions(spec, old *api.Job) error {
 	for _, v := range spec.Volumes {
 		was := volumeIn(old, v)
 		plain := v.Driver == "" && len(v.Options) == 0
@@ -21,6 +20,7 @@ func (e *Editor) changesVolume(spec, old *api.Job) error {
 		if !v.Named() || unchanged || takesAny {
 			continue
 		}
+
 		only := api.Job{Volumes: []api.Volume{v}}
 		for _, name := range slices.Sorted(maps.Keys(e.Index.Volumes)) {
 			if !only.Mounts(name) {
@@ -46,29 +46,30 @@ func volumeIn(j *api.Job, v api.Volume) *api.Volume {
 	return nil
 }
 
-// volumeMismatch says how the existing volumes of that name differ from v in driver or options, or returns "". A record of an
-// earlier release has neither, and is taken to be as was, the volume in the job's current specification, if that is not nil.
-func (e *Editor) volumeMismatch(v api.Volume, was *api.Volume, name string) string {
-	for _, has := range e.Index.Volumes[name] {
-		made := api.Volume{Driver: has.Driver, Options: has.Options}
-		if has.Driver == "" && was != nil {
-			made = *was
+// volumeMismatch describes how the existing volumes of that name differ from v in driver or options, or returns "". Records of older
+// releases have neither, so the job's current mount is compared instead, unless it is nil.
+func (e *Editor) volumeMismatch(v api.Volume, current *api.Volume, name string) string {
+	for _, existing := range e.Index.Volumes[name] {
+		actual := api.Volume{Driver: existing.Driver, Options: existing.Options}
+		if existing.Driver == "" && current != nil {
+			actual = *current
 		}
-		known := has.Driver != "" || was != nil
-		if unlike := v.Unlike(made); unlike != "" && known && has.IsSettled() {
+
+		known := existing.Driver != "" || current != nil
+		if unlike := v.Unlike(actual); unlike != "" && known && existing.IsSettled() {
 			return unlike
 		}
 	}
 	return ""
 }
 
-// removedBefore lists the incarnations of the removed volumes that this node knows, and whose data the tasks of next, a job's
-// version after old, must not find again. A volume that the job has mounted all along is not listed: the job goes on with its
-// data.
+// removedBefore lists the incarnations of removed volumes whose data the tasks of next must not reuse. It omits volumes that the job
+// has mounted all along, since the job keeps their data.
 func (e *Editor) removedBefore(old, next *record.Job) (incarnations []int64) {
 	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
 		return nil
 	}
+
 	for k, v := range e.Index.VolumeRecords {
 		switch {
 		case !v.Removed || v.Incarnation == 0 || v.Unused || !next.Spec.Mounts(k.Name):

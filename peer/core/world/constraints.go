@@ -29,6 +29,7 @@ func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.R
 	if j == nil || j.Spec.Anywhere() || j.Lifecycle().Global || w.Index == nil {
 		return nil
 	}
+
 	h := w.DataHolders(j, k)
 	if h == nil || h.Fenced {
 		return nil
@@ -36,6 +37,7 @@ func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.R
 	if w.WasPlaced(j) || w.wasPointedAtData(j, k) {
 		return nil
 	}
+
 	for _, id := range h.Nodes {
 		misfit := w.WhyMisfit(j, w.Node(id))
 		if misfit == nil || !w.Node(id).Up() {
@@ -64,6 +66,7 @@ func (w *World) WasPlaced(j *record.Job) bool {
 			return true
 		}
 	}
+
 	r := w.Index.Runs[j.Spec.Name]
 	if r == nil || r.Removed || !j.Lifecycle().Batch {
 		return false
@@ -124,6 +127,7 @@ func (w *World) surplus(j *record.Job) map[int]bool {
 	if slots, known := w.Surpluses[j]; known {
 		return slots
 	}
+
 	slots, on := map[int]bool{}, map[api.NodeID]int{}
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() {
@@ -131,6 +135,7 @@ func (w *World) surplus(j *record.Job) map[int]bool {
 			slots[i] = on[a.Owner()] > j.Spec.MaxPerNode
 		}
 	}
+
 	if w.Surpluses == nil {
 		w.Surpluses = map[*record.Job]map[int]bool{}
 	}

@@ -61,6 +61,7 @@ func EncodeDisk(d Disk, s Shortage) string {
 	if d.Size == 0 && s == "" {
 		return ""
 	}
+
 	free, step := d.Free>>20, int64(1)
 	for free/step >= 64 {
 		step *= 2
@@ -74,6 +75,7 @@ func DecodeDisk(tag string) (free, size api.Bytes, s Shortage) {
 	if len(parts) < 3 {
 		return 0, 0, ""
 	}
+
 	bytes := func(mib string) api.Bytes {
 		n, err := strconv.ParseInt(mib, 10, 64)
 		if err != nil || n < 0 || n > math.MaxInt64>>20 {

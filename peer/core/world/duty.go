@@ -23,8 +23,8 @@ func (w *World) Duty(key string, format int) Duty {
 	return Duty{w.Self, Ranks(key, format, w.Nodes), !w.IsCurrent()}
 }
 
-// JobDuty returns the duty of coordinating j: see [World.Ranks]. No other node can have done that of a job that runs at
-// most once, so any view will do for it.
+// JobDuty returns the duty of coordinating j: see [World.Ranks]. A job that runs at most once has only one possible coordinator, so
+// that node may act even with a stale view.
 func (w *World) JobDuty(j *record.Job) Duty {
 	return Duty{w.Self, w.Ranks(j), !w.IsCurrent() && !j.Lifecycle().AtMostOnce}
 }
@@ -75,6 +75,7 @@ func (w *World) WhySlotStale(j *record.Job, k record.SlotKey) *reason.Reason {
 	if why == nil || j.Lifecycle().Global {
 		return nil
 	}
+
 	if a := w.Slots(k); a != nil {
 		if owner := w.Node(a.Owner()); owner.Up() && !owner.Unsynced {
 			return nil

@@ -57,17 +57,19 @@ func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 	if pin := w.FencingPin(j, k); pin != nil {
 		return &Holders{Nodes: []api.NodeID{pin.Node}, Why: reason.New(reason.MayWrite, w.NameOf(pin.Node)), Fenced: true}
 	}
+
 	var all *Holders
 	if pin := w.Pin(j, k); pin != nil {
 		all = &Holders{Nodes: []api.NodeID{pin.Node}, Why: pin.Describe(&j.Spec)}
 	}
+
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := w.PrimaryFor(j, k, name)
 		switch {
 		case w.Bug == planted.SkipsGate:
-		case w.LacksPrimary(name):
+		case w.LacksPrimary(name): // any node would start the task empty, or on old data
 			return &Holders{Why: reason.New(reason.OnlyReplicas, name)}
-		case w.WhyOldPrimaryWrites(name, k) != nil:
+		case w.WhyOldPrimaryWrites(name, k) != nil: // two writers would diverge
 			return &Holders{Why: w.WhyOldPrimaryWrites(name, k)}
 		case primary == nil:
 		case all == nil:
@@ -100,11 +102,13 @@ func (w *World) FencingPin(j *record.Job, k record.SlotKey) *record.Pin {
 	if w.Pins == nil || !j.Spec.Frozen() {
 		return nil
 	}
+
 	pin := w.Pins(k.Pin())
 	listed := func(name string) bool { return slices.Contains(pin.Sources, name) }
 	if pin == nil || pin.Node == "" || pin.OfIncarnation(k) || !slices.ContainsFunc(record.FencedVolumes(&j.Spec, k.Slot), listed) {
 		return nil
 	}
+
 	if n := w.Node(pin.Node); n.Left || !n.Member {
 		return nil
 	}
@@ -192,8 +196,8 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 	return &Holders{Nodes: []api.NodeID{a.Owner()}, Why: reason.New(reason.HasData, w.NameOf(a.Owner()), reason.List(paths))}
 }
 
-// mayStay reports whether the owner of attempt a may get the next attempt at that slot too. It does not ask whether that node
-// reads the record of j: an update rather waits for an upgrade than leaves unnamed volumes behind.
+// mayStay reports whether the owner of attempt a may also get the slot's next attempt. It ignores whether that node can read j, since
+// waiting for an upgrade is better than leaving anonymous volumes behind.
 func (w *World) mayStay(j *record.Job, a *record.Assignment) bool {
 	n := w.Node(a.Owner())
 	return n.InService() && w.WhyDriverLost(j, a) == nil && w.WhyMisplaced(j, a) == nil
@@ -221,12 +225,14 @@ func (w *World) OnlyHolders(
 	if len(holders) == 0 {
 		return all, nil
 	}
+
 	lacks := reason.New(reason.LacksData)
 	if k := j.Slot(slots[0]); w.Holders(j, k) == nil && w.Slots(k).EarlierStillRuns(j) {
 		lacks = reason.New(reason.LacksInstance)
 	} else if w.ReplicasOf(k) != nil {
 		lacks = reason.New(reason.NotPrimary)
 	}
+
 	for _, c := range all {
 		switch {
 		case !slices.Contains(holders, c.ID) && j.Lifecycle().Global: // the node has a slot of its own in this job

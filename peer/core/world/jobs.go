@@ -31,12 +31,14 @@ func (w *World) WhyNoSecret(j *record.Job) *reason.Reason {
 	if w.Secrets == nil {
 		return nil
 	}
+
 	var missing []string
 	for _, f := range j.Spec.Secrets {
 		if w.Secrets(f.Secret) == nil && !slices.Contains(missing, f.Secret) {
 			missing = append(missing, f.Secret)
 		}
 	}
+
 	switch {
 	case len(missing) == 1:
 		return reason.New(reason.SecretMissing, missing[0])
@@ -45,6 +47,7 @@ func (w *World) WhyNoSecret(j *record.Job) *reason.Reason {
 	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(f api.SecretFile) bool { return f.Version == "" }):
 		return reason.New(reason.SecretsNew)
 	}
+
 	for _, f := range j.Spec.Secrets {
 		if _, deployed := j.Deployed[f.Secret]; deployed && w.Index.SealedValue(record.DeployedKeyOf(&j.Spec, f)) == nil {
 			return reason.New(reason.ValueMissing, f.Path)
@@ -85,6 +88,7 @@ func (w *World) Images() ([]string, error) {
 	if err := w.Ready(); err != nil {
 		return nil, err
 	}
+
 	var all []string
 	for _, j := range w.Index.SortedJobs() {
 		all = append(all, j.Spec.Images()...)
@@ -92,6 +96,7 @@ func (w *World) Images() ([]string, error) {
 			all = append(all, j.Previous.Images()...)
 		}
 	}
+
 	for name, u := range w.Index.Unreadable {
 		images, err := imagesIn(u.Value)
 		if err != nil {
@@ -116,6 +121,7 @@ func imagesIn(value []byte) ([]string, error) {
 	if j.Spec.Image == "" {
 		return nil, fmt.Errorf("this version of orch finds no image in the job's record")
 	}
+
 	var images []string
 	for _, p := range []part{j.Spec, j.Previous} {
 		job := api.Job{Image: p.Image, Digest: p.Digest}

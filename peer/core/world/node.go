@@ -201,18 +201,22 @@ func (n *Node) NoteDrivers(now time.Time) {
 	if n.State != StateStarting && n.hasSameDrivers() {
 		return // as at almost every tick
 	}
+
 	had := slices.Collect(maps.Keys(n.Contact.Drivers))
 	if n.State == StateStarting {
 		had = n.brokenDrivers()
 	}
+
 	drivers := make(map[string]time.Time, len(n.Drivers))
 	for _, d := range n.Drivers {
 		drivers[d] = time.Time{}
 	}
+
 	for _, d := range had {
 		if n.HasDriver(d) {
 			continue
 		}
+
 		since := n.Contact.Drivers[d]
 		if since.IsZero() {
 			since = now
@@ -222,6 +226,7 @@ func (n *Node) NoteDrivers(now time.Time) {
 		}
 		drivers[d], n.LostDrivers[d] = since, since
 	}
+
 	n.Contact.Drivers = drivers
 }
 

@@ -108,6 +108,7 @@ func (c *RankCache) Begin(nodes map[api.NodeID]*Node) {
 	c.nodes = 0
 	c.last = c.now
 	c.now = map[rankKey][]api.NodeID{}
+
 	for id, n := range nodes {
 		if n.Coordinates() {
 			c.nodes += mix(FNV1a(FNVOffset, string(id)) + uint64(n.ReadsFormat))

@@ -19,8 +19,8 @@ type Rebalancing struct {
 	Refusal string     // why that node has not taken the slot in the auction, or ""
 }
 
-// WhyStays says why a rebalance must not move the attempt a of j, or returns nil if it may. Nothing makes such a move necessary, so only
-// a task moves that can run twice for a while, and that leaves nothing behind.
+// WhyStays returns why a rebalance must not move attempt a of j, or nil if it may. Rebalancing is optional, so it moves only tasks
+// that can briefly run twice and that leave no data behind.
 func (w *World) WhyStays(j *record.Job, a *record.Assignment) *reason.Reason {
 	spec, slot := &j.Spec, a.Key.Slot
 	switch {

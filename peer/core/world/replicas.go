@@ -23,6 +23,7 @@ func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
 	if w.Index == nil || w.Volumes == nil {
 		return nil
 	}
+
 	out := &Replicas{Volumes: w.GroupOf(k).Volumes}
 	away := false
 	for _, name := range out.Volumes {
@@ -36,12 +37,14 @@ func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
 			away = away || !w.IsReachable(primary)
 		}
 	}
+
 	if away {
 		out.Primary = ""
 	}
 	if len(out.Nodes) == 0 {
 		return nil
 	}
+
 	slices.Sort(out.Nodes)
 	out.Nodes = slices.Compact(out.Nodes)
 	return out
@@ -60,9 +63,10 @@ func (w *World) ReplicaNodes(name string) (out []*Node) {
 	return out
 }
 
-// LacksReplicas names a volume of which slot k of j reads a replica and the node id has none, or returns nil. Such a task,
-// a backup for example, runs only on nodes with the replica and needs nothing of the primary. See [api.Volume.OfCopy].
-// It also names a volume of which the node has a replica that the task would block by writing beside it.
+// LacksReplicas returns why replicas prevent slot k of j from running on the node, or nil. There are two cases:
+//
+//   - The task reads a replica that the node lacks, as a backup job may. See [api.Volume.OfCopy].
+//   - The task would write to a volume of which the node has a replica, and so block that replica.
 func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
 	if j == nil || w.Volumes == nil {
 		return nil
@@ -123,14 +127,15 @@ func (w *World) PromotedVolume(j *record.Job, k record.SlotKey) (primary *record
 	return nil
 }
 
-// WhyOldPrimaryWrites says that slot k cannot start yet where a user has moved it, since tasks on the old primary of the
-// volume may still hold a lease. It returns nil if the slot need not wait. That a slot waits for its absent owner is not
-// enough: its job may have been changed or created anew, or the owner removed from the cluster.
+// WhyOldPrimaryWrites returns a reason if slot k, which a user has moved, must wait because tasks on the volume's old primary may still
+// hold a lease. Otherwise it returns nil. The usual wait for an absent owner does not cover this: the job may have been changed or
+// recreated, or the owner removed from the cluster.
 func (w *World) WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason {
 	primary, a := w.PrimaryOf(volume), w.Slots(k)
 	if w.Volumes == nil || w.Bug == planted.SkipsOldLease {
 		return nil
 	}
+
 	if primary != nil {
 		agreed := primary.Failover != nil && primary.Failover.Agreed > 0
 		arrived := a != nil && w.Node(a.Owner()).Engine() == primary.Key.Engine
@@ -138,6 +143,7 @@ func (w *World) WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Rea
 			return nil
 		}
 	}
+
 	for _, v := range w.Volumes(volume) {
 		wasPrimary := v != primary && (v.AwaitsDemotion || !v.LeftAt.IsZero())
 		hadLease := v.Quorum != nil && len(v.Quorum.Voters) > 2
@@ -158,10 +164,12 @@ func (w *World) whyLeaseLasts(old, primary *record.Volume, a *record.Assignment)
 	lease := time.Duration(old.Quorum.LeaseTime)
 	recent := w.Now.Before(old.LeftAt.Add(lease))
 	ownsSlot := a != nil && a.Owner() == n.ID
+
 	on := "another node"
 	if primary != nil {
 		on = w.NameOf(w.NodeOfVolume(primary))
 	}
+
 	switch {
 	case !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (old.AwaitsDemotion || recent):
 		return reason.New(reason.OldPrimaryMayWrite, on, cmp.Or(old.NodeName, w.NameOf(n.ID)), lease)

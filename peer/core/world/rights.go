@@ -18,6 +18,7 @@ func (w *World) MayExec(who api.Token, k record.SlotKey, epoch uint64) error {
 	if j == nil || a == nil {
 		return JobNotFound(k.Job)
 	}
+
 	var hashes []string
 	if a.Epoch() == epoch || a.Ran() == epoch {
 		hashes = append(hashes, a.Hash)
@@ -25,6 +26,7 @@ func (w *World) MayExec(who api.Token, k record.SlotKey, epoch uint64) error {
 	if e := a.Earlier; e != nil && e.Epoch == epoch {
 		hashes = append(hashes, e.Hash)
 	}
+
 	task := w.Index.VersionsWith(j, k.Incarnation, hashes)
 	task.Unknown = task.Unknown || len(hashes) == 0
 	return w.Rights().MayEnter(who, j.Spec, task)

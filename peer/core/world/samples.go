@@ -22,7 +22,7 @@ func (s MemorySample) OfTasks() (sum api.Bytes) {
 	return sum
 }
 
-// Other returns how much of a node's capacity programs outside orch take: what its tasks leave, and yet the machine cannot give.
+// Other returns how much of a node's capacity is used outside orch: memory that tasks do not use and that is still not available.
 func (s MemorySample) Other(capacity api.Bytes) api.Bytes {
 	if s.Total == 0 {
 		return 0
@@ -51,8 +51,8 @@ type TaskCPU struct {
 	Reserved api.CPUs
 }
 
-// BusySince returns how much of a node's capacity was busy without a reservation between an earlier sample and s. That is what tasks have
-// used beyond their reservations, and what the tasks have left and yet the machine did not have idle.
+// BusySince returns the unreserved CPU use between an earlier sample and s. It adds what tasks used beyond their reservations to what
+// processes outside orch used.
 func (s CPUSample) BusySince(before CPUSample, capacity api.CPUs) api.CPUs {
 	mean := func(d time.Duration) api.CPUs {
 		return api.CPUs(float64(api.Core) * max(0, d).Seconds() / s.At.Sub(before.At).Seconds())

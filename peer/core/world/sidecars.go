@@ -41,6 +41,7 @@ func (w *World) networkOwnerOf(j *record.Job, k record.SlotKey) (at api.NodeID, 
 	if owner == nil || owner.Removed {
 		return "", reason.New(reason.NoNetworkOwner, j.Spec.NetworkOf())
 	}
+
 	slot := owner.NetworkSlot(k.Slot)
 	a := w.Slots(slot)
 	e := w.Earlier(owner, slot)
@@ -57,8 +58,8 @@ func (w *World) networkOwnerOf(j *record.Job, k record.SlotKey) (at api.NodeID, 
 	return at, reason.New(reason.HasNetwork, w.NameOf(at), slot)
 }
 
-// withNetworkOwner returns the holders of the sidecar slot k of j: the node of its network owner, or no node if the owner
-// does not run or the sidecar's data is elsewhere. The nodes with that data are own, which is nil if it has none.
+// withNetworkOwner returns the holders of sidecar slot k of j: the node of its network owner. The list is empty if the owner is not
+// running or the sidecar's data is elsewhere. Own holds the nodes with the sidecar's data, or is nil if it has no data.
 func (w *World) withNetworkOwner(j *record.Job, k record.SlotKey, own *Holders) *Holders {
 	at, why := w.networkOwnerOf(j, k)
 	switch {
@@ -78,12 +79,14 @@ func (w *World) withSidecars(j *record.Job, k record.SlotKey) (all *Holders) {
 		if h == nil || len(h.Nodes) == 0 {
 			continue
 		}
+
 		why := h.Why.Replace(reason.HasData, reason.HasSidecarData).Replace(reason.HasVolume, reason.HasSidecarVolume)
 		has := reason.New(reason.SidecarHas, slot, why.String())
 		if all == nil {
 			all = &Holders{Nodes: h.Nodes, Why: has, DataOf: slot}
 			continue
 		}
+
 		both := slices.DeleteFunc(slices.Clone(all.Nodes), func(id api.NodeID) bool { return !slices.Contains(h.Nodes, id) })
 		if len(both) > 0 {
 			all.Nodes, all.Why = both, reason.New(reason.OneAndOther, all.Why, has)

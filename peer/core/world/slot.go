@@ -59,13 +59,17 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 	case !a.State.Live() && !endsBeforeNext(j, a):
 		return Unserved
 	}
+
 	owner := w.Node(a.Owner())
 	switch owner.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) {
 	case Gone:
 		if j.Spec.Frozen() && owner.IsMember() {
 			return Undecided // it may only be cut off: the slot is free once its owner leaves or is removed
 		}
-		if changed := w.Changed(k); !owner.Left && changed.Sub(owner.AbsentSince) > healGap && w.Now.Sub(changed) < healWait {
+
+		changed := w.Changed(k)
+		partitionMayBeHealing := !owner.Left && changed.Sub(owner.AbsentSince) > healGap && w.Now.Sub(changed) < healWait
+		if partitionMayBeHealing {
 			return Undecided
 		}
 		return Unserved
@@ -75,6 +79,7 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 		}
 		return Undecided
 	}
+
 	if a.State == api.Stopping {
 		return Undecided // no second instance may start before the owner reports the first one gone
 	}
@@ -84,8 +89,8 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 	return Served
 }
 
-// endsBeforeNext reports whether a is stopping, and has to be gone before its slot is placed again. A preempted task has to, since the
-// record of a next attempt would let it run until that is good.
+// endsBeforeNext reports whether a is stopping and must exit before its slot is placed again. That includes a preempted task, which
+// would otherwise keep running until its replacement is good.
 func endsBeforeNext(j *record.Job, a *record.Assignment) bool {
 	return a.State == api.Stopping && (j.Spec.StopFirst() || a.Preempted())
 }
@@ -121,6 +126,7 @@ func (w *World) abandoned(j *record.Job, a *record.Assignment) bool {
 	if primary == nil || primary.Failover.Node != a.Owner() || j.Spec.Frozen() {
 		return false
 	}
+
 	for _, n := range w.Nodes {
 		if n.IsMember() {
 			members++
@@ -143,6 +149,7 @@ func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason 
 	case !a.State.Live():
 		return reason.New(reason.TaskWas, a.State)
 	}
+
 	n := w.Node(a.Owner())
 	who := n.NameOr("node " + n.ID.Short())
 	switch {
@@ -174,6 +181,7 @@ func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
 			return nil
 		}
 	}
+
 	if n := w.Node(a.Owner()); n.Moving() {
 		return reason.New(reason.NodeMoving, n.NameOr("node"), n.State)
 	}
@@ -237,25 +245,28 @@ func (w *World) MayReclaim(j *record.Job, mine *record.Assignment) bool {
 	if !w.sharesAllData(j, k) || w.BoundNodes(j, k) != nil {
 		return false
 	}
-	then := *w
-	then.Surpluses = nil
-	then.Slots = func(of record.SlotKey) *record.Assignment {
+
+	reclaimed := *w
+	reclaimed.Surpluses = nil
+	reclaimed.Slots = func(of record.SlotKey) *record.Assignment {
 		if of == k {
 			return mine
 		}
 		return w.Slots(of)
 	}
-	return then.WhyMove(j, mine) == nil && then.WhyNoNetwork(j, mine) == nil
+	return reclaimed.WhyMove(j, mine) == nil && reclaimed.WhyNoNetwork(j, mine) == nil
 }
 
 // sharesAllData reports whether all data of slot k of j, if it has any, is known to be on network storage.
 func (w *World) sharesAllData(j *record.Job, k record.SlotKey) bool {
 	pin := w.Pins(k.Pin())
-	return !slices.ContainsFunc(j.Spec.Data(), func(path string) bool { return pin == nil || !slices.Contains(pin.Shared, path) }) &&
-		!slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
-			records := w.Volumes(name)
-			return len(records) == 0 || slices.ContainsFunc(records, func(v *record.Volume) bool { return !v.Shared })
-		})
+	isLocalDirectory := func(path string) bool { return pin == nil || !slices.Contains(pin.Shared, path) }
+	isLocalVolume := func(name string) bool {
+		records := w.Volumes(name)
+		return len(records) == 0 || slices.ContainsFunc(records, func(v *record.Volume) bool { return !v.Shared })
+	}
+
+	return !slices.ContainsFunc(j.Spec.Data(), isLocalDirectory) && !slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), isLocalVolume)
 }
 
 // AwaitsDisk reports whether that node owns slot k and waits for the file system with the slot's data to be mounted.

@@ -40,6 +40,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.Zone = tags[TagZone]
 	n.Fault = tags[TagFault]
 	n.Version, n.Commit, _ = strings.Cut(tags[TagVersion], "+")
+
 	n.Capacity, n.Free = DecodeResources(tags[TagCapacity]), DecodeResources(tags[TagFree])
 	if d := tags[TagDrivers]; d != "" {
 		n.Drivers = strings.Split(d, ",")
@@ -47,11 +48,13 @@ func (n *Node) ReadTags(tags map[string]string) {
 	if a := tags[TagAllow]; a != "" {
 		n.Allow = strings.Split(a, ",")
 	}
+
 	n.TableLost = tags[TagTableLost] != ""
 	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
 	n.Stale = tags[TagStale] != ""
 	n.Snap = tags[TagSnap] != ""
 	n.OldAgents, _ = strconv.Atoi(tags[TagOldAgents])
+
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 	n.SetsAside = tags[TagKeeps] != ""
 	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
@@ -66,8 +69,8 @@ func KnowsSilence(tags map[string]string) bool {
 	return !slices.Contains([]string{"", "1", "2"}, tags[TagKeeps])
 }
 
-// Reserve corrects the gossiped figures of n by what the table says its tasks take. Of the two, the one with less room counts: the table
-// shows new tasks long before gossip would, but not those that are being stopped.
+// Reserve corrects the gossiped figures of n with the reservations in the table, keeping whichever shows less free capacity. The table
+// shows new tasks sooner than gossip, but omits tasks that are stopping.
 func (n *Node) Reserve(r index.Reserved) {
 	left := n.Capacity.Sub(r.Resources).Max(api.Resources{})
 	n.Free = api.Resources{CPUs: min(n.Free.CPUs, left.CPUs), Memory: min(n.Free.Memory, left.Memory)}

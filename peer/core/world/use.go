@@ -6,13 +6,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// This file says what the table knows of the memory and CPU in use. It orders bids, and is no room: only reservations make a node refuse.
+// This file reports the memory and CPU in use, as recorded in the table. Usage only ranks bids; reservations decide whether a task fits.
 
 // WorkingSetOf returns the mean working set of those tasks of j that have a figure in the table, or 0 if none has.
 func (w *World) WorkingSetOf(j *record.Job) api.Bytes {
 	if mean, known := w.workingSets[j]; known || w.Index == nil {
 		return mean
 	}
+
 	var sum, count api.Bytes
 	for _, a := range w.Index.Slots[j.Spec.Name] {
 		if a.WorkingSet > 0 && a.Key.Incarnation == j.Incarnation() && j.Wants(a.Key.Slot) {
@@ -20,6 +21,7 @@ func (w *World) WorkingSetOf(j *record.Job) api.Bytes {
 			count++
 		}
 	}
+
 	if w.workingSets == nil {
 		w.workingSets = map[*record.Job]api.Bytes{}
 	}

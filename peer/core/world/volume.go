@@ -28,10 +28,12 @@ func (w *World) PrimaryFor(j *record.Job, k record.SlotKey, name string) *record
 	if primary != nil || w.Volumes == nil || !j.Spec.StaysOnNode(name) {
 		return primary
 	}
+
 	records, last := w.Volumes(name), w.Slots(k)
 	if last == nil || len(records) > 0 && records[0].Priority == record.GivenUp {
 		return nil
 	}
+
 	on := w.Node(last.Owner())
 	onOwner := func(v *record.Volume) bool { return !v.Replica && (v.Node == on.ID || v.Key.Engine == on.Engine()) }
 	if i := slices.IndexFunc(records, onOwner); i >= 0 {
@@ -46,13 +48,14 @@ func (w *World) LacksPrimary(name string) bool {
 	return w.Volumes != nil && record.LacksPrimary(w.Volumes(name))
 }
 
-// HasData reports whether the named volume has data that its tasks have to go on with, as opposed to not having been
-// created yet.
+// HasData reports whether the named volume has data that its tasks must keep using. It returns false for a volume not yet created.
 func (w *World) HasData(name string) bool {
 	primary := w.PrimaryOf(name)
 	if primary == nil {
 		return w.LacksPrimary(name)
 	}
+
+	// A running task may have written to a volume that is still recorded as possibly empty.
 	return !primary.MayBeEmpty || slices.ContainsFunc(w.Index.SlotsMounting(name), func(k record.SlotKey) bool {
 		a := w.Index.Slot(k)
 		return a != nil && a.State == api.Running && w.Node(a.Owner()).Engine() == primary.Key.Engine
@@ -124,6 +127,7 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 			group.Slots = append(group.Slots, k)
 		}
 	}
+
 	add(first)
 	for i := 0; i < len(group.Slots); i++ { // the list grows
 		k := group.Slots[i]
@@ -131,6 +135,7 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 		if j == nil {
 			continue
 		}
+
 		for _, name := range j.Spec.BindingVolumes(k.Slot) {
 			if slices.Contains(group.Volumes, name) {
 				continue
@@ -140,6 +145,7 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 				add(k)
 			}
 		}
+
 		if owner := w.Index.Jobs[j.Spec.NetworkOf()]; owner != nil && !owner.Removed {
 			add(owner.NetworkSlot(k.Slot))
 		}
@@ -147,6 +153,7 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 			add(sidecar)
 		}
 	}
+
 	slices.SortFunc(group.Slots, record.SlotKey.Compare)
 	all := slices.Sorted(slices.Values(group.Volumes))
 	group.Volumes = nil

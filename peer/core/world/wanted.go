@@ -44,6 +44,7 @@ func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
 	if n.PresenceAt(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.WhyMisfit(j, n) != nil {
 		return false
 	}
+
 	a := w.Slots(j.Slot(api.NodeIndex(n.ID)))
 	switch {
 	case runs, a != nil && (a.State.Live() || a.State == api.Stopping):
