@@ -53,9 +53,8 @@ func BySlot(all []Container) map[record.SlotKey][]Container {
 	return out
 }
 
-// ContainerOf returns the one among a slot's local containers in which attempt a runs, or nil. That is the container of its epoch
-// or, if the node already ran an up-to-date instance when it was awarded the slot, that instance. The attempt then ends when the
-// instance ends.
+// ContainerOf returns the local container that runs attempt a, or nil. Usually that container was created for the attempt's epoch.
+// If the node already ran an up-to-date container when it won the slot, the attempt reuses that container and ends when it exits.
 func ContainerOf(a *record.Assignment, containers []Container) *Container {
 	var reused *Container
 	for i := range containers {
@@ -63,10 +62,18 @@ func ContainerOf(a *record.Assignment, containers []Container) *Container {
 		if c.Labels.Epoch == a.Ran() || c.ID == a.ReusedContainer {
 			return c
 		}
-		if a.StopFirst || c.Labels.Epoch > a.Epoch() || c.Labels.TemplateHash != a.Hash {
+
+		reusable := !a.StopFirst && c.Labels.Epoch <= a.Epoch() && c.Labels.TemplateHash == a.Hash
+		if !reusable {
 			continue
 		}
-		if c.ID == a.ContainerID || c.State == runtime.Running && (reused == nil || reused.ID != a.ContainerID) {
+
+		// The container in the attempt's record takes precedence, even if it has exited.
+		foundRecorded := reused != nil && reused.ID == a.ContainerID
+		switch {
+		case c.ID == a.ContainerID:
+			reused = c
+		case c.State == runtime.Running && !foundRecorded:
 			reused = c
 		}
 	}

@@ -237,6 +237,7 @@ func (c *Claim) renew(now time.Time) Step {
 	t.awaitsRouter = c.HasRouter
 	t.renewed = now
 	c.due = now.Add(announceEvery)
+
 	step := Step{Assign, []Signal{Announce}}
 	if c.draining {
 		step.Send[0] = Offer

@@ -95,15 +95,18 @@ func (all Roles) Check(ip netip.Addr) error {
 	case len(holders) > 1:
 		return api.Errorf(api.Invalid, "%s do not receive each other's ARP packets, so each claims %s", holders.Names(), ip).WithHint(needsARP)
 	}
+
 	for _, r := range slices.Concat(holders, standbys) {
 		if mac := all.stranger(r); mac != "" {
 			return api.Errorf(api.Invalid, "%s is already in use by another device (MAC address %s)", ip, mac).
 				WithHint("choose a free address outside the range of your DHCP server")
 		}
 	}
+
 	if len(holders) == 0 {
 		return api.Errorf(api.Invalid, "timed out waiting for a node to claim %s", ip).WithHint("check the agent logs on %s", standbys.Names())
 	}
+
 	deaf := slices.DeleteFunc(standbys, func(r Role) bool { return r.Hears == holders[0].MAC })
 	if len(deaf) > 0 {
 		return api.Errorf(api.Invalid, "%s claims %s, but its ARP packets do not reach %s", holders[0].Node, ip, deaf.Names()).WithHint(needsARP)

@@ -65,6 +65,7 @@ func (p *Project) releaseOf(job string) *record.ProjectRelease {
 func changes(old, next api.Job) []string {
 	old, next = released(old), released(next)
 	old.Secrets, old.Volumes = slices.Clone(old.Secrets), slices.Clone(old.Volumes)
+
 	var paths []string
 	for _, f := range next.Secrets {
 		i := slices.IndexFunc(old.Secrets, func(o api.SecretFile) bool { return o.Path == f.Path })
@@ -73,6 +74,7 @@ func changes(old, next api.Job) []string {
 			paths = append(paths, f.Path)
 		}
 	}
+
 	for _, v := range next.Volumes {
 		i := slices.IndexFunc(old.Volumes, func(o api.Volume) bool { return o.OfImage() && o.Target == v.Target })
 		if i >= 0 && v.OfImage() && old.Volumes[i].Source != v.Source {
@@ -80,6 +82,7 @@ func changes(old, next api.Job) []string {
 			paths = append(paths, v.Target)
 		}
 	}
+
 	all := append(old.Differs(next), paths...)
 	if len(all) == 1 {
 		return all

@@ -64,13 +64,13 @@ func (e *Edit) Lock(r api.LockRequest) api.ProjectLock {
 	default:
 		return api.ProjectLock{By: old.Deployer, Since: old.Since}
 	}
+
 	e.values = append(e.values, &next)
 	return api.ProjectLock{Granted: !next.Removed, By: next.Deployer, Since: next.Since}
 }
 
-// Tend does what no command is there for. It marks the newest release as good once it is, notes which services have ended, and
-// removes the releases of a project that is gone, since their variables may be secret. wholeTable says that a job which the node does not
-// know does not exist.
+// Tend does the upkeep that no command triggers. It marks the newest release as good once its jobs are, records which services have
+// exited, and deletes the releases of a removed project, since their variables may be secret. Set wholeTable if this node knows all jobs.
 func (e *Edit) Tend(wholeTable bool) {
 	switch newest := e.newest(); {
 	case newest == nil:
@@ -122,11 +122,13 @@ func (e *Edit) removeUnusedSpecs() {
 			unused[k.ID] = j
 		}
 	}
+
 	for _, r := range e.releases {
 		for _, s := range r.Services {
 			delete(unused, s.SpecID)
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(unused)) {
 		j := unused[id]
 		e.values = append(e.values, &record.ReleasedJob{Key: j.Key, Stamp: e.writer.Removal(j.Stamp), Removed: true})
@@ -143,6 +145,7 @@ func (e *Edit) setSpec(r *record.ProjectRelease, s *record.ReleasedService, j *a
 			return
 		}
 	}
+
 	s.SpecID = r.Key.ID + "/" + s.Job
 	next := &record.ReleasedJob{Key: record.ProjectKey{Project: e.Name, ID: s.SpecID}, Spec: spec, Format: spec.Format()}
 	next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), e.w.Index.ReleasedJobs[next.Key]))

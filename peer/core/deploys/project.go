@@ -154,12 +154,14 @@ func Images(w *world.World) (images []string) {
 			}
 		}
 	}
+
 	all := All(w)
 	for _, p := range all {
 		if r := p.current(); r != nil {
 			add(p, r)
 		}
 	}
+
 	for back := 1; back <= api.ProjectReleasesKept+1; back++ { // one more while a deploy runs
 		for _, p := range all {
 			if back <= len(p.releases) {

@@ -19,9 +19,11 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 	if r := e.openBy(b.Deploy); r != nil {
 		return r.Number, nil
 	}
+
 	e.settle()
 	e.recordFound(b)
 	e.prune(b.BackTo)
+
 	r := e.newRelease(b.Deploy)
 	r.Deploy, r.Deployer = b.Deploy, e.w.Index.ProjectLocks[e.Name].Deployer
 	r.Commit, r.BackTo = b.Commit, b.BackTo
@@ -30,6 +32,7 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 		r.Services = append(r.Services, record.ReleasedService{DeployedService: s})
 	}
 	e.carryOthers(r)
+
 	e.add(r)
 	e.removeUnusedSpecs()
 	return r.Number, nil
@@ -70,6 +73,7 @@ func (e *Edit) recordFound(b api.ReleaseBegin) {
 	if last != nil && (last != e.current() || !e.changedByHand(b)) {
 		return
 	}
+
 	r := e.newRelease(b.Deploy)
 	r.Outcome = api.DeploySucceeded
 	for _, planned := range b.Services {
@@ -78,11 +82,13 @@ func (e *Edit) recordFound(b api.ReleaseBegin) {
 		}
 	}
 	e.carryOthers(r)
+
 	for i, s := range r.Services {
 		if was := serviceIn(last, s.Job); was != nil && e.spec(*was) != nil {
 			r.Services[i].Changed = changes(*e.spec(*was), e.job(s.Job).Spec)
 		}
 	}
+
 	if len(r.Services) > 0 {
 		e.add(r)
 	}
@@ -141,6 +147,7 @@ func (e *Edit) carry(r *record.ProjectRelease, j *record.Job, service api.Deploy
 	if s := serviceIn(e.releaseOf(service.Job), service.Job); s != nil {
 		service = s.DeployedService
 	}
+
 	s := record.ReleasedService{DeployedService: service, Carried: true}
 	e.setSpec(r, &s, j.AsRead())
 	r.Services = append(r.Services, s)
@@ -152,6 +159,7 @@ func (e *Edit) Note(old *record.Job, written api.Job) {
 	if s := serviceIn(r, written.Name); s == nil || s.Carried {
 		return
 	}
+
 	r = e.change(r)
 	s := serviceIn(r, written.Name)
 	e.setSpec(r, s, &written)
@@ -159,6 +167,7 @@ func (e *Edit) Note(old *record.Job, written api.Job) {
 		s.Added = true
 		return
 	}
+
 	s.Changed = slices.Concat(s.Changed, changes(old.Spec, written))
 	slices.Sort(s.Changed)
 	s.Changed = slices.Compact(s.Changed)
@@ -170,27 +179,32 @@ func (e *Edit) End(end api.ReleaseEnd) {
 	if r == nil {
 		return
 	}
+
 	good := e.current()
 	// A rollback that keeps all mounts may change no job. It is recorded all the same, so that the next one goes further back.
 	goesFurther := good != nil && r.BackTo != 0 && r.BackTo != good.Number && r.BackTo != good.BackTo
+
 	r = e.change(r)
 	r.Outcome = end.Outcome
 	r.Services = slices.DeleteFunc(r.Services, func(s record.ReleasedService) bool {
 		j := e.job(s.Job)
 		return s.Carried && (j == nil || j.Stopped) // the deploy has pruned it
 	})
+
 	if r.Outcome == api.DeploySucceeded {
 		e.complete(r)
 		if r.BackTo == 0 && good != nil && sameVersions(r, good) { // else the next rollback would change nothing
 			r.BackTo = good.Number
 		}
 	}
+
 	if i := slices.Index(e.releases, r); i > 0 && !goesFurther && e.repeats(r, e.releases[i-1]) {
 		if before := e.releases[i-1]; before.Outcome != api.DeploySucceeded {
 			e.change(before).Outcome = r.Outcome
 		}
 		e.remove(r)
 	}
+
 	target := 0
 	if end.Outcome != api.DeploySucceeded {
 		target = r.BackTo

@@ -94,11 +94,13 @@ func (p *Project) List() []api.ProjectRelease {
 	if p.wasRemoved() {
 		return out
 	}
+
 	if r := p.newest(); r != nil && p.hasBecomeGood(r) { // before the next tick has stored that
 		good := *r
 		good.Outcome = api.DeploySucceeded
 		p.releases[len(p.releases)-1] = &good
 	}
+
 	active := map[string]*record.ProjectRelease{}
 	for _, r := range slices.Backward(p.releases) {
 		shown := api.ProjectRelease{
@@ -137,11 +139,13 @@ func (p *Project) Split() *Split {
 	if current == nil || p.holder() != "" {
 		return nil
 	}
+
 	state := p.state(newest)
 	concurrent := newest == current && p.hasMoved(newest)
 	if state != api.ReleaseFailed && state != api.ReleaseInterrupted && !concurrent {
 		return nil
 	}
+
 	split := &Split{Good: current.Number, Since: newest.Began, Services: map[int][]string{}}
 	strays := false
 	for _, s := range newest.Services {
@@ -152,6 +156,7 @@ func (p *Project) Split() *Split {
 		split.Services[r.Number] = append(split.Services[r.Number], s.Name)
 		strays = strays || r != current
 	}
+
 	if !strays {
 		return nil
 	}

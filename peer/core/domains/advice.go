@@ -42,11 +42,13 @@ func (n Name) MayAsk(neededSince time.Time) bool { return n.NeedsAdvice() && n.h
 func (n Name) Advised(a Advice, by record.Writer) *record.Certificate {
 	c := *n.Certificate()
 	c.Stamp = by.Next(c.Stamp)
+
 	wait := AskEvery(&c)
 	if asked := a.AskAt.Sub(n.World.Now); asked > time.Minute {
 		wait = min(asked, longestSilence(&c))
 	}
 	c.AskAt = n.World.Now.Add(wait).UTC()
+
 	if last := c.NotAfter.Add(-c.Lifetime() / 6); a.At.After(last) {
 		a.At, a.Start = last, last
 	}

@@ -58,6 +58,7 @@ func CheckAuthority(from, to string, all []api.DomainStatus, now time.Time) erro
 	if to == from || isProduction(to) {
 		return nil
 	}
+
 	var names reason.List
 	for _, s := range all {
 		s.Authority = cmp.Or(s.Authority, from) // a node of 0.4.0 does not say
@@ -69,6 +70,7 @@ func CheckAuthority(from, to string, all []api.DomainStatus, now time.Time) erro
 	if len(names) == 0 {
 		return nil
 	}
+
 	worse := "certificates that clients may not trust"
 	if IsStaging(to) {
 		worse = "staging certificates, which no browser trusts"
@@ -83,6 +85,7 @@ func WarnOfLimit(w *world.World, all []api.DomainStatus) {
 	if !isProduction(Authority(w)) {
 		return
 	}
+
 	waiting := map[string][]*api.DomainStatus{} // by registered domain
 	for i, s := range all {
 		if s.Order != "" && !isProduction(s.Authority) {
@@ -90,12 +93,14 @@ func WarnOfLimit(w *world.World, all []api.DomainStatus) {
 			waiting[domain] = append(waiting[domain], &all[i])
 		}
 	}
+
 	issued := map[string]int{}
 	for name, c := range w.Index.Certificates {
 		if countsThisWeek(c, w.Now) {
 			issued[registeredDomain(name)]++
 		}
 	}
+
 	for domain, sites := range waiting {
 		count := issued[domain] + len(sites)
 		if count <= weeklyLimit {

@@ -77,6 +77,7 @@ func (e Exposure) bypass(s Site, r Route) *reason.Reason {
 	if r.Domain.Allow == api.AllowAll || len(e.guarded[r.Job]) == 0 {
 		return nil
 	}
+
 	open := entranceOf(e.w, s, r)
 	for _, guarded := range e.guarded[r.Job] {
 		sameServer := open.port == guarded.port && open.domain.To == guarded.domain.To

@@ -35,6 +35,7 @@ func (s *Site) inheritGuards(w *world.World, r *Route) {
 			above = append(above, api.DomainRoute{Job: job, Domain: d})
 		}
 	}
+
 	slices.SortStableFunc(above, func(a, b api.DomainRoute) int { return cmp.Compare(len(b.Domain.Path), len(a.Domain.Path)) })
 	for _, other := range above {
 		merged := r.Domain.WithGuards(other.Domain).WithGuards(r.Domain)
@@ -62,6 +63,7 @@ func ExposureOf(w *world.World) Exposure {
 		if !n.IsMember() {
 			continue
 		}
+
 		name := cmp.Or(w.NameOf(id), id.Short())
 		address, _ := netip.ParseAddrPort(n.GossipAddress()) // it is zero after an error
 		ip := address.Addr().Unmap()
@@ -85,11 +87,13 @@ func (e Exposure) Warnings(s Site) (all []string) {
 			all = append(all, r.String())
 		}
 	}
+
 	for _, r := range s.Routes {
 		d := r.Domain
 		if !r.Runs || d.Redirects() {
 			continue
 		}
+
 		warn(e.bypass(s, r))
 		if !d.Guarded() {
 			if e.public != "" && d.Allow != api.AllowAll && isPrivateName(d.Name) {

@@ -193,6 +193,7 @@ func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 	if o.Tries == 0 {
 		return nil
 	}
+
 	o.By = ""
 	o.Error = reason.Cut(f.Error, maxError)
 	o.Fault = reason.Cut(f.Fault, maxError)
@@ -200,6 +201,7 @@ func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 	if !f.Outage {
 		o.Outages = 0
 	}
+
 	o.Next = now.Add(n.pause(o))
 	o.Hold = f.Hold.UTC()
 	if o.Hold.Sub(now) > maxHold {
@@ -263,6 +265,7 @@ func (n Name) Renew(by record.Writer) (*record.Order, error) {
 		return nil, api.Errorf(api.Invalid, "%s has a valid certificate from %s, and Let's Encrypt issues only five per name per week",
 			n.Name, timestamp(n.Certificate().OrderedAt)).WithHint("try again when the certificate is two days old")
 	}
+
 	o.Asked = true
 	o.Next = time.Time{}
 	o.Error = ""
@@ -277,6 +280,7 @@ func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate
 	if c.Authority != Authority(n.World) && n.hasValid() {
 		return nil
 	}
+
 	c.Name = n.Name
 	c.Exposure = n.exposure()
 	c.OrderedAt = n.World.Now.UTC()
@@ -293,17 +297,20 @@ func Unused(w *world.World, sites []Site, by record.Writer) (out []gossip.Record
 	if !duty.IsFirst() || !trustsClock || len(w.Index.Unreadable) > 0 {
 		return nil, nil
 	}
+
 	unused := func(name string) bool {
 		_, has := Find(sites, name)
 		c := w.Index.Certificate(name)
 		return !has && (c == nil || c.NotAfter.Before(w.Now))
 	}
 	add := func(r gossip.Record, failed error) { out, err = append(out, r), cmp.Or(err, failed) }
+
 	for name, c := range w.Index.Certificates {
 		if !c.Removed && unused(name) {
 			add((&record.Certificate{Name: name, Removed: true, Stamp: by.Removal(c.Stamp)}).Record(w.Now))
 		}
 	}
+
 	for name, o := range w.Index.Orders {
 		written := time.UnixMilli(int64(o.Stamp.Major)) // a job that is made anew must not get around the limits
 		if !o.Removed && unused(name) && w.Now.Sub(written) > longestPause && w.Now.After(o.Hold) {

@@ -60,12 +60,14 @@ func Sites(w *world.World) []Site {
 		}
 	}
 	slices.SortFunc(jobs, record.CompareAges)
+
 	owners := map[string]*record.Job{}
 	for _, j := range jobs {
 		for _, d := range j.Spec.Domains {
 			owners[d.Name] = cmp.Or(owners[d.Name], j)
 		}
 	}
+
 	sites := map[string]*Site{}
 	for _, running := range []bool{true, false} {
 		for _, j := range jobs {
@@ -80,6 +82,7 @@ func Sites(w *world.World) []Site {
 			}
 		}
 	}
+
 	out := make([]Site, 0, len(sites))
 	for _, name := range slices.Sorted(maps.Keys(sites)) {
 		slices.SortFunc(sites[name].Routes, func(a, b Route) int { return cmp.Compare(a.Domain.Path, b.Domain.Path) })
@@ -96,10 +99,12 @@ func (s *Site) add(j *record.Job, d api.Domain, owner *record.Job) {
 			s.Notes = append(s.Notes, r)
 		}
 	}
+
 	if cmp.Or(j.Spec.Project(), api.DefaultProject) != cmp.Or(s.Project, api.DefaultProject) {
 		note(reason.New(reason.RouteForeign, j.Spec.Name, owner.Spec.Name))
 		return
 	}
+
 	if d.Guarded() && !slices.Contains(s.guarding, j.Spec.Name) {
 		s.guarding = append(s.guarding, j.Spec.Name)
 	}
@@ -107,6 +112,7 @@ func (s *Site) add(j *record.Job, d api.Domain, owner *record.Job) {
 		note(reason.New(reason.RouteShadowed, j.Spec.Name, d.Name+d.Path, s.Routes[at].Job))
 		return
 	}
+
 	if len(s.Routes) == 0 {
 		s.Source = d.Source()
 		s.Secret = d.Cert
@@ -114,6 +120,7 @@ func (s *Site) add(j *record.Job, d api.Domain, owner *record.Job) {
 	} else if s.Source != d.Source() || s.Secret != d.Cert {
 		note(reason.New(reason.RouteOtherTLS, j.Spec.Name, s.Routes[0].Job))
 	}
+
 	if j.UpdatedAt.After(s.Since) {
 		s.Since = j.UpdatedAt
 	}
@@ -178,13 +185,16 @@ func Targets(w *world.World, r Route) []api.Domain {
 	if r.Domain.Port == 0 {
 		out = portlessTargets(w, j, r.Domain)
 	}
+
 	if j.Previous == nil || j.Previous.Template == j.Hash {
 		return out
 	}
+
 	at := slices.IndexFunc(j.Previous.Domains, func(d api.Domain) bool { return d.Name == r.Domain.Name && d.Path == r.Domain.Path })
 	if at < 0 || j.Previous.Domains[at].Port == r.Domain.Port {
 		return out
 	}
+
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash) {
 			return append(out, j.Previous.Domains[at])

@@ -41,12 +41,14 @@ func (n Name) Status(own Own) api.DomainStatus {
 	for _, r := range n.Routes {
 		s.Routes = append(s.Routes, r.DomainRoute)
 	}
+
 	switch n.Source {
 	case api.SourceAuthority:
 		n.describeOrdered(&s)
 	case api.SourceSecret:
 		n.describeOwn(&s, own)
 	}
+
 	n.describeStaging(&s)
 	if !n.Runs {
 		s.State = api.DomainIdle
@@ -96,10 +98,12 @@ func (n Name) describeOrdered(s *api.DomainStatus) {
 	case o.Error != "":
 		s.Order = api.OrderFailed
 	}
+
 	if c != nil {
 		s.Issuer, s.ExpiresAt = c.Issuer, record.TimeOrNil(c.NotAfter)
 		s.Authority = c.Authority
 	}
+
 	why := n.whyNoNext(o)
 	switch {
 	case !n.hasValid():
@@ -127,6 +131,7 @@ func (n Name) whyNoNext(o record.Order) string {
 	case o.Error == "":
 		return reason.New(reason.OrderUnderWay, n.World.NameOf(o.By)).String()
 	}
+
 	why := reason.Join(o.Fault, reason.New(reason.OrderFailed, o.Error).String())
 	if o.Hold.After(n.World.Now) {
 		return reason.Join(reason.New(reason.OrderLimited, timestamp(o.Hold)).String(), why)

@@ -74,6 +74,7 @@ func clusterOf(w *world.World) *cluster {
 	for i, n := range c.nodes {
 		n.index = i
 	}
+
 	type rank struct { // jobs of one rank have the same prey
 		priority     int
 		networkOwner string

@@ -23,17 +23,20 @@ func (f *forecast) play() {
 		p.nodes[i] = *n
 		p.nodes[i].tasks = slices.Clip(n.tasks)
 	}
+
 	queue := filter(f.seekers, (*seeker).isOpen)
 	for ; len(queue) > 0; queue = queue[1:] {
 		slices.SortStableFunc(queue, func(a, b *seeker) int {
 			return cmp.Or(cmp.Compare(b.job.Spec.Priority, a.job.Spec.Priority), cmp.Compare(b.need.CPUs, a.need.CPUs), cmp.Compare(b.size, a.size))
 		})
+
 		s := queue[0]
 		n, victims := p.choose(s)
 		if n == nil {
 			s.lacks = api.LackRoom
 			continue
 		}
+
 		for _, t := range victims {
 			n.take(t)
 			victim := &seeker{task: t, fate: api.FatePreempted, why: reason.New(reason.LossPreempted, n.Name, s.Key)}
@@ -41,11 +44,13 @@ func (f *forecast) play() {
 			f.victims = append(f.victims, victim)
 			queue = append(queue, victim)
 		}
+
 		n.put(s.task)
 		if s.group != "" {
 			p.groups[s.group] = n
 		}
 	}
+
 	for i, n := range p.nodes {
 		if n.use > n.Capacity.Memory && n.use > f.nodes[i].use {
 			f.overfilled = append(f.overfilled, api.Overfill{Node: n.ID, NodeName: n.Name, Use: n.use, Capacity: n.Capacity.Memory})

@@ -18,6 +18,7 @@ func (f *forecast) judgeRoom() {
 	rivals := filter(open, func(s *seeker) bool { return s.mayFit(nobody) && f.Bug != planted.ForeseesNoRivals })
 	pressed := filter(rivals, func(s *seeker) bool { return !s.surelyFits(rivals, nobody) }) // these may have to stop others
 	threatened := func(t *task) bool { return slices.ContainsFunc(pressed, func(s *seeker) bool { return s.mayStop(t) }) }
+
 	for _, s := range open {
 		need := fmt.Sprintf("%s cpus and %s", s.need.CPUs, s.need.Memory)
 		switch {
@@ -66,6 +67,7 @@ func (s *seeker) surelyFits(all []*seeker, yields func(*task) bool) bool {
 	others := filter(all, func(other *seeker) bool { return other != s })
 	rivals := filter(others, func(other *seeker) bool { return !yields(other.task) })
 	worst := worstSums(rivals)
+
 	var toClose []int
 	for _, n := range s.takers {
 		room := n.roomWithout(yields)
@@ -75,6 +77,7 @@ func (s *seeker) surelyFits(all []*seeker, yields func(*task) bool) bool {
 		}
 		toClose = append(toClose, count)
 	}
+
 	slices.Sort(toClose)
 	closed := len(filter(others, s.isExcludedBy)) // each of these may close a node alone
 	if closed >= len(toClose) {
@@ -83,6 +86,7 @@ func (s *seeker) surelyFits(all []*seeker, yields func(*task) bool) bool {
 	if s.group != "" { // another task may choose the node
 		return closed == 0 && toClose[0] > len(rivals)
 	}
+
 	total := 0
 	for _, count := range toClose[:len(toClose)-closed] {
 		total += count

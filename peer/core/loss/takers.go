@@ -44,6 +44,7 @@ func (f *forecast) findTakers(s *seeker) {
 	if len(group) > 1 {
 		s.group = group[0].String()
 	}
+
 	if h := f.BoundNodes(s.job, s.Key); h != nil {
 		ids := f.nodesWithData(s, h, group)
 		s.takers = f.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.ID) && n.runs(s.job) })
@@ -52,6 +53,7 @@ func (f *forecast) findTakers(s *seeker) {
 	} else {
 		s.takers = filter(f.eligibleFor(s.job), func(n *node) bool { return n != f.lost && f.passesGate(s.task, n) })
 	}
+
 	why := reason.LossNoPlace
 	if len(s.takers) == 0 {
 		why = reason.LossNoNode
@@ -73,6 +75,7 @@ func (f *forecast) nodesWithData(s *seeker, h *world.Holders, group []record.Slo
 	if left := filter(h.Nodes, func(id api.NodeID) bool { return id != f.lost.ID && f.Node(id).Up() }); len(left) > 0 {
 		return left
 	}
+
 	k := cmp.Or(h.DataOf, s.Key)
 	names := filter(f.Job(k.Job).Spec.BindingVolumes(k.Slot), func(name string) bool { return f.PrimaryOf(name) != nil && f.HasData(name) })
 	var ids []api.NodeID
@@ -82,12 +85,14 @@ func (f *forecast) nodesWithData(s *seeker, h *world.Holders, group []record.Slo
 		quorum := f.PrimaryOf(name).Quorum
 		agreed = agreed && quorum != nil && volumes.HasVotes(f.World, quorum, f.lost.ID, true)
 	}
+
 	switch {
 	case len(ids) == 0:
 		s.settle(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, h.Why))
 	case !agreed:
 		s.settle(api.FateDown, api.LackQuorum, reason.New(reason.LossNoVotes, k))
 	}
+
 	s.failsOver = true
 	return filter(ids, func(id api.NodeID) bool { // a node takes over if it may run one task of the group, and the others follow their data
 		return slices.ContainsFunc(group, func(k record.SlotKey) bool { return f.WhyMisfit(f.Job(k.Job), f.Node(id)) == nil })

@@ -17,6 +17,7 @@ func EmptySince(w *world.World, before map[api.NodeID]time.Time) map[api.NodeID]
 			since[id] = cmp.Or(before[id], w.Now)
 		}
 	}
+
 	for _, j := range w.CurrentJobs() {
 		if j.Lifecycle().Global || j.Lifecycle().Batch {
 			continue

@@ -55,7 +55,7 @@ type Stay struct {
 	Why  *reason.Reason
 }
 
-// A Refusal says that a node takes no task of a job. Without a node, none does.
+// A Refusal says that a node accepts no tasks of a job. If Node is empty, it applies to all nodes.
 type Refusal struct {
 	Job  string
 	Node api.NodeID
@@ -77,6 +77,7 @@ func Plan(w *world.World, limit int, refused map[Refusal]bool) (moves []Move, st
 		if best.Relief == 0 && best.gain() < Margin {
 			break
 		}
+
 		c.apply(of, best)
 		moves = append(moves, best)
 		if n, circle := reached[c.placement]; circle {
@@ -85,6 +86,7 @@ func Plan(w *world.World, limit int, refused map[Refusal]bool) (moves []Move, st
 		}
 		reached[c.placement] = len(moves)
 	}
+
 	return moves[:min(len(moves), cmp.Or(limit, len(moves)))], stays
 }
 
@@ -171,12 +173,14 @@ func clusterOf(w *world.World, refused map[Refusal]bool) (c *cluster, stays []St
 	c.nodes = slices.SortedFunc(maps.Values(c.byID), func(a, b *node) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
+
 	for _, of := range w.CurrentJobs() {
 		j := c.newJob(w, of, refused)
 		whole := w.WhyUnsettled(of)
 		if !w.Index.CanRead(of.Spec.Name) {
 			whole = reason.New(reason.StaysUnreadable)
 		}
+
 		for i := range w.Wanted(of) {
 			a := w.Slots(of.Slot(i))
 			if a == nil || !a.State.Live() || c.byID[a.Owner()] == nil {
@@ -265,11 +269,13 @@ func (j *job) moveOf(t task, from *node) Move {
 		j.put(from, t)
 		j.keep[t.slot] = keep
 	}
+
 	kind := leaver{from.ZoneOf(j.Job), t.roughSize()}
 	if j.offers[kind] == nil {
 		j.offers[kind] = make([]bid, len(j.takers))
 	}
 	offers := j.offers[kind]
+
 	m := Move{Key: j.Slot(t.slot), Epoch: t.epoch, From: from.ID, FromScore: keep.score, Relief: keep.shortfall}
 	for i, to := range j.takers {
 		if to == from {
@@ -322,11 +328,13 @@ func (c *cluster) apply(j *job, m Move) {
 	at := slices.IndexFunc(j.tasks[m.From], func(t task) bool { return t.slot == m.Key.Slot })
 	t := j.tasks[m.From][at]
 	t.epoch++
+
 	j.take(from, t)
 	j.put(to, t)
 	c.placement += j.hashOn(to, t) - j.hashOn(from, t)
 	from.version++
 	to.version++
+
 	j.tasks[m.From] = slices.Delete(j.tasks[m.From], at, at+1)
 	j.tasks[m.To] = append(j.tasks[m.To], t)
 	slices.SortFunc(j.tasks[m.To], func(a, b task) int { return cmp.Compare(a.slot, b.slot) })

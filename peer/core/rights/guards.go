@@ -22,10 +22,12 @@ func (c *Cluster) mayUseOptions(who api.Token, next *api.Job, d api.Domain) erro
 			return err
 		}
 	}
+
 	asksAlike := func(o api.Domain) bool { return o.ForwardAuth == d.ForwardAuth && o.AuthPrefix == d.AuthPrefix }
 	if d.ForwardAuth == "" || given(asksAlike) || c.mayAsk(who, next, d) {
 		return nil
 	}
+
 	name, _, _ := d.AuthService()
 	return api.Errorf(api.Forbidden, "job %s shares no network with service %s, so token %s cannot use that service for forward-auth",
 		next.Name, name, who.Name).WithHint("ask an admin to set the option; later deploys with this token can keep it")
@@ -36,6 +38,7 @@ func (c *Cluster) mayAsk(who api.Token, next *api.Job, d api.Domain) bool {
 	if !c.Isolated {
 		return true
 	}
+
 	var jobs []*api.Job
 	for _, j := range c.Jobs {
 		if !j.Gone {
@@ -45,6 +48,7 @@ func (c *Cluster) mayAsk(who api.Token, next *api.Job, d api.Domain) bool {
 	if service := d.AuthJob(next.Project(), jobs); service != nil {
 		return who.Has(*service) || api.Attachment{Networks: next.Networks()}.Reaches(api.Attachment{Networks: service.Networks()})
 	}
+
 	name, _, _ := d.AuthService() // a deploy may be about to create it
 	_, project, _ := strings.Cut(name, ".")
 	return slices.Contains(who.Projects, cmp.Or(project, c.owner(who, name, "-"), projectOf(next)))

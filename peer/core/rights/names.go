@@ -14,7 +14,8 @@ import (
 // and that other programs may look for.
 func (c *Cluster) mayName(who api.Token, name string) error {
 	if owner := c.owner(who, name, "-"); owner != "" && !slices.Contains(who.Projects, owner) {
-		return api.Errorf(api.Forbidden, "the name %s belongs to project %s, but token %s is limited to %s", name, owner, who.Name, projects(who)).
+		return api.Errorf(api.Forbidden, "the name %s belongs to project %s, but token %s is limited to %s",
+			name, owner, who.Name, projects(who)).
 			WithHint("choose another name")
 	}
 	return nil
@@ -31,13 +32,16 @@ func (c *Cluster) mayResolveAs(who api.Token, was, next *api.Job) error {
 				others = append(others, version)
 			}
 		}
+
 		if len(others) == 0 && slices.Contains(who.Projects, c.owner(who, network, "_")) {
 			continue
 		}
+
 		for _, name := range append(aliases(next), next.NameInProject()) {
 			if was != nil && slices.Contains(was.Networks(), network) && slices.Contains(append(aliases(was), was.NameInProject()), name) {
 				continue
 			}
+
 			rivals := others
 			if name == next.NameInProject() { // many projects have a web or an app, and a proxy finds them by other names
 				rivals = nil
@@ -90,14 +94,16 @@ func aliases(j *api.Job) (names []string) {
 // with existing ingress ports are refused for everybody, and not checked here.
 func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 	for _, p := range next.Spec().Ports {
-		if was != nil &&
-			slices.ContainsFunc(was.Ports, func(q api.Port) bool { return q.Collides(p) && q.Mode == p.Mode && q.HostIP == p.HostIP }) {
+		samePort := func(q api.Port) bool { return q.Collides(p) && q.Mode == p.Mode && q.HostIP == p.HostIP }
+		if was != nil && slices.ContainsFunc(was.Ports, samePort) {
 			continue
 		}
+
 		if !p.Ingress() && slices.Contains(c.OwnPorts, p.Published) {
 			return api.Errorf(api.Forbidden, "port %d is reserved for orch, so token %s cannot publish it", p.Published, who.Name).
 				WithHint("choose another port")
 		}
+
 		for _, j := range c.Jobs {
 			if version := j.Versions[0]; p.Ingress() && j.Runs && !who.Has(*version) &&
 				slices.ContainsFunc(version.HostPorts(), p.Collides) {
@@ -117,6 +123,7 @@ func (c *Cluster) mayServe(who api.Token, next *api.Job) error {
 			return err
 		}
 	}
+
 	for _, d := range next.Spec().Domains {
 		if err := c.mayUseOptions(who, next, d); err != nil {
 			return err

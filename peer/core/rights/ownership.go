@@ -25,6 +25,7 @@ func (c *Cluster) mayShare(who api.Token, version *api.Job) error {
 			return err
 		}
 	}
+
 	for _, v := range version.Volumes {
 		for _, name := range c.namesOf(v) {
 			if c.usedBy(who, func(j *api.Job) bool { return writes(j, name) || (v.ReadOnly || v.OfCopy()) && reads(j, name) }) {
@@ -35,6 +36,7 @@ func (c *Cluster) mayShare(who api.Token, version *api.Job) error {
 			}
 		}
 	}
+
 	for _, f := range version.Secrets {
 		if c.usedBy(who, func(j *api.Job) bool { return j.UsesSecret(f.Secret) }) {
 			continue
@@ -43,6 +45,7 @@ func (c *Cluster) mayShare(who api.Token, version *api.Job) error {
 			return err
 		}
 	}
+
 	return c.mayJoin(who, version)
 }
 
@@ -62,6 +65,7 @@ func (c *Cluster) OwnsVolume(who api.Token, name string) error {
 	if err != nil || c.usedBy(who, func(j *api.Job) bool { return writes(j, name) }) {
 		return err
 	}
+
 	v, exists := c.Volumes[name]
 	// orch deploy calls the unnamed volumes of a service like shop-web_cache. One that exists and has noted nothing may be of shop-web.
 	owner := v.Project
@@ -73,6 +77,7 @@ func (c *Cluster) OwnsVolume(who api.Token, name string) error {
 			return err
 		}
 	}
+
 	v.Foreign = v.Foreign && v.Project == "" // else a job of the project has used it
 	return v.Permit(who, name)
 }
@@ -141,7 +146,8 @@ func (c *Cluster) ownsByName(who api.Token, kind, name, noted string) error {
 		return who.NotNamed(kind + " " + name)
 	}
 	if owner := cmp.Or(noted, c.owner(who, name, "_")); !slices.Contains(who.Projects, owner) {
-		return api.Errorf(api.Forbidden, "%s %s belongs to project %s, but token %s is limited to %s", kind, name, owner, who.Name, projects(who)).
+		return api.Errorf(api.Forbidden, "%s %s belongs to project %s, but token %s is limited to %s",
+			kind, name, owner, who.Name, projects(who)).
 			WithHint("choose another name, or ask an admin to make this change")
 	}
 	return nil

@@ -59,6 +59,7 @@ func (c *Cluster) MayStore(who api.Token, next api.Job) error {
 	if err := who.MayHave(next); err != nil {
 		return err
 	}
+
 	switch {
 	case old == nil:
 		if err := c.mayName(who, next.Name); err != nil {
@@ -71,6 +72,7 @@ func (c *Cluster) MayStore(who api.Token, next api.Job) error {
 			return refuse(err, "change job "+next.Name)
 		}
 	}
+
 	return cmp.Or(c.mayShare(who, &next), c.couldMake(who, &next), c.mayResolveAs(who, was, &next), c.mayPublish(who, was, &next),
 		c.mayServe(who, &next), mayPrioritize(who, was, &next))
 }
@@ -143,6 +145,7 @@ func (c *Cluster) couldMake(who api.Token, versions ...*api.Job) error {
 	for _, version := range versions {
 		way[version] = ""
 	}
+
 	for ; len(queue) > 0; queue = queue[1:] {
 		version := queue[0]
 		if err := cmp.Or(who.MayUse(*version), c.mayExposeHost(who, version)); err != nil {
@@ -151,9 +154,11 @@ func (c *Cluster) couldMake(who api.Token, versions ...*api.Job) error {
 		if networkOwner := c.job(version.NetworkOf()); networkOwner != nil && networkOwner.Unknown {
 			return unknownVersion(who, version.NetworkOf())
 		}
+
 		for other, how := range c.controlled(version) {
 			if _, seen := way[other]; !seen {
-				queue, way[other] = append(queue, other), way[version]+how+"; "
+				queue = append(queue, other)
+				way[other] = way[version] + how + "; "
 			}
 		}
 	}
@@ -170,6 +175,7 @@ func (c *Cluster) controlled(version *api.Job) iter.Seq2[*api.Job, string] {
 				written = append(written, c.namesOf(v)...)
 			}
 		}
+
 		for _, other := range c.versions() {
 			how := ""
 			if other.Name == version.NetworkOf() || other.NetworkOf() == version.Name {
