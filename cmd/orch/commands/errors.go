@@ -29,7 +29,7 @@ func report(ctx context.Context, env *console.Env, cmd *cobra.Command, err error
 	for _, one := range all {
 		var usage *exit.UsageError
 		if errors.As(one, &usage) && usage.Hint == "" {
-			usage.Hint = cmd.CommandPath() + " --help shows how it is used"
+			usage.Hint = "for usage, run: " + cmd.CommandPath() + " --help"
 		}
 		if !errors.As(one, new(exit.Status)) {
 			printError(env, cmd, one)

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	hintAPI        = "--api names the node to ask, and orch context remembers it"
-	hintDetachKeys = "leave it out: no keys detach from a command, and -d starts it detached"
-	hintFormat     = "write --format TEMPLATE; orch help formats lists the fields"
-	hintNeedless   = "leave it out: orch asks no question here"
-	hintNewest     = "orch ps lists all tasks, and orch events what has happened lately"
-	hintSignal     = "tasks get the stop signal of their job, which orch update JOB --stop-signal SIGNAL sets; -t 0 kills them"
-	hintSize       = "orch stats shows the disk that tasks use"
+	hintAPI        = "use --api to select a node; to save its address, see: orch context"
+	hintDetachKeys = "omit the flag: detach keys are not supported; use -d to start detached"
+	hintFormat     = "use --format TEMPLATE; to list the fields, run: orch help formats"
+	hintNeedless   = "omit the flag: this command does not ask for confirmation"
+	hintNewest     = "to list all tasks, run: orch ps; for recent changes, run: orch events"
+	hintSignal     = "use -t 0 to kill the tasks; to change the job's stop signal, run: orch update JOB --stop-signal SIGNAL"
+	hintSize       = "to see the disk use of tasks, run: orch stats"
+	hintStats      = "omit the flag: only running tasks have statistics"
 )
 
 // flagHints maps commands to the flags that their namesakes in docker have and they lack, and these to a hint about what to use instead.
@@ -29,20 +30,20 @@ const (
 var flagHints = map[string]map[string]string{
 	"orch":                {"H": hintAPI, "host": hintAPI},
 	"orch deploy":         deploycmd.ComposeFlagHints,
-	"orch events":         {"format": "-o ndjson prints each event as a line of JSON"},
+	"orch events":         {"format": "use -o ndjson to print each event as a line of JSON"},
 	"orch exec":           {"detach-keys": hintDetachKeys},
 	"orch inspect":        {"f": hintFormat, "s": hintSize, "size": hintSize},
-	"orch logs":           {"details": "leave it out: the lines have no attributes", "no-color": "leave it out: only --raw prints colours"},
-	"orch node inspect":   {"f": hintFormat, "pretty": "orch nodes -o wide prints a table"},
+	"orch logs":           {"details": "omit the flag: log lines have no attributes", "no-color": "omit the flag: only --raw prints colours"},
+	"orch node inspect":   {"f": hintFormat, "pretty": "for a table, run: orch nodes -o wide"},
 	"orch node rm":        {"f": hintNeedless, "force": hintNeedless},
 	"orch ps":             {"n": hintNewest, "last": hintNewest, "l": hintNewest, "latest": hintNewest, "s": hintSize, "size": hintSize},
 	"orch restart":        {"s": hintSignal, "signal": hintSignal},
 	"orch run":            jobcmd.DockerFlagHints,
-	"orch stats":          {"a": "leave it out: only tasks that run have figures", "all": "leave it out: only tasks that run have figures"},
+	"orch stats":          {"a": hintStats, "all": hintStats},
 	"orch stop":           {"s": hintSignal, "signal": hintSignal},
 	"orch update":         jobcmd.DockerFlagHints,
-	"orch version":        {"f": "write --format TEMPLATE"},
-	"orch volume inspect": {"f": "write --format TEMPLATE"},
+	"orch version":        {"f": "use --format TEMPLATE"},
+	"orch volume inspect": {"f": "use --format TEMPLATE"},
 	"orch volume rm":      {"f": hintNeedless, "force": hintNeedless},
 }
 
@@ -83,7 +84,7 @@ func composeFlagHint(cmd *cobra.Command, name string) string {
 	if flag == nil {
 		return ""
 	}
-	return fmt.Sprintf("that is a flag of docker compose: %s takes %s", namesake.CommandPath(), given)
+	return fmt.Sprintf("this is a docker compose flag; use: %s %s", namesake.CommandPath(), given)
 }
 
 // similarFlags returns a hint that names the flags of cmd which are spelt like name, or "". A single letter is like none: -T is the

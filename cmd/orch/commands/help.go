@@ -13,54 +13,49 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-const firstScreen = `orch: containers on your machines, with no master.
+const tagline = `orch: containers on your machines, with no master.`
 
-Every node runs the same program. Give a job to any of them: the nodes bid for its
-tasks, and if a node dies, the others replace the tasks that it had.
+// gettingStarted follows the lists of commands in the help of orch itself.
+const gettingStarted = `  sudo orch start                            # create a single-node cluster on this host
+  sudo orch join FIRST                       # add another host; get the token with orch token on FIRST
+  orch install root@HOST...                  # or create a cluster over SSH, and save it as a context
+  orch run --name web --replicas 3 nginx     # run three containers across the nodes
+  orch deploy                                # deploy the compose.yaml in this directory
 
-  sudo orch start                            # make this machine a node: a cluster of one
-  sudo orch join FIRST                       # on the next machine; asks for what orch token prints on FIRST
-  orch run --name web --replicas 3 nginx     # any node takes it, and they share the tasks
-  orch deploy                                # run the compose.yaml of this directory
-  orch ps -w                                 # where its tasks are; pull a plug and watch it heal
-  orch status                                # what needs attention, and the command that helps
-  orch explain web.2                         # who was asked, what each bid, why this one
-
-The machines must reach each other on ports 7071 (TCP and UDP) and 7072 (TCP).
-The commands have docker's names and habits. They ask the node on this machine. From a
-laptop, orch install root@HOST... makes a cluster, and orch context remembers it.`
+  Nodes must reach each other on ports 7071 (TCP and UDP) and 7072 (TCP).
+  Commands connect to the local node, unless a context or --api selects another.`
 
 const environmentText = `Environment variables that orch reads:
 
-  ORCH_API         the nodes to ask, each in turn until one answers: host:port,host:port,
+  ORCH_API         nodes to connect to, tried in order: host:port,host:port,
                    ssh://user@host or unix:///path (default 127.0.0.1:7070); --api overrides it
   ORCH_CONTEXT     the context to use if ORCH_API is not set; --context overrides it
-  ORCH_TOKEN       the token for an API on another machine, or to join with; a context has its own
-  ORCH_TOKEN_FILE  the name of a file with the token; overrides ORCH_TOKEN
-  DOCKER_CONTEXT   and DOCKER_HOST choose no cluster. If one names another saved context or its
-                   machine, commands such as compose down and rm need --context or --api
-  XDG_CONFIG_HOME  contexts are in orch/contexts.json below it (default ~/.config)
-  NO_COLOR         if set, orch prints no colours
-  TERM             if it is "dumb", orch prints no colours and does not move the cursor
+  ORCH_TOKEN       the token for a remote API, or the join token; a context uses its own token
+  ORCH_TOKEN_FILE  the path of a file that contains the token; overrides ORCH_TOKEN
+  DOCKER_CONTEXT   and DOCKER_HOST do not select a cluster. If either refers to another saved context
+                   or its host, commands such as compose down and rm require --context or --api
+  XDG_CONFIG_HOME  contexts are saved in orch/contexts.json in this directory (default ~/.config)
+  NO_COLOR         if set, disables colours
+  TERM             if "dumb", disables colours and cursor movement
 
-Each flag of orch start and orch join is also a variable: ORCH_DATA_DIR for --data-dir.`
+Each flag of orch start and orch join can also be set as a variable: ORCH_DATA_DIR for --data-dir.`
 
 const formatsText = `Output formats of orch:
 
-  -o table    for people; new columns go to the end (on a terminal long texts are cut: --no-trunc)
+  -o table    human-readable; new columns are added last (truncated on a terminal: see --no-trunc)
   -o wide     a table with all columns
-  -o json     the answer of the API as it is; errors are problems (RFC 9457) on stderr
-  -o ndjson   the same, with one item a line
+  -o json     the raw API response; errors are problem documents (RFC 9457) on stderr
+  -o ndjson   the same, with one item per line
   -o csv      all columns under fixed names; times in RFC 3339, memory in bytes
   -o name     names only, like -q
-  --format    a Go template for each item; or json, which is ndjson
+  --format    a Go template for each item; or json (same as -o ndjson)
 
-Only the answer goes to stdout. Progress, warnings and errors go to stderr. On a terminal
-progress is drawn in place; elsewhere each change is a line with its time.
+Only the result goes to stdout. Progress, warnings and errors go to stderr. On a terminal
+progress is drawn in place; elsewhere each change is a timestamped line.
 
 A template has the fields of the API under these names (\t is a tab, \n a new line;
-functions: json, join, upper, lower). After the word table, tabs separate columns with
-headers:
+functions: json, join, upper, lower). Start the template with the word table to print
+tab-separated columns with headers:
 
 FIELDS
 
@@ -72,24 +67,24 @@ For example:
 
 const exitCodesText = `Exit codes of orch:
 
-  0    done
-  1    an error that is none of the following
-  2    wrong usage or an invalid specification; nothing was stored
-  3    there is no such job, task, node, volume, secret, context or auction
-  4    it exists already, somebody else changed it first, or the request was refused
-  5    accepted, but not all is running (no room, or the wait ran out); or a check
-       could not make sure
+  0    success
+  1    any error not listed below
+  2    invalid usage or specification; nothing was stored
+  3    job, task, node, volume, secret, context or auction not found
+  4    the object already exists or was changed concurrently, or the request was refused
+  5    accepted, but not everything is running (no capacity, or timed out); or a check
+       was inconclusive
   6    a task, a job, a node or a check failed; or something needs attention (orch status)
-  7    no API can be reached, or the node is not ready
-  8    not allowed: the token is missing or wrong
-  130  ended by Ctrl-C; what was accepted goes on
+  7    the API is unreachable, or the node is not ready
+  8    permission denied: the token is missing or invalid
+  130  interrupted by Ctrl-C; accepted changes continue in the background
 
-With codes 5, 6 and 130 the job is kept: orch explain JOB says why, orch rm JOB removes it.
+With codes 5, 6 and 130 the job is kept. Use orch explain JOB to see the cause, or orch rm JOB to remove it.
 
-orch exec, and orch run with -i, -t, --rm or --like, end with the exit code of the command
-that they run, or with:
+orch exec, and orch run with -i, -t, --rm or --like, return the exit code of the command
+that they run, or:
 
-  125  an error of orch, whichever it is
+  125  orch itself failed
   126  the command cannot be run
   127  the command is not found`
 
@@ -99,9 +94,9 @@ func addHelp(root *cobra.Command) {
 		fieldsOf[api.Status](".Status") + fieldsOf[api.Resources]("amounts") + fieldsOf[api.Port]("a port")
 	root.AddCommand(
 		&cobra.Command{Use: "exit-codes", Short: "What the exit codes mean", Long: exitCodesText, DisableFlagsInUseLine: true},
-		&cobra.Command{Use: "formats", Short: "The formats in which commands print",
+		&cobra.Command{Use: "formats", Short: "Output formats and template fields",
 			Long: strings.Replace(formatsText, "FIELDS\n", fields, 1)},
-		&cobra.Command{Use: "environment", Short: "The variables that orch reads", Long: environmentText},
+		&cobra.Command{Use: "environment", Short: "Environment variables", Long: environmentText},
 	)
 	root.SetHelpCommand(&cobra.Command{
 		GroupID: "orch",
@@ -164,10 +159,16 @@ func printUsage(cmd *cobra.Command) error {
 	}
 	section("Commands:", commandLines(cmd, func(c *cobra.Command) bool { return c.IsAvailableCommand() && c.GroupID == "" }))
 	section("Topics:", commandLines(cmd, (*cobra.Command).IsAdditionalHelpTopicCommand))
-	section("Flags:", flagLines(cmd.LocalFlags()))
+	if !cmd.HasParent() {
+		section("Getting started:", []string{gettingStarted})
+	}
+
+	for _, group := range flagSections(cmd) {
+		section(group.title, flagLines(group.flags))
+	}
 	section("Flags of all commands:", flagLines(cmd.InheritedFlags()))
 	if cmd.HasAvailableSubCommands() {
-		fmt.Fprintf(&b, "\n%s COMMAND --help tells more.\n", cmd.CommandPath())
+		fmt.Fprintf(&b, "\nFor more information on a command, run: %s COMMAND --help\n", cmd.CommandPath())
 	}
 	_, err := fmt.Fprint(cmd.OutOrStderr(), strings.TrimPrefix(b.String(), "\n"))
 	return err

@@ -26,7 +26,7 @@ func newRoot(env *console.Env) *cobra.Command {
 	root := &cobra.Command{
 		Use:               "orch",
 		Short:             "Run containers on your machines, with no master",
-		Long:              firstScreen,
+		Long:              tagline,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,
@@ -36,11 +36,11 @@ func newRoot(env *console.Env) *cobra.Command {
 	root.SetErr(env.Stderr)
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().String("api", "",
-		"node to ask, or several to try in turn: `HOST:PORT,...`, ssh://USER@HOST or unix:///PATH "+
+		"node to connect to, or several to try in order: `HOST:PORT,...`, ssh://USER@HOST or unix:///PATH "+
 			"(default $ORCH_API, then a context, then "+console.DefaultAPI+")")
 	root.PersistentFlags().String("context", "",
-		"ask the cluster of the context `NAME` (default $ORCH_CONTEXT, then that of orch context show)")
-	root.PersistentFlags().String("color", "auto", "colour states `WHEN`: auto, always or never")
+		"use the context `NAME` (default $ORCH_CONTEXT, then the current context)")
+	root.PersistentFlags().String("color", "auto", "`WHEN` to use colours: auto, always or never")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cli.CheckContextFlag(env, cmd); err != nil {
 			return err
@@ -60,72 +60,78 @@ func newRoot(env *console.Env) *cobra.Command {
 			root.AddCommand(cmd)
 		}
 	}
-	group("agent", "AGENT: this machine",
-		cli.ForThisMachine(agentcmd.NewStartCommand(env)),
-		cli.ForThisMachine(agentcmd.NewJoinCommand(env)),
-		agentcmd.NewLeaveCommand(env),
-		clustercmd.NewTokenCommand(env),
-		clustercmd.NewAPITokenCommand(env),
-		cli.ForThisMachine(agentcmd.NewSystemdCommand(env)),
-	)
-	group("nodes", "NODES: the machines of the cluster",
+	group("common", "Common commands:",
 		hostcmd.NewInstallCommand(env, env.Version),
-		hostcmd.NewUpgradeCommand(env, env.Version),
-		hostcmd.NewUninstallCommand(env),
-		nodecmd.NewNodesCommand(env),
-		nodecmd.NewNodeCommand(env, monitorcmd.NewNodeInspectCommand(env)),
-		nodecmd.NewRebalanceCommand(env),
-		clustercmd.NewClusterCommand(env),
-	)
-	group("jobs", "JOBS: what is to run",
-		jobcmd.NewRunCommand(env),
 		deploycmd.NewCommand(env),
+		jobcmd.NewRunCommand(env),
+		jobcmd.NewPsCommand(env),
+		jobcmd.NewLogsCommand(env),
+		jobcmd.NewExecCommand(env),
+		monitorcmd.NewStatusCommand(env),
+		jobcmd.NewRollbackCommand(env),
+		jobcmd.NewRemoveCommand(env),
+		monitorcmd.NewUICommand(env),
+	)
+	group("jobs", "Jobs and projects:",
 		composecmd.NewCommand(env),
+		jobcmd.NewProjectsCommand(env),
 		jobcmd.NewJobsCommand(env),
 		jobcmd.NewJobCommand(env),
 		jobcmd.NewUpdateCommand(env),
-		jobcmd.NewRollbackCommand(env),
 		jobcmd.NewPromoteCommand(env),
+		jobcmd.NewHistoryCommand(env),
 		jobcmd.NewScaleCommand(env),
 		jobcmd.NewStopCommand(env),
 		jobcmd.NewRestartCommand(env),
 		jobcmd.NewMoveCommand(env),
-		jobcmd.NewRemoveCommand(env),
 		jobcmd.NewWaitCommand(env),
+		clustercmd.NewRecoverCommand(env),
+	)
+	group("data", "Data, images and secrets:",
 		volumecmd.NewVolumeCommand(env),
+		jobcmd.NewCopyCommand(env),
 		imagecmd.NewImageCommand(env),
 		secretcmd.NewSecretCommand(env),
 		secretcmd.NewLoginCommand(env),
 		secretcmd.NewLogoutCommand(env),
 	)
-	group("look", "LOOK: what runs where, and why",
-		monitorcmd.NewStatusCommand(env),
-		monitorcmd.NewUICommand(env),
-		jobcmd.NewPsCommand(env),
-		jobcmd.NewProjectsCommand(env),
+	group("network", "Networking:",
 		netcmd.NewServicesCommand(env),
 		netcmd.NewNetworkCommand(env),
 		netcmd.NewDomainCommand(env),
 		netcmd.NewAddressCommand(env),
+		netcmd.NewPortForwardCommand(env),
+	)
+	group("monitor", "Monitoring and troubleshooting:",
 		monitorcmd.NewInspectCommand(env),
 		jobcmd.NewExplainCommand(env),
-		jobcmd.NewHistoryCommand(env),
-		jobcmd.NewLogsCommand(env),
-		jobcmd.NewExecCommand(env),
-		jobcmd.NewCopyCommand(env),
-		netcmd.NewPortForwardCommand(env),
 		monitorcmd.NewEventsCommand(env),
 		monitorcmd.NewStatsCommand(env),
 		monitorcmd.NewCheckCommand(env),
 		monitorcmd.NewNotifyCommand(env),
-		clustercmd.NewRecoverCommand(env),
 	)
-	group("lab", "LAB: break a cluster on purpose",
+	group("cluster", "Cluster management:",
+		nodecmd.NewNodesCommand(env),
+		nodecmd.NewNodeCommand(env, monitorcmd.NewNodeInspectCommand(env)),
+		hostcmd.NewUpgradeCommand(env, env.Version),
+		hostcmd.NewUninstallCommand(env),
+		nodecmd.NewRebalanceCommand(env),
+		clustercmd.NewClusterCommand(env),
+		clustercmd.NewTokenCommand(env),
+		clustercmd.NewAPITokenCommand(env),
+	)
+	group("agent", "Agent on this host:",
+		cli.ForThisMachine(agentcmd.NewStartCommand(env)),
+		cli.ForThisMachine(agentcmd.NewJoinCommand(env)),
+		agentcmd.NewLeaveCommand(env),
+		cli.ForThisMachine(agentcmd.NewSystemdCommand(env)),
+	)
+	group("lab", "Testing and simulation:",
 		cli.ForThisMachine(labcmd.NewLabCommand(env)),
 		cli.ForThisMachine(labcmd.NewScenarioCommand(env, env.Version)),
 		labcmd.NewSimulateCommand(env),
 	)
-	group("orch", "ORCH: this program",
+	group("orch", "Client:",
 		contextcmd.NewCommand(env),
 		newVersionCommand(env),
 	)

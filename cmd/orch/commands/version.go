@@ -40,9 +40,9 @@ func newVersionCommand(env *console.Env) *cobra.Command {
 	var f cli.FormatFlags
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the versions of this program and of the node asked",
+		Short: "Show the client and server versions",
 		Example: `  orch version
-  orch --version    # only that of this program, on one line
+  orch --version    # client version only, on one line
   orch version --format '{{.Client.Version}}'`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -102,7 +102,7 @@ func printVersions(env *console.Env, node server, o output.Options) error {
 		env.Report().Notef("no server: %s", err.Error())
 		return nil
 	}
-	return fmt.Errorf("cannot ask for the server's version: %w", err)
+	return fmt.Errorf("cannot get the server version: %w", err)
 }
 
 func versionPrinter() output.Printer[versionRow] {
