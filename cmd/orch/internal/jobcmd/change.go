@@ -28,8 +28,8 @@ type changeFlags struct {
 func (ch *changeFlags) register(cmd *cobra.Command) *cobra.Command {
 	ch.timeout = cmp.Or(ch.timeout, jobspec.Seconds(jobops.DefaultTimeout))
 	ch.format.Register(cmd, "name")
-	cmd.Flags().BoolVarP(&ch.detach, "detach", "d", false, "do not wait until the tasks are as asked")
-	cmd.Flags().Var(&ch.timeout, "timeout", "how long to wait for each job; 0 waits for ever")
+	cmd.Flags().BoolVarP(&ch.detach, "detach", "d", false, "do not wait for the tasks")
+	cmd.Flags().Var(&ch.timeout, "timeout", "how long to wait for each job; 0 means no timeout")
 	return cmd
 }
 
@@ -41,7 +41,7 @@ func (ch *changeFlags) registerPreview(cmd *cobra.Command) {
 
 // withStopTimeout adds the flag -t of docker stop and docker restart to cmd, and returns it.
 func (ch *changeFlags) withStopTimeout(cmd *cobra.Command) *cobra.Command {
-	usage := "kill tasks that have not ended after this `TIME`, in place of the job's stop timeout (also --time)"
+	usage := "kill tasks that have not exited after this `TIME`; overrides the job's stop timeout (alias: --time)"
 	cmd.Flags().FuncP("stop-timeout", "t", usage, func(value string) error {
 		var t jobspec.Seconds
 		if err := t.Set(value); err != nil {

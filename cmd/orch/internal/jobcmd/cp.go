@@ -13,22 +13,22 @@ func NewCopyCommand(env *console.Env) *cobra.Command {
 	var request taskcopy.Request
 	cmd := &cobra.Command{
 		Use:   "cp JOB|TASK:PATH FILE|- | FILE|- JOB|TASK:PATH",
-		Short: "Copy files between a task and this machine",
-		Long: `Copy a file or directory out of or into a running task, on whichever node that runs, as docker cp
-does. Of a job, the first task that runs is taken. The image needs no tar and no shell, and the
-rights are those of orch exec. A path in the task begins at its root.
+		Short: "Copy files between a task and the local file system",
+		Long: `Copy a file or directory to or from a running task on any node, like docker cp. For a job, the
+first running task is used. The image does not need tar or a shell. The command requires the same
+permissions as orch exec. Paths in the task are relative to its root directory.
 
-If the destination is a directory, the source goes into it; DIR/. copies only what DIR has.
-Otherwise the copy gets the name of the destination, whose parent has to exist. Files of the same
-name are replaced. With -, a tar archive is written to stdout, or read from stdin and extracted in
-a directory of the task. Write ./ before a local name that has a colon.
+If the destination is a directory, the source is copied into it; DIR/. copies only the contents of DIR.
+Otherwise the copy is named after the destination, whose parent must exist. Existing files are
+overwritten. Use - to write a tar archive to stdout, or to extract one from stdin into a directory of
+the task. Prefix a local path with ./ if it contains a colon.
 
-Copies belong to root in the task, and to you on this machine, unless -a is given. Devices, pipes
-and sockets are left out, and so are the task's secrets, configs and single files that a deploy has
-sent. Docker cannot copy into or out of a tmpfs, such as /dev/shm: use orch exec with cat or tar.
-What is not in a volume is lost when the task is replaced.
+Without -a, copied files are owned by root in the task, and by you locally. Devices, pipes and
+sockets are skipped, as are the task's secrets, configs and single files uploaded by a deploy.
+Docker cannot copy to or from a tmpfs, such as /dev/shm: use orch exec with cat or tar.
+Files outside volumes are lost when the task is replaced.
 
-The node keeps the archive in its data directory meanwhile, and needs the room for it.`,
+The node buffers the archive in its data directory, which must have enough free space.`,
 		Example: `  orch cp db:/tmp/dump.sql .
   orch cp ./site/. web.1:/usr/share/nginx/html
   orch cp web:/data - | gzip > data.tar.gz`,
@@ -36,9 +36,9 @@ The node keeps the archive in its data directory meanwhile, and needs the room f
 		RunE:              func(cmd *cobra.Command, args []string) error { return runCopy(env, cmd, request, args) },
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&request.KeepOwners, "archive", "a", false, "keep the numbers of the owners and groups, and the setuid and setgid bits")
+	f.BoolVarP(&request.KeepOwners, "archive", "a", false, "preserve user and group IDs, and the setuid and setgid bits")
 	f.BoolVarP(&request.FollowLink, "follow-link", "L", false, "if the source is a symbolic link, copy what it points to")
-	f.IntVar(&request.Index, "index", 0, "take the job's task number `N`, counted from 1")
+	f.IntVar(&request.Index, "index", 0, "use task number `N` of the job, starting at 1")
 	f.BoolP("quiet", "q", false, "") // docker's; there is no progress to leave out
 	f.Lookup("quiet").Hidden = true
 	return cmd

@@ -14,48 +14,48 @@ import (
 )
 
 const (
-	noTerminal     = "leave it out: orch run -it runs a program in your terminal, and orch exec -it JOB sh opens a shell in a task that runs"
-	noAttach       = "leave it out: --rm prints both streams of the program, and -i passes on stdin"
-	quietAlready   = "leave it out: progress goes to stderr, so that stdout has only the result"
-	noShares       = "--cpus sets the limit and the reservation of each task"
-	allConstraints = "--constraint replaces all constraints of the job: give those that are to hold"
+	noTerminal     = "omit the flag; for an interactive program, use: orch run -it; for a shell in a running task: orch exec -it JOB sh"
+	noAttach       = "omit the flag: use --rm to attach stdout and stderr, and -i to attach stdin"
+	quietAlready   = "omit the flag: progress goes to stderr, and stdout contains only the result"
+	noShares       = "use --cpus to set the limit and the reservation of each task"
+	allConstraints = "use --constraint and list every constraint to keep: it replaces all existing constraints"
 )
 
 // DockerFlagHints maps flags of docker run and docker service that orch run and orch update lack to a hint about what to use
 // instead.
 var DockerFlagHints = map[string]string{
 	"i": noTerminal, "interactive": noTerminal, "t": noTerminal, "tty": noTerminal,
-	"rm": "leave it out: orch removes the containers of its tasks itself. orch rm JOB removes a job",
+	"rm": "omit the flag: containers are removed automatically; to remove a job, run: orch rm JOB",
 	"a":  noAttach, "attach": noAttach,
 	"c":                     noShares,
-	"cidfile":               "orch run prints the name of the job: orch run -d IMAGE > FILE",
-	"detach-keys":           "leave it out: no keys detach from a program, and -d starts it detached",
-	"disable-content-trust": "leave it out: orch checks no signatures of images",
-	"kernel-memory":         "leave it out: -m limits that memory too",
-	"sig-proxy":             "leave it out: with -i, -t or --rm, Ctrl-C and SIGTERM go to the program",
+	"cidfile":               "to write the job name to a file, run: orch run -d IMAGE > FILE",
+	"detach-keys":           "omit the flag: detach keys are not supported; use -d to start detached",
+	"disable-content-trust": "omit the flag: orch does not verify image signatures",
+	"kernel-memory":         "omit the flag: -m also limits kernel memory",
+	"sig-proxy":             "omit the flag: with -i, -t or --rm, Ctrl-C and SIGTERM are forwarded to the program",
 	"q":                     quietAlready, "quiet": quietAlready,
-	"link":              "leave it out: jobs reach each other by their names, and --network-alias gives a job another one",
-	"volumes-from":      "-v NAME:PATH mounts a volume of another job, and --like JOB runs a command with all its mounts",
-	"volume-driver":     "--mount source=NAME,target=PATH,volume-driver=DRIVER names the driver of a volume",
-	"label-file":        "--container-label K=V labels the containers, and -l K=V the job",
-	"runtime":           "containers have the default runtime of their machine's engine; in place of nvidia, write --gpus all",
+	"link":              "omit the flag: jobs reach each other by name; use --network-alias to add a name",
+	"volumes-from":      "use -v NAME:PATH to mount a volume of another job, or --like JOB to run a command with all its mounts",
+	"volume-driver":     "use --mount source=NAME,target=PATH,volume-driver=DRIVER",
+	"label-file":        "use --container-label K=V to label the containers, or -l K=V to label the job",
+	"runtime":           "containers use the default Docker runtime of their node; instead of nvidia, use --gpus all",
 	"limit-memory":      "-m sets the limit and the reservation; --reserve-memory lowers the reservation",
 	"limit-cpu":         "--cpus sets the limit and the reservation; --reserve-cpu lowers the reservation",
-	"P":                 "-p HOST:TARGET publishes a port; orch does not choose one",
-	"publish-all":       "-p HOST:TARGET publishes a port; orch does not choose one",
-	"stop-grace-period": "--stop-timeout says how long a task may take to stop",
+	"P":                 "use -p HOST:TARGET: orch does not assign ports automatically",
+	"publish-all":       "use -p HOST:TARGET: orch does not assign ports automatically",
+	"stop-grace-period": "use --stop-timeout to set how long a task may take to stop",
 	"env-add":           "-e K=V adds a variable",
 	"label-add":         "-l K=V adds a label",
 	"constraint-add":    allConstraints, "constraint-rm": allConstraints,
 	"placement-pref-add":    "--spread-over LABEL spreads the tasks over the values of a node label",
-	"replicas-max-per-node": "--max-per-node N sets the most tasks that a node may have",
+	"replicas-max-per-node": "use --max-per-node N to limit the number of tasks per node",
 }
 
 // helpOfRun prints the help of orch run. It warns if a name and an image follow, since -h is the host name for docker run.
 func helpOfRun(run *cobra.Command, args []string) {
 	run.Root().HelpFunc()(run, args)
 	if run.Flags().NArg() > 1 {
-		output.ReportTo(run.ErrOrStderr()).Warnf("nothing was run, since -h asks for this help: --hostname NAME sets the host name")
+		output.ReportTo(run.ErrOrStderr()).Warnf("nothing was run, because -h means --help; to set the host name, use --hostname NAME")
 	}
 }
 
@@ -82,7 +82,7 @@ func flagsAfterImage(run *cobra.Command, words []string) string {
 	if len(late) == 0 {
 		return ""
 	}
-	return strings.Join(late, " and ") + " after the image is part of the command: write flags of orch run before " + words[0]
+	return strings.Join(late, " and ") + " after the image is passed to the container: put the flags of orch run before " + words[0]
 }
 
 // warnOfServiceAsImage prints a warning if the image in args, the arguments of orch run, is the name of a service in this directory.
@@ -94,7 +94,7 @@ func warnOfServiceAsImage(env *console.Env, cmd *cobra.Command, args []string) {
 	if !slices.Contains(cli.FileServices(cmd.Context(), compose.Source{Environ: env.Environ()}), args[0]) {
 		return
 	}
-	env.Report().Warnf("%s is taken as the name of an image, as with docker run. For the service of the Compose file: %s",
+	env.Report().Warnf("%s is treated as an image name, as with docker run. To run the Compose service: %s",
 		args[0], composeRunLine(cmd, args))
 }
 

@@ -21,20 +21,18 @@ func NewExecCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exec [flags] JOB|TASK CMD [ARG...]",
 		Short: "Run a command in a running task",
-		Long: `Run a command in a running task, on whichever node that runs. For a job, that is the first
-of its tasks that runs, or the one that --index names. Without -i or -T the command gets no
-input, and a warning says so if there was any.
+		Long: `Run a command in a running task on any node. For a job, the first running task is used, unless
+--index selects another. Stdin is attached only with -i or -T; unread input causes a warning.
 
-The exit code is that of the command. It is 125 if orch fails, 126 if the command cannot
+Returns the exit code of the command, or 125 if orch fails, 126 if the command cannot
 be run, and 127 if it is not found.
 
-Ctrl-C, or a SIGTERM, goes to the command; a second one ends orch exec. When orch exec
-ends, so does the command. In a container that needs an agent that runs as root on the
-machine of the Docker engine. Otherwise the engine leaves the command running.
-With -d the command runs on until it or its task ends; its output and exit code are dropped.
+Ctrl-C and SIGTERM are forwarded to the command; a second signal terminates orch exec. The command
+is stopped when orch exec exits. For containers, this requires the agent to run as root on the
+Docker host; otherwise the command keeps running.
+With -d, the command runs until it exits or its task stops. Its output and exit code are discarded.
 
-A plain process (driver process) has no users and rights of its own, so --user and
---privileged are for containers.`,
+--user and --privileged apply only to containers, not to the process driver.`,
 		Example: `  orch exec -it web.0 sh
   orch exec db pg_dump shop > shop.sql
   orch exec -i db psql shop < shop.sql`,
@@ -49,17 +47,17 @@ A plain process (driver process) has no users and rights of its own, so --user a
 	}
 	f := cmd.Flags()
 	f.SetInterspersed(false)
-	f.BoolVarP(&e.request.Process.Stdin, "interactive", "i", false, "pass on what can be read from stdin")
-	f.BoolVarP(&e.request.Process.TTY, "tty", "t", false, "give the command a terminal")
-	f.BoolVarP(&e.noTTY, "no-tty", "T", false, "no terminal, even with -t; pass on stdin, as -i does")
-	f.BoolVarP(&e.request.Process.Detach, "detach", "d", false, "start the command, and do not wait for it")
-	f.IntVar(&e.request.Index, "index", 0, "run in the job's task number `N`, counted from 1: --index 2 of web is web.1")
-	f.StringArrayVarP(&e.request.Variables, "env", "e", nil, "set a variable: `KEY=VALUE`, or KEY to pass one on")
-	f.StringArrayVar(&e.request.EnvFiles, "env-file", nil, "read variables from `FILE`, one K=V a line")
+	f.BoolVarP(&e.request.Process.Stdin, "interactive", "i", false, "attach stdin")
+	f.BoolVarP(&e.request.Process.TTY, "tty", "t", false, "allocate a terminal")
+	f.BoolVarP(&e.noTTY, "no-tty", "T", false, "do not allocate a terminal, even with -t; implies -i")
+	f.BoolVarP(&e.request.Process.Detach, "detach", "d", false, "run the command in the background")
+	f.IntVar(&e.request.Index, "index", 0, "use task number `N` of the job, starting at 1: --index 2 of web is web.1")
+	f.StringArrayVarP(&e.request.Variables, "env", "e", nil, "set a variable: `KEY=VALUE`, or KEY to use its local value")
+	f.StringArrayVar(&e.request.EnvFiles, "env-file", nil, "read variables from `FILE`, one K=V per line")
 	f.StringVarP(&e.request.Process.User, "user", "u", "", "run the command as `USER[:GROUP]` of the container")
 	f.StringVarP(&e.request.Process.Workdir, "workdir", "w", "", "run the command in the directory `PATH`")
 	f.BoolVar(&e.request.Process.Privileged, "privileged", false,
-		"give the command all rights (the node must allow it: orch start --allow privileged)")
+		"give the command extended privileges (requires orch start --allow privileged)")
 	cli.AliasFlags(cmd, map[string]string{"no-TTY": "no-tty"})
 	return cmd
 }
@@ -70,7 +68,7 @@ func (e *execCommand) run(cmd *cobra.Command, args []string) error {
 		args = append(args[:1:1], args[2:]...)
 	}
 	if len(args) < 2 {
-		return exit.Usagef("a task or a command is missing: %s", cmd.UseLine())
+		return exit.Usagef("missing task or command; usage: %s", cmd.UseLine())
 	}
 	name, err := cli.TaskOrJob(e.env, cmd, args[0])
 	if err != nil {

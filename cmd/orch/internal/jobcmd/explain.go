@@ -33,20 +33,20 @@ func NewExplainCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "explain JOB|TASK",
 		SuggestFor: []string{"why", "describe"},
-		Short:      "Say why tasks run where they do, or why they do not run",
-		Long: `Say why tasks run where they do, or why they do not run.
+		Short:      "Explain where tasks were placed, or why they are not running",
+		Long: `Explain where tasks were placed, or why they are not running.
 
-For a job, it lists each task with its node and the reason, and what the nodes answered
-that refused a pending task. For a task, it prints the auction that placed it, or the last
-one that tried to: which nodes were asked, their bids, and what each score is made of.
+For a job, list each task with its node and the reason, and why nodes refused any pending
+task. For a task, show the auction that placed it, or the last attempt to place it: the nodes
+that were asked, their bids, and a breakdown of each score.
 
-With --without and no name, it says what would happen if that node died now: which tasks
-surely stay down for want of room, a copy or an image, which compete for room, and which
-nodes their real use of memory would overfill. It changes nothing.
+With --without and no name, predict what would happen if a node failed now: which tasks would
+stay down for lack of capacity, a volume copy or an image, which would compete for capacity, and
+which nodes would run out of memory, based on actual use. Nothing is changed.
 
-With --to, it says whether the job may connect to that service, and exits with 4 if not.
+With --to, check whether the job may connect to a service. The exit code is 4 if it may not.
 
--o ndjson prints auctions as lines of JSON; with --all and no name, those of all jobs.`,
+Use -o ndjson to print auctions as lines of JSON. Add --all and omit the name to include all jobs.`,
 		Example: `  orch explain web
   orch explain web.2
   orch explain web --to db.shop
@@ -54,9 +54,9 @@ With --to, it says whether the job may connect to that service, and exits with 4
   orch explain --all -o ndjson >auctions.ndjson`,
 		RunE: e.run,
 	}
-	cmd.Flags().BoolVar(&e.all, "all", false, "for a job, print the auction of every task; for a task, the earlier ones too")
-	cmd.Flags().StringArrayVar(&e.without, "without", nil, "say what would happen if `NODE` died now")
-	cmd.Flags().StringVar(&e.to, "to", "", "say whether the job may connect to `SERVICE`")
+	cmd.Flags().BoolVar(&e.all, "all", false, "for a job, print the auction of every task; for a task, include earlier auctions")
+	cmd.Flags().StringArrayVar(&e.without, "without", nil, "predict what would happen if `NODE` failed now")
+	cmd.Flags().StringVar(&e.to, "to", "", "check whether the job may connect to `SERVICE`")
 	return cli.WithOutput(cmd, &e.format)
 }
 
@@ -79,7 +79,7 @@ func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 		}
 		what = args[0]
 	case len(args) > 1 || !everything:
-		return exit.Usagef("one job or task is needed: %s JOB|TASK", cmd.CommandPath())
+		return exit.Usagef("expected exactly one job or task; usage: %s JOB|TASK", cmd.CommandPath())
 	}
 	request := cli.WithTimeout
 	if e.all { // --all may take many requests, so it has no timeout
@@ -165,7 +165,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c console.Client, id s
 		return err
 	}
 	if len(story.Tasks) != 1 {
-		return fmt.Errorf("the answer has %s", output.Count(len(story.Tasks), "task"))
+		return fmt.Errorf("unexpected response: got %s, expected 1", output.Count(len(story.Tasks), "task"))
 	}
 	t := story.Tasks[0]
 	lines := []string{taskLine(t.Task, t.Because, e.env.Now())}

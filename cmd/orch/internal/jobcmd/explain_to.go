@@ -31,7 +31,7 @@ type reach struct {
 // runTo says whether a job may connect to a service, and fails if it may not.
 func (e *explainCommand) runTo(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || e.all || len(e.without) > 0 || e.to == "" {
-		return exit.Usagef("--to needs one job and one service, and neither --all nor --without: %s JOB --to SERVICE", cmd.CommandPath())
+		return exit.Usagef("--to requires one job and one service, without --all or --without; usage: %s JOB --to SERVICE", cmd.CommandPath())
 	}
 	name, err := cli.TaskOrJob(e.env, cmd, args[0])
 	if err != nil {
@@ -71,7 +71,7 @@ func readReach(ctx context.Context, c console.Client, job, service string) (reac
 	}
 	client := list.Jobs[from.Name]
 	if api.CodeOf(err) == api.JobNotFound && list.Isolated && client.Internal && isOutside(services, name) {
-		why := fmt.Sprintf("%s is no service, and %s has no egress: all its networks (%s) are internal",
+		why := fmt.Sprintf("%s is not a service, and %s has no egress: all its networks (%s) are internal",
 			service, from.Name, strings.Join(client.Networks, ", "))
 		return reach{From: from.Name, To: service, Reason: why}, nil
 	}
@@ -147,15 +147,15 @@ func judgeReach(list api.NetworkList, from, to string) reach {
 		r.Reason = to + " has no network"
 		return r
 	case client.Host:
-		r.Reason = may + ": it uses the network of its machine"
+		r.Reason = may + ": the client uses the host network"
 	case client.Reaches(server):
 		r.Reason = may + ": both are on " + strings.Join(client.Shared(server), ", ")
 	case !list.Isolated:
-		r.Reason = may + ", but only because the cluster is open: they share no network"
+		r.Reason = may + ", but only because network isolation is off: they share no network"
 	default:
 		r.Reason = fmt.Sprintf("%s (%s) shares no network with %s (%s)",
 			from, strings.Join(client.Networks, ", "), to, strings.Join(server.Networks, ", "))
-		r.Hint = "give both a network in their Compose files, an external one across projects; or use --network of orch run and orch update"
+		r.Hint = "add a shared network to both Compose services (external, across projects), or use --network with orch run or orch update"
 	}
 	r.Allowed = !list.Isolated || client.Reaches(server)
 	return r
@@ -170,7 +170,7 @@ func (e *explainCommand) printReach(r reach) error {
 		lines = append(lines, "refused: "+jobview.DenialText(*r.Denial, e.env.Now()))
 	}
 	if len(r.Public) > 0 {
-		lines = append(lines, "isolation leaves open to all that have egress: "+strings.Join(r.Public, ", "))
+		lines = append(lines, "still reachable by any job with egress: "+strings.Join(r.Public, ", "))
 	}
 	if r.Hint != "" {
 		lines = append(lines, "hint: "+r.Hint)
@@ -185,7 +185,7 @@ func (e *explainCommand) isolationLines(s api.Explanation) (lines []string) {
 		denials = slices.Concat(denials, s.Service.Denials)
 	}
 	for _, d := range denials {
-		lines = append(lines, "refused for want of a shared network: "+jobview.DenialText(d, e.env.Now()))
+		lines = append(lines, "refused (no shared network): "+jobview.DenialText(d, e.env.Now()))
 	}
 	if len(s.Internal) > 0 {
 		marked := output.Texts(s.Internal, func(n api.Network) string { return n.Name + " by job " + cmp.Or(n.InternalBy, s.Job.Name) })

@@ -21,7 +21,7 @@ var worstFirst = []api.Fate{api.FateDown, api.FateCompetes, api.FatePreempted, a
 // runWithout runs orch explain --without.
 func (e *explainCommand) runWithout(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 || e.all || len(e.without) > 1 || e.without[0] == "" {
-		return exit.Usagef("--without takes one node, and is about all its tasks: %s --without NODE", cmd.CommandPath())
+		return exit.Usagef("--without requires exactly one node, and no job or --all; usage: %s --without NODE", cmd.CommandPath())
 	}
 	return cli.WithClient(e.env, cmd, func(ctx context.Context, c console.Client) error { // the search for images may take long
 		forecaster, err := console.As[api.LossForecaster](c)
@@ -42,7 +42,7 @@ func (e *explainCommand) runWithout(cmd *cobra.Command, args []string) error {
 // lossLines returns a summary of loss, a table of its tasks, and a line for each node that it overfills.
 func lossLines(loss api.NodeLoss) []string {
 	if len(loss.Tasks) == 0 {
-		return []string{fmt.Sprintf("If %s died now, no task would be affected.", loss.NodeName)}
+		return []string{fmt.Sprintf("If %s failed now, no task would be affected.", loss.NodeName)}
 	}
 	tasks := slices.SortedStableFunc(slices.Values(loss.Tasks), func(a, b api.TaskFate) int {
 		return slices.Index(worstFirst, a.Fate) - slices.Index(worstFirst, b.Fate)
@@ -53,16 +53,16 @@ func lossLines(loss api.NodeLoss) []string {
 		table.Add(t.Task, string(t.Fate), cmp.Or(string(t.Lacks), "-"), t.Reason)
 		count[t.Fate]++
 	}
-	lines := []string{fmt.Sprintf("If %s died now, %s would stay down, %d would compete for room, and %d would move.",
+	lines := []string{fmt.Sprintf("If %s failed now, %s would stay down, %d would compete for capacity, and %d would move.",
 		loss.NodeName, output.Count(count[api.FateDown], "task"), count[api.FateCompetes], count[api.FateMoves])}
 	if n := count[api.FatePreempted]; n > 0 {
-		lines = append(lines, output.Count(n, "task")+" of other nodes would be stopped for a higher priority.")
+		lines = append(lines, output.Count(n, "task")+" on other nodes would be preempted by higher-priority tasks.")
 	}
 	if n := count[api.FateUnknown]; n > 0 {
-		lines = append(lines, "The fate of "+output.Count(n, "task")+" is unknown.")
+		lines = append(lines, "The outcome for "+output.Count(n, "task")+" is unknown.")
 	}
 	for _, n := range loss.Overfilled {
-		lines = append(lines, fmt.Sprintf("%s would be overfilled: about %s of memory in use, of %s.", n.NodeName, n.Use, n.Capacity))
+		lines = append(lines, fmt.Sprintf("%s would run out of memory: about %s needed, capacity %s.", n.NodeName, n.Use, n.Capacity))
 	}
 	return slices.Concat(lines, []string{""}, table.Lines())
 }

@@ -21,23 +21,23 @@ func NewHistoryCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history JOB",
 		Short: "List the versions of a job, or the releases of a project",
-		Long: `List the versions of a job, newest first: the current one, the one before it, and
-up to 16 more that the node that is asked has seen. It keeps them when it restarts, and
-deletes them when the job is removed.
+		Long: `List the versions of a job, newest first: the current version, the previous one, and up to
+16 more that the queried node has seen. The history survives node restarts, and is deleted
+when the job is removed.
 
-BY has the node that took the change and, before an @, the name of the token with which
-it came, if that has a name (orch api-token).
+BY shows the node that accepted the change, or TOKEN@NODE if the change was made with a
+named token (see orch api-token).
 
-If only the digest has changed, the job runs another image of the same name.
+If only the digest changed, the job runs a different image with the same name.
 
-A version has the state failed if the job went back from it by itself, and -o wide
-says why. orch logs still has what its tasks wrote.
+The state failed means that the version was rolled back automatically. Use -o wide for the
+reason, and orch logs for the output of its tasks.
 
-A version with the state void was overwritten by another one, written at the same
-time, as can happen on the two sides of a network partition.
+The state void means that the version was overwritten by a concurrent change, for example
+from the other side of a network partition.
 
-With -p and no JOB, it lists the last ten releases of a project, which all nodes know.
--o wide adds which services have each release now, and which of its images are gone.`,
+With -p and no JOB, list the last ten releases of a project. Every node stores them.
+Use -o wide to see which services run each release, and which images are missing.`,
 		Example: `  orch history web
   orch history web -o json
   orch history -p shop`,

@@ -31,7 +31,7 @@ func showReleases(env *console.Env, cmd *cobra.Command, l *cli.ListFlags, projec
 				return output.List[api.ProjectRelease]{}, err
 			}
 			if len(all) == 0 && !l.Watch {
-				env.Report().Notef("%s has no releases yet: the next orch deploy records what runs now", project)
+				env.Report().Notef("%s has no releases yet; the next deploy will record the running version", project)
 			}
 			return output.All(all)
 		})
@@ -92,10 +92,10 @@ func activeText(r api.ProjectRelease) string {
 func releaseChangesText(r api.ProjectRelease) string {
 	var parts, order []string
 	if r.Found {
-		parts = append(parts, "found like this")
+		parts = append(parts, "existing state")
 	}
 	if r.BackTo != 0 {
-		parts = append(parts, fmt.Sprintf("back to %d", r.BackTo))
+		parts = append(parts, fmt.Sprintf("rollback to %d", r.BackTo))
 	}
 	names := map[string][]string{}
 	for _, s := range r.Services {

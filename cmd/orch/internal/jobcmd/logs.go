@@ -17,23 +17,23 @@ func NewLogsCommand(env *console.Env) *cobra.Command {
 	var project string
 	cmd := &cobra.Command{
 		Use:   "logs JOB|TASK...",
-		Short: "Print the output of tasks",
-		Long: `Print the output of tasks. For a job, or several, the lines of all tasks are sorted by
-time. web.0 is a task; web.0@2 is an earlier attempt at it, as long as its node has it.
-If a job has gone back to its earlier version, the lines of the attempts that failed are there too.
+		Short: "Show the logs of jobs and tasks",
+		Long: `Show the logs of jobs and tasks. Lines from several tasks are sorted by time. Use web.0 for
+a task, or web.0@2 for an earlier attempt whose logs are still on its node.
+After a rollback, the logs of the failed attempts are included.
 
---grep prints only the lines that have a text, and -n then counts only these. Each machine
-searches its own logs, also those of attempts that have failed in the last day. As with
-journalctl, a text without capitals is found in any case: --grep error also finds ERROR.
-It is no regular expression; for one, give all lines to grep:
+--grep prints only the lines that contain a string, and -n then counts matching lines. Each node
+searches its own logs, including attempts that failed in the last day. As with journalctl, a
+lowercase string matches any case: --grep error also finds ERROR.
+For regular expressions, pipe the output to grep:
 orch logs -n all web | grep -E 'time=[0-9]{4}'
 
---requests prints the access log instead: the requests that all machines have served at the
-domains of the jobs, or at any domain if none is named. -n then counts those of each machine.
-A line has: time, client, status, method, URL, duration, size, machine, task, and why it failed.
+--requests prints the access log instead: the requests that all nodes served for the jobs'
+domains, or for all domains if no job is given. -n then applies per node.
+The fields are: time, client, status, method, URL, duration, size, node, task, and error.
 
-If a node cannot be reached, its lines are missing, and stderr says so. Unless --raw is given,
-colours are left out, and other control characters are shown as escapes.`,
+Logs from unreachable nodes are omitted, with a note on stderr. Without --raw, colours are
+removed and other control characters are escaped.`,
 		Example: `  orch logs -f web
   orch logs -p shop
   orch logs -n all --since 10m web.0
@@ -51,16 +51,16 @@ colours are left out, and other control characters are shown as escapes.`,
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&l.Follow, "follow", "f", false, "go on with new lines, and new attempts of the tasks, until Ctrl-C")
+	f.BoolVarP(&l.Follow, "follow", "f", false, "follow log output, including new attempts of the tasks, until Ctrl-C")
 	f.StringVarP(&l.Tail, "tail", "n", jobops.DefaultTail, "the last `N` lines of each task, or all")
 	f.StringVar(&l.Since, "since", "", "lines since `TIME`: 10m (ago), 15:04, 2026-01-02T15:04, RFC 3339, or seconds since 1970")
-	f.StringVar(&l.Until, "until", "", "lines until `TIME`, as --since")
-	f.StringVar(&l.Grep, "grep", "", "only lines that have this `TEXT`")
+	f.StringVar(&l.Until, "until", "", "lines until `TIME` (same formats as --since)")
+	f.StringVar(&l.Grep, "grep", "", "show only lines that contain `TEXT`")
 	f.BoolVarP(&l.Timestamps, "timestamps", "t", false, "print the time of each line")
-	f.BoolVar(&l.Raw, "raw", false, "print control characters as they are")
+	f.BoolVar(&l.Raw, "raw", false, "do not escape control characters")
 	f.BoolVar(&l.NoPrefix, "no-prefix", false, "do not print the task before each line (also --no-log-prefix)")
 	cli.AliasFlags(cmd, map[string]string{"no-log-prefix": "no-prefix"})
-	f.BoolVar(&l.Requests, "requests", false, "print the requests at domains instead; only these have -o")
+	f.BoolVar(&l.Requests, "requests", false, "show the access log of domains instead; required for -o")
 	cli.OutputFlag(cmd, &l.Format)
 	cli.ProjectFlag(env, cmd, &project)
 	return cmd
@@ -74,7 +74,7 @@ func runLogs(env *console.Env, cmd *cobra.Command, l jobops.Logs, names []string
 		return err
 	}
 	if len(names) == 0 && !l.Requests {
-		return exit.Usagef("a job or task is missing: %s JOB|TASK...", cmd.CommandPath())
+		return exit.Usagef("missing job or task; usage: %s JOB|TASK...", cmd.CommandPath())
 	}
 
 	names = slices.Clone(names)

@@ -34,36 +34,35 @@ func NewMoveCommand(env *console.Env) *cobra.Command {
 image.
 
 The volumes are copied while the task runs. Then the task stops, the last changes are copied,
-and it starts on NODE. Other tasks that mount the volumes move too. If something fails, the
-task goes on where it is, and orch tries again. If it keeps failing, the command ends with the
-reason and exit code 5. To give up, move the task to the node where it is.
+and it starts on NODE. Other tasks that mount the volumes move too. If a step fails, the task
+keeps running on its current node and orch retries. After repeated failures, the command prints the
+reason and exits with code 5. To cancel a move, move the task to its current node.
 
-Each volume that NODE lacks is sent, from whichever node has it. For a task that does not run,
-the command waits until the volumes are there.
+Volumes that are missing on NODE are sent from whichever node has them. If the task is not running,
+the command waits until the volumes have arrived.
 
-A copy on NODE (orch run --copies) is verified and repaired first, and only differences are
-sent. File systems that are mounted below a volume stay behind: the command names them at once.
+An existing copy on NODE (orch run --copies) is verified and repaired first, and only differences are
+sent. File systems mounted inside a volume are not moved; the command lists them when it starts.
 
-If NODE has a volume of that name already, the task uses that as it is, unless orch left it
-there when the task moved away. Data that a move would replace are set aside as a volume of
-their own, which orch volume ls lists. Directories of the node are not copied: the task uses
-what is at the same path. For these, stop the job, copy the data, move the task, and restart
-the job.
+If NODE already has a volume with the same name, the task uses it unchanged, unless it is left over
+from an earlier move of the task. Data that a move would overwrite is set aside as a separate
+volume (see orch volume ls). Host directories are not copied: the task uses the same path on
+the new node. To move them, stop the job, copy the data, move the task, and restart the job.
 
-If the node of the task is lost, or has lost the data, the task starts with a whole copy if
-there is one, also if NODE is another node or is left out. orch ps says of which moment the
-copy is. If the copy is out of reach, the command refuses. --without-data starts the task all
-the same, with what NODE has or with empty volumes.
+If the task's node is down or has lost the data, the task starts from a complete copy if one
+exists, even if NODE is a different node or is omitted. Use orch ps to see the time of the
+snapshot. The command fails if the copy is unreachable. Use --without-data to start the task
+anyway, with the data on NODE or with empty volumes.
 
-If there is no copy and no NODE, the task starts without the data on any node that takes it.
-Do that if its node will not come back. If another node has old data, which the task left
-there when it moved, the command says how old they are, and what to do.
+If there is no copy and NODE is omitted, the task starts without its data on any suitable node.
+Use this when the old node is permanently lost. If another node has old data from an earlier
+move, the command prints its age and what to do.
 
-A task that waits for a disk starts with what the directory has now, if you move it to the
-node where it is.
+If a task is waiting for a disk, move it to its current node to start it with the current
+contents of the directory.
 
-After orch cluster restore, a task that waits for a volume starts without it only with
---without-data. orch volume create takes the volume that lies on a node.`,
+After orch cluster restore, a task that is waiting for a volume requires --without-data to start
+without it. To adopt a volume that exists on a node, use orch volume create.`,
 		Example: `  orch move pg.0 vps2
   orch move pg.0                                    # its node is lost: start with a copy, if there is one
   orch move pg.0 vps3 --without-data                # start empty, although there is a copy
@@ -104,9 +103,9 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after that; 0 waits for ever")
-	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "start with what NODE has, or with empty volumes, although there is a copy")
-	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the task runs there")
+	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "how long to wait; 0 means no timeout")
+	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "start with the data on NODE or with empty volumes, even if a copy exists")
+	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait for the move to finish")
 	cli.DryRunFlag(cmd, &to.DryRun)
 	return cmd
 }
@@ -114,9 +113,9 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 func checkMoveArguments(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0 || !console.IsTask(args[0]):
-		return exit.Usagef("a task is missing, as pg.0: %s TASK [NODE]", cmd.CommandPath())
+		return exit.Usagef("expected a task, such as pg.0; usage: %s TASK [NODE]", cmd.CommandPath())
 	case len(args) > 2:
-		return exit.Usagef("%q is one word too many: one task moves to one node", args[2])
+		return exit.Usagef("unexpected argument %q: expected one task and at most one node", args[2])
 	}
 	return nil
 }
@@ -125,13 +124,13 @@ func checkMoveArguments(cmd *cobra.Command, args []string) error {
 func previewMove(ctx context.Context, env *console.Env, c console.Client, task string, to api.Moving) error {
 	t, err := c.MoveTask(ctx, task, to)
 	if api.CodeOf(err) == api.UnknownField {
-		err = api.Errorf(api.NotSupported, "the node that answers has no dry run for moves").
-			WithHint("upgrade it, or ask another with --api")
+		err = api.Errorf(api.NotSupported, "the node does not support --dry-run for moves").
+			WithHint("upgrade the node, or select another with --api")
 	}
 	if err != nil {
 		return fmt.Errorf("cannot move %s: %w", output.Shorten(task, 80), err)
 	}
-	env.Report().DryRunf("%s: %s", t.ID, cmp.Or(t.Moves, "no data are sent"))
+	env.Report().DryRunf("%s: %s", t.ID, cmp.Or(t.Moves, "no data would be sent"))
 	return nil
 }
 
@@ -162,7 +161,7 @@ func warnOfNewVolumes(ctx context.Context, env *console.Env, c console.Client, t
 		}
 		for _, v := range volumesOf(ctx, c, t.ID) {
 			if v.Name == old.Name && v.Used && v.Engine != old.Engine && !v.Adopted {
-				env.Report().Warnf("%s had no volume %s, so %s has started with a new one. If you have the data: orch stop %s, replace the files of that volume with them, and only when all are there, orch restart %[4]s",
+				env.Report().Warnf("%s had no volume %s, so %s started with a new volume. To restore your data, run: orch stop %s; replace the files in the volume; and only when all files are in place, run: orch restart %[4]s",
 					v.NodeName, v.Name, t.ID, t.Job)
 			}
 		}

@@ -29,7 +29,7 @@ func NewProjectsCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:     "projects",
-		Short:   "List the projects that orch deploy has made",
+		Short:   "List deployed Compose projects",
 		Example: "  orch projects\n  orch ps -p shop",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

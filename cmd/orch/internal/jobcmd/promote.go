@@ -20,14 +20,14 @@ func NewPromoteCommand(env *console.Env) *cobra.Command {
 	p := &promoteCommand{changeFlags: changeFlags{env: env, timeout: jobspec.Seconds(10 * time.Minute)}}
 	cmd := &cobra.Command{
 		Use:   "promote JOB...",
-		Short: "Give all tasks the version that the canaries run",
-		Long: `Go on with an update that waits at its canaries, and wait until all tasks are replaced.
+		Short: "Roll out the canary version to all tasks",
+		Long: `Continue an update that is paused at the canary, and wait until all tasks are replaced.
 
-If a new task fails, the job goes back to the version before the canaries, and promote ends
-with exit code 6. A job or project without canaries is an error: they may have been rolled back.
+If a new task fails, the job rolls back to the version before the canary, and the exit code
+is 6. The command fails if the job or project has no canaries, for example after a rollback.
 
-With -p, promote waits for a deploy of the project that still runs, and then follows the
-order of depends_on.`,
+With -p, wait for any running deploy of the project, then promote its services in
+depends_on order.`,
 		Example: `  orch update web --image shop:1.8 --canary 1 && orch promote web
   orch promote -p shop`,
 		RunE: p.run,

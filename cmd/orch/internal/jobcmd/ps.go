@@ -26,12 +26,12 @@ func NewPsCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "ps [JOB...]",
 		SuggestFor: []string{"tasks"},
-		Short:      "List tasks: where they are, and why one is not running",
-		Long: `List tasks: where they are, and why one is not running.
+		Short:      "List tasks with their node and state",
+		Long: `List tasks with their node and state, and the reason if they are not running.
 
-A task is one replica of a job: web.0 is the first of job web. The state "unknown" means that
-Docker on its node does not answer, so nobody knows whether the task still runs. Programs get the
-last known state, and the reason in the field unknown.`,
+A task is one replica of a job: web.0 is the first task of the job web. The state "unknown" means that
+Docker on the task's node is not responding, so the task may or may not be running. Machine-readable
+formats show the last known state, with the reason in the field "unknown".`,
 		Example: `  orch ps -w web
   orch ps -p shop
   orch ps -f node=vps1 -f state=running
@@ -65,7 +65,7 @@ last known state, and the reason in the field unknown.`,
 		},
 	}
 	cli.ProjectFlag(env, cmd, &project)
-	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list tasks that have ended and are not wanted any more")
+	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list exited tasks that are no longer needed")
 	return cli.WithList[api.Task](env, cmd, &l, cli.FilterKey{Name: "job"}, cli.FilterKey{Name: "node"},
 		cli.FilterKey{Name: "state", Values: cli.Words(api.Pending, api.Accepted, api.Pulling, api.Starting,
 			api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
@@ -174,6 +174,6 @@ func warnOfOtherProjects(ctx context.Context, env *console.Env, c console.Client
 		return
 	}
 	if slices.ContainsFunc(tasks, func(t output.Item[api.Task]) bool { return !slices.Contains(own, t.Value.Job) }) {
-		env.Report().Warnf("these are the tasks of the whole cluster. For those of the project %s: orch compose ps", project)
+		env.Report().Warnf("showing the tasks of the whole cluster; for project %s only, run: orch compose ps", project)
 	}
 }

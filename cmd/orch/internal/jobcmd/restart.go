@@ -21,16 +21,18 @@ func NewRestartCommand(env *console.Env) *cobra.Command {
 	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:   "restart JOB|TASK...",
-		Short: "Start stopped jobs, or restart the tasks of running ones",
-		Long: `Start stopped jobs, or replace the tasks of running jobs one after the other, and
-wait until all run. A single task, such as web.2, is restarted in its container and keeps
-its files. --in-place does that with each task of a job, as orch compose restart does.
-It falls back to replacing them if one has ended, an update is under way, or --pull always
-finds a newer image. With -d, it waits for all tasks but the last.
-A stopped service waits for its pre_start step, if that still runs. A batch job whose
-tasks run at most once (--restart no) starts over, with all its tasks. orch logs still
-has what its last three runs before wrote, for a day, and orch ps --all how they ended.
-So does a job with a schedule: it runs now, unless --no-run is given, and then at its times again.`,
+		Short: "Restart jobs or tasks, or start stopped jobs",
+		Long: `Start stopped jobs, or replace the tasks of running jobs one at a time, and wait until all
+are running. A single task, such as web.2, restarts in its existing container and keeps its
+files. Use --in-place to restart every task of a job this way, like orch compose restart.
+The tasks are still replaced if a task has exited, an update is in progress, or --pull always
+finds a newer image. With -d, --in-place waits for all tasks except the last.
+
+A stopped service first waits for its pre_start step to finish. A batch job with --restart no
+runs all its tasks again. The three previous runs are kept for a day: use orch logs for their
+output, and orch ps --all for their results.
+
+A scheduled job runs immediately, unless --no-run is given, and then resumes its schedule.`,
 		Example: "  orch restart web\n  orch restart --in-place web\n  orch restart web.2\n  orch restart -p shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			names, err := resolveNames(env, cmd, project, args)
@@ -43,8 +45,8 @@ So does a job with a schedule: it runs now, unless --no-run is given, and then a
 			return hintAtAllServices(env, cmd, restart(cmd, ch, names, options))
 		},
 	})
-	cmd.Flags().BoolVar(&options.NoRun, "no-run", false, "let the schedule of a stopped job go on, and begin no run now")
-	cmd.Flags().BoolVar(&options.InPlace, "in-place", false, "keep the containers of running tasks, and so their files outside volumes")
+	cmd.Flags().BoolVar(&options.NoRun, "no-run", false, "resume the schedule of a stopped job without running it now")
+	cmd.Flags().BoolVar(&options.InPlace, "in-place", false, "keep the containers of running tasks, including files outside volumes")
 	cli.ProjectFlag(env, cmd, &project)
 	return ch.withStopTimeout(cmd)
 }
@@ -60,7 +62,7 @@ func restart(cmd *cobra.Command, ch *changeFlags, names []string, options jobops
 	}
 
 	if len(tasks) > 0 && ch.format.Format != "name" {
-		return exit.Usagef("-o %s is not for tasks: orch inspect %s shows one", ch.format.Format, tasks[0])
+		return exit.Usagef("-o %s is not supported for tasks; for details, run: orch inspect %s", ch.format.Format, tasks[0])
 	}
 	if len(tasks) > 0 {
 		if err := ch.changer(cmd).RestartTasks(cmd.Context(), tasks); err != nil {

@@ -18,14 +18,14 @@ func NewRemoveCommand(env *console.Env) *cobra.Command {
 		Use:        "rm JOB...",
 		SuggestFor: []string{"delete", "remove", "down"},
 		Short:      "Remove jobs and their tasks",
-		Long:       "Remove jobs, and wait until their tasks have ended. Their named volumes stay, unless\n--volumes is given. That asks no question: it names what it deletes, as --dry-run does beforehand.\nExternal and adopted volumes always stay, as do those of other projects and those that the jobs\nonly read.\nA new job of that name runs where the removed one had its directories, for four weeks, or for\none if it was a batch job.",
+		Long:       "Remove jobs, and wait until their tasks have stopped.\n\nNamed volumes are kept unless --volumes is given, which deletes them without confirmation and\nprints their names. Use --dry-run to preview. External and adopted volumes, volumes of other\nprojects, and volumes that the jobs only read are always kept.\n\nFor four weeks (one week for a batch job), a new job with the same name is placed on the node\nthat has the removed job's host directories.",
 		Example: `  orch rm web
-  orch rm -p shop --volumes                              # all that orch deploy made, with its data
+  orch rm -p shop --volumes                              # the whole project, including its data
   orch jobs -q -f label=stage=test | xargs orch rm`,
 	})
 	cmd.Flags().BoolVarP(&options.Force, "force", "f", false, "kill the tasks at once, without a stop signal")
 	cmd.Flags().BoolVarP(&options.Volumes, "volumes", "v", false,
-		"also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
+		"also delete the jobs' named volumes with all data, and the secrets and files from orch deploy, unless other jobs use them")
 	cli.DryRunFlag(cmd, &dryRun)
 	cli.ProjectFlag(env, cmd, &project)
 

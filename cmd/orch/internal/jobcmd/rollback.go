@@ -23,18 +23,18 @@ func NewRollbackCommand(env *console.Env) *cobra.Command {
 	r := &rollbackCommand{changeFlags: changeFlags{env: env}}
 	cmd := r.register(&cobra.Command{
 		Use:   "rollback JOB [VERSION]",
-		Short: "Take a job back to an earlier version, or a project to an earlier release",
-		Long: `Give a job the specification of an earlier version: the last good one before the current, or
-that with the given number or ETag. orch history lists them. This is an update like any
-other, so orch rollback once more undoes it. Tasks that still run that version stay.
+		Short: "Roll back a job to an earlier version, or a project to an earlier release",
+		Long: `Roll back a job to its previous working version, or to the version with the given number or
+ETag (see orch history). A rollback is a normal update, so a second rollback undoes it. Tasks
+that already run the target version are not replaced.
 
-The files that orch deploy sent with that version come back too. A secret that was set
-with orch secret create since then keeps its value, and domains keep their guards.
+Files that orch deploy uploaded with that version are restored too. Secrets changed since then
+with orch secret create keep their current value, and domains keep their guards.
 
-With -p, all jobs of a project go back to its last good release before the newest, or to
-the release whose number is the argument. That changes code, never data: writable mounts
-stay, nothing that ran once runs again, and a service with data gets another image only
-with --with-image. Services that were added since are stopped.`,
+With -p, roll back all jobs of a project to the previous working release, or to the release
+with the given number. Data is never rolled back: writable mounts are kept, one-time steps do
+not run again, and a service with data keeps its image unless it is named in --with-image.
+Services added after that release are stopped.`,
 		Example: `  orch rollback web
   orch rollback web 3
   orch rollback -p shop
@@ -48,7 +48,7 @@ with --with-image. Services that were added since are stopped.`,
 	})
 
 	r.registerPreview(cmd)
-	projectFlag(env, cmd, &r.project, "take all jobs of this `PROJECT` back to its last good release, or to that of a number")
+	projectFlag(env, cmd, &r.project, "roll back all jobs of this `PROJECT` to the previous working release, or to the given release")
 	cli.WithImageFlag(cmd, &r.withImage, "-p")
 	return cmd
 }
@@ -56,10 +56,10 @@ with --with-image. Services that were added since are stopped.`,
 func (r *rollbackCommand) runForJob(cmd *cobra.Command, args []string) error {
 	args = cli.ResolveFirstService(r.env, cmd, args)
 	if len(r.withImage) > 0 {
-		return exit.Usagef("--with-image needs -p: the image of a single job always goes back")
+		return exit.Usagef("--with-image requires -p: the image of a single job is always rolled back")
 	}
 	if len(args) > 2 {
-		return exit.Usagef("%q: give one job and one version", args[2])
+		return exit.Usagef("unexpected argument %q: expected one job and at most one version", args[2])
 	}
 	if err := cli.JobNames(cmd, args[:min(1, len(args))]); err != nil {
 		return err

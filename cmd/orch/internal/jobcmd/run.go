@@ -38,30 +38,32 @@ func NewRunCommand(env *console.Env) *cobra.Command {
 		Short:      "Create a job and wait until it runs",
 		Long: `Create a job and wait until it runs.
 
-As with docker, flags go before IMAGE, and the words after it are the command. Flags of
-docker run that orch has no use for, such as --dns, are ignored with a warning. A service
-counts as running once all its tasks have run for as long as --stable says. For a batch
-job, run waits until it is complete.
+As with docker, flags go before IMAGE, and the remaining arguments are the command. Unsupported
+docker run flags, such as --dns, are ignored with a warning. A service counts as running once
+all its tasks have run for the --stable duration. For a batch job, the command waits until the
+job is complete.
 
-A task that fails on its node is started on another. If it fails on every node that may run
-it, or on three, run says why and ends with exit code 6.
+A task that fails is retried on another node. If it fails on three nodes, or on every eligible
+node, the command prints the reason and exits with code 6.
 
-With --schedule, the job runs at these times, and run does not wait. A time at which the
-run before still goes on is left out. If no node was there when runs were due, the last of
-them is made up for. orch stop pauses the schedule, and orch restart runs the job now.
+With --schedule, the job runs at the given times, and the command does not wait. A run is skipped
+if the previous run is still in progress. If runs were missed because no node was up, only the
+latest is run afterwards. Use orch stop to pause the schedule, and orch restart to run the job now.
 
-If no node has room, run says why and ends. The job is kept, and starts when there is
-room. Ctrl-C ends the waiting, not the job.
+If no node has capacity, the command prints the reason and exits. The job is kept, and starts when
+capacity is available. Ctrl-C stops waiting but does not stop the job.
 
-With -i, -t or --rm, the program runs in front of you, on whichever node has room, as with
-docker run without -d. run ends with its exit code, or with 125 if orch fails, and removes
-the job. --like JOB does the same with the image, variables, mounts and networks of a job, as
-docker compose run does. No IMAGE is given then. A running job that writes to
-a volume or directory needs a command, since its own program would run twice on the same data.
-With -d, the command of --like runs once in the background, and its job stays until orch rm.
-In the directory of a Compose file, --like also takes a job of that file, or a service with a profile.`,
+With -i, -t or --rm, the program runs in the foreground on any node with capacity, like docker run
+without -d. The command removes the job afterwards, and returns the program's exit code, or 125 if
+orch fails.
+
+--like JOB does the same with the image, variables, mounts and networks of an existing job, like
+docker compose run; omit IMAGE. If that job is running and writes to a volume or directory, a
+command is required, so that its program does not run twice on the same data.
+With -d, the command runs once in the background, and its job is kept until you remove it.
+In a Compose project directory, --like also accepts a job from the file, or a service with a profile.`,
 		Example: `  orch run --name web --replicas 3 -p 80:80 -m 256m nginx:1.27
-  orch run --name db -p 127.0.0.1:6379:6379 redis:8      # only its own machine can connect
+  orch run --name db -p 127.0.0.1:6379:6379 redis:8      # reachable only from its own node
   orch run --driver process --name tick -- sh -c 'while sleep 1; do date; done'
   orch run --name nas --domain nas.lan,to=http://192.168.1.20:5000,allow=private
   orch run -f job.json --replicas 5
@@ -76,16 +78,16 @@ In the directory of a Compose file, --like also takes a job of that file, or a s
 	f.SetInterspersed(false)
 	registerSpec(f, &r.spec, r.spec.DefineAll())
 	f.BoolVarP(&r.request.Detach, "detach", "d", false, "do not wait until the job runs")
-	f.BoolVar(&r.request.WaitForRoom, "wait", false, "go on waiting when no node has room")
-	f.Var(&r.timeout, "timeout", "how long to wait; 0 waits for ever")
-	f.Var(&r.stable, "stable", "how long all tasks must run before that counts")
-	f.BoolVar(&r.request.DryRun, "dry-run", false, "change nothing, and say where the tasks would run or why not, and with which data")
+	f.BoolVar(&r.request.WaitForRoom, "wait", false, "keep waiting if no node has capacity")
+	f.Var(&r.timeout, "timeout", "how long to wait; 0 means no timeout")
+	f.Var(&r.stable, "stable", "how long all tasks must stay up before the job counts as running")
+	f.BoolVar(&r.request.DryRun, "dry-run", false, "show where the tasks would run (or why not) and with which data; change nothing")
 	cli.WithoutDataFlag(cmd, &r.request.WithoutData)
-	f.BoolVarP(&r.request.Stdin, "interactive", "i", false, "pass on what can be read from stdin; with -d, stdin stays open and is empty")
-	f.BoolVarP(&r.request.TTY, "tty", "t", false, "give the program your terminal; with -d, one of its own")
-	f.BoolVar(&r.request.Remove, "rm", false, "wait for the end of the program, print its output, and remove the job")
-	f.StringVar(&r.like, "like", "", "run a command in a task like those of this `JOB`")
-	f.StringVar(&r.request.IfMatch, "if-match", "", "replace the job of that name if it has this `ETAG`; * is any")
+	f.BoolVarP(&r.request.Stdin, "interactive", "i", false, "attach stdin; with -d, keep stdin open without input")
+	f.BoolVarP(&r.request.TTY, "tty", "t", false, "allocate a terminal, attached to yours unless -d is given")
+	f.BoolVar(&r.request.Remove, "rm", false, "run in the foreground, and remove the job when the program exits")
+	f.StringVar(&r.like, "like", "", "run a one-off command with the configuration of this `JOB`")
+	f.StringVar(&r.request.IfMatch, "if-match", "", "replace the existing job if it has this `ETAG`; * matches any")
 	r.format.Register(cmd, "name")
 	completeLike(env, cmd)
 	return cmd
@@ -99,7 +101,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 
 	run := &r.request
 	if run.Remove && run.Detach {
-		return &exit.UsageError{Text: "--rm has no use with -d", Hint: DockerFlagHints["rm"]}
+		return &exit.UsageError{Text: "--rm and -d cannot be used together", Hint: DockerFlagHints["rm"]}
 	}
 
 	run.Session = cli.NewSession(r.env, cmd)

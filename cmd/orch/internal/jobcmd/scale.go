@@ -20,9 +20,9 @@ func NewScaleCommand(env *console.Env) *cobra.Command {
 	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:   "scale JOB=N... | JOB N",
-		Short: "Set how many tasks jobs have",
-		Long: `Set how many tasks jobs have, and wait until they run. Tasks that stay are not restarted.
-With a sign, N is how many to add or to take away.`,
+		Short: "Set the number of replicas of jobs",
+		Long: `Set the number of replicas of jobs, and wait until they run. Existing tasks are not restarted.
+Use +N or -N to add or remove replicas.`,
 		Example: `  orch scale web=5 api=2
   orch scale web 5
   orch scale web=+1 api=-1`,
@@ -43,7 +43,7 @@ With a sign, N is how many to add or to take away.`,
 		if errors.As(err, &unknown) {
 			if n, notNumber := strconv.Atoi(unknown.GetSpecifiedShortnames()); notNumber == nil {
 				return &exit.UsageError{Text: fmt.Sprintf("-%d looks like a flag", n),
-					Hint: fmt.Sprintf("to take tasks away: orch scale JOB=-%d", n)}
+					Hint: fmt.Sprintf("to scale down, run: orch scale JOB=-%d", n)}
 			}
 		}
 		return cmd.Root().FlagErrorFunc()(cmd, err)

@@ -13,8 +13,8 @@ func NewStopCommand(env *console.Env) *cobra.Command {
 	ch := &changeFlags{env: env}
 	cmd := ch.register(&cobra.Command{
 		Use:     "stop JOB...",
-		Short:   "Stop the tasks of jobs and keep the jobs",
-		Long:    "Stop the tasks of jobs, and wait until they have ended. The jobs are kept: orch restart starts them again.\nA schedule is paused until then.",
+		Short:   "Stop jobs without removing them",
+		Long:    "Stop the tasks of jobs, and wait until they have exited. The jobs are kept, and their schedules are paused.\nTo start them again, use orch restart.",
 		Example: "  orch stop web\n  orch stop -t 60 db\n  orch stop -p shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			names, err := resolveJobs(env, cmd, project, args)

@@ -50,37 +50,35 @@ func NewUpdateCommand(env *console.Env) *cobra.Command {
 		Short: "Change a job and wait until its tasks are replaced",
 		Long: `Change a job, and wait until its tasks are replaced.
 
-What you do not give stays as it is. -e and -l add to the variables and labels of the
-job. Other flags that can be given several times, such as -p, -v, --tmpfs and --constraint,
-replace all earlier values. Words after -- are the new command.
+Settings that you do not specify are unchanged. -e and -l add to the job's variables and
+labels. Other repeatable flags, such as -p, -v, --tmpfs and --constraint, replace all
+existing values. Arguments after -- are the new command.
 
-An empty value, as in --user "" or --tmpfs "", goes back to what the image says or to
-none. --entrypoint "" runs the command alone, as with docker, and --entrypoint-rm goes
-back to the entry point of the image. -p "" and --ingress "" each remove the ports of their
-kind, and --port-rm removes one port.
+An empty value, as in --user "" or --tmpfs "", clears the setting or restores the image's
+default. --entrypoint "" runs the command directly, as with docker, and --entrypoint-rm restores
+the image's entry point. -p "" and --ingress "" remove all ports of that kind, and --port-rm
+removes one port.
 
-Tasks are replaced one after the other, or --max-parallel at a time. An old task stops when
-the new one has run for as long as --update-monitor says, and listens on the published
-ports on which the old one does. Until then no other task is replaced. If the new one fails,
-or does not get so far within its --start-timeout, the job goes back to its earlier version by
-itself, and update ends with exit code 6; --update-failure-action pause leaves it as it is.
+Tasks are replaced one at a time, or in batches of --max-parallel. An old task stops once its
+replacement has run for the --update-monitor duration and listens on the same published ports.
+Only then is the next task replaced. If the new task fails, or is not ready within
+--start-timeout, the job rolls back automatically and the exit code is 6. Use
+--update-failure-action pause to pause the update instead.
+If both tasks write to the same data or need the same port, the old task stops first, once the
+new image is pulled.
 
-If both cannot run at the same time, since they write to the same data or need the same
-port, the old one stops once the new image is pulled.
+With --canary N, only N tasks are replaced. The others keep their version until you run
+orch promote or orch rollback. Until then, further updates apply only to the canaries.
 
-With --canary N, only N tasks are replaced. The others keep their version until orch promote
-goes on, or orch rollback goes back. Until then, further updates reach only the canaries.
+To use a new image that was pushed under the same name, pass that name to --image. If the image
+has not changed, the command reports this and does nothing.
 
-To take an image that was pushed under the same name, give --image with that name. If there
-is no new one, nothing changes, and update says so.
+Changing --replicas, --priority or labels does not restart a service's tasks. --constraint and
+--max-per-node move the tasks that violate them. A batch job starts over, unless only its
+priority changes. A scheduled job finishes its current run, and uses the new version for the next.
 
---replicas, --priority and labels restart no task of a service. --constraint and
---max-per-node move those that run where they may not. A batch job starts over, unless
-only its priority changes. One with a schedule does not: its next run has the new version,
-and what runs now goes on.
-
-If somebody else changes the same field of the job at the same time, update ends with
-exit code 4 and overwrites nothing.`,
+If another client changes the same field concurrently, nothing is overwritten and the exit
+code is 4.`,
 		Example: `  orch update web --image nginx:1.28
   orch update web -e LEVEL=debug --env-rm TRACE --max-parallel 2
   orch update tick -- sh -c 'while sleep 5; do date; done'`,
@@ -89,10 +87,10 @@ exit code 4 and overwrites nothing.`,
 	f.StringVar(&u.image, "image", "", "the new `IMAGE`")
 	f.StringArrayVar(&u.envRm, "env-rm", nil, "remove the variable `K`")
 	f.StringArrayVar(&u.labelRm, "label-rm", nil, "remove the label `K`")
-	f.StringSliceVar(&u.portRm, "port-rm", nil, "stop publishing `PORT` of the nodes, whether -p or --ingress has given it")
+	f.StringSliceVar(&u.portRm, "port-rm", nil, "stop publishing the host `PORT`, whether set by -p or --ingress")
 	f.BoolVar(&u.imageEntry, "entrypoint-rm", false, "use the entry point of the image again")
-	f.BoolVar(&u.pause, "pause", false, "replace no more tasks until --resume")
-	f.BoolVar(&u.resume, "resume", false, "go on with an update that was paused")
+	f.BoolVar(&u.pause, "pause", false, "pause the update until --resume")
+	f.BoolVar(&u.resume, "resume", false, "resume a paused update")
 	f.IntVar(&u.canary, "canary", 0, "replace only `N` tasks, and wait for orch promote or orch rollback; 0 replaces all")
 	registerSpec(f, &u.spec, u.spec.DefineChanges())
 	u.changed = f.Changed
@@ -105,7 +103,7 @@ exit code 4 and overwrites nothing.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		args = cli.ResolveFirstService(env, cmd, args)
 		if len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
-			return exit.Usagef("%q: write the new command after --, the image as --image", args[1])
+			return exit.Usagef("unexpected argument %q: put the new command after --, or set the image with --image", args[1])
 		}
 		if err := cli.JobNames(cmd, args[:min(1, len(args))]); err != nil {
 			return err
@@ -116,7 +114,7 @@ exit code 4 and overwrites nothing.`,
 			return err
 		}
 		if len(u.command) == 0 && !slices.ContainsFunc(changing, f.Changed) {
-			return exit.Usagef("nothing to change is given")
+			return exit.Usagef("no changes specified")
 		}
 		env.Report().WarnAll(u.spec.Warnings())
 		schedule, _ := f.GetString("schedule") // "" unless it is given
@@ -182,8 +180,8 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 	published := output.Texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
 	for _, port := range u.portRm {
 		if !slices.Contains(published, port) {
-			return api.Written{}, exit.Usagef("--port-rm %.40s: write a port that the job has on the nodes (%s)",
-				port, cmp.Or(strings.Join(published, ", "), "it has none"))
+			return api.Written{}, exit.Usagef("invalid --port-rm %.40s: must be a published port of the job (%s)",
+				port, cmp.Or(strings.Join(published, ", "), "no ports are published"))
 		}
 	}
 	job, err := u.edit(old)
@@ -199,9 +197,9 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 		theirs := old.Differs(*stale.Current)
 		both := slices.DeleteFunc(old.Differs(job), func(field string) bool { return !slices.Contains(theirs, field) })
 		if len(both) > 0 {
-			return w, api.Errorf(api.Stale, "somebody else changed its %s meanwhile (version %d)",
+			return w, api.Errorf(api.Stale, "another client changed the job's %s concurrently (version %d)",
 				strings.Join(both, " and "), stale.Current.Generation).
-				WithHint("orch inspect %s shows what it is now; repeat the update if it is still wanted", name)
+				WithHint("review the job, then retry the update if needed; to show the job, run: orch inspect %s", name)
 		}
 		job, err = u.edit(*stale.Current)
 		if err != nil {
@@ -231,8 +229,8 @@ func warnOfStartingOver(env *console.Env, old, job api.Job) {
 	}
 
 	if begun := s.Running + s.Complete; begun > 0 {
-		env.Report().Warnf("this update starts the batch job %s over, which repeats %s (%d complete, %d running). "+
-			"Only a change of --priority keeps the run", old.Name, output.Count(begun, "task"), s.Complete, s.Running)
+		env.Report().Warnf("this update restarts batch job %s from the beginning, repeating %s (%d complete, %d running). "+
+			"Only --priority can be changed without a restart", old.Name, output.Count(begun, "task"), s.Complete, s.Running)
 	}
 }
 
@@ -252,11 +250,11 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 	switch {
 	case u.canary <= 0:
 	case job.Type == api.BatchJob, !jobops.MayRun(job):
-		return exit.Usagef("--canary is for services that run")
+		return exit.Usagef("--canary requires a running service")
 	case u.canary >= tasks:
 		return &exit.UsageError{
 			Text: fmt.Sprintf("--canary %d leaves no task with the earlier version: the job has %s", u.canary, output.Count(tasks, "task")),
-			Hint: "ask for fewer canaries or more --replicas; --canary 0 replaces all tasks",
+			Hint: "use fewer canaries or more --replicas, or --canary 0 to replace all tasks",
 		}
 	}
 	return nil
@@ -265,7 +263,7 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 // noteNoCanaries says so if --canary has had no effect on the job, as it was stored.
 func (u *updateCommand) noteNoCanaries(job api.Job) {
 	if u.canary > 0 && job.Update.Canary == 0 {
-		u.env.Report().Notef("%s gets no canaries: it has no working tasks of another version to keep", job.Name)
+		u.env.Report().Notef("%s is updated without canaries: it has no working tasks of an earlier version", job.Name)
 	}
 }
 
@@ -273,15 +271,15 @@ func (u *updateCommand) noteNoCanaries(job api.Job) {
 func (u *updateCommand) unchanged(job api.Job) string {
 	switch {
 	case !u.changed("image"), job.Digest == "" && !job.CanPin():
-		return job.Name + " has not changed: it was like this already"
+		return job.Name + " is up to date"
 	case job.Digest == "" && job.Pull == "never":
-		return fmt.Sprintf("%s has not changed, and its tasks keep the image that they started with: a job with --pull never is not "+
-			"pinned to one image. After a new build of %s, run orch restart %[1]s", job.Name, job.Image)
+		return fmt.Sprintf("%s is unchanged, and its tasks keep their current image: a job with --pull never is not "+
+			"pinned to a digest. After rebuilding %s, run: orch restart %[1]s", job.Name, job.Image)
 	case job.Digest == "":
-		return fmt.Sprintf("%s has not changed. It is not known which image %s is now, so each node runs what it has of that name",
+		return fmt.Sprintf("%s is unchanged. The digest of %s is unknown, so each node runs its local image with that name",
 			job.Name, job.Image)
 	}
-	return fmt.Sprintf("%s has not changed: the registry has nothing new as %s, or did not answer", job.Name, job.Image)
+	return fmt.Sprintf("%s is unchanged: the registry has no newer image for %s, or did not respond", job.Name, job.Image)
 }
 
 func (u *updateCommand) untilReplaced(ctx context.Context, j *progress.Job, before progress.Status) error {

@@ -19,13 +19,12 @@ func NewWaitCommand(env *console.Env) *cobra.Command {
 	goals := cli.Words(api.Goals()...)
 	cmd := &cobra.Command{
 		Use:   "wait JOB...",
-		Short: "Wait until jobs run, are complete or are gone",
-		Long: `Wait until jobs run, are complete or are gone, and print the name of each that is.
-It ends with exit code 5 if a job does not get there in time, and with 6 if a batch job
-whose tasks run at most once has failed.
+		Short: "Wait until jobs are running, complete or removed",
+		Long: `Wait until jobs are running, complete or removed, and print each name when its job is ready.
+The exit code is 5 on timeout, and 6 if a batch job with --restart no has failed.
 
-By default it waits only until a job runs, and for ten minutes. A step that needs the result
-of a batch job has to follow --for complete --timeout 0.`,
+By default, the command waits up to ten minutes for the jobs to be running. To wait for the
+result of a batch job, use --for complete --timeout 0.`,
 		Example: `  orch run -d --type batch --name import -- import.sh && orch wait --for complete --timeout 0 import
   orch wait --for gone --timeout 30s web`,
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -40,7 +39,7 @@ of a batch job has to follow --for complete --timeout 0.`,
 		},
 	}
 	cmd.Flags().StringVar(&goal, "for", string(api.GoalRunning), "`WHAT` to wait for: "+strings.Join(goals, ", "))
-	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after that; 0 waits for ever")
+	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "how long to wait; 0 means no timeout")
 	cli.CompleteFlag(cmd, "for", goals...)
 	return cmd
 }

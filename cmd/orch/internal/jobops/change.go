@@ -184,14 +184,15 @@ func (ch Changer) showCanaries(ctx context.Context, c console.Client, change Cha
 	if change.Verb == VerbUpdate && !ch.Detach {
 		jobview.WatchCanaries(ctx, ch.report(), c, job)
 	}
-	ch.report().Notef("%s waits at its canaries. orch stats %[1]s · orch promote %[1]s · orch rollback %[1]s", job.Name)
+	ch.report().Notef("%s is paused at the canary. See: orch stats %[1]s · To continue: orch promote %[1]s · To undo: orch rollback %[1]s",
+		job.Name)
 }
 
 // UntilReached waits until the tasks of a changed job are as it specifies, and those with a template hash in old are replaced. It
 // does not wait for a job that was stopped before, since a change does not start it.
 func UntilReached(ctx context.Context, j *progress.Job, before progress.Status, old map[string]bool) error {
 	if before.Stopped() {
-		j.Report().Notef("%s is stopped, and stays so. orch restart %s starts it", j.Name, j.Name)
+		j.Report().Notef("%s remains stopped. To start it: orch restart %s", j.Name, j.Name)
 		return nil
 	}
 	return j.UntilReached(ctx, old)

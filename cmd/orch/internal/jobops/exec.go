@@ -84,8 +84,8 @@ func (a *attachment) inTask(ctx context.Context, c console.Client, name string) 
 	end, err := c.Exec(ctx, name, a.exec, streams)
 	restore()
 	if a.exec.Detach && api.CodeOf(err) == api.UnknownField {
-		err = api.Errorf(api.NewerRelease, "the node runs an earlier release of orch, which cannot detach a command").
-			WithHint("leave out -d, or upgrade that node")
+		err = api.Errorf(api.NewerRelease, "the node runs an older version of orch, which cannot detach a command").
+			WithHint("omit -d, or upgrade the node")
 	}
 
 	switch {
@@ -116,12 +116,12 @@ func (a *attachment) useTerminal() (restore func(), err error) {
 
 	stdin, ok := a.env.Stdin.(*os.File)
 	if !ok || !a.env.IsTerminal(stdin) {
-		return nil, exit.Usagef("-t with -i needs a terminal, and stdin is none: leave out -t")
+		return nil, exit.Usagef("stdin is not a terminal, which -it requires: omit -t")
 	}
 
 	before, err := term.MakeRaw(int(stdin.Fd()))
 	if err != nil {
-		return nil, fmt.Errorf("use the terminal: %w", err)
+		return nil, fmt.Errorf("cannot set up the terminal: %w", err)
 	}
 	return func() { _ = term.Restore(int(stdin.Fd()), before) }, nil
 }

@@ -53,7 +53,7 @@ func (l Logs) Print(ctx context.Context, session console.Session, names []string
 			return fmt.Errorf("cannot read logs of %s: %w", strings.Join(names, ", "), err)
 		}
 		if err == nil && len(p.heard) == 0 && strings.ContainsAny(l.Grep, `|*\^$`) {
-			session.Env.Report().Notef("no line has the text %s; --grep takes no regular expressions", l.Grep)
+			session.Env.Report().Notef("no lines contain %s; --grep does not support regular expressions", l.Grep)
 		}
 		return err
 	})
@@ -64,9 +64,9 @@ func (l Logs) Options(now time.Time) (api.LogOptions, error) {
 	o := api.LogOptions{Project: l.Project, Follow: l.Follow, Tail: -1, Grep: l.Grep}
 	switch {
 	case (l.Format == "json" || l.Format == "ndjson") && !l.Requests:
-		return o, exit.Usagef("-o needs --requests: the output of tasks is printed as they have written it")
+		return o, exit.Usagef("-o requires --requests: task logs cannot be formatted")
 	case l.Format == "json" && l.Follow:
-		return o, exit.Usagef("-f and -o json do not go together: one document is one answer (-o ndjson has one a line)")
+		return o, exit.Usagef("-f and -o json cannot be used together; use -o ndjson to stream JSON")
 	}
 
 	err := api.ValidateGrep(l.Grep)
@@ -77,7 +77,7 @@ func (l Logs) Options(now time.Time) (api.LogOptions, error) {
 	if l.Tail != "all" {
 		o.Tail, err = strconv.Atoi(l.Tail)
 		if err != nil || o.Tail < 0 {
-			return o, exit.Usagef("-n %q is neither a number of lines nor all", l.Tail)
+			return o, exit.Usagef("invalid -n %q: expected a number of lines, or all", l.Tail)
 		}
 	}
 
@@ -174,7 +174,7 @@ func (l *logPrinter) printRequests(ctx context.Context, c console.Client, names 
 	}
 
 	if settings.Mode == api.RequestLogOff {
-		l.env.Report().Notef("the request log is off, so new requests are missing; orch domain logging on turns it on")
+		l.env.Report().Notef("the request log is off, so new requests are not recorded; to enable it, run: orch domain logging on")
 	}
 	if o.Follow {
 		logger = requestFollower{logger, l.env}
@@ -208,7 +208,7 @@ func (l *logPrinter) printRequests(ctx context.Context, c console.Client, names 
 	case l.Format == "json":
 		return output.PrintJSON(l.env.Stdout, list)
 	case !found:
-		l.env.Report().Notef("no requests found; only those at domains are logged, which orch domain ls lists")
+		l.env.Report().Notef("no requests found; only requests to domains are logged. To list domains: orch domain ls")
 	}
 	return nil
 }

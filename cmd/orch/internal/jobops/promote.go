@@ -27,7 +27,7 @@ func promote(ctx context.Context, c console.Client, name string) (api.Written, e
 		return api.Written{}, err
 	}
 	if job.Update.Canary == 0 {
-		return api.Written{}, api.Errorf(api.Stale, "it has no canaries").WithHint("orch history %s shows which version it has", name)
+		return api.Written{}, api.Errorf(api.Stale, "the job has no canaries").WithHint("to see its current version, run: orch history %s", name)
 	}
 	return deploy.PromoteJob(ctx, c, job)
 }

@@ -93,7 +93,7 @@ func (r *volumeRemoval) removeJob(ctx context.Context, c console.Client, name st
 			continue
 		}
 		if _, err := c.RemoveVolume(ctx, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
-			return w, fmt.Errorf("the job is removed, but not its volume %s: %w", v.Name, err)
+			return w, fmt.Errorf("removed the job, but failed to remove its volume %s: %w", v.Name, err)
 		}
 		tellRemoved(r.env, v.Name, r.before)
 		tellWhatStays(r.env, w.Job, v.Name, r.before)
@@ -121,7 +121,7 @@ func removeValues(ctx context.Context, env *console.Env, c console.Client, job a
 
 	names, err := leftValues(ctx, c, job.Project())
 	if err != nil {
-		return fmt.Errorf("the job is removed, but not its secrets: %w", err)
+		return fmt.Errorf("removed the job, but failed to remove its secrets: %w", err)
 	}
 
 	for _, s := range job.Secrets {
@@ -134,10 +134,10 @@ func removeValues(ctx context.Context, env *console.Env, c console.Client, job a
 		}
 		_, err := c.RemoveSecret(ctx, name)
 		if code := api.CodeOf(err); err != nil && code != api.SecretInUse && code != api.SecretNotFound {
-			return fmt.Errorf("the job is removed, but not its secret %s: %w", name, err)
+			return fmt.Errorf("removed the job, but failed to remove its secret %s: %w", name, err)
 		}
 		if err == nil {
-			env.Report().Notef("secret %s is removed", name)
+			env.Report().Notef("Removed secret %s", name)
 		}
 	}
 	return nil
@@ -171,9 +171,9 @@ func tellRemoved(env *console.Env, name string, all []api.VolumeCopy) {
 			nodes = append(nodes, v.NodeName)
 		}
 	}
-	line := "volume " + name + " is removed"
+	line := "Removed volume " + name
 	if len(nodes) > 0 {
-		line += ", with its data on " + strings.Join(nodes, ", ")
+		line += " and its data on " + strings.Join(nodes, ", ")
 	}
 	env.Report().Notef("%s", line)
 }
@@ -182,11 +182,11 @@ func tellRemoved(env *console.Env, name string, all []api.VolumeCopy) {
 // in all that hold its diverged data.
 func tellWhatStays(env *console.Env, job api.Job, name string, all []api.VolumeCopy) {
 	if i := slices.IndexFunc(job.Volumes, func(v api.Volume) bool { return v.Source == name && v.Directory() != "" }); i >= 0 {
-		env.Report().Notef("the directory %s stays where tasks have used it", job.Volumes[i].Directory())
+		env.Report().Notef("Kept directory %s on the nodes where tasks used it", job.Volumes[i].Directory())
 	}
 	for _, v := range all {
 		if strings.HasPrefix(v.Name, name+".") && len(v.Jobs) == 0 {
-			env.Report().Notef("volume %s on %s stays. orch volume rm %[1]s removes it",
+			env.Report().Notef("Kept volume %s on %s. To remove it: orch volume rm %[1]s",
 				v.Name, v.NodeName)
 		}
 	}

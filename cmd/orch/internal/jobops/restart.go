@@ -32,8 +32,8 @@ func (ch Changer) Restart(ctx context.Context, names []string, o RestartOptions)
 			write.NoRun = o.NoRun
 			w, err := c.Restart(ctx, name, write)
 			if o.NoRun && api.CodeOf(err) == api.BadQuery {
-				return w, api.Errorf(api.NewerRelease, "the node runs an earlier release of orch, which resumes a schedule only with a run").
-					WithHint("orch restart %s runs it now, and then at its times again", name)
+				return w, api.Errorf(api.NewerRelease, "the node runs an older version of orch, which does not support --no-run").
+					WithHint("to run the job now and resume its schedule, run: orch restart %s", name)
 			}
 			return w, err
 		})
@@ -55,7 +55,7 @@ func (o RestartOptions) untilRestarted(ctx context.Context, j *progress.Job, bef
 // again.
 func (ch Changer) RestartTasks(ctx context.Context, ids []string) error {
 	if ch.StopTimeout != nil {
-		return exit.Usagef("-t is for jobs: a single task such as %s restarts with the stop timeout of its job", ids[0])
+		return exit.Usagef("-t applies only to jobs: task %s restarts with its job's stop timeout", ids[0])
 	}
 
 	return ch.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
@@ -106,7 +106,7 @@ func (ch Changer) restartInPlace(ctx context.Context, c console.Client, j *progr
 		return nil, err
 	}
 	if why != "" {
-		ch.report().Warnf("the tasks of %s are replaced and may lose their files outside volumes, since %s",
+		ch.report().Warnf("replacing the tasks of %s, which may lose files outside volumes, because %s",
 			j.Name, why)
 		return nil, nil
 	}
@@ -118,7 +118,7 @@ func (ch Changer) restartInPlace(ctx context.Context, c console.Client, j *progr
 			return t, err
 		}
 
-		ch.report().Warnf("-t is ignored, since the node runs an earlier release of orch")
+		ch.report().Warnf("-t is ignored, because the node runs an older version of orch")
 		options.StopTimeout = nil
 		return restarter.RestartTaskWith(ctx, id, options)
 	})
@@ -132,7 +132,7 @@ func whyReplaced(ctx context.Context, c console.Client, s progress.Status) (stri
 		case t.State == api.Failed, t.State == api.Complete:
 			return fmt.Sprintf("%s is %s", t.ID, t.State), nil
 		case t.Serving != nil, t.TemplateHash != s.Job.Template:
-			return t.ID + " is being replaced already", nil
+			return t.ID + " is already being replaced", nil
 		}
 	}
 	if s.Job.Pull != "always" {

@@ -42,8 +42,8 @@ func (ch Changer) RollBackProject(ctx context.Context, project string, release i
 
 // NotARelease returns the error for text, which was given as the number of a release of project.
 func NotARelease(project, text string) error {
-	return &exit.UsageError{Text: fmt.Sprintf("%.80q is not the number of a release", text),
-		Hint: "orch history -p " + project + " lists them; without -p, orch rollback takes one job back"}
+	return &exit.UsageError{Text: fmt.Sprintf("invalid release number %.80q", text),
+		Hint: "to list releases, run: orch history -p " + project + "; to roll back a single job, omit -p"}
 }
 
 // writeEarlier writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an
@@ -79,7 +79,7 @@ func (ch Changer) writeEarlier(ctx context.Context, c console.Client, name, whic
 	}
 	if ch.Preview.DryRun {
 		changes := cmp.Or(strings.Join(job.Differs(now), ", "), "nothing")
-		ch.report().DryRunf("%s goes back to version %d, which changes %s", name, old.Generation, changes)
+		ch.report().DryRunf("%s would roll back to version %d, which changes %s", name, old.Generation, changes)
 	}
 
 	w, err := ch.Store(ctx, c, preview.Write{Job: job, Old: now}, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
@@ -130,8 +130,8 @@ func earlierVersion(ctx context.Context, c console.Client, name, which string) (
 		}
 	}
 
-	return api.Job{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it that has worked").
-		WithHint("orch history %s lists those it knows; other nodes may know more", name)
+	return api.Job{}, api.Errorf(api.JobNotFound, "no earlier working version of the job was found on this node").
+		WithHint("other nodes may have more history; to list the known versions, run: orch history %s", name)
 }
 
 // checkReturn says what a rollback of the job now to its version old does not bring back. It fails if a file of old is gone, or if the
@@ -144,9 +144,10 @@ func checkReturn(ctx context.Context, env *console.Env, c console.Client, now, o
 
 	if now.RolledBack != nil && now.Template == old.Template {
 		if len(notes) > 0 {
-			return api.Errorf(api.Stale, "it has gone back to version %d by itself", old.Generation).WithHint("%s", notes[0])
+			return api.Errorf(api.Stale, "the job was already rolled back to version %d automatically", old.Generation).WithHint("%s", notes[0])
 		}
-		env.Report().Notef("%s has gone back to version %d by itself. orch history %[1]s lists the others", now.Name, old.Generation)
+		env.Report().Notef("%s was already rolled back to version %d automatically. To list versions: orch history %[1]s",
+			now.Name, old.Generation)
 	}
 
 	for _, note := range notes {

@@ -29,7 +29,7 @@ func RollBackForAPI(ctx context.Context, r rest.Rollback) int {
 
 	report := output.ReportTo(r.Stderr)
 	if ctx.Err() != nil {
-		report.Notef("interrupted: the agent of this node stops")
+		report.Notef("interrupted: the agent on this node is stopping")
 		return exit.Interrupted
 	}
 

@@ -188,7 +188,7 @@ func (r *Run) nameTaken(err error, job api.Job) error {
 		image = " --image " + job.Image
 	}
 	return jobview.NameTaken(err, r.Session.Env.Now(),
-		fmt.Sprintf("orch update %s%s changes that job; orch rm %s removes it; --name gives this one another name",
+		fmt.Sprintf("choose another --name; or to update the existing job, run: orch update %s%s; to remove it, run: orch rm %s",
 			job.Name, image, job.Name))
 }
 

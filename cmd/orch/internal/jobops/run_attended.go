@@ -30,7 +30,7 @@ func (r *Run) attend(ctx context.Context, job api.Job) error {
 
 	job.TTY, job.StdinOpen = r.TTY, r.Stdin
 	if job.Driver != "docker" {
-		return exit.Usagef("-i, -t and --rm are for containers: orch logs -f JOB follows the output of a process")
+		return exit.Usagef("-i, -t and --rm require a container; to follow the output of a process, run: orch logs -f JOB")
 	}
 
 	if err := job.Validate(); err != nil {
@@ -85,6 +85,6 @@ func (r *Run) discard(ctx context.Context, c console.Client, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
 	defer cancel()
 	if _, err := c.Remove(ctx, name, api.WriteOptions{Force: true}); err != nil {
-		r.report().Warnf("cannot remove %s: %s. orch rm %s does that", name, err.Error(), name)
+		r.report().Warnf("cannot remove %s: %s; to retry, run: orch rm %s", name, err.Error(), name)
 	}
 }

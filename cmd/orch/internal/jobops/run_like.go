@@ -39,7 +39,7 @@ func (r *Run) FindLike(ctx context.Context, name string) (job api.Job, err error
 		err = deploy.CheckManual(job)
 	}
 	if err != nil {
-		return job, fmt.Errorf("cannot run a task like those of %s: %w", name, err)
+		return job, fmt.Errorf("cannot run a one-off command for %s: %w", name, err)
 	}
 
 	job.PostStart, job.PreStop = nil, nil // they expect the program of the service
@@ -59,7 +59,7 @@ func (r *Run) stableVersion(ctx context.Context, c console.Client, name string) 
 	if err != nil {
 		return job, err
 	}
-	r.report().Notef("%s waits at its canaries, so this runs the version of its old tasks", name)
+	r.report().Notef("%s is paused at the canary; using the previous version", name)
 	stable.Status = job.Status
 	return stable, nil
 }
@@ -114,7 +114,7 @@ func (r *Run) jobLike(ctx context.Context, job api.Job, words []string) (api.Job
 	if data := writtenByBoth(like, job); data != "" && !ownProgram && MayRun(like) {
 		return job, &exit.UsageError{
 			Text: fmt.Sprintf("without a command, the program of %s would run a second time on %s", name, data),
-			Hint: fmt.Sprintf("name a command: orch run --like %s -- COMMAND", name),
+			Hint: fmt.Sprintf("specify a command: orch run --like %s -- COMMAND", name),
 		}
 	}
 
@@ -188,7 +188,7 @@ func (r *Run) followData(ctx context.Context, like api.Job, job *api.Job) error 
 		return err
 	})
 	if err != nil && api.CodeOf(err) != api.TaskNotFound {
-		return fmt.Errorf("cannot find out where the data of %s are: %w", like.Name, err)
+		return fmt.Errorf("cannot locate the data of %s: %w", like.Name, err)
 	}
 	if t.Home == "" { // a job that has never run has no task, or no home
 		return nil

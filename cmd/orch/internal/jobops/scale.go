@@ -26,7 +26,7 @@ func ParseSizes(texts []string) (sizes []Size, _ error) {
 	for _, text := range texts {
 		name, number, ok := strings.Cut(text, "=")
 		if !ok {
-			return nil, exit.Usagef("%q is not JOB=N, as web=3", text)
+			return nil, exit.Usagef("invalid argument %q: expected JOB=N, such as web=3", text)
 		}
 		n, err := strconv.Atoi(number)
 		if err != nil || n < -api.MaxReplicas || n > api.MaxReplicas {
@@ -67,7 +67,7 @@ func scaleBy(ctx context.Context, c console.Client, name string, more int) (api.
 	for {
 		n := job.Replicas + more
 		if n < 0 || n > api.MaxReplicas {
-			return api.Written{}, api.Errorf(api.Invalid, "it has %s, and can have from 0 to %d",
+			return api.Written{}, api.Errorf(api.Invalid, "the job has %s, and the new number must be from 0 to %d",
 				output.Count(job.Replicas, "task"), api.MaxReplicas)
 		}
 		w, err := c.Scale(ctx, name, n, api.WriteOptions{IfMatch: job.ETag})

@@ -14,7 +14,7 @@ func warnOfUnreadInput(env *console.Env, command string) {
 	if !hasInput(env) {
 		return
 	}
-	env.Report().Warnf("the command did not get what is on stdin: %s -i passes it on, and </dev/null ends this warning", command)
+	env.Report().Warnf("stdin was not passed to the command; use %s -i to attach it, or </dev/null to silence this warning", command)
 }
 
 // hasInput reports whether stdin is a file or a pipe from which bytes could be read now. It reads none, and does not wait.

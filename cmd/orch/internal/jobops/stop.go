@@ -22,8 +22,8 @@ func (ch Changer) endTasks(ctx context.Context, name string,
 	write func(context.Context, string, api.WriteOptions) (api.Written, error)) (api.Written, error) {
 	w, err := write(ctx, name, api.WriteOptions{StopTimeout: ch.StopTimeout})
 	if ch.StopTimeout != nil && api.CodeOf(err) == api.BadQuery {
-		return w, api.Errorf(api.NewerRelease, "the node runs an earlier release of orch, which knows only the job's own stop timeout").
-			WithHint("leave out -t, or upgrade that node")
+		return w, api.Errorf(api.NewerRelease, "the node runs an older version of orch, which cannot override the job's stop timeout").
+			WithHint("omit -t, or upgrade the node")
 	}
 	return w, err
 }

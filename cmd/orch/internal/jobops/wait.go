@@ -36,13 +36,13 @@ func waitForJobs(ctx context.Context, env *console.Env, c console.Client, names 
 			return fmt.Errorf("cannot wait for %s: %w", name, err)
 		case reached:
 			if merelyRuns(job, goal) {
-				env.Report().Warnf("%s runs, and is not complete yet. To wait for its end: orch wait --for complete --timeout 0 %[1]s", name)
+				env.Report().Warnf("%s is still running; to wait for completion, run: orch wait --for complete --timeout 0 %[1]s", name)
 			}
 			if _, err := fmt.Fprintln(out, name); err != nil {
 				return err
 			}
 		default:
-			state := "still there"
+			state := "still exists"
 			if job.Status != nil {
 				state = jobview.StatusText(job)
 			}

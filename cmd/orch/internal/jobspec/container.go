@@ -19,7 +19,7 @@ func (f *Flags) setSecurityOpts(job *api.Job, words []string) error {
 		if gain, known := api.ParseSecurityOpt(word); known {
 			job.NewPrivileges = gain
 		} else {
-			f.warn("--security-opt "+word, compose.IgnoredSecurityOpt+". With --privileged it has none")
+			f.warn("--security-opt "+word, compose.IgnoredSecurityOpt+". Use --privileged to run unconfined")
 		}
 	}
 	return nil
@@ -75,8 +75,8 @@ func (*Flags) setUlimits(job *api.Job, words []string) error {
 	for _, word := range filled(words) {
 		l, err := units.ParseUlimit(word)
 		if err != nil {
-			return exit.Usagef("--ulimit %q: write NAME=SOFT or NAME=SOFT:HARD, as nofile=1024:2048; "+
-				"SOFT cannot be above HARD, and -1 is no limit", word)
+			return exit.Usagef("invalid --ulimit %q: expected NAME=SOFT or NAME=SOFT:HARD, such as nofile=1024:2048; "+
+				"SOFT must not exceed HARD, and -1 means unlimited", word)
 		}
 		job.Ulimits[l.Name] = api.Ulimit{Soft: l.Soft, Hard: l.Hard}
 	}
@@ -106,7 +106,7 @@ func parseDevice(s string) (api.Device, error) {
 	d := api.Device{Source: parts[0], Target: parts[0], Permissions: "rwm"}
 	switch {
 	case len(parts) > 3 || parts[0] == "":
-		return d, errors.New("write DEVICE, DEVICE:TARGET or DEVICE:TARGET:rwm")
+		return d, errors.New("expected DEVICE, DEVICE:TARGET or DEVICE:TARGET:rwm")
 	case len(parts) == 3:
 		d.Target, d.Permissions = parts[1], parts[2]
 	case len(parts) == 2 && path.IsAbs(parts[1]):

@@ -108,7 +108,7 @@ func doubtsAbout(line string) (doubts []string) {
 	words := strings.Fields(name)
 	bare := strings.TrimSpace(value)
 	if !hasValue && strings.ContainsAny(name, " \t:\"'") {
-		return []string{"there is no =, so nothing is set: write K=V on one line"}
+		return []string{"missing =, so no variable is set: write K=V on one line"}
 	}
 	if len(words) > 1 && words[0] == "export" {
 		doubts = append(doubts, "export becomes part of the name: write K=V without it")
@@ -121,10 +121,10 @@ func doubtsAbout(line string) (doubts []string) {
 		doubts = append(doubts, "quotes become part of the value, as with docker run: write K=V without them")
 	}
 	if strings.Contains(value, " #") || strings.Contains(value, "\t#") {
-		doubts = append(doubts, "what follows # becomes part of the value: a comment needs a line of its own")
+		doubts = append(doubts, "text after # becomes part of the value: put comments on a separate line")
 	}
 	if strings.Contains(value, "${") {
-		doubts = append(doubts, "${...} is not replaced, and becomes part of the value")
+		doubts = append(doubts, "${...} is not expanded, and becomes part of the value")
 	}
 	return doubts
 }

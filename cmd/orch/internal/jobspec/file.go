@@ -23,7 +23,7 @@ func (f *Flags) readFile(job *api.Job, name string) error {
 	}
 	saved, err := read(name)
 	if err == nil && strings.TrimSpace(saved) == "" {
-		err = errors.New("it is empty")
+		err = errors.New("the file is empty")
 	}
 	if err == nil {
 		err = rest.DecodeJob(unwrap(saved), job)

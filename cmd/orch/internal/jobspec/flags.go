@@ -89,13 +89,13 @@ func (f *Flags) onlyRoutes(job api.Job) bool {
 func (f *Flags) checkProgram(job api.Job, words []string) error {
 	switch {
 	case job.Driver == "docker" && job.Image == "" && !f.onlyRoutes(job):
-		return exit.Usagef("an image is missing: orch run [flags] IMAGE [CMD...]")
+		return exit.Usagef("missing image; usage: orch run [flags] IMAGE [CMD...]")
 	case job.Driver == "process" && len(job.Command) == 0:
-		return exit.Usagef("a command is missing: orch run --driver process [flags] -- CMD...")
+		return exit.Usagef("missing command; usage: orch run --driver process [flags] -- CMD...")
 	case f.Given("name") && job.Name == "":
 		return exit.Usagef("--name is empty")
 	case len(words) > 0 && strings.HasPrefix(words[0], "-"):
-		return exit.Usagef("%q is where the image or command should be", words[0])
+		return exit.Usagef("expected an image or command, got %q", words[0])
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (*Flags) setRestart(job *api.Job, restart string) error {
 	}
 	n, err := strconv.Atoi(attempts)
 	if err != nil || n < 0 || policy != "on-failure" {
-		return exit.Usagef("--restart %q is none of always, on-failure, on-failure:N, no", restart)
+		return exit.Usagef("invalid --restart %q: must be one of always, on-failure, on-failure:N, no", restart)
 	}
 	job.Restart.Attempts = n
 	return nil
@@ -165,10 +165,10 @@ func (s *Seconds) String() string {
 func (s *Seconds) Set(text string) error {
 	d, err := api.ParseDuration(text)
 	if err != nil {
-		return errors.New("it is not a length of time (write 10s or 1m30s)")
+		return errors.New("expected a duration, such as 10s or 1m30s")
 	}
 	if d < 0 {
-		return errors.New("it is negative")
+		return errors.New("must not be negative")
 	}
 	*s = Seconds(d)
 	return nil

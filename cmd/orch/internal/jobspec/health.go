@@ -27,7 +27,7 @@ func (f *Flags) disableHealthcheck(job *api.Job, disable bool) error {
 	}
 	for _, name := range []string{"start-period", "retries", "timeout", "interval", "tcp", "http", "cmd"} {
 		if f.Given("health-" + name) {
-			return exit.Usagef("--no-healthcheck and --health-%s do not go together", name)
+			return exit.Usagef("--no-healthcheck and --health-%s cannot be used together", name)
 		}
 	}
 	job.Healthcheck = api.Healthcheck{Disable: true}

@@ -49,10 +49,10 @@ func (f *Flags) setMounts(job *api.Job) error {
 func (f *Flags) parseVolume(s string) (api.Volume, error) {
 	parts := strings.Split(s, ":")
 	if len(parts) == 1 && path.IsAbs(s) {
-		return api.Volume{}, fmt.Errorf("write SOURCE:TARGET. For a volume whose data may be lost, write -v NAME:%[1]s --scratch %[1]s", s)
+		return api.Volume{}, fmt.Errorf("expected SOURCE:TARGET; for a volume with disposable data, use -v NAME:%[1]s --scratch %[1]s", s)
 	}
 	if len(parts) < 2 || len(parts) > 3 || parts[0] == "" || parts[1] == "" {
-		return api.Volume{}, errors.New("write SOURCE:TARGET or SOURCE:TARGET:ro")
+		return api.Volume{}, errors.New("expected SOURCE:TARGET or SOURCE:TARGET:ro")
 	}
 	v := api.Volume{Type: "bind", Source: parts[0], Target: parts[1]}
 	if !strings.Contains(v.Source, "/") && !strings.HasPrefix(v.Source, ".") {
@@ -66,7 +66,7 @@ func (f *Flags) parseVolume(s string) (api.Volume, error) {
 		key, known := volumeOptions[option]
 		switch {
 		case !known:
-			return v, fmt.Errorf("%q is none of ro, rw", option)
+			return v, fmt.Errorf("invalid option %q: must be ro or rw", option)
 		case key != "":
 			if err := f.unsupportedLike("-v with "+option, key); err != nil {
 				return v, err
@@ -75,7 +75,7 @@ func (f *Flags) parseVolume(s string) (api.Volume, error) {
 	}
 	v.ReadOnly = slices.Contains(options, "ro")
 	if v.ReadOnly && slices.Contains(options, "rw") {
-		return v, errors.New("write ro or rw, not both")
+		return v, errors.New("ro and rw cannot be used together")
 	}
 	return finishVolume(v)
 }
@@ -94,12 +94,12 @@ func finishVolume(v api.Volume) (api.Volume, error) {
 	v.Target = path.Clean(v.Target)
 	if v.Type == "bind" {
 		if !path.IsAbs(v.Source) {
-			return v, errors.New("the source is on the task's node, not here: write an absolute path, as /srv/data")
+			return v, errors.New("the source must be an absolute path on the task's node, such as /srv/data")
 		}
 		v.Source = path.Clean(v.Source)
 	} else if name, copied := strings.CutSuffix(v.Source, api.CopyMark); copied {
 		if !v.ReadOnly {
-			return v, fmt.Errorf("tasks can only read a copy: write %s:%s:ro", v.Source, v.Target)
+			return v, fmt.Errorf("a copy must be mounted read-only: use %s:%s:ro", v.Source, v.Target)
 		}
 		v.Type, v.Source = "copy", name
 	}
@@ -124,7 +124,7 @@ func (f *Flags) parseMount(s string) (mount, error) {
 	m := mount{Volume: api.Volume{Type: "volume"}}
 	fields, err := csv.NewReader(strings.NewReader(s)).Read()
 	if err != nil {
-		return m, errors.New("write type=volume,source=NAME,target=PATH, and a field that has a comma in double quotes")
+		return m, errors.New("expected type=volume,source=NAME,target=PATH; put fields that contain a comma in double quotes")
 	}
 	var kinds []string // the types for which the keys are
 	for _, field := range fields {
@@ -145,17 +145,17 @@ func (f *Flags) parseMount(s string) (mount, error) {
 	other := slices.IndexFunc(kinds, func(kind string) bool { return kind != m.Type })
 	switch {
 	case !slices.Contains([]string{"volume", "bind", "tmpfs"}, m.Type):
-		return m, fmt.Errorf("the type %s is not supported: there are volume, bind and tmpfs", m.Type)
+		return m, fmt.Errorf("unsupported type %s: must be volume, bind or tmpfs", m.Type)
 	case other >= 0:
-		return m, fmt.Errorf("the type %s has no %s options", m.Type, kinds[other])
+		return m, fmt.Errorf("type %s does not accept %s options", m.Type, kinds[other])
 	case m.Target == "":
 		return m, errors.New("target=PATH is missing")
 	case m.Type == "tmpfs" && m.Source != "":
-		return m, errors.New("a tmpfs has no source")
+		return m, errors.New("a tmpfs cannot have a source")
 	case m.Type == "tmpfs" && m.ReadOnly:
 		m.tmpfsOptions = append(m.tmpfsOptions, "ro")
 	case m.Type == "volume" && m.Source == "":
-		return m, fmt.Errorf("source=NAME is missing. For a volume whose data may be lost, also write --scratch %s", m.Target)
+		return m, fmt.Errorf("source=NAME is missing; for a volume with disposable data, also add --scratch %s", m.Target)
 	case m.Type == "bind" && m.Source == "":
 		return m, errors.New("source=PATH is missing")
 	}
@@ -175,7 +175,7 @@ func (m *mount) set(key, value string) (err error) {
 	case "readonly", "ro":
 		m.ReadOnly, err = strconv.ParseBool(cmp.Or(value, "true"))
 		if err != nil {
-			return fmt.Errorf("%s is true or false", key)
+			return fmt.Errorf("%s must be true or false", key)
 		}
 	case "volume-driver":
 		m.Driver = value
@@ -188,14 +188,14 @@ func (m *mount) set(key, value string) (err error) {
 	case "tmpfs-size":
 		size, err := units.RAMInBytes(value)
 		if err != nil {
-			return fmt.Errorf("tmpfs-size: %q is not a size, such as 64m", value)
+			return fmt.Errorf("invalid tmpfs-size %q: expected a size, such as 64m", value)
 		}
 		m.tmpfsOptions = append(m.tmpfsOptions, fmt.Sprint("size=", size))
 	case "tmpfs-mode":
 		m.tmpfsOptions = append(m.tmpfsOptions, "mode="+value)
 	case "consistency": // only Docker Desktop knows it
 	default:
-		return fmt.Errorf("%q is none of type, source, target, readonly, volume-driver, volume-opt, tmpfs-size, tmpfs-mode", key)
+		return fmt.Errorf("unknown key %q: must be one of type, source, target, readonly, volume-driver, volume-opt, tmpfs-size, tmpfs-mode", key)
 	}
 	return nil
 }
@@ -205,7 +205,7 @@ func (m *mount) set(key, value string) (err error) {
 func withCopies(name string, set func(*api.Job, api.Duration)) func(*Flags, *api.Job, Seconds) error {
 	return func(_ *Flags, job *api.Job, value Seconds) error {
 		if job.Copies == 0 {
-			return exit.Usagef("--%s is about copies, and the job has none: add --copies 1", name)
+			return exit.Usagef("--%s requires volume copies: add --copies 1", name)
 		}
 		set(job, api.Duration(value))
 		return nil

@@ -15,7 +15,7 @@ func (*Flags) setExposed(job *api.Job, words []string) error {
 		return exit.Usagef("--expose %s", err)
 	}
 	if job.Labels[api.LabelExpose] != "" && job.Driver == "process" {
-		return exit.Usagef("--expose is for containers: -p PORT/udp names a port of a process")
+		return exit.Usagef("--expose applies only to containers; for a process, use -p PORT/udp")
 	}
 	return nil
 }
@@ -28,7 +28,7 @@ func (*Flags) setProject(job *api.Job, project string) error {
 	case api.ValidProjectName(project):
 		job.Labels[api.LabelProject] = project
 	default:
-		return exit.Usagef("--project %.80q is not the name of a project: write a-z 0-9 _ -, beginning with a letter or digit", project)
+		return exit.Usagef("invalid --project %.80q: must contain only a-z 0-9 _ - and start with a letter or digit", project)
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (f *Flags) setNamespaces(job *api.Job) error {
 		case space.value == "host":
 			job.HostNamespaces = append(job.HostNamespaces, space.name)
 		default:
-			return exit.Usagef("--%s %q: there is host, and without the flag each task has its own", space.name, space.value)
+			return exit.Usagef("invalid --%s %q: use host, or omit the flag to give each task its own namespace", space.name, space.value)
 		}
 	}
 	return nil

@@ -47,7 +47,7 @@ func (p *preference) String() string {
 func (p *preference) Set(text string) error {
 	label, ok := strings.CutPrefix(text, "spread=node.labels.")
 	if !ok || label == "" {
-		return errors.New("write spread=node.labels.LABEL, which is the only preference that there is")
+		return errors.New("only spread=node.labels.LABEL is supported")
 	}
 	*p = preference(label)
 	return nil

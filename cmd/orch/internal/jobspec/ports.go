@@ -54,16 +54,16 @@ func parseLongPort(s string, process bool) (api.Port, error) {
 	for _, word := range strings.Split(s, ",") {
 		key, value, _ := strings.Cut(word, "=")
 		if !slices.Contains([]string{"mode", "published", "target", "protocol", "host_ip"}, key) {
-			return api.Port{}, fmt.Errorf("%q is none of mode, published, target, protocol, host_ip", key)
+			return api.Port{}, fmt.Errorf("unknown key %q: must be one of mode, published, target, protocol, host_ip", key)
 		}
 		given[key] = value
 	}
 	if given["mode"] != "host" && given["mode"] != api.PortIngress {
-		return api.Port{}, fmt.Errorf("the mode %q is none of host, ingress", given["mode"])
+		return api.Port{}, fmt.Errorf("invalid mode %q: must be host or ingress", given["mode"])
 	}
 	for _, key := range []string{"published", "target"} {
 		if given[key] == "" && !(process && key == "target") {
-			return api.Port{}, fmt.Errorf("%s is missing: write published=80,target=8080", key)
+			return api.Port{}, fmt.Errorf("%s is missing: expected a value such as published=80,target=8080", key)
 		}
 	}
 	short := given["published"]
@@ -89,7 +89,7 @@ func parsePort(s string, process bool) (api.Port, error) {
 		p.Protocol = protocol
 	}
 	if p.Protocol != "tcp" && p.Protocol != "udp" {
-		return p, fmt.Errorf("the protocol %q is none of tcp, udp", p.Protocol)
+		return p, fmt.Errorf("invalid protocol %q: must be tcp or udp", p.Protocol)
 	}
 	address, numbers := splitAddress(numbers)
 	if address != "" {
@@ -103,13 +103,13 @@ func parsePort(s string, process bool) (api.Port, error) {
 	_, err := netip.ParseAddr(host)
 	switch {
 	case process && (address != "" || err == nil):
-		return p, errors.New("a process opens its ports itself: tell the program its address, and write only the port here")
+		return p, errors.New("a process binds its own ports: specify only the port, and configure the address in the program")
 	case both && err == nil: // 127.0.0.1:80
-		return p, fmt.Errorf("write the port of the node and that of the container, as %s:%s:%s", host, target, target)
+		return p, fmt.Errorf("expected a host port and a container port, such as %s:%s:%s", host, target, target)
 	case both && host == "":
-		return p, fmt.Errorf("the port of the node is missing: write it before %q", ":"+target)
+		return p, fmt.Errorf("missing host port before %q", ":"+target)
 	case !both && !process:
-		return p, fmt.Errorf("write HOST:TARGET, as %s:%s", numbers, numbers)
+		return p, fmt.Errorf("expected HOST:TARGET, such as %s:%s", numbers, numbers)
 	case both:
 		p.Target, err = portNumber(target)
 		if err != nil {
@@ -162,7 +162,7 @@ func splitAddress(s string) (address, ports string) {
 func portNumber(s string) (int, error) {
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 1 || n > 65535 {
-		return 0, fmt.Errorf("%q is not a port (1 to 65535)", s)
+		return 0, fmt.Errorf("invalid port %q: must be from 1 to 65535", s)
 	}
 	return n, nil
 }

@@ -46,10 +46,10 @@ func parseSecret(word string) (file api.SecretFile, err error) {
 			mode, fault = strconv.ParseInt(value, 8, 32)
 			file.Mode = int(mode)
 		default:
-			return file, exit.Usagef("--secret %.80q: %.40q is none of source, target, uid, gid, mode", word, key)
+			return file, exit.Usagef("--secret %.80q: unknown key %.40q: must be one of source, target, uid, gid, mode", word, key)
 		}
 		if fault != nil {
-			return file, exit.Usagef("--secret %.80q: %s is a number (mode is octal, as 0400)", word, key)
+			return file, exit.Usagef("--secret %.80q: %s must be a number (mode is octal, such as 0400)", word, key)
 		}
 	}
 	if file.Secret == "" {

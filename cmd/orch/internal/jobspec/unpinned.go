@@ -17,6 +17,6 @@ func UnpinnedWarning(old, now api.Job) string {
 	if old.Digest != "" || !old.CanPin() || built || old.TemplateHash(0) == now.TemplateHash(0) {
 		return ""
 	}
-	return fmt.Sprintf("%s gets whatever %s means now, since no digest of it was recorded. "+
+	return fmt.Sprintf("%s will use the image currently tagged %s, because no digest was recorded. "+
 		"If that tag has moved, this is not the earlier image", old.Name, old.Image)
 }

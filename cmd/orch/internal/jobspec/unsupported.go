@@ -71,11 +71,11 @@ func (f *Flags) BatchWarnings(job api.Job) (lines []string) {
 	}
 
 	if restart := valueOf[string](f, "restart"); strings.HasPrefix(restart, "on-failure:") {
-		lines = append(lines, "--restart "+restart+" counts only the restarts on one node: after these, a batch task is placed again "+
+		lines = append(lines, "--restart "+restart+" limits restarts per node only: a batch task is then rescheduled "+
 			"until it succeeds. Use --restart no to run it once")
 	}
 	if f.Given("max-parallel") {
-		lines = append(lines, "--max-parallel concerns only updates: a batch job runs as many tasks at once as fit. "+
+		lines = append(lines, "--max-parallel applies only to updates: a batch job runs as many tasks at once as fit. "+
 			"Limit them with --max-per-node or --cpus")
 	}
 	return lines

@@ -150,7 +150,7 @@ func noteText(o offer) string {
 
 // meanings says what each term of a score measures.
 var meanings = map[string]string{
-	"fit":      "the free share of CPU or memory, whichever is scarcer, less what is in use (with --pack: the used share)",
+	"fit":      "free share of CPU or memory, whichever is lower, minus actual use (with --pack: the used share)",
 	"balance":  "how evenly CPU and memory are reserved",
 	"siblings": "1 / (1 + tasks of this job on the node)",
 	"zone":     "1 in the zone with the fewest tasks of this job",
@@ -171,12 +171,12 @@ func AuctionLegend(s api.Sheet, task int) (lines []string) {
 	return lines
 }
 
-// RetryText returns a suffix for the reason of a refusal that says how long it holds, such as " (until room is made)". It returns "" if
-// r does not say.
+// RetryText returns a suffix for the reason of a refusal that says how long it holds, such as " (until capacity is available)". It
+// returns "" if r does not say.
 func RetryText(r api.Refusal) string {
 	switch {
 	case r.Retry == "capacity":
-		return " (until room is made)"
+		return " (until capacity is available)"
 	case r.Retry == "after" && r.After > 0:
 		return " (for " + r.After.String() + ")"
 	}

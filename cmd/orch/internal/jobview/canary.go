@@ -17,7 +17,7 @@ func WatchCanaries(ctx context.Context, report output.Reporter, c console.Client
 	var watch time.Duration
 	for _, job := range jobs {
 		if len(job.Domains) == 0 {
-			report.Notef("%s has no domain, so its requests are not counted. orch logs %[1]s shows how its canaries do",
+			report.Notef("%s has no domain, so its requests are not counted. To check the canaries: orch logs %[1]s",
 				job.Name)
 			continue
 		}

@@ -21,7 +21,7 @@ func NameTaken(err error, now time.Time, hint string) error {
 	taken := *e
 	taken.Hint = hint
 	if e.Current != nil {
-		taken.Detail = fmt.Sprintf("the name is taken (version %d, %s)", e.Current.Generation, output.Ago(now, e.Current.CreatedAt))
+		taken.Detail = fmt.Sprintf("the job already exists (version %d, %s)", e.Current.Generation, output.Ago(now, e.Current.CreatedAt))
 	}
 	return &taken
 }

@@ -118,7 +118,7 @@ func (w Write) dayFields(context.Context, console.Client) {
 func (w Write) twoWriters(ctx context.Context, c console.Client) {
 	advice := "orch update %s --on-partition freeze"
 	if w.By == ByDeploy {
-		advice = "write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s"
+		advice = "set x-orch-on-partition: freeze on the service (equivalent to orch update %s --on-partition freeze)"
 	}
 	warnOfTwoWriters(ctx, w.Report, c, advice, w.setting("volumes", "replicas", "on_partition")...)
 }
@@ -132,7 +132,7 @@ func (w Write) splitVolumes(ctx context.Context, c console.Client) {
 func (w Write) barePriority(ctx context.Context, c console.Client) {
 	advice := "orch update %[1]s --reserve-memory %[2]s"
 	if w.By == ByDeploy {
-		advice = "write mem_reservation: %[2]s below its service"
+		advice = "set mem_reservation: %[2]s on the service"
 	}
 	warnOfBarePriority(ctx, w.Report, c, advice, w.setting("priority")...)
 }
@@ -157,7 +157,7 @@ func (w Write) anonymousVolumesOfDeploy(ctx context.Context, c console.Client) {
 		_, existed := w.before(job.Name)
 		return existed
 	})
-	warnOfAnonymousVolumes(ctx, w.Report, c, "add a volume for %[1]s to the file, with name: %[2]s", added...)
+	warnOfAnonymousVolumes(ctx, w.Report, c, "add a volume for %[1]s to the Compose file, with name: %[2]s", added...)
 }
 
 func (w Write) domains(ctx context.Context, c console.Client) {

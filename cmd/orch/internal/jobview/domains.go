@@ -63,14 +63,14 @@ func printDomains(report output.Reporter, all []api.DomainStatus) (good bool) {
 			report.Warnf("%s: %s", d.URL(), d.Reason)
 		case len(all) > fewDomains:
 		case d.Source == api.SourceCluster:
-			report.Notef("serving %s; browsers need the certificate that orch domain root prints", d.URL())
+			report.Notef("serving %s; browsers must trust the cluster's root certificate. To print it: orch domain root", d.URL())
 		default:
 			report.Notef("serving %s", d.URL())
 		}
 		good = good && d.Order == ""
 	}
 	if !good && len(all) > 0 {
-		report.Notef("orch goes on trying, and orch domain ls says how that goes")
+		report.Notef("Retrying in the background. To check progress: orch domain ls")
 	}
 	return good
 }

@@ -46,7 +46,7 @@ func egressChanges(before, after api.NetworkList) (lines []string) {
 		case now.Internal:
 			lines = append(lines, fmt.Sprintf("%s has lost its egress: all its networks (%s) are internal now", job, networks))
 		default:
-			lines = append(lines, job+" has gained egress to the LAN and the internet: it is no longer on internal networks alone")
+			lines = append(lines, job+" can now reach the LAN and the internet: it is no longer limited to internal networks")
 		}
 	}
 	return lines

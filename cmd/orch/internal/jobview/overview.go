@@ -132,19 +132,19 @@ func AlertsOverview(now time.Time, alerts []api.Alert, limit int) []string {
 		for _, kind := range slices.Sorted(maps.Keys(count)) {
 			kinds = append(kinds, fmt.Sprintf("%d %s", count[kind], output.Clean(string(kind))))
 		}
-		lines = append(lines, fmt.Sprintf("  and %d more (%s): orch status --all lists them", len(rest), strings.Join(kinds, ", ")))
+		lines = append(lines, fmt.Sprintf("  and %d more (%s). To list all: orch status --all", len(rest), strings.Join(kinds, ", ")))
 	}
 	if slices.ContainsFunc(alerts, IsPastOfJob) {
-		lines = append(lines, "orch status --dismiss ends the alerts about past updates and runs.")
+		lines = append(lines, "To dismiss alerts about past updates and runs: orch status --dismiss")
 	}
 	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Volume != "" }); i >= 0 {
-		lines = append(lines, output.Clean("orch status --dismiss "+alerts[i].Volume+" keeps that volume, and ends its alert."))
+		lines = append(lines, output.Clean("To keep the volume and dismiss its alert: orch status --dismiss "+alerts[i].Volume))
 	}
 	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Kind == api.AlertOnlyRelay }); i >= 0 {
-		lines = append(lines, output.Clean("If one relay is as intended, orch status --dismiss "+alerts[i].Node+" ends its alert."))
+		lines = append(lines, output.Clean("If a single relay is intended, dismiss the alert: orch status --dismiss "+alerts[i].Node))
 	}
 	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Kind == api.AlertAgentCrashed }); i >= 0 {
-		lines = append(lines, output.Clean("orch status --dismiss "+alerts[i].ID+" ends the alert about the crash on "+alerts[i].Node+"."))
+		lines = append(lines, output.Clean("To dismiss the crash alert for "+alerts[i].Node+": orch status --dismiss "+alerts[i].ID))
 	}
 	return lines
 }

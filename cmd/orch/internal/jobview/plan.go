@@ -21,7 +21,7 @@ func CheckPlaced(report output.Reporter, slots []api.PlanSlot) error {
 	if open == 0 {
 		return nil
 	}
-	report.Notef("%s would find no node", output.Count(open, "task"))
+	report.Notef("%s could not be placed on any node", output.Count(open, "task"))
 	return exit.Status(exit.Waiting)
 }
 

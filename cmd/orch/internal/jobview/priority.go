@@ -20,9 +20,9 @@ func warnOfBarePriority(ctx context.Context, report output.Reporter, c console.C
 		measured, amount := "", "MEMORY"
 		if use := greatestUse(ctx, c, job.Name); use > 0 {
 			mebibytes := (use + 1<<20 - 1) >> 20
-			measured, amount = fmt.Sprintf(", %dMiB at the moment", mebibytes), fmt.Sprintf("%dm", mebibytes)
+			measured, amount = fmt.Sprintf(" (currently %dMiB)", mebibytes), fmt.Sprintf("%dm", mebibytes)
 		}
-		report.Warnf("%s has a priority but no reservation, so it counts as %s when room is short. Reserve what a task uses%s: %s",
+		report.Warnf("%s has a priority but no reservation, so preemption assumes it needs %s. Reserve the memory that a task uses%s: %s",
 			job.Name, job.Resources.Memory, measured, fmt.Sprintf(advice, job.Name, amount))
 	}
 }

@@ -47,6 +47,6 @@ func warnOfOneNode(ctx context.Context, report output.Reporter, c console.Client
 		return
 	}
 	if why := WhySpread(job, PlannedMoves(ctx, c)); why != "" {
-		report.Warnf("%s. orch rebalance spreads them", why)
+		report.Warnf("%s; to spread the tasks, run: orch rebalance", why)
 	}
 }

@@ -25,7 +25,7 @@ func nextRun(job api.Job) time.Time {
 func PrintNextRun(env *console.Env, job api.Job) {
 	next := nextRun(job)
 	if next.IsZero() {
-		env.Report().Notef("%s is stopped, and its schedule is paused. orch restart %s runs it now, and then on schedule",
+		env.Report().Notef("%s is stopped, and its schedule is paused. To run it now and resume the schedule: orch restart %s",
 			job.Name, job.Name)
 		return
 	}

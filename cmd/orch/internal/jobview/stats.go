@@ -61,7 +61,7 @@ func (v *statsView) run(ctx context.Context, c console.Client, f api.StatsFilter
 		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
-			return fmt.Errorf("cannot read what tasks use: %w", err)
+			return fmt.Errorf("cannot read task statistics: %w", err)
 		}
 
 		if err := v.print(stats); err != nil || !v.live {
@@ -92,8 +92,8 @@ func readStats(ctx context.Context, c console.Client, f api.StatsFilter, nodes [
 	for _, f.Node = range nodes {
 		one, err := reader.Stats(ctx, f)
 		if api.CodeOf(err) == api.NotFound {
-			return all, api.Errorf(api.NotSupported, "the node that answers runs an older orch, which does not measure tasks").
-				WithHint("upgrade it, or ask another node with --api; docker stats shows the containers of one machine")
+			return all, api.Errorf(api.NotSupported, "the node runs an older version of orch, which does not report task statistics").
+				WithHint("upgrade the node, or select another with --api; for the containers of one host, run: docker stats")
 		} else if err != nil {
 			return all, err
 		}

@@ -23,8 +23,8 @@ func warnOfDayFields(report output.Reporter, schedule string) {
 	}
 	all := func(field string) bool { return field == "*" || field == "?" || field == "*/1" }
 	if month, week := fields[2], fields[4]; !all(month) && !all(week) && (month[0] == '*' || week[0] == '*') {
-		report.Warnf("the schedule %q runs on the days %s of the month, and also on the days %s of the week. "+
-			"Cron would run it only on days that are both: for that, write * for one of them, and let the command check the day",
+		report.Warnf("schedule %q runs when either the day of the month (%s) or the day of the week (%s) matches. "+
+			"Cron would require both; to get the same result, set one field to * and check the day in the command",
 			schedule, month, week)
 	}
 }
@@ -46,7 +46,7 @@ func warnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Cli
 		for _, v := range job.WrittenVolumes() {
 			shared := slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.For(0).Source && k.Shared })
 			if v.Anywhere() || shared && !job.StaysOnNode(v.Source) {
-				report.Warnf("%s writes to the volume %s, which is on the network. If its machine is out of reach, another one starts it, and two programs may write to the same files. For a database, forbid that: %s",
+				report.Warnf("%s writes to the network volume %s. If its node becomes unreachable, another node starts the task, and both may write to the same files. To prevent this, as a database requires: %s",
 					job.Name, v.Source, fmt.Sprintf(advice, job.Name))
 				break
 			}
@@ -72,7 +72,7 @@ func warnOfSplitVolumes(ctx context.Context, report output.Reporter, c console.C
 		return
 	}
 	a, b := all[0], all[apart]
-	report.Warnf("%s cannot start, since the volume %s is on %s and %s is on %s. Use orch move %[1]s.0 NODE to bring them together",
+	report.Warnf("%s cannot start, because volume %s is on %s and %s is on %s; to move them to one node, run: orch move %[1]s.0 NODE",
 		job.Name, a.Name, a.NodeName, b.Name, b.NodeName)
 }
 
@@ -99,7 +99,7 @@ func warnOfPorts(ctx context.Context, report output.Reporter, c console.Client, 
 		fault := legacy.ServiceFault(s)
 		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is "no task is ready"
 		if answers && len(s.ClosedPorts) == 0 && fault != "" {
-			report.Warnf("%s runs, but %s", s.Job, fault)
+			report.Warnf("%s is running, but %s", s.Job, fault)
 		}
 	}
 }

@@ -45,12 +45,12 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, ErrTimeout):
-		j.end(s, "Not started after %s. The job is removed", j.Timeout)
+		j.end(s, "Timed out after %s waiting for the task to start. Removing the job", j.Timeout)
 		return exit.Status(exit.NoExec)
 	case err != nil:
 		return fmt.Errorf("cannot watch %s: %w", j.Name, err)
 	case !runs:
-		j.end(s, "The job is removed")
+		j.end(s, "Removing the job")
 		return exit.Status(exit.NoExec)
 	}
 	return nil

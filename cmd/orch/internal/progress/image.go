@@ -39,11 +39,11 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 	case err != nil:
 		return fmt.Errorf("push %s: %w", push.Image, err)
 	case failed > 0:
-		w.Report().Notef("%d of %s did not get %s: push it again, and only what is missing is sent",
+		w.Report().Notef("%d of %s did not receive %s; push again to send only the missing data",
 			failed, output.Count(done+failed, "node"), push.Image)
 		return exit.Status(exit.Failed)
 	case done == 0 && !push.Temporary:
-		w.Report().Notef("there is no other node that runs containers")
+		w.Report().Notef("no other node runs containers")
 	}
 	return nil
 }

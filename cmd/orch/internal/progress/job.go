@@ -56,7 +56,7 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 		j.print("%s %s", j.Name, j.stored)
 	}
 	if !w.Durable() {
-		j.Report().Warnf("%s is stored on %d of %s so far: if these are lost before it has spread, so is the change",
+		j.Report().Warnf("%s is stored on only %d of %s so far: the change is lost if those nodes are lost before they sync",
 			j.Name, w.Disks, output.Count(w.Wanted, "node"))
 	}
 }
@@ -77,36 +77,36 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		j.endInterrupted()
 		return ctx.Err()
 	case errors.Is(err, ErrTimeout) && s.Job.Type == api.BatchJob:
-		j.end(s, "Not complete after %s; the job goes on without being watched. orch ps %s · orch wait --for complete --timeout 0 %s",
+		j.end(s, "Timed out after %s; the job continues in the background. See: orch ps %s · To wait: orch wait --for complete --timeout 0 %s",
 			j.Timeout, name, name)
 		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
-		j.end(s, "Not as asked after %s; the job goes on without being watched. orch ps %s · orch explain %s", j.Timeout, name, name)
+		j.end(s, "Timed out after %s; the job continues in the background. See: orch ps %s · orch explain %s", j.Timeout, name, name)
 		return exit.Status(exit.Waiting)
 	case err != nil:
 		j.clear()
-		return fmt.Errorf("cannot watch %s, which was accepted: %w", name, err)
+		return fmt.Errorf("cannot watch %s (the change was accepted): %w", name, err)
 	}
 	switch outcome {
 	case Blocked:
 		if slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.Stays != "" }) {
-			j.end(s, "What runs stays until a node fits. orch explain %s · orch update %s", name, name)
+			j.end(s, "Existing tasks keep running until a suitable node is available. See: orch explain %s · To change: orch update %s", name, name)
 		} else {
-			j.end(s, "The job is kept and starts when a node fits. orch explain %s · orch rm %s", name, name)
+			j.end(s, "The job will start when a suitable node is available. See: orch explain %s · To remove: orch rm %s", name, name)
 		}
 		return exit.Status(exit.Waiting)
 	case Failed:
 		j.endFailed(s)
 		return exit.Status(exit.Failed)
 	case RolledBack:
-		j.end(s, "The job went back to its earlier version, since %s. orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
+		j.end(s, "Rolled back to the previous version: %s. See: orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
 		return exit.Status(exit.Failed)
 	case Silent:
-		j.end(s, "This goes on by itself when the engine answers. orch nodes · orch explain %s", name)
+		j.end(s, "The change will continue when Docker responds. See: orch nodes · orch explain %s", name)
 		return exit.Status(exit.Waiting)
 	case Stopped:
 		j.clear()
-		return api.Errorf(api.Stale, "%s was stopped by somebody meanwhile", name).WithHint("orch restart %s starts it again", name)
+		return api.Errorf(api.Stale, "%s was stopped by another client", name).WithHint("to start it again, run: orch restart %s", name)
 	}
 	if j.Short && !j.Redraw {
 		j.log("%s", j.headline(s))
@@ -134,7 +134,7 @@ func (j *Job) endInterrupted() {
 		command = "rm"
 	}
 	j.clear()
-	j.Report().Notef("%s goes on without being watched. orch ps %[1]s · orch %s %[1]s", j.Name, command)
+	j.Report().Notef("%s continues in the background. Related commands: orch ps %[1]s · orch %s %[1]s", j.Name, command)
 }
 
 // endFailed ends the wait for a job whose tasks fail, and says what becomes of it.
@@ -143,17 +143,17 @@ func (j *Job) endFailed(s Status) {
 	isUpdate := len(s.Old) > 0 && !j.Retried
 	switch {
 	case !s.Job.Once() && s.Job.Over():
-		j.end(s, "It does not start again by itself. orch logs %s · orch restart %s · orch rm %s", name, name, name)
+		j.end(s, "The job will not be retried. See: orch logs %s · To retry: orch restart %s · To remove: orch rm %s", name, name, name)
 	case s.Job.Once():
-		j.end(s, "Its tasks run at most once. orch logs %s · orch restart %s runs all of them again · orch rm %s", name, name, name)
+		j.end(s, "The job's tasks run at most once. See: orch logs %s · To rerun all: orch restart %s · To remove: orch rm %s", name, name, name)
 	case isUpdate && !s.oldServe():
-		j.end(s, "No old task runs any more, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
+		j.end(s, "No old task is running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: orch rollback %s %d",
 			name, name, name, j.Before)
 	case isUpdate:
-		j.end(s, "The old tasks go on, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
+		j.end(s, "Old tasks keep running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: orch rollback %s %d",
 			name, name, name, j.Before)
 	default:
-		j.end(s, "The job is kept and tried again. orch logs %s · orch explain %s · orch rm %s", name, name, name)
+		j.end(s, "The job will be retried. See: orch logs %s · orch explain %s · To remove: orch rm %s", name, name, name)
 	}
 }
 
@@ -170,7 +170,7 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
 		incarnation = max(incarnation, t.Life)
 		if t.State == api.Lost {
-			j.Report().Warnf("%s was on %s, which is not alive: it is stopped should the node come back", t.ID, t.NodeName)
+			j.Report().Warnf("%s was on %s, which is down: the task will be stopped if the node returns", t.ID, t.NodeName)
 		}
 	}
 	s := Status{Name: j.Name}
@@ -186,18 +186,18 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 	})
 	switch {
 	case err == nil && len(s.Leaving) > 0:
-		j.end(s, "They stop when the engine answers. orch nodes · orch ps --all %s", j.Name)
+		j.end(s, "The tasks will stop when Docker responds. See: orch nodes · orch ps --all %s", j.Name)
 		return exit.Status(exit.Waiting)
 	case ctx.Err() != nil:
 		j.clear()
-		j.Report().Notef("the tasks of %s go on stopping without being watched. orch ps --all %s", j.Name, j.Name)
+		j.Report().Notef("The tasks of %s are stopping in the background. See: orch ps --all %s", j.Name, j.Name)
 		return ctx.Err()
 	case errors.Is(err, ErrTimeout):
-		j.end(s, "Not all stopped after %s; this goes on without being watched. orch ps --all %s", j.Timeout, j.Name)
+		j.end(s, "Timed out after %s; the tasks are stopping in the background. See: orch ps --all %s", j.Timeout, j.Name)
 		return exit.Status(exit.Waiting)
 	case err != nil:
 		j.clear()
-		return fmt.Errorf("cannot watch %s, of which the change was accepted: %w", j.Name, err)
+		return fmt.Errorf("cannot watch %s (the change was accepted): %w", j.Name, err)
 	}
 	j.warnOfSilentNodes(ctx, before)
 	return nil

@@ -44,7 +44,7 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 		switch {
 		case len(now) == len(left):
 		case len(now) == 0 && n.Tasks > 0:
-			w.log("%s draining: all tasks have moved, and their old instances stop", node.Name)
+			w.log("%s draining: all tasks have moved, and their old instances are stopping", node.Name)
 		default:
 			w.log("%s draining: %s left", node.Name, output.Count(len(now), "task"))
 		}
@@ -58,13 +58,14 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	case err == nil && ended:
 		return w.drainResult(node, status)
 	case err == nil && quiet.why != "":
-		w.sayLeft(ctx, node, left, quiet.why+". It goes on draining when the engine answers")
+		w.sayLeft(ctx, node, left, quiet.why+". Draining will continue when Docker responds")
 		return exit.Status(exit.Waiting)
 	case err == nil && len(left) == 0:
-		w.sayLeft(ctx, node, left, "it goes on draining. --force leaves the data there")
+		w.sayLeft(ctx, node, left, "draining continues. Use --force to leave the data on the node")
 		return exit.Status(exit.Waiting)
 	case err == nil:
-		w.Report().Notef("%s keeps %s with the data, and takes nothing else; --force stops what is left", node.Name, taskIDs(left))
+		w.Report().Notef("%s accepts no new tasks, but keeps %s because of local data. Use --force to stop the remaining tasks",
+			node.Name, taskIDs(left))
 		for _, line := range node.Stays {
 			w.Report().Notef("  %s", line)
 		}
@@ -72,7 +73,7 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	case !errors.Is(err, ErrTimeout):
 		return err
 	}
-	w.sayLeft(ctx, node, left, "it goes on draining. orch explain says why a task does not move; --force stops it")
+	w.sayLeft(ctx, node, left, "draining continues. Use --force to stop the tasks. To see why a task has not moved: orch explain TASK")
 	return exit.Status(exit.Waiting)
 }
 
@@ -106,13 +107,13 @@ func drainEnded(s api.NodeStatus, draining bool) bool {
 func (w *Waiter) drainResult(node api.Node, s api.NodeStatus) error {
 	switch s {
 	case api.NodeFailed:
-		w.Report().Notef("%s has failed before it was empty. Should it come back, it goes on draining", node.Name)
+		w.Report().Notef("%s failed before it was drained. Draining will continue if the node returns", node.Name)
 		return exit.Status(exit.Failed)
 	case api.NodeLeft:
-		w.Report().Notef("%s has left the cluster, and has no tasks any more", node.Name)
+		w.Report().Notef("%s has left the cluster and has no tasks", node.Name)
 	case api.NodeReady:
-		return api.Errorf(api.Stale, "%s was resumed by somebody meanwhile", node.Name).
-			WithHint("orch node drain %s drains it again", node.Name)
+		return api.Errorf(api.Stale, "%s was resumed by another client", node.Name).
+			WithHint("to drain it again, run: orch node drain %s", node.Name)
 	}
 	return nil
 }
@@ -141,7 +142,7 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 	if gone || err != nil && !errors.Is(err, ErrTimeout) {
 		return err
 	}
-	next := "it goes on leaving. --force does not wait; orch node resume self stays"
+	next := "the node is still leaving. Use --force to leave now. To cancel: orch node resume self"
 	if quiet.why != "" {
 		next = quiet.why + ", and " + next
 	}

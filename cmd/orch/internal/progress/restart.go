@@ -114,7 +114,7 @@ func (r *RollingRestart) restartNext(ctx context.Context, tasks map[string]api.T
 			if _, err := r.restart(ctx, t.ID); err != nil {
 				return err
 			}
-			r.job.print("%s restarts on %s", t.ID, t.NodeName)
+			r.job.print("%s restarting on %s", t.ID, t.NodeName)
 		}
 
 		r.waiting = slices.DeleteFunc(r.waiting, func(o api.Task) bool { return o.ID == before.ID })
@@ -164,12 +164,12 @@ func (r *RollingRestart) giveUp(ctx context.Context, err error) error {
 	case errors.Is(err, ErrTimeout):
 		err = exit.Status(exit.Waiting)
 		j.PrintFailure(ctx, j.Name)
-		j.Report().Notef("%s is not running well after %s. orch ps %[1]s · orch explain %[1]s", j.Name, j.Timeout)
+		j.Report().Notef("%s is not running stably after %s. See: orch ps %[1]s · orch explain %[1]s", j.Name, j.Timeout)
 	case err != nil:
 		err = fmt.Errorf("cannot restart %s: %w", j.Name, err)
 	default:
 		err = exit.Status(exit.Waiting)
-		j.Report().Notef("%s is not restarted yet: %s. orch nodes · orch explain %[1]s", j.Name, r.quiet.why)
+		j.Report().Notef("%s has not restarted yet: %s. See: orch nodes · orch explain %[1]s", j.Name, r.quiet.why)
 	}
 
 	var ids []string
@@ -186,11 +186,11 @@ func (r *RollingRestart) giveUp(ctx context.Context, err error) error {
 func (r *RollingRestart) printFailure(ctx context.Context) {
 	j, t := r.job, *r.failed
 	if legacy.ReasonCode(t) == api.ReasonNotRestarted {
-		j.Report().Notef("%s was left as it is: %s", t.ID, t.Reason)
+		j.Report().Notef("%s is unchanged: %s", t.ID, t.Reason)
 		return
 	}
 
 	i := slices.IndexFunc(r.active, func(before restartingTask) bool { return before.ID == t.ID })
 	output.Verbatim(j.Stderr, j.output(ctx, r.active[i].Attempt))
-	j.Report().Notef("%s has failed after its restart (%s). orch logs %s · orch explain %[1]s", t.ID, taskText(t), j.Name)
+	j.Report().Notef("%s failed after restarting (%s). See: orch logs %s · orch explain %[1]s", t.ID, taskText(t), j.Name)
 }

@@ -232,7 +232,7 @@ func (s Status) reasons() []string {
 		case t.State != api.Pending:
 			why = taskText(t)
 		case t.Failures > 0:
-			why = strings.TrimSuffix("failed, and waits to be tried again: "+why, ": ")
+			why = strings.TrimSuffix("failed, waiting to retry: "+why, ": ")
 		case why == "":
 			why = "pending"
 		}
@@ -276,7 +276,7 @@ func taskText(t api.Task) string {
 	}
 	switch {
 	case t.Unknown != "":
-		s += ", as far as is known: " + t.Unknown
+		s += " (last known state): " + t.Unknown
 	case t.Stays != "":
 		s += ": " + t.Stays
 	case t.Reason != "" && t.State != api.Running, replacedLater(t):

@@ -14,14 +14,14 @@ func (s Status) summary() string {
 	n := s.count()
 	done, open := n.done, s.describeOpen(n)
 	if s.nowhere() && !s.Stopped() {
-		return "no node may run it"
+		return "no eligible node"
 	}
 	if s.Job.OnlyRoutes() && len(open) == 0 {
-		return "has only domains, and needs no task"
+		return "routes domains only, no tasks needed"
 	}
 	if len(s.Tasks) == 0 && s.wanted() == 0 {
 		if len(open) == 0 {
-			return "none left"
+			return "all tasks stopped"
 		}
 		return open[0]
 	}
@@ -94,7 +94,7 @@ func (s Status) describeOpen(n tally) []string {
 		open = append(open, fmt.Sprintf("%d unknown", n.unknown))
 	}
 	if n.fresh > 0 {
-		open = append(open, fmt.Sprintf("%d new, watched for %s", n.fresh, output.Span(s.Job.Monitor())))
+		open = append(open, fmt.Sprintf("%d new, monitoring for %s", n.fresh, output.Span(s.Job.Monitor())))
 	}
 	if len(n.failing) > 0 {
 		open = append(open, fmt.Sprintf("%d new and unhealthy (%s)", len(n.failing), output.Shorten(n.failing[0], 100)))

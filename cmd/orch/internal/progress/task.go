@@ -36,14 +36,14 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 	})
 	switch {
 	case err == nil && refused == "" && quiet.why != "":
-		w.Report().Notef("%s is not restarted yet: %s. This goes on when the engine answers. orch explain %s", id, quiet.why, id)
+		w.Report().Notef("%s has not restarted yet: %s. The restart will continue when Docker responds. See: orch explain %s", id, quiet.why, id)
 		return exit.Status(exit.Waiting)
 	case refused != "":
-		w.Report().Notef("%s was left as it is: %s", id, refused)
+		w.Report().Notef("%s is unchanged: %s", id, refused)
 		return exit.Status(exit.Failed)
 	case errors.Is(err, ErrTimeout):
 		output.Verbatim(w.Stderr, w.output(ctx, failed))
-		w.Report().Notef("%s does not run yet after %s; this goes on without being watched. orch explain %s", id, w.Timeout, id)
+		w.Report().Notef("%s is not running after %s; the restart continues in the background. See: orch explain %s", id, w.Timeout, id)
 		return exit.Status(exit.Waiting)
 	case err != nil:
 		return fmt.Errorf("cannot watch %s, which is being restarted: %w", id, err)
@@ -99,14 +99,14 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	case err == nil && stuck.why != "":
 		w.Report().Notef("%s %s", moved.ID, stuck.why)
 		output.Verbatim(w.Stderr, w.output(ctx, failed))
-		w.Report().Notef("orch goes on trying without being watched. orch explain %s", moved.ID)
+		w.Report().Notef("Retrying in the background. See: orch explain %s", moved.ID)
 		return exit.Status(exit.Waiting)
 	case err == nil && quiet.why != "":
-		w.Report().Notef("%s has not moved: %s. Its old container may still write there. "+
-			"It moves when the engine answers, or when that machine is switched off", moved.ID, quiet.why)
+		w.Report().Notef("%s has not moved: %s. Its old container may still be writing data. "+
+			"The task will move when Docker responds, or when the old node is powered off", moved.ID, quiet.why)
 		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
-		w.Report().Notef("%s does not run there yet after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
+		w.Report().Notef("%s is not running on the new node after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
 		output.Verbatim(w.Stderr, w.output(ctx, failed))
 		return exit.Status(exit.Waiting)
 	case err != nil:

@@ -59,7 +59,7 @@ func (p *Verifying) End() []api.Verification {
 }
 
 func (p *Verifying) nameFiles(v api.Verification) {
-	p.report.Notef("%s: checksums do not match for %s. What differs is fetched again:", v.NodeName, output.Count(v.Damaged, "file"))
+	p.report.Notef("%s: checksums do not match for %s. Fetching the damaged data again:", v.NodeName, output.Count(v.Damaged, "file"))
 	for _, file := range v.Files {
 		p.report.Notef("  %s", file)
 	}

@@ -24,7 +24,7 @@ const (
 const Patience = 10 * time.Second
 
 // ErrTimeout is returned by [Waiter.Poll] when [Waiter.Timeout] has elapsed.
-var ErrTimeout = errors.New("the wait ran out")
+var ErrTimeout = errors.New("timed out")
 
 // A Waiter polls the API of a node until a condition holds, and prints progress to Stderr.
 type Waiter struct {

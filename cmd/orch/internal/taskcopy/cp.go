@@ -91,7 +91,7 @@ func (c *copier) upload(ctx context.Context, r remote, from, to string) error {
 	}
 	if from == stream {
 		if !destination.isDir {
-			return invalid("%s has to be a directory, in which the archive is extracted", to)
+			return invalid("%s must be a directory to extract an archive into", to)
 		}
 		return r.put(ctx, destination.resolved, c.env.Stdin)
 	}
@@ -118,7 +118,7 @@ func (c *copier) warn(text string) {
 }
 
 func (c *copier) warnOfSkipped(name string) {
-	c.warn(name + " is left out: it is no file, directory or link")
+	c.warn(name + " was skipped: not a regular file, directory or link")
 }
 
 // pipe has read take what write writes, and returns the error of the one that fails first. The other is cancelled before it sees the end

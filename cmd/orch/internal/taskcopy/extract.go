@@ -37,7 +37,7 @@ func (x extraction) extract(archive *tar.Reader, to string, isDir bool) error {
 		return fmt.Errorf("read the archive: %w", err)
 	}
 	if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeSymlink {
-		return invalid("%s is no file, directory or link", x.top)
+		return invalid("%s is not a regular file, directory or link", x.top)
 	}
 	return x.replace(root, filepath.Base(to), h, archive)
 }
@@ -49,7 +49,7 @@ func (x extraction) extractDirectory(archive *tar.Reader, to string) error {
 		return err
 	}
 	if info, err := os.Lstat(to); err == nil && !info.IsDir() { // a link may be from an earlier copy, and lead anywhere
-		return invalid("%s is no directory, and is not replaced by one", to)
+		return invalid("cannot overwrite non-directory %s with a directory", to)
 	}
 	root, err := os.OpenRoot(to)
 	if err != nil {
@@ -104,7 +104,7 @@ func (x extraction) extractEntry(root *os.Root, h *tar.Header, content io.Reader
 func (x extraction) below(name string) (string, error) {
 	rest, ok := strings.CutPrefix(path.Join("/", name)+"/", strings.TrimSuffix(path.Join("/", x.top), "/")+"/")
 	if !ok {
-		return "", fmt.Errorf("the archive has %.200q, which is not in %s", name, x.top)
+		return "", fmt.Errorf("archive entry %.200q is outside %s", name, x.top)
 	}
 	return path.Clean(rest), nil
 }
@@ -113,7 +113,7 @@ func (x extraction) below(name string) (string, error) {
 // through a link that lies there.
 func (x extraction) replace(root *os.Root, name string, h *tar.Header, content io.Reader) error {
 	if info, err := root.Lstat(name); err == nil && info.IsDir() {
-		return invalid("%s is a directory, and is not replaced by a file", filepath.Join(root.Name(), name))
+		return invalid("cannot overwrite directory %s with a file", filepath.Join(root.Name(), name))
 	}
 	next := path.Join(path.Dir(name), ".orch-cp-"+rand.Text())
 	defer root.Remove(next) //nolint:errcheck // after the rename there is none
@@ -153,7 +153,7 @@ func (x extraction) setOwner(root *os.Root, name string, h *tar.Header) error {
 		return nil
 	}
 	if err := root.Lchown(name, h.Uid, h.Gid); err != nil {
-		return fmt.Errorf("keep the owner, for which -a needs root: %w", err)
+		return fmt.Errorf("cannot preserve ownership (-a requires root): %w", err)
 	}
 	return nil
 }

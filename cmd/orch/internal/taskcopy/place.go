@@ -29,17 +29,17 @@ func (p Place) String() string {
 // ParsePlaces parses the arguments of orch cp, of which exactly one has a name.
 func ParsePlaces(args []string) (from, to Place, _ error) {
 	if len(args) != 2 {
-		return from, to, exit.Usagef("a source and a destination are needed, as in: cp web:/etc/hosts .")
+		return from, to, exit.Usagef("expected a source and a destination, as in: cp web:/etc/hosts .")
 	}
 	from, to = ParsePlace(args[0]), ParsePlace(args[1])
 	switch {
 	case from.Path == "" || to.Path == "":
-		return from, to, exit.Usagef("a path is empty: write . for this directory, and / for the root of a task")
+		return from, to, exit.Usagef("path must not be empty: use . for the current directory, or / for the root of a task")
 	case from.Name == "" && to.Name == "":
 		return from, to, exit.Usagef("neither %.80q nor %.80q is in a task: write one of them as web:/PATH", args[0], args[1])
 	case from.Name != "" && to.Name != "":
 		return from, to, &exit.UsageError{Text: "files cannot be copied from one task to another",
-			Hint: "orch cp A:PATH - | orch cp - B:DIRECTORY does that. A local name with a colon needs ./ before it"}
+			Hint: "prefix a local path that contains a colon with ./; to copy between tasks, run: orch cp A:PATH - | orch cp - B:DIRECTORY"}
 	}
 	return from, to, nil
 }
@@ -87,7 +87,7 @@ func findLocal(written string, followLink bool) (file, error) {
 		return f, err
 	}
 	if info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
-		return f, invalid("%s is no file, directory or link: - stands for stdin and stdout", written)
+		return f, invalid("%s is not a regular file, directory or link; use - for stdin or stdout", written)
 	}
 	f.exists, f.isDir = true, info.IsDir()
 	return f, nil
@@ -96,9 +96,9 @@ func findLocal(written string, followLink bool) (file, error) {
 func (f file) checkAsSource() error {
 	switch {
 	case !f.exists:
-		return invalid("there is no %s", f.written)
+		return invalid("%s: no such file or directory", f.written)
 	case !f.isDir && meansDirectory(f.written):
-		return invalid("%s is no directory", f.written)
+		return invalid("%s is not a directory", f.written)
 	}
 	return nil
 }
@@ -125,9 +125,9 @@ func targetOf(source, destination file) (target, error) {
 	case destination.isDir:
 		return target{destination.resolved, path.Base(source.written)}, nil
 	case destination.exists && source.isDir:
-		return target{}, invalid("%s is a file, and %s a directory", destination.written, source.written)
+		return target{}, invalid("cannot overwrite file %s with directory %s", destination.written, source.written)
 	case !source.isDir && meansDirectory(destination.written):
-		return target{}, invalid("there is no directory %s", destination.written)
+		return target{}, invalid("directory %s not found", destination.written)
 	}
 	return target{path.Dir(destination.resolved), path.Base(destination.resolved)}, nil
 }

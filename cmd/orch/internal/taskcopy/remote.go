@@ -29,8 +29,8 @@ func (r remote) do(ctx context.Context, a api.Archive, in io.Reader, out io.Writ
 	}
 	if api.CodeOf(err) == api.UnknownField {
 		view, _ := r.client.View()
-		return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, which cannot copy files", cmp.Or(view.Name, "the node")).
-			WithHint("orch upgrade upgrades it; until then, orch exec with cat or tar copies files")
+		return api.Errorf(api.NotSupported, "%s runs an older version of orch, which cannot copy files", cmp.Or(view.Name, "the node")).
+			WithHint("use orch exec with cat or tar, or upgrade the node with: orch upgrade")
 	}
 	return err
 }
@@ -51,7 +51,7 @@ func (r remote) stat(ctx context.Context, name string) (stat api.FileStat, _ err
 		return stat, err
 	}
 	if err := json.Unmarshal(answer.Bytes(), &stat); err != nil {
-		return stat, fmt.Errorf("read what the node says of %s: %w", name, err)
+		return stat, fmt.Errorf("cannot decode the file information for %s: %w", name, err)
 	}
 	return stat, nil
 }
