@@ -14,7 +14,7 @@ import (
 // NoArguments is a [cobra.PositionalArgs] that returns a usage error for any argument.
 func NoArguments(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return exit.Usagef("%s takes no %q", cmd.CommandPath(), args[0])
+		return exit.Usagef("%s: unexpected argument %q", cmd.CommandPath(), args[0])
 	}
 	return nil
 }
@@ -22,7 +22,7 @@ func NoArguments(cmd *cobra.Command, args []string) error {
 // OneName is a [cobra.PositionalArgs] that requires exactly one argument.
 func OneName(cmd *cobra.Command, names []string) error {
 	if len(names) != 1 {
-		return exit.Usagef("one name is needed: %s", cmd.UseLine())
+		return exit.Usagef("expected exactly one name; usage: %s", cmd.UseLine())
 	}
 	return nil
 }
@@ -30,7 +30,7 @@ func OneName(cmd *cobra.Command, names []string) error {
 // SomeNames is a [cobra.PositionalArgs] that requires at least one argument.
 func SomeNames(cmd *cobra.Command, names []string) error {
 	if len(names) == 0 {
-		return exit.Usagef("a name is missing: %s", cmd.UseLine())
+		return exit.Usagef("missing name; usage: %s", cmd.UseLine())
 	}
 	return nil
 }
@@ -38,7 +38,7 @@ func SomeNames(cmd *cobra.Command, names []string) error {
 // JobNames is a [cobra.PositionalArgs] that requires at least one argument, and that all are valid and distinct job names.
 func JobNames(cmd *cobra.Command, names []string) error {
 	if len(names) == 0 {
-		return exit.Usagef("the name of a job is missing: %s JOB...", cmd.CommandPath())
+		return exit.Usagef("missing job name; usage: %s JOB...", cmd.CommandPath())
 	}
 	return console.EachOnce(names, console.CheckJobName)
 }
@@ -60,18 +60,18 @@ func TaskOrJob(env *console.Env, cmd *cobra.Command, name string) (string, error
 			return id.String(), nil
 		}
 	}
-	return "", console.HintAtCapitals(exit.Usagef("%.80q is neither a job nor a task (web is a job, web.0 a task of it)", name), name)
+	return "", console.HintAtCapitals(exit.Usagef("invalid job or task name %.80q: expected a name such as web or web.0", name), name)
 }
 
 // NodeNames is a [cobra.PositionalArgs] that requires at least one argument, and that none is empty.
 func NodeNames(cmd *cobra.Command, names []string) error {
 	for _, name := range names {
 		if name == "" {
-			return exit.Usagef("the name of a node is empty")
+			return exit.Usagef("node name must not be empty")
 		}
 	}
 	if len(names) == 0 {
-		return exit.Usagef("the name of a node is missing: %s NODE...", cmd.CommandPath())
+		return exit.Usagef("missing node name; usage: %s NODE...", cmd.CommandPath())
 	}
 	return nil
 }

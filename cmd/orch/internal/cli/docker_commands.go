@@ -8,24 +8,24 @@ import (
 )
 
 const (
-	hintBuild       = "orch compose build builds the images of a Compose file; for others, docker build, and then orch image push IMAGE"
-	hintConfig      = "orch compose config prints the Compose file of this directory; for the configs of docker config, orch secret"
-	hintConfigs     = "configs are secrets: orch secret create, orch secret ls and orch secret rm"
-	hintEngine      = "that is for docker itself; orch image push IMAGE then hands an image of this machine to the other nodes"
-	hintInContainer = "that is for docker on the task's node, which orch ps JOB names; orch cp copies files out of a task"
-	hintInfo        = "orch nodes lists the machines, and orch check says what is wrong"
-	hintNetwork     = "orch needs no networks made: a job joins one with --network NAME, and orch network ls lists them"
+	hintBuild       = "for a Compose file, run: orch compose build; for other images, use docker build, then run: orch image push IMAGE"
+	hintConfig      = "to print the Compose file, run: orch compose config; in place of docker config, use: orch secret"
+	hintConfigs     = "configs are stored as secrets; use orch secret create, orch secret ls or orch secret rm"
+	hintEngine      = "use docker for this; to send a local image to the other nodes, run: orch image push IMAGE"
+	hintInContainer = "use docker on the task's node; to find the node, run: orch ps JOB; to copy files out of a task, use: orch cp"
+	hintInfo        = "to list the nodes, run: orch nodes; to find problems, run: orch check"
+	hintNetwork     = "networks are managed automatically: attach a job with --network NAME; to list networks, run: orch network ls"
 	hintNoManager   = "all nodes are equal: there are no managers and workers"
-	hintPause       = "tasks cannot be paused: orch stop JOB ends them and keeps the job, and orch restart JOB starts them again"
-	hintPull        = "nodes pull images themselves: orch update JOB --image IMAGE takes a new one, and orch compose pull those of a Compose file"
-	hintTidy        = "nodes remove ended containers themselves, and unused images after the time of orch start --keep-images"
-	hintVolumes     = "orch volume ls shows which jobs use each volume, and orch volume rm VOLUME removes one with its data"
+	hintPause       = "tasks cannot be paused; to stop them, run: orch stop JOB; to start them again, run: orch restart JOB"
+	hintPull        = "nodes pull automatically; for a new image, run: orch update JOB --image IMAGE; with Compose: orch compose pull"
+	hintTidy        = "nodes automatically remove exited containers, and unused images after the time set by orch start --keep-images"
+	hintVolumes     = "to see which jobs use a volume, run: orch volume ls; to delete a volume and its data: orch volume rm VOLUME"
 )
 
 // DockerCommandHints maps commands of docker and docker compose that orch lacks, such as "top" or "system prune", to a hint about what to
 // use instead.
 var DockerCommandHints = map[string]string{
-	"attach":             "orch logs -f JOB follows the output of its tasks, and orch exec -it JOB sh opens a shell in one",
+	"attach":             "to follow the output, run: orch logs -f JOB; to open a shell, run: orch exec -it JOB sh",
 	"build":              hintBuild,
 	"builder":            hintBuild,
 	"buildx":             hintBuild,
@@ -35,19 +35,19 @@ var DockerCommandHints = map[string]string{
 	"config inspect":     hintConfigs,
 	"config ls":          hintConfigs,
 	"config rm":          hintConfigs,
-	"container":          "containers are the tasks of jobs: orch ps lists them",
-	"container ls":       "containers are the tasks of jobs: orch ps lists them",
-	"container start":    "orch restart JOB starts a stopped job",
+	"container":          "containers are called tasks; to list them, run: orch ps",
+	"container ls":       "containers are called tasks; to list them, run: orch ps",
+	"container start":    "to start a stopped job, run: orch restart JOB",
 	"container prune":    hintTidy,
 	"convert":            hintConfig,
-	"create":             "orch run creates a job and starts it, and orch compose up those of a Compose file",
+	"create":             "to create and start a job, use: orch run; for a Compose file, use: orch compose up",
 	"diff":               hintInContainer,
-	"down":               "orch compose down removes the project of this directory, and keeps its volumes",
+	"down":               "to remove this directory's project and keep its volumes, run: orch compose down",
 	"export":             hintInContainer,
 	"image build":        hintBuild,
 	"image history":      hintEngine,
 	"image import":       hintEngine,
-	"image inspect":      "orch image ls lists the images of all nodes; docker image inspect shows one of this machine",
+	"image inspect":      "to list the images of all nodes, run: orch image ls; for a local image, use: docker image inspect",
 	"image load":         hintEngine,
 	"image prune":        hintTidy,
 	"image pull":         hintPull,
@@ -56,46 +56,46 @@ var DockerCommandHints = map[string]string{
 	"image tag":          hintEngine,
 	"import":             hintEngine,
 	"info":               hintInfo,
-	"kill":               "orch stop -t 0 JOB kills the tasks of a job, and keeps the job",
+	"kill":               "to kill the tasks and keep the job, run: orch stop -t 0 JOB",
 	"load":               hintEngine,
 	"manifest":           hintEngine,
 	"network connect":    hintNetwork,
 	"network create":     hintNetwork,
 	"network disconnect": hintNetwork,
-	"network inspect":    "orch network ls -o json prints all that is known of networks",
+	"network inspect":    "for network details, run: orch network ls -o json",
 	"network prune":      hintNetwork,
 	"network rm":         hintNetwork,
 	"node demote":        hintNoManager,
 	"node promote":       hintNoManager,
-	"node ps":            "orch ps -f node=NODE lists the tasks of a node",
-	"node update":        "orch node drain, orch node cordon and orch node resume set whether a node has tasks, and orch node label its labels",
+	"node ps":            "to list the tasks of a node, run: orch ps -f node=NODE",
+	"node update":        "for availability, use orch node drain, orch node cordon or orch node resume; for labels: orch node label",
 	"pause":              hintPause,
-	"plugin":             "that is for docker on each node",
-	"port":               "orch services lists the ports of all jobs, and orch port-forward brings one to this machine",
+	"plugin":             "use docker on each node for this",
+	"port":               "to list the ports of all jobs, run: orch services; to reach a port from this host, use: orch port-forward",
 	"pull":               hintPull,
-	"push":               "orch image push IMAGE hands an image of this machine to the other nodes",
-	"rename":             "a job keeps its name; orch update JOB --network-alias NAME lets other jobs reach it by another one",
+	"push":               "to send a local image to the other nodes, run: orch image push IMAGE",
+	"rename":             "jobs cannot be renamed; to set a network alias, run: orch update JOB --network-alias NAME",
 	"rmi":                hintTidy,
 	"save":               hintEngine,
-	"search":             "that is for docker itself",
-	"secret inspect":     "orch secret ls -o json prints all that is known of secrets, which never includes their values",
-	"service":            "a service is a job: orch run creates one, orch jobs lists them",
-	"service ls":         "a service is a job: orch jobs lists them",
-	"stack":              "orch deploy runs a stack file, orch projects lists what there is, and orch rm -p PROJECT removes it",
-	"swarm":              "orch start makes a cluster, and orch join adds this machine to one",
-	"swarm join-token":   "orch token prints the token that lets a machine join",
-	"swarm leave":        "orch leave takes this machine out of its cluster",
+	"search":             "use docker for this",
+	"secret inspect":     "for the details of secrets (never their values), run: orch secret ls -o json",
+	"service":            "services are called jobs; to create a job, use: orch run; to list jobs, run: orch jobs",
+	"service ls":         "services are called jobs; to list them, run: orch jobs",
+	"stack":              "to deploy a stack file: orch deploy; to list stacks: orch projects; to remove a stack: orch rm -p PROJECT",
+	"swarm":              "to create a cluster, use: orch start; to add this host to a cluster, use: orch join",
+	"swarm join-token":   "to print the join token, run: orch token",
+	"swarm leave":        "to remove this node from its cluster, run: orch leave",
 	"system":             hintInfo,
-	"system df":          "orch stats shows the disk that tasks use, orch volume ls the volumes, and orch image ls the images",
-	"system events":      "orch events prints what has happened in the cluster",
-	"system prune":       hintTidy + ". " + hintVolumes,
+	"system df":          "for the disk use of tasks, run: orch stats; for volumes: orch volume ls; for images: orch image ls",
+	"system events":      "to show cluster events, run: orch events",
+	"system prune":       hintTidy + "; " + hintVolumes,
 	"tag":                hintEngine,
-	"top":                "orch stats shows what tasks use, and orch exec TASK ps their processes, if the image has ps",
-	"trust":              "that is for docker itself",
+	"top":                "for resource use, run: orch stats; for processes, if the image includes ps, run: orch exec TASK ps",
+	"trust":              "use docker for this",
 	"unpause":            hintPause,
-	"up":                 "orch compose up takes the flags of docker compose up; orch deploy also runs the Compose file of this directory",
+	"up":                 "to deploy the Compose file, run: orch deploy; with the flags of docker compose up, use: orch compose up",
 	"volume prune":       hintVolumes,
-	"watch":              "orch compose up -d builds and deploys what has changed; orch watches no files",
+	"watch":              "watching files is not supported; to build and deploy changes, run: orch compose up -d",
 }
 
 // dockerCommandHint returns what to use in place of the command of docker that args name below cmd, or "" if they name none.
@@ -117,7 +117,7 @@ func dockerCommandHint(cmd *cobra.Command, args []string) string {
 	}
 	// The commands of these two groups stand at the top in orch.
 	if Subcommand(cmd, second) != nil {
-		return "leave out " + first + ": orch " + second
+		return "omit " + first + ": orch " + second
 	}
 	return cmp.Or(DockerCommandHints[second], DockerCommandHints[first])
 }

@@ -70,18 +70,18 @@ func CheckBeforeChange(env *console.Env, cmd *cobra.Command) error {
 		}
 	}
 	for _, v := range variables {
-		env.ReportOnce().Warnf("orch ignores %s when it chooses a cluster, and uses %s", v.key, t.Describe())
+		env.ReportOnce().Warnf("%s is ignored when selecting a cluster; using %s", v.key, t.Describe())
 	}
 	return nil
 }
 
 func otherClusterError(v dockerVariable, meant string, t console.Target) error {
-	hint := fmt.Sprintf("name the cluster: --context %s, or --context %s", meant, contexts.Default)
+	hint := fmt.Sprintf("select the cluster with --context %s or --context %s", meant, contexts.Default)
 	switch {
 	case t.Context != nil:
-		hint = fmt.Sprintf("name the cluster: --context %s, or --context %s", meant, t.Context.Name)
+		hint = fmt.Sprintf("select the cluster with --context %s or --context %s", meant, t.Context.Name)
 	case t.From != "":
-		hint = fmt.Sprintf(`name the cluster: --api "$ORCH_API", or unset ORCH_API and add --context %s`, meant)
+		hint = fmt.Sprintf(`select the cluster with --api "$ORCH_API", or unset ORCH_API and add --context %s`, meant)
 	}
 
 	return &exit.UsageError{

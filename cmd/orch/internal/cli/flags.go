@@ -20,7 +20,7 @@ func CheckChoice(flag, value string, allowed ...string) error {
 	if slices.Contains(allowed, value) {
 		return nil
 	}
-	return exit.Usagef("%s %.80q is none of %s", flag, value, strings.Join(allowed, ", "))
+	return exit.Usagef("invalid %s %.80q: must be one of %s", flag, value, strings.Join(allowed, ", "))
 }
 
 // Words converts values of a string type, such as the states of the API, to plain strings.
@@ -30,7 +30,7 @@ func Words[T ~string](values ...T) []string {
 
 // ProjectFlag adds the flag --project (-p) to cmd, with shell completion, and stores its value in to.
 func ProjectFlag(env *console.Env, cmd *cobra.Command, to *string) {
-	cmd.Flags().StringVarP(to, "project", "p", "", "all jobs of this `PROJECT` or, with names, its services of these names")
+	cmd.Flags().StringVarP(to, "project", "p", "", "select all jobs of this `PROJECT`, or only its named services")
 	CompleteFlagNames(env, cmd, "project", ProjectName)
 }
 
@@ -43,17 +43,17 @@ func AliasFlags(cmd *cobra.Command, aliases map[string]string) {
 
 // DryRunFlag adds --dry-run to cmd.
 func DryRunFlag(cmd *cobra.Command, set *bool) {
-	cmd.Flags().BoolVar(set, "dry-run", false, "change nothing, and say what would become of the data")
+	cmd.Flags().BoolVar(set, "dry-run", false, "show what would happen to the data, without making changes")
 }
 
 // WithoutDataFlag adds --without-data to cmd.
 func WithoutDataFlag(cmd *cobra.Command, set *bool) {
-	cmd.Flags().BoolVar(set, "without-data", false, "let tasks start with what their node has, although another has newer data")
+	cmd.Flags().BoolVar(set, "without-data", false, "let tasks start with the data on their node, even if another has newer data")
 }
 
 // WithImageFlag adds the flag --with-image to cmd, which applies together with the flag other.
 func WithImageFlag(cmd *cobra.Command, to *[]string, other string) {
-	cmd.Flags().StringSliceVar(to, "with-image", nil, "with "+other+": also take back the image of this `SERVICE`, although it has data")
+	cmd.Flags().StringSliceVar(to, "with-image", nil, "with "+other+": also roll back the image of this `SERVICE`, even if it has data")
 }
 
 // Timeout returns limit, the value of the flag --timeout of cmd, together with whether the user has given it.

@@ -25,7 +25,7 @@ func (f *FormatFlags) Register(cmd *cobra.Command, usual string) {
 	if f.Allowed == nil {
 		f.Allowed = output.Formats
 	}
-	cmd.Flags().StringVarP(&f.Format, "output", "o", usual, "print in a `FORMAT`: "+strings.Join(f.Allowed, ", "))
+	cmd.Flags().StringVarP(&f.Format, "output", "o", usual, "output `FORMAT`: "+strings.Join(f.Allowed, ", "))
 	cmd.Flags().StringVar(&f.Template, "format", "", "print each item with this Go `TEMPLATE` ('{{.Name}}'), or json")
 	CompleteFlag(cmd, "output", f.Allowed...)
 	CompleteFlag(cmd, "format", "json", "{{json .}}")
@@ -43,7 +43,7 @@ var streamFormats = []string{"table", "json", "ndjson"}
 
 // OutputFlag adds only -o to cmd, which prints a stream or a text. The command has to call [CheckOutput] itself.
 func OutputFlag(cmd *cobra.Command, format *string) {
-	cmd.Flags().StringVarP(format, "output", "o", "table", "print in a `FORMAT`: "+strings.Join(streamFormats, ", "))
+	cmd.Flags().StringVarP(format, "output", "o", "table", "output `FORMAT`: "+strings.Join(streamFormats, ", "))
 	CompleteFlag(cmd, "output", streamFormats...)
 }
 
@@ -69,7 +69,7 @@ func CheckFormat[T any](f *FormatFlags, env *console.Env, cmd *cobra.Command) er
 	case !cmd.Flags().Changed("format"):
 		return nil
 	case cmd.Flags().Changed("output"):
-		return exit.Usagef("-o and --format do not go together")
+		return exit.Usagef("-o and --format cannot be used together")
 	case f.Template == "json":
 		f.Format = "ndjson"
 		return nil

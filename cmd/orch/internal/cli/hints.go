@@ -92,9 +92,9 @@ func adviseOnContext(env *console.Env, cmd *cobra.Command, err error) error {
 	if t.Context == nil {
 		return err
 	}
-	hint := fmt.Sprintf("orch context update %s --token-file FILE stores a token for it (orch api-token create makes one)", t.Context.Name)
+	hint := fmt.Sprintf("create a token with orch api-token create, then run: orch context update %s --token-file FILE", t.Context.Name)
 	if isUnreachable {
-		hint = fmt.Sprintf("these are the addresses of %s: orch context update %s ADDRESS... changes them; orch context ls lists others",
+		hint = fmt.Sprintf("the addresses come from %s; to change them: orch context update %s ADDRESS...; to list contexts: orch context ls",
 			t.From, t.Context.Name)
 	}
 	return &exit.Fault{Err: err, Code: exit.Code(err), Hint: hint}

@@ -31,8 +31,8 @@ type FilterKey struct {
 // The command has to call [CheckList] itself.
 func (l *ListFlags) RegisterList(cmd *cobra.Command, keys ...FilterKey) {
 	f := cmd.Flags()
-	f.BoolVarP(&l.quiet, "quiet", "q", false, "print only names, as -o name does")
-	f.BoolVar(&l.NoTrunc, "no-trunc", false, "do not cut long texts and ids")
+	f.BoolVarP(&l.quiet, "quiet", "q", false, "print only names (same as -o name)")
+	f.BoolVar(&l.NoTrunc, "no-trunc", false, "do not truncate output")
 	f.BoolVarP(&l.Watch, "watch", "w", false, "update the list every second until Ctrl-C; if stdout is not a terminal, print only changes")
 
 	l.keys = keys
@@ -52,12 +52,12 @@ func CheckList[T any](l *ListFlags, env *console.Env, cmd *cobra.Command) (err e
 
 	if l.quiet {
 		if cmd.Flags().Changed("output") && l.Format != "name" || l.Template != "" {
-			return exit.Usagef("-q and another form of output do not go together")
+			return exit.Usagef("-q cannot be used with another output format")
 		}
 		l.Format = "name"
 	}
 	if l.Watch && l.Format == "json" {
-		return exit.Usagef("-w and -o json do not go together: one document is one answer (-o ndjson has one a line)")
+		return exit.Usagef("-w and -o json cannot be used together; use -o ndjson to stream JSON")
 	}
 
 	l.Filters, err = ParseFilters(l.unparsed, l.keys)
@@ -78,11 +78,11 @@ func ParseFilters(filters []string, keys []FilterKey) (map[string][]string, erro
 	for _, f := range filters {
 		key, value, ok := strings.Cut(f, "=")
 		if !ok || value == "" {
-			return nil, exit.Usagef("the filter %.80q is not KEY=VALUE", f)
+			return nil, exit.Usagef("invalid filter %.80q: expected KEY=VALUE", f)
 		}
 		i := slices.IndexFunc(keys, func(k FilterKey) bool { return k.Name == key })
 		if i < 0 {
-			return nil, exit.Usagef("the filter %.80q is none of %s", key, strings.Join(namesOfKeys(keys), ", "))
+			return nil, exit.Usagef("invalid filter %.80q: must be one of %s", key, strings.Join(namesOfKeys(keys), ", "))
 		}
 		if keys[i].Values != nil {
 			if err := CheckChoice("-f "+key, value, keys[i].Values...); err != nil {

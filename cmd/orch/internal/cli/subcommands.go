@@ -23,7 +23,7 @@ func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	err := exit.Usagef("there is no command %.80q", cmd.CommandPath()+" "+args[0])
+	err := exit.Usagef("unknown command %.80q", cmd.CommandPath()+" "+args[0])
 	err.Hint = cmp.Or(dockerCommandHint(cmd, args), inGroups(cmd, args[0]), DidYouMean("", args[0], cmd))
 	return err
 }

@@ -33,7 +33,7 @@ func ChosenTarget(env *console.Env, cmd *cobra.Command) (console.Target, error) 
 }
 
 // ErrContexts is wrapped by the error of a command that does not name its cluster, and cannot read the file that might.
-var ErrContexts = errors.New("cannot tell which cluster is meant")
+var ErrContexts = errors.New("cannot determine which cluster to use")
 
 // findTarget returns the cluster that flags and variables name, or else the context whose name stored returns.
 func findTarget(env *console.Env, cmd *cobra.Command, stored func(contexts.Set) string) (console.Target, error) {
@@ -47,7 +47,7 @@ func findTarget(env *console.Env, cmd *cobra.Command, stored func(contexts.Set) 
 	s, err := env.Contexts().Read()
 	if err != nil && name == "" {
 		return console.Target{}, &exit.Fault{Err: fmt.Errorf("%w: %w", ErrContexts, err), Code: exit.Error,
-			Hint: "mend or remove that file; until then --api names a node, and --context default asks this machine"}
+			Hint: "fix or remove the file; until then, use --api to select a node, or --context default for this host"}
 	}
 	if err != nil {
 		return console.Target{}, err
@@ -94,15 +94,15 @@ func CheckContextFlag(env *console.Env, cmd *cobra.Command) error {
 	addresses, from := NamedAPI(env, cmd)
 	switch {
 	case name == "": // as from a variable that is not set
-		return &exit.UsageError{Text: "--context needs a name", Hint: "orch context ls lists them"}
+		return &exit.UsageError{Text: "--context requires a name", Hint: "to list contexts, run: orch context ls"}
 	case isForThisMachine(cmd) && name != contexts.Default:
-		return &exit.UsageError{Text: cmd.CommandPath() + " is about this machine, and takes no context",
-			Hint: "run it on the machine that you mean; orch install and orch uninstall reach others through ssh"}
+		return &exit.UsageError{Text: cmd.CommandPath() + " applies only to this host and does not accept --context",
+			Hint: "run the command on the target host; to manage hosts over SSH, use orch install or orch uninstall"}
 	case len(addresses) > 0 && from == "--api":
-		return exit.Usagef("--api and --context do not go together")
+		return exit.Usagef("--api and --context cannot be used together")
 	case len(addresses) > 0:
-		return &exit.UsageError{Text: "ORCH_API comes before all contexts, so --context would have no effect",
-			Hint: "run unset ORCH_API first"}
+		return &exit.UsageError{Text: "ORCH_API overrides all contexts, so --context would have no effect",
+			Hint: "first run: unset ORCH_API"}
 	}
 	return nil
 }
@@ -118,12 +118,12 @@ func targetOf(env *console.Env, cmd *cobra.Command) (console.Target, error) {
 	if t.Context == nil {
 		return t, err
 	}
-	other := "orch uninstall USER@HOST takes another one out"
+	other := "to remove another node, run: orch uninstall USER@HOST"
 	if isAboutSelf {
-		other = "for another one, give its name in place of self"
+		other = "for another node, use its name instead of self"
 	}
-	return console.Target{}, &exit.UsageError{Text: t.From + " is in use, so it is not clear which machine is meant",
-		Hint: "for this machine, add --context default; " + other}
+	return console.Target{}, &exit.UsageError{Text: t.From + " is in use, so the target node is ambiguous",
+		Hint: "for this host, add --context default; " + other}
 }
 
 // NamedAPI returns the addresses in --api or else in ORCH_API, and which of the two has them. It returns none if both are empty.

@@ -42,7 +42,7 @@ func (s *screen) admit(ctx context.Context, address string) error {
 	}
 	if err != nil {
 		if len(s.context.Addresses) > 1 && ctx.Err() == nil {
-			s.env.ReportOnce().Warnf("passing over %s of context %s: %v", address, s.context.Name, err)
+			s.env.ReportOnce().Warnf("skipping %s of context %s: %v", address, s.context.Name, err)
 		}
 		return err
 	}
@@ -87,6 +87,6 @@ func (env *Env) ClusterAt(ctx context.Context, address, token string) (string, e
 
 // OtherCluster returns the error for a machine at an address of c that is not in the cluster of c any more.
 func OtherCluster(c *contexts.Context) error {
-	return fmt.Errorf("it is now in another cluster than that of context %s "+
-		"(if you mean that one, run orch context update %[1]s with only its addresses)", c.Name)
+	return fmt.Errorf("the node no longer belongs to the cluster of context %s "+
+		"(to use its new cluster, run orch context update %[1]s with only that cluster's addresses)", c.Name)
 }

@@ -20,7 +20,7 @@ func EachOnce(names []string, check func(string) error) error {
 			return err
 		}
 		if seen[name] {
-			return exit.Usagef("%s is given twice", name)
+			return exit.Usagef("%s is specified more than once", name)
 		}
 		seen[name] = true
 	}
@@ -35,13 +35,13 @@ func CheckJobName(name string) error {
 	if id, err := api.ParseTaskID(name); err == nil {
 		return exit.Usagef("%s is a task; its job is %s", name, id.Job)
 	}
-	return HintAtCapitals(exit.Usagef("%.80q is not the name of a job", name), name)
+	return HintAtCapitals(exit.Usagef("invalid job name %.80q", name), name)
 }
 
 // HintAtCapitals returns err, with a hint if name would be a valid job name or task ID in lower case.
 func HintAtCapitals(err *exit.UsageError, name string) error {
 	if small := strings.ToLower(name); small != name && (IsTask(small) || api.ValidJobName(small)) {
-		err.Hint = "names of jobs have no capitals: did you mean " + small + "?"
+		err.Hint = "job names must be lowercase: did you mean " + small + "?"
 	}
 	return err
 }
@@ -70,7 +70,7 @@ func InProject(ctx context.Context, c Client, project string, names []string) ([
 	}
 
 	if len(jobs) == 0 {
-		return nil, api.Errorf(api.JobNotFound, "there is no project %.80q", project).WithHint("orch projects lists them")
+		return nil, api.Errorf(api.JobNotFound, "project %.80q not found", project).WithHint("to list projects, run: orch projects")
 	}
 	if len(names) == 0 {
 		return jobs, nil
@@ -82,8 +82,8 @@ func InProject(ctx context.Context, c Client, project string, names []string) ([
 			job = short
 		}
 		if !slices.Contains(jobs, job) {
-			return nil, api.Errorf(api.JobNotFound, "the project %s has no %.80s", project, name).
-				WithHint("it has %s", strings.Join(jobs, ", "))
+			return nil, api.Errorf(api.JobNotFound, "project %s has no service %.80s", project, name).
+				WithHint("available jobs: %s", strings.Join(jobs, ", "))
 		}
 		if task != "" {
 			job += "." + task
@@ -98,9 +98,9 @@ func InProject(ctx context.Context, c Client, project string, names []string) ([
 func TaskToEnter(ctx context.Context, env *Env, c Client, name string, index int) (string, error) {
 	switch {
 	case index < 0:
-		return "", exit.Usagef("--index %d: the first task is 1", index)
+		return "", exit.Usagef("invalid --index %d: must be at least 1", index)
 	case IsTask(name) && index > 0:
-		return "", exit.Usagef("%s is a task already: leave out --index", name)
+		return "", exit.Usagef("%s is already a task: omit --index", name)
 	case IsTask(name):
 		return name, nil
 	}
@@ -117,8 +117,8 @@ func TaskToEnter(ctx context.Context, env *Env, c Client, name string, index int
 	case len(tasks) == 0:
 		return name, nil // the node says why there is none
 	case index > len(tasks):
-		return "", api.Errorf(api.TaskNotFound, "--index %d: the last task of %s is %d", index, name, len(tasks)).
-			WithHint("orch ps %s lists them", name)
+		return "", api.Errorf(api.TaskNotFound, "invalid --index %d: the highest index of %s is %d", index, name, len(tasks)).
+			WithHint("to list the tasks, run: orch ps %s", name)
 	case index > 0:
 		return tasks[index-1].ID, nil
 	}
@@ -128,6 +128,6 @@ func TaskToEnter(ctx context.Context, env *Env, c Client, name string, index int
 		return name, nil
 	}
 
-	env.Report().Notef("using %s, the first of %d tasks that run", running[0].ID, len(running))
+	env.Report().Notef("using %s, the first of %d running tasks", running[0].ID, len(running))
 	return running[0].ID, nil
 }

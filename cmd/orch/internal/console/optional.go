@@ -13,7 +13,7 @@ import (
 func As[T any](c Client) (T, error) {
 	optional, ok := c.(T)
 	if !ok {
-		return optional, api.Errorf(api.NotSupported, "this client is no %s", reflect.TypeFor[T]())
+		return optional, api.Errorf(api.NotSupported, "this client does not implement %s", reflect.TypeFor[T]())
 	}
 	return optional, nil
 }
@@ -31,8 +31,8 @@ func AskNetworks[T any](ctx context.Context, c Client, method func(api.NetworkSe
 	}
 	answer, err = method(server, ctx)
 	if api.CodeOf(err) == api.NotFound {
-		err = api.Errorf(api.NotSupported, "the node that answers runs an older orch, which enforces no networks").
-			WithHint("orch upgrade brings all machines to this release")
+		err = api.Errorf(api.NotSupported, "the node runs an older version of orch, which does not support network isolation").
+			WithHint("to upgrade all nodes to this version, use: orch upgrade")
 	}
 	return answer, err
 }
@@ -47,8 +47,8 @@ func RequestLog(ctx context.Context, c Client) (api.RequestLogger, api.RequestLo
 	defer cancel()
 	settings, err := logger.RequestLogSettings(ctx)
 	if api.CodeOf(err) == api.NotFound {
-		err = api.Errorf(api.NotSupported, "the node that answers runs an older orch, which has no request log").
-			WithHint("orch upgrade brings all machines to this release")
+		err = api.Errorf(api.NotSupported, "the node runs an older version of orch, which has no request log").
+			WithHint("to upgrade all nodes to this version, use: orch upgrade")
 	}
 	return logger, settings, err
 }

@@ -98,9 +98,9 @@ func explainDial(target ssh.Target, err error) error {
 	switch {
 	case !errors.As(err, &ended):
 	case ended.ExitCode() == 127:
-		return fmt.Errorf("that machine has no orch: orch install %s makes it a node", target)
+		return fmt.Errorf("orch is not installed on the host; to install it, run: orch install %s", target)
 	case ended.ExitCode() == exit.Usage:
-		return fmt.Errorf("that machine has an older orch, which cannot be asked through ssh: orch upgrade %s replaces it", target)
+		return fmt.Errorf("the host runs an older version of orch, without API access over SSH; to upgrade, run: orch upgrade %s", target)
 	}
 	return err
 }

@@ -33,7 +33,7 @@ func (t Target) Describe() string {
 	case t.From != "":
 		return "the address in " + t.From
 	}
-	return "the cluster of this machine"
+	return "the cluster of this host"
 }
 
 // Dial returns a client for the addresses of t. Its errors say where they are from.
@@ -56,8 +56,8 @@ func (t Target) Token(env *Env) (string, error) {
 		return token.ForAPI(env.Getenv)
 	}
 	if HasTokenVariable(env) {
-		env.ReportOnce().Warnf("the token in the environment is not sent to %s, since it may be of another cluster "+
-			"(orch context update %s --token-file FILE stores one; --context default asks this machine)", t.From, t.Context.Name)
+		env.ReportOnce().Warnf("the token in the environment is not sent to %s, because it may belong to another cluster "+
+			"(to save a token, run: orch context update %s --token-file FILE; for this host, use --context default)", t.From, t.Context.Name)
 	}
 	return t.Context.Token, nil
 }
@@ -74,7 +74,7 @@ func (env *Env) AnnounceWrites(t Target, c Client) {
 	}
 	notice := func() string {
 		address := cmp.Or(env.shared().answering.Load(), &t.Addresses[0])
-		return fmt.Sprintf("changing the cluster of %s (%s)", t.From, *address)
+		return fmt.Sprintf("Using %s (%s)", t.Describe(), *address)
 	}
 	env.shared().notice.Store(&notice)
 	if writer, ok := c.(interface{ OnWrite(func()) }); ok {

@@ -39,5 +39,5 @@ func ParseTime(flag, s string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, exit.Usagef("%s %q: write 10m (ago), 15:04, 2026-01-02T15:04, 2026-01-02T15:04:05Z or 1767366245", flag, s)
+	return time.Time{}, exit.Usagef("invalid %s %q: expected 10m (ago), 15:04, 2026-01-02T15:04, 2026-01-02T15:04:05Z or 1767366245", flag, s)
 }

@@ -130,21 +130,21 @@ func Hint(err error) string {
 	case errors.As(err, &usage):
 		return usage.Hint
 	case errors.Is(err, presence.ErrWrongToken):
-		return "orch token, on a member of that cluster, prints the right one"
+		return "to print the correct token, run on a node of that cluster: orch token"
 	case isUnreachableOverSSH(err):
-		return "ssh://USER@HOST works where ssh USER@HOST orch nodes does; --api or ORCH_API names another node"
+		return "select another node with --api or ORCH_API, or test the connection with: ssh USER@HOST orch nodes"
 	case errors.Is(err, rest.ErrUnreachable):
-		return "is a node running there? For a cluster elsewhere, run orch context create NAME ssh://USER@HOST " +
-			"and orch context use NAME, or give --api or ORCH_API. To make this machine a node, run orch start"
+		return "is the agent running? For a remote cluster, run orch context create NAME ssh://USER@HOST " +
+			"and orch context use NAME, or set --api or ORCH_API. To make this host a node, run: orch start"
 	case errors.Is(err, rest.ErrOutcomeUnknown):
-		return "orch jobs shows whether it happened"
+		return "to check whether the change was applied, run: orch jobs"
 	case errors.Is(err, context.DeadlineExceeded):
-		return "the node does not answer in time; --api or ORCH_API names another"
+		return "the request timed out; select another node with --api or ORCH_API"
 	case !errors.As(err, &e):
 		return ""
 	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld): // the node's hint is for HTTP clients
-		return "put a token of the API into ORCH_TOKEN, or the name of a file with it into ORCH_TOKEN_FILE " +
-			"(on a node, orch api-token create NAME --role ROLE makes one, and orch token --api prints that of admins)"
+		return "set ORCH_TOKEN to an API token, or ORCH_TOKEN_FILE to the path of a token file " +
+			"(to create a token, run on a node: orch api-token create NAME --role ROLE; for the admin token: orch token --api)"
 	case e.Hint != "":
 		return e.Hint
 	}
@@ -161,18 +161,18 @@ func isUnreachableOverSSH(err error) bool {
 func refusalHint(e *api.Error) string {
 	switch e.Code {
 	case api.JobNotFound:
-		return "orch jobs lists the jobs"
+		return "to list jobs, run: orch jobs"
 	case api.TaskNotFound:
-		return "orch ps --all lists the tasks"
+		return "to list tasks, run: orch ps --all"
 	case api.NodeNotFound, api.AmbiguousName:
-		return "orch nodes lists the nodes with their ids"
+		return "to list nodes and their IDs, run: orch nodes"
 	case api.NodeAlive:
-		return "orch node drain empties it; orch leave, on that machine, takes it out"
+		return "to move the node's tasks, use: orch node drain; to remove the node, run on it: orch leave"
 	case api.NotReady, api.ClockOff, api.TooMany:
 		if e.RetryAfter > 0 {
 			return "try again in " + output.Span(e.RetryAfter)
 		}
-		return "try again, or name another node with --api or ORCH_API"
+		return "try again, or select another node with --api or ORCH_API"
 	}
 	return ""
 }

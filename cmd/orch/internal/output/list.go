@@ -45,7 +45,7 @@ func Read[T any](body []byte, keep func(T) bool) (List[T], error) {
 }
 
 func notOrch(err error) error {
-	return fmt.Errorf("the answer is not in the form of orch's API (is that its address?): %w", err)
+	return fmt.Errorf("unexpected response (is this the address of an orch API?): %w", err)
 }
 
 // One returns a list of only v, which -o json prints as an object.

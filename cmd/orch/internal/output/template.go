@@ -112,7 +112,7 @@ func plainError(err error, value any) error {
 	name, in, _ := strings.Cut(after, " in type ")
 	t := reflect.TypeOf(value)
 	if t.Kind() != reflect.Struct || t.String() != in {
-		return fmt.Errorf("there is no field .%s there", name)
+		return fmt.Errorf("unknown field .%s", name)
 	}
 	var names []string
 	for _, f := range reflect.VisibleFields(t) {
@@ -120,7 +120,7 @@ func plainError(err error, value any) error {
 			names = append(names, "."+f.Name)
 		}
 	}
-	return fmt.Errorf("there is no field .%s; there are %s", name, strings.Join(names, " "))
+	return fmt.Errorf("unknown field .%s; available fields: %s", name, strings.Join(names, " "))
 }
 
 // fillPointers makes the pointers in v point to zero values, so that a template

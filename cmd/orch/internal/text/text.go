@@ -40,7 +40,7 @@ func Read(r io.Reader) (string, error) {
 		return "", err
 	}
 	if len(b) > MaxSize {
-		return "", fmt.Errorf("it is larger than the limit of %d bytes", MaxSize)
+		return "", fmt.Errorf("input exceeds the limit of %d bytes", MaxSize)
 	}
 	return Decode(b)
 }
@@ -67,9 +67,9 @@ func Decode(b []byte) (string, error) {
 	}
 	line := 1 + strings.Count(s[:bad], "\n")
 	if s[bad] == 0 {
-		return "", fmt.Errorf("line %d is not text, since it has a zero byte: save the file as UTF-8", line)
+		return "", fmt.Errorf("line %d contains a NUL byte: save the file as UTF-8", line)
 	}
-	return "", fmt.Errorf("line %d is not text in UTF-8 or UTF-16, but perhaps in Windows-1252: save the file as UTF-8", line)
+	return "", fmt.Errorf("line %d is not valid UTF-8 or UTF-16 (it may be Windows-1252): save the file as UTF-8", line)
 }
 
 // decodeUTF16 returns b as UTF-8. What is not UTF-16 becomes a byte that is not UTF-8.
