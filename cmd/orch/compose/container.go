@@ -14,7 +14,7 @@ import (
 // hostname sets the host name of the containers, unless it is a template of Swarm.
 func (p part) hostname() {
 	if swarmTemplate.MatchString(p.Hostname) {
-		p.warn(p.at("hostname"), "ignored: orch fills in no templates. Tasks have ORCH_NODE, ORCH_JOB and ORCH_INDEX")
+		p.warn(p.at("hostname"), "ignored: templates are not supported; use the variables ORCH_NODE, ORCH_JOB and ORCH_INDEX")
 		return
 	}
 	p.job.Hostname = p.Hostname
@@ -65,12 +65,12 @@ func (p part) confinement() {
 		if gain, known := api.ParseSecurityOpt(option); known {
 			p.job.NewPrivileges = gain
 		} else {
-			p.warn(p.at("security_opt", fmt.Sprint(i)), IgnoredSecurityOpt+". With privileged: true it has none")
+			p.warn(p.at("security_opt", fmt.Sprint(i)), IgnoredSecurityOpt+". To disable confinement, use privileged: true")
 		}
 	}
 	for i, from := range p.VolumesFrom {
 		if strings.HasPrefix(from, "container:") {
-			p.refuse(p.at("volumes_from", fmt.Sprint(i)), "not supported: name the service of the container, or its volumes")
+			p.refuse(p.at("volumes_from", fmt.Sprint(i)), "not supported: specify the container's service, or mount its volumes directly")
 		}
 	}
 	for _, n := range []struct {
@@ -87,7 +87,7 @@ func (p part) confinement() {
 		case n.value == "none" && n.name == "network":
 			p.job.NetworkMode = "none"
 		case !slices.Contains(n.usual, n.value):
-			p.refuse(p.at(n.key), "%s is not supported: each task is a container of its own, and there is only host", n.value)
+			p.refuse(p.at(n.key), "%s is not supported: tasks can only share this namespace with the host", n.value)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func (p part) placement() {
 	for i, text := range place.Constraints {
 		if roleConstraint.MatchString(text) {
 			p.warn(p.at("deploy", "placement", "constraints", fmt.Sprint(i)),
-				"ignored: orch has no managers, so that each machine can run it")
+				"ignored: orch has no manager or worker roles")
 			continue
 		}
 		p.job.Constraints, p.made.Constraints = append(p.job.Constraints, text), append(p.made.Constraints, text)
@@ -91,7 +91,7 @@ func (p part) placement() {
 		label, ok := strings.CutPrefix(one.Spread, "node.labels.")
 		if i > 0 || !ok {
 			p.warn(p.at("deploy", "placement", "preferences", fmt.Sprint(i)),
-				"ignored: tasks are spread over one label of the machines, as in node.labels.zone")
+				"ignored: tasks can be spread over only one node label, such as node.labels.zone")
 			continue
 		}
 		p.job.SpreadOver = label
@@ -170,7 +170,7 @@ func (m *maker) values() {
 		}
 		v := Value{Name: o.Name, File: o.File, Content: []byte(o.Content)}
 		if m.missing[o.File] {
-			m.refuse([]string{kind, key, "file"}, "there is no file %s", o.File)
+			m.refuse([]string{kind, key, "file"}, "file not found: %s", o.File)
 		}
 		if o.Environment != "" && o.Content == "" {
 			content, set := m.Environment[o.Environment]

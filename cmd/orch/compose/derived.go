@@ -27,7 +27,8 @@ func (p *Project) IsStep(service string) bool { return p.derived[service].isStep
 // derive adds the derived service s to the project. It fails if the name is taken.
 func (p *Project) derive(s types.ServiceConfig, d derivation) error {
 	if _, taken := p.AllServices()[s.Name]; taken {
-		return fmt.Errorf("%s needs the name %s, which another service or job has: rename that", strings.Join(d.path, "."), s.Name)
+		return fmt.Errorf("%s requires the name %s, which is already in use; rename the other service or job",
+			strings.Join(d.path, "."), s.Name)
 	}
 	if p.Services == nil {
 		p.Services = types.Services{}
@@ -92,12 +93,12 @@ func (p part) checkReferences() {
 	for i, v := range p.Volumes {
 		_, declared := p.Project.Volumes[v.Source]
 		if v.Type == types.VolumeTypeVolume && v.Source != "" && !declared {
-			p.refuse(p.at("volumes", fmt.Sprint(i)), "there is no volume %s: add it to volumes at the top of the file", v.Source)
+			p.refuse(p.at("volumes", fmt.Sprint(i)), "undefined volume %s: add it to the top-level volumes", v.Source)
 		}
 	}
 	for _, name := range sorted(p.Networks) {
 		if _, declared := p.Project.Networks[name]; !declared {
-			p.refuse(p.at("networks", name), "there is no network %s: add it to networks at the top of the file", name)
+			p.refuse(p.at("networks", name), "undefined network %s: add it to the top-level networks", name)
 		}
 	}
 }

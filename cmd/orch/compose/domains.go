@@ -70,8 +70,8 @@ var accessRule = regexp.MustCompile(`(?i)^traefik\.http\.routers\..+\.middleware
 
 // warnOfAccessRules warns of a label that seems to guard the service, which its domains reach past any proxy.
 func (p part) warnOfAccessRules() {
-	const text = "requests for %s do not pass the proxy that reads this, so they get no login or other rule from it: " +
-		"give the domain allow=, auth= or forward-auth= if the service relies on one"
+	const text = "requests for %s bypass the proxy that reads this label, so its login and access rules do not apply; " +
+		"to protect the domain, add allow=, auth= or forward-auth="
 	own := sorted(p.Labels)
 	if i := slices.IndexFunc(own, accessRule.MatchString); i >= 0 {
 		p.warn(p.at("labels", own[i]), text, domainsKey)
@@ -122,8 +122,8 @@ func (p part) suggestDomain() {
 		}
 	}
 	if len(entries) > 0 {
-		p.warn(p.at("labels", at), "only a proxy on the same machine reads this. With %s: [%s], every machine serves it by HTTPS, "+
-			"but without the logins and other rules in these labels", domainsKey, strings.Join(entries, ", "))
+		p.warn(p.at("labels", at), "only a proxy on the same node reads this label. To serve the domain over HTTPS on every node, "+
+			"use %s: [%s]; logins and other rules in these labels will not apply", domainsKey, strings.Join(entries, ", "))
 	}
 }
 

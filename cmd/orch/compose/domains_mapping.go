@@ -16,8 +16,8 @@ var domainFlags = []string{"http", "h2c", "tls", "strip", "sticky"}
 func domainText(m map[string]any) (string, error) {
 	text, _ := m["name"].(string)
 	if text == "" {
-		return "", errors.New("write each domain as text, without a space after the colon: shop.example.org:8080, " +
-			"or as a mapping with the key name")
+		return "", errors.New("each domain must be a string with no space after the colon (shop.example.org:8080), " +
+			"or a mapping with a name key")
 	}
 	if m["path"] != nil {
 		text += "/" + strings.TrimPrefix(fmt.Sprint(m["path"]), "/")
@@ -54,7 +54,7 @@ func domainOptions(key string, value any) (options []string, err error) {
 		case "false", "no", "off":
 			return nil, nil
 		}
-		return nil, fmt.Errorf("%s is true or false", key)
+		return nil, fmt.Errorf("%s must be true or false", key)
 	}
 	for _, text := range optionValues(value) {
 		options = append(options, option+"="+strings.TrimSpace(text))

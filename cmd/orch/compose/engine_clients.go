@@ -27,15 +27,17 @@ func (p part) checkEngineClient() {
 	is := func(end string) bool { return strings.HasSuffix("/"+Repository(p.Image), end) }
 	switch {
 	case slices.ContainsFunc(replacers, is):
-		p.warn(p.at("image"), "it replaces containers, which orch then takes for failed ones: leave this service out, and get new images with orch deploy --pull")
+		p.warn(p.at("image"),
+			"this image replaces containers, which orch treats as failures; remove the service, and update images with: orch deploy --pull")
 	case is(restarter):
-		p.warn(p.at("image"), "orch restarts unhealthy tasks itself: leave this service out")
+		p.warn(p.at("image"), "orch restarts unhealthy tasks itself: remove this service")
 	case slices.ContainsFunc(proxies, is):
 		p.made.Finds = p.proxiedServices()
 		if len(p.made.Finds) > 0 {
 			return
 		}
-		p.warn(p.at("image"), "it finds only the containers of its own machine. For those on others, write their names into its configuration, as in http://web:80")
+		p.warn(p.at("image"), "this proxy only discovers containers on its own node; "+
+			"add services on other nodes to its configuration by name, such as http://web:80")
 	}
 }
 

@@ -37,7 +37,7 @@ func (p *Project) missingEnv(name string, cause error) error {
 		return nil
 	}
 	if how := fromExample(name); how != "" {
-		return fmt.Errorf("there is no %s, which sets variables: %s", shorten(name), how)
+		return fmt.Errorf("variables are not set, because %s is missing: %s", shorten(name), how)
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func fromExample(name string) string {
 	for _, word := range []string{"example", "sample", "template", "dist", "default"} {
 		for _, other := range []string{base + "." + word, plain + "." + word, word + "." + plain} {
 			if _, err := os.Stat(dir + other); err == nil {
-				return fmt.Sprintf("cp %s %s, and set the values in it", shorten(dir+other), shorten(name))
+				return fmt.Sprintf("copy the example and fill in its values: cp %s %s", shorten(dir+other), shorten(name))
 			}
 		}
 	}

@@ -30,7 +30,7 @@ var located = []*regexp.Regexp{
 // misplaced matches an error in which compose-go has swapped the name of the service and the key.
 var misplaced = regexp.MustCompile(`^services\.([a-z.]+): (can't set container_name and) ([^ ]+) `)
 
-const noSuchKey = "Compose files have no such key"
+const noSuchKey = "unknown key"
 
 // plainer lists messages of compose-go, each with the plainer text that users get in its place.
 var plainer = []struct {
@@ -39,11 +39,11 @@ var plainer = []struct {
 }{
 	{regexp.MustCompile(`^(additional properties .* not allowed|false schema)$`), noSuchKey},
 	{regexp.MustCompile(`^.*strconv\.\w+: parsing (".*"): .*$`), "$1 is not a number"},
-	{regexp.MustCompile(`^You may need to escape any \$ .*$`), "a $$ that begins no variable is written $$$$"},
-	{regexp.MustCompile(`^must be a null$`), "must be a list or text. Text such as true or 5 is written in quotes"},
+	{regexp.MustCompile(`^You may need to escape any \$ .*$`), "a literal $$ must be escaped as $$$$"},
+	{regexp.MustCompile(`^must be a null$`), "must be a list or a string; quote values such as true or 5"},
 	{regexp.MustCompile(`^must be a array$`), "must be a list"},
-	{regexp.MustCompile(`^must be a string$`), "must be text. Text such as true or 5 is written in quotes"},
-	{regexp.MustCompile(`^healthcheck\.test must .*$`), "a list begins with CMD, CMD-SHELL or NONE"},
+	{regexp.MustCompile(`^must be a string$`), "must be a string; quote values such as true or 5"},
+	{regexp.MustCompile(`^healthcheck\.test must .*$`), "the list must start with CMD, CMD-SHELL or NONE"},
 	{regexp.MustCompile(`: invalid compose project$`), ""},
 }
 
@@ -91,13 +91,13 @@ func (p *Project) locate(text string, env types.Mapping) string {
 		}
 	}
 	if m := noEnv.FindStringSubmatch(text); m != nil {
-		text = "there is no file " + shorten(m[1])
+		text = "file not found: " + shorten(m[1])
 		if how := fromExample(m[1]); how != "" {
 			text += ": " + how
 		}
 	}
 	if text == "project name must not be empty" {
-		text = "the project has no name with letters from a to z or digits: write name: shop at the top of the file, or use -p shop"
+		text = "the project name must contain a letter (a-z) or digit: add name: shop at the top of the file, or use -p shop"
 	}
 	if path == nil {
 		return text
@@ -116,7 +116,7 @@ func (p *Project) locate(text string, env types.Mapping) string {
 	}
 	if m := needed.FindStringSubmatch(text); m != nil {
 		if profile := p.text([]string{"services", m[1], "profiles", "0"}); profile != "" {
-			text = fmt.Sprintf("it depends on %s, which runs only with --profile %s", m[1], profile)
+			text = fmt.Sprintf("depends on %s, which requires --profile %s", m[1], profile)
 		}
 	}
 	return Finding{Where: p.where(path), Key: strings.Join(path, "."), Text: text + p.unset(path)}.String()

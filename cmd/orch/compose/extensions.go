@@ -32,7 +32,7 @@ func (p part) priority() {
 	text := fmt.Sprint(p.Extensions[key])
 	n, err := strconv.Atoi(text)
 	if err != nil || n < -api.MaxPriority || n > api.MaxPriority {
-		p.refuse(p.at(key), "%.40q is not a priority: write a whole number from %d to %d", text, -api.MaxPriority, api.MaxPriority)
+		p.refuse(p.at(key), "invalid priority %.40q: expected an integer from %d to %d", text, -api.MaxPriority, api.MaxPriority)
 		return
 	}
 	p.job.Priority = n
@@ -46,7 +46,7 @@ func (p part) duration(key string, to *api.Duration) {
 	text := fmt.Sprint(p.Extensions[key])
 	d, err := api.ParseDuration(text)
 	if err != nil {
-		p.refuse(p.at(key), "%.40q is not a length of time: write one such as 30m", text)
+		p.refuse(p.at(key), "invalid duration %.40q: expected a value such as 30m", text)
 		return
 	}
 	*to = d
@@ -57,7 +57,7 @@ func (p part) copyTimes() {
 	apply := func(key string, to *api.Duration) {
 		p.duration(key, to)
 		if *to != 0 && !p.made.NamesCopies {
-			p.warn(p.at(key), "ignored: it is about copies, and the file asks for none: add %s: 1", copiesKey)
+			p.warn(p.at(key), "ignored: the service has no copies; add %s: 1", copiesKey)
 			*to = 0
 		}
 	}
@@ -82,6 +82,6 @@ func (p part) pack() {
 		p.job.Pack = true
 	case "false", "no", "off", "":
 	default:
-		p.refuse(p.at(key), "%.40q is neither true nor false", text)
+		p.refuse(p.at(key), "invalid value %.40q: expected true or false", text)
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 // What orch says of values that it ignores.
 const (
-	IgnoredLogDriver   = "ignored: the engine of each machine decides where logs go, unless that is json-file, local or none"
-	IgnoredSecurityOpt = "ignored: the task keeps the usual confinement, which may deny it something"
+	IgnoredLogDriver   = "ignored: only json-file, local and none are supported; configure other drivers in each node's Docker engine"
+	IgnoredSecurityOpt = "ignored: the task keeps the default security settings, which may block some operations"
 )
 
 // Unsupported returns what orch says of a key of a service that it does not honour, such as "dns" or "volumes.bind.selinux",
@@ -78,7 +78,7 @@ func SplitDevices(all []api.Device) (paths []api.Device, gpus api.GPUs, err erro
 			gpus.Driver, gpus.IDs = "cdi", append(gpus.IDs, d.Source)
 		default:
 			return nil, api.GPUs{},
-				fmt.Errorf("%s is not supported: name a GPU, as nvidia.com/gpu=all, or the path of a device, as /dev/fuse", d.Source)
+				fmt.Errorf("%s is not supported: expected a GPU, such as nvidia.com/gpu=all, or a device path, such as /dev/fuse", d.Source)
 		}
 	}
 	return paths, gpus, nil

@@ -32,7 +32,7 @@ func (p part) gpus() {
 	switch {
 	case p.Runtime == "":
 	case p.Runtime != "nvidia":
-		p.refuse(p.at("runtime"), "%s is not supported: containers have the default runtime of their machine's engine", p.Runtime)
+		p.refuse(p.at("runtime"), "%s is not supported: containers use the default runtime of the node's Docker engine", p.Runtime)
 	case p.job.GPUs.IsZero():
 		p.job.GPUs = p.gpusOfRuntime()
 	}
@@ -47,7 +47,7 @@ func (p part) useGPUs(list []types.DeviceRequest, at ...string) {
 		case !slices.Contains(d.Capabilities, "gpu"):
 			p.refuse(at, "only GPUs are supported, with capabilities: [gpu]")
 		case i > 0:
-			p.refuse(at, "only one entry is supported: write the ids of all GPUs below device_ids")
+			p.refuse(at, "only one entry is supported: list all GPUs under device_ids")
 		default:
 			p.job.GPUs = api.GPUs{Count: int(d.Count), IDs: d.IDs, Driver: d.Driver, Capabilities: d.Capabilities, Options: d.Options}
 			if d.Count == 0 && len(d.IDs) == 0 {

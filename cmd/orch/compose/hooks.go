@@ -92,13 +92,13 @@ func (p part) finishStep(service string) {
 	}
 
 	if p.job.Schedule != "" {
-		p.refuse(p.at("x-orch-schedule"), "a step of pre_start has no schedule: write a job below jobs")
+		p.refuse(p.at("x-orch-schedule"), "a pre_start step cannot have a schedule: define a job under jobs instead")
 	}
 	isGlobal := s.Deploy != nil && s.Deploy.Mode == "global"
 	perReplica := p.Scale != nil
 	if isGlobal && (perReplica || p.job.Writes()) {
-		p.refuse(p.at(), "not supported: the step would run on one machine, and a global service has tasks and data on each. "+
-			"Use post_start, or the entrypoint")
+		p.refuse(p.at(), "not supported: the step would run on one node, but a global service has tasks and data on every node; "+
+			"use post_start or the entrypoint")
 	}
 }
 

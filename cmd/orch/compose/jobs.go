@@ -39,7 +39,7 @@ func (p *Project) deriveJobs() error {
 	for _, name := range sorted(jobs) {
 		j := jobs[name]
 		if j.Triggers == nil {
-			return fmt.Errorf("jobs.%s has no triggers: write manual: true or a schedule there", name)
+			return fmt.Errorf("jobs.%s has no triggers: add manual: true or a schedule", name)
 		}
 		for i := range max(1, len(j.Triggers.Schedule)) {
 			s := types.ServiceConfig{
@@ -71,7 +71,7 @@ func (p *Project) dropManualJobs(s Source) error {
 		switch {
 		case len(p.derived[name].triggers.Schedule) > 0, isNeeded:
 		case slices.Contains(s.Services, name):
-			return fmt.Errorf("%s is a job without a schedule: orch run --like %[1]s runs it", name)
+			return fmt.Errorf("job %s has no schedule; to start it, run: orch run --like %[1]s", name)
 		default:
 			p.manualJobs[name] = p.AllServices()[name]
 			delete(p.Services, name)
@@ -90,18 +90,18 @@ func (p part) finishJob(t *types.TriggerConfig) {
 	for i, s := range t.Schedule {
 		at := func(key string) []string { return p.at("triggers", "schedule", strconv.Itoa(i), key) }
 		if s.Cron == "" {
-			p.refuse(at("cron"), "the schedule is empty: write one such as 0 3 * * *")
+			p.refuse(at("cron"), "the schedule is empty: expected a cron expression such as 0 3 * * *")
 		}
 		if s.Concurrency == "queue" {
-			p.warn(at("concurrency"), "ignored: a run is left out if the one before still goes on")
+			p.warn(at("concurrency"), "ignored: a run is skipped if the previous run is still active")
 		}
 		if s.MissedFires == "skip" {
-			p.warn(at("missed_fires"), "ignored: if no machine was there when runs were due, the last of them is made up for")
+			p.warn(at("missed_fires"), "ignored: if runs were missed because no node was up, the latest one is run late")
 		}
 	}
 	for _, other := range sorted(p.DependsOn) {
 		if p.derived[other].triggers != nil && len(t.Schedule) > 0 {
-			p.warn(p.at("depends_on", other), "ignored for scheduled runs: they start no other job")
+			p.warn(p.at("depends_on", other), "ignored for scheduled runs: they do not start other jobs")
 		}
 	}
 }

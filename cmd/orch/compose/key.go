@@ -73,18 +73,18 @@ func lookUp(kind string) (key, bool) {
 	}
 	name := kind[strings.LastIndexByte(kind, '.')+1:]
 	if meant := meantKey(kind); strings.HasPrefix(name, "x-") && strings.HasPrefix(meant, "x-orch-") {
-		return ignored(kind, "orch has no key of this name: did you mean "+meant+"?"), true
+		return ignored(kind, "unknown key: did you mean "+meant+"?"), true
 	}
 	if at := slices.IndexFunc(keys, func(k key) bool { return strings.HasSuffix(k.path, "."+name) }); strings.HasPrefix(name, "x-orch-") {
 		if at >= 0 {
 			parent, _, _ := strings.Cut(keys[at].path, ".")
-			return ignored(kind, "it belongs directly below one of the "+parent), true
+			return ignored(kind, "this key must be set directly on one of the "+parent), true
 		}
 		if slices.ContainsFunc(keys, func(k key) bool { return k.path == name }) {
-			return ignored(kind, "it belongs at the top of the file"), true
+			return ignored(kind, "this key must be at the top level of the file"), true
 		}
 		if name != kind {
-			return ignored(kind, "orch has no key of this name"), true
+			return ignored(kind, "unknown key"), true
 		}
 	}
 	if strings.HasPrefix(name, "x-") {

@@ -32,7 +32,7 @@ func readFile(name string) (file, error) {
 	}
 	docs, _ := parseYAML(shorten(name), content) // an error may be in a later document
 	if len(docs) == 0 {
-		return file{}, fmt.Errorf("%s has no content", name)
+		return file{}, fmt.Errorf("%s is empty", name)
 	}
 	return docs[0], nil
 }

@@ -175,12 +175,12 @@ func (p *Project) resolve(ctx context.Context, s Source) (err error) {
 // checkFound returns an error if there are no files, or one does not exist.
 func (s Source) checkFound(files []string) error {
 	if len(files) == 0 {
-		return fmt.Errorf("there is no Compose file in %s or a directory above it (%s). -f FILE names another",
+		return fmt.Errorf("no Compose file found in %s or its parent directories (%s); specify one with -f FILE",
 			cmp.Or(s.ProjectDir, s.Dir), strings.Join(cli.DefaultFileNames, ", "))
 	}
 	for _, name := range files {
 		if _, err := os.Stat(name); name != "-" && errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("there is no file %s", name)
+			return fmt.Errorf("file not found: %s", name)
 		}
 	}
 	return nil
@@ -282,7 +282,8 @@ func (p *Project) dropBuilds() {
 		}
 		file := dockerfile(s.Build)
 		if _, err := os.Stat(file); filepath.IsAbs(file) && errors.Is(err, os.ErrNotExist) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("services.%s.build: there is no %s, so %s is used as it is", name, file, s.Image))
+			p.Warnings = append(p.Warnings, fmt.Sprintf("services.%s.build: %s not found; using image %s without building",
+				name, file, s.Image))
 			s.Build = nil
 			p.Services[name] = s
 		}

@@ -120,7 +120,7 @@ func MakeFor(p *Project, deployed Deployed) Plan {
 	for _, name := range m.order() {
 		s := m.service(p.Services[name])
 		if other := taken[s.Job.Name]; other != "" {
-			m.refuse([]string{"services", name}, "orch cannot tell this name from %s", other)
+			m.refuse([]string{"services", name}, "this service would have the same job name as %s", other)
 		}
 		taken[s.Job.Name] = name
 		m.plan.Services = append(m.plan.Services, s)
@@ -182,7 +182,7 @@ func (m *maker) checkKeys() {
 		k, known := lookUp(kind)
 		switch {
 		case !known:
-			m.refuse(path, "orch does not know this key")
+			m.refuse(path, "orch does not support this key")
 		case k.verdict == isIgnored && k.places == nil:
 			m.add(path, Finding{Text: "ignored: " + k.note, selinux: k.selinux})
 		case k.verdict == isRefused:
@@ -254,7 +254,7 @@ func (m *maker) checkNetworks() {
 		}
 		if driver := m.Networks[name].Driver; !slices.Contains([]string{"", "default", "bridge", "overlay"}, driver) {
 			m.refuse([]string{"networks", name, "driver"},
-				"not supported: there are bridge and overlay, which mean the same, and not %s", driver)
+				"not supported: the driver must be bridge or overlay, not %s", driver)
 		}
 	}
 }

@@ -43,11 +43,11 @@ func (m *maker) findMigratable() {
 			switch {
 			case err == nil && !info.IsDir():
 				m.refuse(at,
-					"%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts",
+					"%s is a file, which pins the service to this host; with %s, mount a directory that contains it",
 					dir, copiesKey)
 			case other != "" && m.migratable[other].Source != "": // the overlap was refused at the other directory
 			case other != "":
-				m.refuse(at, "%s and %s, which is mounted too, lie in each other. With %s, mount only the outer one", dir, other, copiesKey)
+				m.refuse(at, "the mounts %s and %s are nested; with %s, mount only the outer directory", dir, other, copiesKey)
 			case m.plan.NodeDir.Node == "" && isMountPoint(dir):
 				m.refuse(at, "%s", mountPointText(dir))
 			}
@@ -66,7 +66,8 @@ func isMountPoint(dir string) bool {
 // mountPointText returns the message that dir cannot be migrated since it is a mount point: a replica lies beside its
 // directory, and takes its place by a rename.
 func mountPointText(dir string) string {
-	return fmt.Sprintf("%s is a mount point, which orch cannot replace with a copy. With %s, move the data into a directory below it, and write that: %s",
+	return fmt.Sprintf("%s is a mount point, which orch cannot replace with a copy; with %s, "+
+		"move the data into a subdirectory and mount that instead: %s",
 		dir, copiesKey, path.Join(dir, "data"))
 }
 
@@ -93,8 +94,8 @@ func (p part) warnOfOwnFiles() {
 			continue
 		}
 		if i := slices.IndexFunc(p.ComposeFiles, func(name string) bool { return liesIn(name, v.Directory()) }); i >= 0 {
-			p.warn(p.at("volumes"), "%s has %s, which moves with the service: then the directory is empty on this machine, and its files are where the task runs. "+
-				"To keep the project here, mount a directory below it, such as ./data", v.Directory(), filepath.Base(p.ComposeFiles[i]))
+			p.warn(p.at("volumes"), "%s contains %s, and will be emptied on this host when the service moves to another node; "+
+				"to keep the project files here, mount a subdirectory such as ./data", v.Directory(), filepath.Base(p.ComposeFiles[i]))
 		}
 	}
 }

@@ -110,10 +110,11 @@ func (p part) mountFor(c Copy, writers []writer) (k keptMount, ok bool) {
 func (p part) staysCopy(c Copy, w writer) bool {
 	switch {
 	case p.hasRunWith(c):
-		p.warn(c.at, "%s stays a copy, since a change to this completed service would run it again. "+
-			"To mount it, run orch rm %s, and deploy again", c.Name, p.job.Name)
+		p.warn(c.at, "%s is still copied instead of mounted, because a change would rerun this completed service; to mount it, "+
+			"deploy again after running: orch rm %s", c.Name, p.job.Name)
 	case w.moves && !c.isDir && w.job == p.owner().Job.Name && p.owner().Here() == "":
-		p.warn(c.at, "%s is sent as a copy, since its directory can move. To read the live file, use its path in that directory", c.Name)
+		p.warn(c.at, "%s is copied instead of mounted, because its directory can move; to read the live file, "+
+			"use its path in the mounted directory", c.Name)
 	default:
 		return false
 	}
@@ -157,8 +158,8 @@ func (p part) checkMoves(c Copy, w writer, isStored bool) {
 	case w.moves:
 		p.refuse(c.at, leftBehind, c.Name, w.at.path, w.job)
 	case wantsToMove && w.job != "":
-		p.refuse(c.at, "%s has to be mounted, since %s writes to %s, and that keeps the service on one node. "+
-			"Store it elsewhere, or remove %s", c.Name, w.job, w.at.path, copiesKey)
+		p.refuse(c.at, "%s must be mounted, because %s writes to %s, which pins the service to one node; store it elsewhere, or remove %s",
+			c.Name, w.job, w.at.path, copiesKey)
 	case wantsToMove:
 		p.refuse(c.at, "%s is mounted, and a copy would lose what tasks write to it. "+
 			"With %s, add :ro if they only read it, or else mount a directory that contains it", c.Name, copiesKey)
@@ -181,8 +182,8 @@ func (p part) warnOfPastMounts(kept map[string]keptMount) {
 
 	for _, c := range p.made.Copies {
 		if k := kept[c.target]; k.byPast && !k.volume.Named() {
-			p.warn(c.at, "%s stays mounted as it was deployed, so no copy is sent. "+
-				"To send one, mount it with :ro, run orch rm %s, and deploy again", c.Name, p.owner().Job.Name)
+			p.warn(c.at, "%s stays mounted, as in the last deploy, and is not uploaded; to upload a copy, "+
+				"add :ro and deploy again after running: orch rm %s", c.Name, p.owner().Job.Name)
 		}
 	}
 }

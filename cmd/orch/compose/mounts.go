@@ -36,7 +36,7 @@ func (p part) mounts() {
 				continue
 			}
 			if isTimeZoneFile(c.Source) {
-				p.warn(at, "ignored: this machine has no %s", c.Source)
+				p.warn(at, "ignored: %s does not exist on this host", c.Source)
 				continue
 			}
 			v.Source = p.pathOnNode(at, c.Source)
@@ -51,7 +51,7 @@ func (p part) mounts() {
 			p.job.Tmpfs = append(p.job.Tmpfs, tmpfs(c))
 			continue
 		default:
-			p.refuse(at, "%s is not supported: there are volume, bind and tmpfs", c.Type)
+			p.refuse(at, "%s is not supported: expected volume, bind or tmpfs", c.Type)
 			continue
 		}
 		p.job.Volumes = append(p.job.Volumes, v)
@@ -85,13 +85,13 @@ func (p part) extension(key string) (values []string) {
 // noPath says what is wrong with a mount whose target is not an absolute path.
 func noPath(c types.ServiceVolumeConfig) string {
 	if m := drive.FindStringSubmatch(c.Target); m != nil {
-		return fmt.Sprintf("there is no volume %s: add it to volumes at the top of the file", m[1])
+		return fmt.Sprintf("undefined volume %s: add it to the top-level volumes", m[1])
 	}
 	if c.Source == "" {
-		return fmt.Sprintf("%q is no path in the container: to mount a volume or directory of that name, write %s:/path", c.Target,
+		return fmt.Sprintf("%q is not a container path; to mount a volume or directory of that name, use %s:/path", c.Target,
 			c.Target)
 	}
-	return fmt.Sprintf("%q is not an absolute path in the container: write %s", c.Target, path.Clean("/"+c.Target))
+	return fmt.Sprintf("%q is not an absolute path in the container: use %s", c.Target, path.Clean("/"+c.Target))
 }
 
 // completeNamedVolume fills in v, a mount of a volume, from the declaration of the volume at the top of the file. An anonymous
@@ -126,7 +126,7 @@ func (p part) bind(at []string, c types.ServiceVolumeConfig) {
 		return
 	}
 	if p.job.Type == api.GlobalJob {
-		p.warn(at, "%s has to be on every machine, since the service runs on all of them", c.Source)
+		p.warn(at, "%s must exist on every node, because the service is global", c.Source)
 		return
 	}
 	if c.Bind == nil || bool(c.Bind.CreateHostPath) {

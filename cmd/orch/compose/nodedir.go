@@ -46,13 +46,13 @@ func ParseNodeDir(text string) (NodeDir, error) {
 	case text == "":
 		return NodeDir{}, nil
 	case node == "" || !path.IsAbs(dir):
-		return NodeDir{}, fmt.Errorf("%.80q is not NODE:DIR: write a node and an absolute path there, such as n1:/srv/shop", text)
+		return NodeDir{}, fmt.Errorf("invalid value %.80q: expected NODE:DIR with an absolute path, such as n1:/srv/shop", text)
 	case len(text) > maxNodeDir || notLabel != nil:
-		return NodeDir{}, fmt.Errorf("%.80q has control characters, or more than %d bytes", text, maxNodeDir)
+		return NodeDir{}, fmt.Errorf("%.80q contains control characters or is longer than %d bytes", text, maxNodeDir)
 	case node == "self":
-		return NodeDir{}, fmt.Errorf("self is whichever node answers: write its name before :%s", dir)
+		return NodeDir{}, fmt.Errorf("self depends on which node you connect to; put a node name before :%s", dir)
 	case IsSystemPath(path.Clean(dir)):
-		return NodeDir{}, fmt.Errorf("%s belongs to the system of each machine: choose a directory such as /srv/shop", dir)
+		return NodeDir{}, fmt.Errorf("%s is a system path; choose a directory such as /srv/shop", dir)
 	}
 	return NodeDir{Node: node, Dir: path.Clean(dir)}, nil
 }
@@ -96,7 +96,7 @@ func (m *maker) onNode(local string) (_ string, ok bool) {
 func (p part) pathOnNode(at []string, local string) string {
 	there, ok := p.onNode(local)
 	if !ok {
-		p.refuse(at, "~ is your home on this machine, and unknown on %s: write the absolute path there, or one that begins with ./",
+		p.refuse(at, "cannot expand ~ on %s; use an absolute path on that node, or a path that starts with ./",
 			p.plan.NodeDir.Node)
 	}
 	if there != local {

@@ -25,10 +25,10 @@ func (p part) ports() {
 		published, err := p.choosePort(c.Published, port.Protocol)
 		switch {
 		case p.NetworkMode == "host":
-			p.warn(at, "ignored: with network_mode host, the program opens its ports on the machine itself")
+			p.warn(at, "ignored: with network_mode host, the service listens directly on the host's ports")
 			continue
 		case c.Published == "" && p.portTaken(port.Target, port.Protocol):
-			p.warn(at, "not published: another port has the number %d already. To choose one, write it as in 8080:%d", c.Target, c.Target)
+			p.warn(at, "not published: port %d is already in use; choose a published port, such as 8080:%d", c.Target, c.Target)
 			continue
 		case c.Published == "":
 			published = port.Target // Docker takes any that is free, which nobody could find on many machines
@@ -36,7 +36,7 @@ func (p part) ports() {
 			p.refuse(at, "%q is not a port", c.Published)
 			continue
 		case strings.Contains(c.Published, "-"):
-			p.warn(at, "the port is %d, of %s", published, c.Published)
+			p.warn(at, "using port %d from the range %s", published, c.Published)
 		}
 		port.Published = published
 		if slices.Contains(p.job.Ports, port) { // on all addresses, first of IPv4 and then of IPv6
@@ -54,7 +54,7 @@ func (p part) ports() {
 		local = append(local[:3], fmt.Sprintf("%d others", more))
 	}
 	if len(local) > 0 {
-		p.warn(first, "open only on the machine where the task runs: %s", strings.Join(local, ", "))
+		p.warn(first, "published only on the node that runs the task: %s", strings.Join(local, ", "))
 	}
 	p.proxyProtocol()
 }
@@ -71,7 +71,7 @@ func (p part) proxyProtocol() {
 			}
 		}
 		if !found {
-			p.refuse(p.at(key), "no port that is open on every machine leads to port %s of the container: add it to ports", target)
+			p.refuse(p.at(key), "container port %s is not published on every node: add it to ports", target)
 		}
 	}
 }
@@ -90,7 +90,7 @@ func (p part) exposeUDP() {
 		p.refuse(p.at("expose"), "%s", err)
 	}
 	if p.Deploy != nil && p.Deploy.EndpointMode == "dnsrr" {
-		p.warn(p.at("deploy", "endpoint_mode"), "ignored: the name of a service stands for one address, which leads to its tasks in turn")
+		p.warn(p.at("deploy", "endpoint_mode"), "ignored: a service name resolves to one address, which balances across its tasks")
 	}
 }
 

@@ -72,7 +72,7 @@ func (p *Project) resolveReplicaMounts(ctx context.Context) error {
 func (p part) mountReplica(at []string, c types.ServiceVolumeConfig) {
 	v := api.Volume{Type: "copy", Source: cmp.Or(p.Project.Volumes[c.Source].Name, c.Source), Target: path.Clean(c.Target), ReadOnly: true}
 	if !c.ReadOnly {
-		p.refuse(at, "tasks can only read a copy: write %s%s:%s:ro, or read_only: true", c.Source, api.CopyMark, v.Target)
+		p.refuse(at, "a copy must be mounted read-only: use %s%s:%s:ro, or read_only: true", c.Source, api.CopyMark, v.Target)
 	}
 	p.job.Volumes = append(p.job.Volumes, v)
 }

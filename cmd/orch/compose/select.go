@@ -40,7 +40,7 @@ func (p *Plan) selectWith(names []string, needs func(s, other Service) bool) err
 	for _, name := range names {
 		at := slices.IndexFunc(p.Services, func(s Service) bool { return s.Name == name && s.StepOf == "" })
 		if at < 0 {
-			return fmt.Errorf("there is no file %q, and %s has no service of that name: it has %s", name, p.Project,
+			return fmt.Errorf("no such file or service: %q (services of %s: %s)", name, p.Project,
 				strings.Join(p.ServiceNames(), ", "))
 		}
 		add(p.Services[at])
@@ -133,7 +133,7 @@ func (p *Project) Scale(name string, n int) error {
 	case !ok || p.derived[name].path != nil:
 		return fmt.Errorf("%s has no service %.80q", p.Name, name)
 	case s.Deploy != nil && s.Deploy.Mode == "global":
-		return fmt.Errorf("%s has mode: global, and so one task on each machine", name)
+		return fmt.Errorf("cannot scale %s: a global service runs one task on each node", name)
 	}
 	s.SetScale(n)
 	p.Services[name] = s

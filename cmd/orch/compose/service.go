@@ -33,7 +33,7 @@ func (p part) at(keys ...string) []string { return append([]string{"services", p
 func (m *maker) service(c types.ServiceConfig) Service {
 	c.NetworkMode = m.networkMode(c)
 	if c.NetworkMode == "none" && len(c.Ports) > 0 {
-		m.warn([]string{"services", c.Name, "ports"}, "ignored: with network_mode none, nobody can reach them")
+		m.warn([]string{"services", c.Name, "ports"}, "ignored: ports are unreachable with network_mode none")
 		c.Ports = nil
 	}
 	s := Service{Name: c.Name, Job: api.NewJob(), Build: c.Build}
@@ -52,7 +52,7 @@ func (m *maker) service(c types.ServiceConfig) Service {
 	if c.Build != nil {
 		p.buildInputs()
 		if m.noBuild {
-			p.refuse(p.at("build"), "without a build, the service has no image: the file names none for it")
+			p.refuse(p.at("build"), "the service must specify an image when builds are disabled")
 		}
 	}
 	p.typeAndRestart()
@@ -91,11 +91,11 @@ func (p part) labels() {
 		name, _, err := api.ParseLabel(key + "=" + value)
 		switch {
 		case strings.HasPrefix(key, "traefik."):
-			p.warn(p.at("deploy", "labels"), "Traefik does not see these labels: it reads those of the containers, which are below labels")
+			p.warn(p.at("deploy", "labels"), "Traefik only reads container labels; move these from deploy.labels to labels")
 		case err != nil:
 			p.warn(at, "ignored: %s", err)
 		case name != key:
-			p.warn(at, "ignored: a label has no = in its key")
+			p.warn(at, "ignored: a label key cannot contain =")
 		}
 		if err == nil && name == key && key != api.LabelProject {
 			p.job.Labels[key] = value
@@ -122,7 +122,7 @@ func (p part) typeAndRestart() {
 		case "replicated-job":
 			p.job.Type = api.BatchJob
 		default:
-			p.refuse(p.at("deploy", "mode"), "%s is not supported: there are replicated, global and replicated-job", d.Mode)
+			p.refuse(p.at("deploy", "mode"), "%s is not supported: expected replicated, global or replicated-job", d.Mode)
 		}
 	}
 	if at := p.extension("x-orch-schedule"); len(at) > 0 {
@@ -141,7 +141,7 @@ func (p part) typeAndRestart() {
 			p.job.Restart.Policy = "on-failure"
 		}
 	default:
-		p.refuse(p.at("restart"), "%q is none of always, unless-stopped, on-failure, no", policy)
+		p.refuse(p.at("restart"), "invalid restart policy %q: expected always, unless-stopped, on-failure or no", policy)
 	}
 	if attempts != "" {
 		n, err := strconv.Atoi(attempts)
@@ -176,7 +176,7 @@ func (p part) environment() {
 		}
 		if swarmTemplate.MatchString(*value) {
 			p.warn(p.at("environment", name),
-				"%s is used as it is: orch fills in no templates. Tasks have ORCH_NODE, ORCH_JOB and ORCH_INDEX", *value)
+				"%s is used literally: templates are not supported; use the variables ORCH_NODE, ORCH_JOB and ORCH_INDEX", *value)
 		}
 		p.job.Env[name] = *value
 	}
@@ -200,7 +200,7 @@ func (p part) pullPolicy() {
 	case policy == types.PullPolicyAlways, policy == types.PullPolicyRefresh:
 		p.job.Pull = "always"
 	case policy == types.PullPolicyBuild:
-		p.refuse(p.at("pull_policy"), "there is no build to make the image")
+		p.refuse(p.at("pull_policy"), "this policy requires a build section")
 	}
 }
 

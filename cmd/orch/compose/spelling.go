@@ -17,7 +17,7 @@ type pair struct{ name, value string }
 
 // warnOfSpellings warns of each value without quotes that reaches a service in another spelling than it has in the file.
 func (p *Project) warnOfSpellings() {
-	const warning = "%s:%d: %s does not arrive as it is written, since YAML reads it as %s: put the value in quotes. %s"
+	const warning = "%s:%d: the value of %s is altered, because YAML reads it as %s; put the value in quotes. %s"
 	used := p.pairs()
 	for _, name := range slices.Concat(p.ComposeFiles, sorted(p.others)) {
 		docs, _ := p.documents(name) // compose-go has parsed those that it needs
@@ -86,7 +86,7 @@ func respelt(n *yaml.Node) (read, as string) {
 	case read == n.Value:
 		return read, ""
 	case isBool:
-		return read, "a boolean, and writes that in lower case"
+		return read, "a boolean and converts it to lower case"
 	case isTime:
 		return read, "a date, and adds a time and a zone"
 	}

@@ -14,7 +14,7 @@ func (p *Project) adviceOnKey(path []string) string {
 		return ": did you mean " + meant + "?"
 	}
 	if len(path) == 1 {
-		return " at the top. Services are below services:"
+		return " at the top level; services belong under services:"
 	}
 	return ""
 }

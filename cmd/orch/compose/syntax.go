@@ -21,7 +21,7 @@ type slip struct {
 
 // noBreakSpace is such a space where YAML needs a plain one. It may as well parse, as part of a key or a value.
 var noBreakSpace = slip{
-	regexp.MustCompile(`^ *(-|[\w.-]+:)?[^\P{Zs} ]`), "this line has no-break spaces, as from a web page: write plain ones",
+	regexp.MustCompile(`^ *(-|[\w.-]+:)?[^\P{Zs} ]`), "this line contains non-breaking spaces; replace them with regular spaces",
 }
 
 // in returns an error that names the first line with s in the named file, or nil if there is none.
@@ -36,14 +36,14 @@ func (s slip) in(name string, lines []string) error {
 // only where the parser has stopped.
 var (
 	sureSlips = []slip{
-		{regexp.MustCompile("^(```|~~~)"), "this line is a code fence of Markdown: remove it, and the other one"},
-		{regexp.MustCompile(`^(<{7}|={7}|>{7})`), "this line marks a conflict of a merge: resolve that"},
+		{regexp.MustCompile("^(```|~~~)"), "this line is a Markdown code fence; remove both fences"},
+		{regexp.MustCompile(`^(<{7}|={7}|>{7})`), "this line is a merge conflict marker; resolve the conflict"},
 		noBreakSpace,
-		{regexp.MustCompile(`[^\P{Cc}\t\x{85}]`), "YAML takes no control characters, such as the colours of a terminal: remove them"},
+		{regexp.MustCompile(`[^\P{Cc}\t\x{85}]`), "YAML does not allow control characters, such as terminal colour codes; remove them"},
 	}
 	likelySlips = []slip{
-		{regexp.MustCompile(`^ *\t`), "YAML takes no tab at the beginning of a line: write spaces"},
-		{regexp.MustCompile("(^\\s*-|:) +[`@%*]"), "write a value that begins with `, @, % or * in quotes, unless it is an alias"},
+		{regexp.MustCompile(`^ *\t`), "YAML does not allow tabs for indentation; use spaces"},
+		{regexp.MustCompile("(^\\s*-|:) +[`@%*]"), "a value that starts with `, @, % or * must be quoted, unless it is an alias"},
 	}
 )
 

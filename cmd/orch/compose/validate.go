@@ -19,7 +19,7 @@ func (p part) validate() {
 	default:
 		for _, f := range e.Fields {
 			if f.Pointer == "#/ports" && p.job.NetworkOf() == "" { // ranges for calls and games have hundreds
-				f.Detail += ". With network_mode: host, a service has all ports of its machine"
+				f.Detail += ". With network_mode: host, a service can use all ports of its host"
 			}
 			p.refuse(p.source(strings.TrimPrefix(f.Pointer, "#/")), "%s", strings.Replace(f.Detail, "resources.", "the reserved ", 1))
 		}

@@ -25,7 +25,7 @@ import (
 // the password of a running database. Only a file that it cannot parse is decoded first. No message repeats a value.
 
 // changesValues ends each warning whose advice changes what containers get.
-const changesValues = "That changes what is deployed: if a database has a password from here, change it there too"
+const changesValues = "Fixing this changes the deployed value: if it is a database password, change it in the database too"
 
 // decodedFormat begins the names of the formats of env_file under which compose-go calls [Project.readVariables].
 const decodedFormat = "decoded "
@@ -84,8 +84,8 @@ func (p *Project) concealValues(f varFile, from int) {
 	for _, warning := range added {
 		if m := notSet.FindStringSubmatch(warning); m != nil {
 			if offset := bytes.Index(f.content, []byte("$"+m[1])); offset >= 0 {
-				warning = fmt.Sprintf("%s:%d: the word after $ is taken for a variable, which is not set, and is left out: "+
-					"a value in single quotes keeps it. %s", shorten(f.name), lineAt(f.content, offset), changesValues)
+				warning = fmt.Sprintf("%s:%d: the word after $ is read as an unset variable and dropped; to keep it, "+
+					"put the value in single quotes. %s", shorten(f.name), lineAt(f.content, offset), changesValues)
 			}
 		}
 		p.warnOnce(warning)
@@ -113,7 +113,7 @@ func (p *Project) checkVariables(name string) error {
 	if _, err := f.try(f.content); err != nil {
 		return f.explain(err)
 	}
-	return fmt.Errorf("%s: save the file as UTF-8, with LF or CRLF at the ends of its lines", shorten(name))
+	return fmt.Errorf("%s: save the file as UTF-8, with LF or CRLF line endings", shorten(name))
 }
 
 var loneCR = regexp.MustCompile(`\r+([^\r\n]|$)`)
@@ -127,11 +127,12 @@ func (p *Project) warnOfForm(f varFile) {
 		return err != nil || !maps.Equal(vars, other)
 	}
 	if rest, has := bytes.CutPrefix(f.content, []byte("\ufeff")); has && differs(rest) {
-		p.warnOnce(at(0) + ": the byte-order mark becomes part of the first name: save the file as UTF-8 without one. " + changesValues)
+		p.warnOnce(at(0) + ": the byte-order mark becomes part of the first variable name: " +
+			"save the file as UTF-8 without BOM. " + changesValues)
 	}
 	if cr := loneCR.FindIndex(f.content); cr != nil && differs(loneCR.ReplaceAll(f.content, []byte("\n$1"))) {
 		p.warnOnce(at(cr[0]) + ": a CR alone does not end the line, so the variables after it are not set: " +
-			"save the file with LF at the ends of its lines. " + changesValues)
+			"save the file with LF line endings. " + changesValues)
 	}
 	var garbled []string
 	offset := 0
@@ -145,7 +146,7 @@ func (p *Project) warnOfForm(f varFile) {
 		}
 	}
 	if len(garbled) > 0 {
-		p.warnOnce(strings.Join(garbled, ", ") + ": not UTF-8, but perhaps Windows-1252, so that letters such as ü arrive garbled: " +
+		p.warnOnce(strings.Join(garbled, ", ") + ": invalid UTF-8 (possibly Windows-1252), so letters such as ü are garbled: " +
 			"save the file as UTF-8. " + changesValues)
 	}
 }
@@ -189,13 +190,13 @@ func (f varFile) explain(err error) error {
 		return name
 	}
 	if invalid, ok := errors.AsType[*template.InvalidTemplateError](err); ok {
-		return fmt.Errorf("%s: a $ that begins no variable is written $$, or the value in single quotes", at(invalid.Template))
+		return fmt.Errorf("%s: escape a literal $ as $$, or put the value in single quotes", at(invalid.Template))
 	}
 	if m := openQuote.FindStringSubmatch(err.Error()); m != nil {
 		return fmt.Errorf("%s: the value has no closing quote", at(m[1]))
 	}
 	if m := badName.FindStringSubmatch(err.Error()); m != nil {
-		return fmt.Errorf("%s:%s: write NAME=VALUE, with a name of letters, digits and _, or # before a comment", name, m[1])
+		return fmt.Errorf("%s:%s: expected NAME=VALUE or a # comment; names consist of letters, digits and _", name, m[1])
 	}
 	return err
 }
