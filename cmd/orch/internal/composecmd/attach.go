@@ -104,7 +104,7 @@ func (a attachment) run(s *session, cmd *cobra.Command, deploy script) error {
 		}
 
 		if code := exit.Code(err); code == exit.Failed || code == exit.Waiting || ctx.Err() != nil {
-			s.env.Report().Notef("what has started keeps running: orch compose stop ends it")
+			s.env.Report().Notef("Services that already started keep running. To stop them: orch compose stop")
 		}
 		return err
 	})
@@ -171,7 +171,7 @@ func (a attachment) follow(ctx context.Context, s *session, cmd *cobra.Command, 
 		return err
 	}
 
-	s.env.Report().Notef("Ctrl-C stops the services")
+	s.env.Report().Notef("Press Ctrl-C to stop the services")
 	var last snapshot
 	err = s.whileFollowing(cmd, a.logs, jobs, func(following context.Context) {
 		watch, cancel := context.WithCancel(ctx)
@@ -189,7 +189,7 @@ func (a attachment) follow(ctx context.Context, s *session, cmd *cobra.Command, 
 	case err != nil:
 		return err
 	case a.abort.onSuccess:
-		return errors.New("the services were stopped or removed before one of them has ended")
+		return errors.New("the services were stopped or removed before any of them exited")
 	}
 
 	for _, e := range last.endsSince(snapshot{}) {

@@ -21,18 +21,18 @@ func NewCommand(env *console.Env) *cobra.Command {
 func newCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compose",
-		Short: "Take the commands and flags of docker compose",
-		Long: `Take the commands and flags of docker compose, with their meanings, for the project of this
-directory. A script works on the cluster once docker compose is replaced by orch compose.
+		Short: "Run docker compose commands on the cluster",
+		Long: `Run docker compose commands on the cluster, for the project in the current directory. To use an
+existing script, replace docker compose with orch compose.
 
-Each command is translated to those of orch: up is orch deploy, down is orch rm, and --dry-run
-shows them. What orch cannot do is refused, or ignored with a warning. Flags that only change the
-look of progress are taken silently. A container is a task, and the exit codes are orch's.
+Each command is translated: up becomes orch deploy, and down becomes orch rm. Use --dry-run to see
+the translation. Unsupported options are refused, or ignored with a warning. Flags that only affect
+the progress display are accepted silently. Each container is a task, and orch's exit codes apply.
 
-Before the command, -f is --file and -p is --project-name. COMPOSE_FILE, COMPOSE_PROJECT_NAME,
+Before the command, -f means --file and -p means --project-name. COMPOSE_FILE, COMPOSE_PROJECT_NAME,
 COMPOSE_PROFILES, COMPOSE_ENV_FILES, COMPOSE_PATH_SEPARATOR, COMPOSE_REMOVE_ORPHANS,
-COMPOSE_IGNORE_ORPHANS, COMPOSE_ANSI and COMPOSE_PROGRESS are read. With -p, a project that is
-deployed needs no file.`,
+COMPOSE_IGNORE_ORPHANS, COMPOSE_ANSI and COMPOSE_PROGRESS are supported. With -p, a deployed project
+needs no Compose file.`,
 		Example: `  orch compose up -d --build
   orch compose -f compose.yaml -f production.yaml up -d --wait
   orch compose run --rm web python manage.py migrate

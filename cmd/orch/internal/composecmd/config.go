@@ -32,7 +32,7 @@ var configLists = []struct {
 		}
 		return output.Texts(p.ServiceNames(), image)
 	}},
-	{"environment", "variables that the file can use", func(p *types.Project) []string {
+	{"environment", "variables available for interpolation", func(p *types.Project) []string {
 		return output.Texts(slices.Collect(maps.Keys(p.Environment)), func(name string) string { return name + "=" + p.Environment[name] })
 	}},
 }
@@ -48,23 +48,23 @@ func newConfigCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "config [SERVICE...]",
 		Aliases: []string{"convert"},
-		Short:   "Check the Compose files, and print them as one",
-		Long: `Check the Compose files, and print them as one, with variables replaced. It needs no cluster.
-orch compose --dry-run up also checks whether orch can run the project.`,
+		Short:   "Validate the Compose files and print the merged result",
+		Long: `Validate the Compose files and print the merged result, with variables interpolated. No cluster is
+needed. To also check that orch can run the project: orch compose --dry-run up`,
 		Example: "  orch compose config -q\n  orch compose config --services",
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&c.quiet, "quiet", "q", false, "only check")
-	f.StringVar(&c.format, "format", "yaml", "print in a `FORMAT`: yaml or json")
-	f.StringVarP(&c.output, "output", "o", "", "write to `FILE` in place of stdout")
-	f.BoolVar(&c.noInterpolate, "no-interpolate", false, "leave variables as they are")
+	f.BoolVarP(&c.quiet, "quiet", "q", false, "validate only; print nothing")
+	f.StringVar(&c.format, "format", "yaml", "output `FORMAT`: yaml or json")
+	f.StringVarP(&c.output, "output", "o", "", "write to `FILE` instead of stdout")
+	f.BoolVar(&c.noInterpolate, "no-interpolate", false, "do not interpolate variables")
 	for _, list := range configLists {
 		f.Bool(list.flag, false, "print only the "+list.what)
 	}
 
 	for _, spec := range []string{"hash=", "variables", "models", "resolve-image-digests", "lock-image-digests",
 		"no-consistency", "no-env-resolution", "no-normalize", "no-path-resolution"} {
-		refuse(f, spec, "docker compose config has it, and needs no cluster")
+		refuse(f, spec, "no cluster is needed for this; use docker compose config")
 	}
 
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
@@ -132,12 +132,12 @@ func (c *config) render(p *types.Project) ([]byte, error) {
 func (c *config) printUninterpolated(s *session, cmd *cobra.Command) error {
 	for _, list := range configLists {
 		if cmd.Flags().Changed(list.flag) {
-			return exit.Usagef("--no-interpolate and --%s do not go together", list.flag)
+			return exit.Usagef("--no-interpolate and --%s cannot be used together", list.flag)
 		}
 	}
 
 	if cmd.Flags().NArg() > 0 {
-		return exit.Usagef("--no-interpolate prints all services: name none")
+		return exit.Usagef("--no-interpolate cannot be used with service names")
 	}
 
 	model, err := compose.Uninterpolated(cmd.Context(), s.sourceOf(nil))

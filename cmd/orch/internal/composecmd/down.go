@@ -29,23 +29,26 @@ func newDownCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "down [SERVICE...]",
 		Short: "Remove the services, and keep their data",
-		Long: `Remove the jobs of the services with orch rm. Volumes, their copies and secrets stay, and the next
-up finds them, also the anonymous volumes of the file. Services of a profile that is not asked for
-stay too. The releases of the project go with its last job, so orch rollback cannot undo a down.
+		Long: `Remove the jobs of the services, like orch rm. Volumes (including anonymous volumes in the file),
+their copies and secrets are kept for the next up. Services of inactive profiles are not removed.
+Removing the last job deletes the project's releases, so down cannot be rolled back.
 
--v also deletes the named and anonymous volumes of the services, with their copies and history on
-all nodes, and the secrets and configs that the project has sent. It works after a down as well.
-With -p and no -f, it deletes every volume that was created for the project. External and adopted
-volumes, those of other projects or of orch volume create, mounted directories and whatever other
-jobs use are never deleted. On a terminal it asks first.`,
+With -v, also delete the services' named and anonymous volumes, with their copies and history on all
+nodes, and the secrets and configs that the project uploaded. This also works after an earlier down.
+With -p and no -f, every volume created for the project is deleted. On a terminal, you are asked to
+confirm.
+
+These are never deleted: external and adopted volumes, volumes of other projects or from orch volume
+create, mounted directories, and anything that other jobs use.`,
 		Example: "  orch compose down\n  orch compose down -v --remove-orphans",
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&d.volumes, "volumes", "v", false, "also delete the volumes, with all data")
-	f.BoolVar(&d.removeOrphans, "remove-orphans", false, "also remove one-off commands, and services that the file does not have any more")
+	f.BoolVar(&d.removeOrphans, "remove-orphans", false,
+		"also remove one-off commands, and services that are no longer in the Compose file")
 	f.BoolVarP(&d.yes, "yes", "y", false, "do not ask before volumes are deleted")
 	stopTimeoutFlag(f, &d.stopTimeout)
-	ignore(f, "rmi=", "nodes remove the images that no job uses by themselves")
+	ignore(f, "rmi=", "nodes remove unused images automatically")
 	cli.AliasFlags(cmd, map[string]string{"volume": "volumes"})
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		p, err := s.readOwn(cmd, services)
@@ -73,7 +76,7 @@ func (p *project) readData(ctx context.Context, c console.Client) (err error) {
 		p.nodes, err = c.Nodes(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot find out which data %s has, and nothing was changed: %w", p.name, err)
+		return fmt.Errorf("cannot list the data of %s (nothing was changed): %w", p.name, err)
 	}
 	return nil
 }
@@ -84,7 +87,7 @@ func (d *down) translate(p *project, services []string) (sc script, _ error) {
 	case d.removeOrphans || p.isSet("COMPOSE_REMOVE_ORPHANS"):
 		jobs = append(jobs, filter(orphans, func(j api.Job) bool { return !slices.Contains(namesOf(jobs), j.Name) })...)
 	case len(orphans) > 0 && len(services) == 0 && !p.isSet("COMPOSE_IGNORE_ORPHANS"):
-		sc.report().Notef("no service of the file, and left alone: %s. --remove-orphans removes that", strings.Join(namesOf(orphans), ", "))
+		sc.report().Notef("Skipped, not in the Compose file: %s. To remove, use --remove-orphans", strings.Join(namesOf(orphans), ", "))
 	}
 
 	if len(services) == 0 {
@@ -109,7 +112,7 @@ func (d *down) translate(p *project, services []string) (sc script, _ error) {
 func noteOtherProfiles(sc *script, p *project, known []api.Job) {
 	others := filter(namesOf(p.jobs), func(name string) bool { return !slices.Contains(namesOf(known), name) })
 	if len(others) > 0 {
-		sc.report().Notef("in another profile, and left alone: %s. orch compose --profile '*' down removes that", strings.Join(others, ", "))
+		sc.report().Notef("Skipped, in another profile: %s. To remove: orch compose --profile '*' down", strings.Join(others, ", "))
 	}
 }
 
@@ -131,7 +134,7 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 	}
 
 	if removal.Whole && p.file == nil && preview.LacksOwners(p.volumes) {
-		sc.report().Warnf("the node that answers runs an earlier release, and cannot tell which unused volumes belong to %s. "+
+		sc.report().Warnf("the connected node runs an older version of orch and cannot tell which unused volumes belong to %s. "+
 			"To delete them, run this command with the Compose file", p.name)
 	}
 
@@ -151,11 +154,11 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 
 // describeRemoval says that the named volume is removed, and which nodes still have its data since they are away.
 func (p *project) describeRemoval(name string) string {
-	text := "volume " + name + " is removed"
+	text := "volume " + name + " removed"
 	for _, v := range p.volumes {
 		isAway := func(n api.Node) bool { return n.ID == v.Node && n.Status == api.NodeFailed }
 		if v.Name == name && !v.Adopted && slices.ContainsFunc(p.nodes, isAway) {
-			text += "; " + v.NodeName + " is away, and deletes its data when it is back"
+			text += "; " + v.NodeName + " is unreachable and will delete its data when it is back"
 		}
 	}
 	return text
@@ -233,12 +236,12 @@ func newRemoveCommand(s *session) *cobra.Command {
 	r := &remove{}
 	cmd := &cobra.Command{
 		Use:     "rm [SERVICE...]",
-		Short:   "Remove the services that are stopped",
-		Long:    "Remove the jobs of the services that are stopped or have ended. No volume is deleted, so it asks nothing.",
+		Short:   "Remove stopped services",
+		Long:    "Remove the jobs of stopped or exited services, without confirmation. No volume is deleted.",
 		Example: "  orch compose rm -fs web",
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&r.stop, "stop", "s", false, "also remove those that run")
+	f.BoolVarP(&r.stop, "stop", "s", false, "also stop and remove running services")
 	cosmetic(f, "force,f", "all,a")
 	ignore(f, "volumes,v", anonymousHint)
 	return s.translated(cmd, r.translate)
@@ -251,7 +254,7 @@ func (r *remove) translate(p *project, services []string) (sc script, _ error) {
 	}
 	sc.add(removeStep{}, p.inStopOrder(filter(p.selected(services), goes))...)
 	if len(sc.steps) == 0 {
-		sc.report().Notef("no stopped service is there to remove")
+		sc.report().Notef("No stopped services to remove")
 	}
 	return sc, nil
 }

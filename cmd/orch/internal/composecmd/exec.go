@@ -28,10 +28,10 @@ func (pr *program) register(f *pflag.FlagSet) {
 	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return pflag.NormalizedName(strings.Replace(name, "no-TTY", "no-tty", 1)) // releases of docker compose differ
 	})
-	f.BoolVarP(&pr.detach, "detach", "d", false, "start the command, and do not wait for it")
-	f.BoolVarP(&pr.stdin, "interactive", "i", true, "pass on what can be read from stdin")
-	f.BoolVarP(&pr.noTTY, "no-tty", "T", false, "give the command no terminal; it gets one if stdin and stdout are one")
-	f.StringArrayVarP(&pr.variables, "env", "e", nil, "set a variable: `KEY=VALUE`, or KEY to pass one on")
+	f.BoolVarP(&pr.detach, "detach", "d", false, "run the command in the background")
+	f.BoolVarP(&pr.stdin, "interactive", "i", true, "attach stdin")
+	f.BoolVarP(&pr.noTTY, "no-tty", "T", false, "do not allocate a terminal (default: allocate one if stdin and stdout are terminals)")
+	f.StringArrayVarP(&pr.variables, "env", "e", nil, "set a variable: `KEY=VALUE`, or KEY to read it from the environment")
 	f.StringVarP(&pr.user, "user", "u", "", "run the command as `USER[:GROUP]` of the container")
 	f.StringVarP(&pr.workdir, "workdir", "w", "", "run the command in the directory `PATH`")
 	cosmetic(f, "tty,t")
@@ -69,7 +69,7 @@ func commandOf(args []string) []string {
 }
 
 func indexFlag(cmd *cobra.Command, index *int) {
-	cmd.Flags().IntVar(index, "index", 0, "take task `N` of the service, counted from 1")
+	cmd.Flags().IntVar(index, "index", 0, "use task `N` of the service, counting from 1")
 }
 
 // exec has the flags of orch compose exec.
@@ -84,16 +84,16 @@ func newExecCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exec [flags] SERVICE CMD [ARG...]",
 		Short: "Run a command in a running service",
-		Long: `Run a command in the first running task of a service, as orch exec does, but with stdin and a
-terminal. The exit code is that of the command, or 125 if orch fails.`,
+		Long: `Run a command in the first running task of a service, like orch exec, but with stdin and a terminal
+by default. Returns the command's exit code, or 125 if orch fails.`,
 		Example: "  orch compose exec web sh\n  orch compose exec -T db psql shop < shop.sql",
 	}
 	e.register(cmd.Flags())
-	cmd.Flags().BoolVar(&e.privileged, "privileged", false, "give the command all rights (the node must allow it)")
+	cmd.Flags().BoolVar(&e.privileged, "privileged", false, "run the command with extended privileges (the node must allow it)")
 	indexFlag(cmd, &e.index)
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(commandOf(args)) == 0 {
-			return exit.Usagef("a service or a command is missing: %s", cmd.UseLine())
+			return exit.Usagef("a service and a command are required: %s", cmd.UseLine())
 		}
 		p, err := s.readOwn(cmd, args[:1])
 		if err != nil {
@@ -140,17 +140,17 @@ func newCopyCommand(s *session) *cobra.Command {
 	c := &cp{}
 	cmd := &cobra.Command{
 		Use:   "cp SERVICE:PATH PATH|- | PATH|- SERVICE:PATH",
-		Short: "Copy files between a service and this machine",
-		Long: `Copy files as orch cp does: out of the first running task of a service, or into all its running
-tasks. --index chooses one.`,
+		Short: "Copy files between a service and this host",
+		Long: `Copy files from the first running task of a service, or to all of its running tasks, like orch cp.
+Use --index to select a single task.`,
 		Example:           "  orch compose cp db:/tmp/dump.sql .\n  orch compose cp ./fixtures web:/app/",
 		ValidArgsFunction: cli.CompletePlaces(s.completeServices),
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&c.archive, "archive", "a", false, "keep the numbers of the owners and groups")
+	f.BoolVarP(&c.archive, "archive", "a", false, "preserve user and group IDs")
 	f.BoolVarP(&c.followLink, "follow-link", "L", false, "if the source is a symbolic link, copy what it points to")
 	indexFlag(cmd, &c.index)
-	ignore(f, "all", "orch cp copies to the task of a one-off command")
+	ignore(f, "all", "to copy to the task of a one-off command, use orch cp")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
 		from, to, err := taskcopy.ParsePlaces(args)
 		if err != nil {
@@ -194,7 +194,7 @@ func (c *cp) translate(now snapshot, from, to taskcopy.Place) ([]step, error) {
 	case c.index != 0 || len(targets) < 2:
 		targets = []string{job.Name}
 	case from.Path == "-":
-		return nil, exit.Usagef("stdin can go to only one of the %d tasks of %s: choose it with --index", len(targets), to.Name)
+		return nil, exit.Usagef("cannot copy stdin to all %d tasks of %s; choose one with --index", len(targets), to.Name)
 	}
 
 	var steps []step

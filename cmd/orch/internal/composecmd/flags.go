@@ -56,7 +56,7 @@ func secondsFlag(f *pflag.FlagSet, to *seconds, name, letter, usage string) {
 }
 
 func stopTimeoutFlag(f *pflag.FlagSet, to *seconds) {
-	secondsFlag(f, to, "timeout", "t", "after how many `SECONDS` the tasks are killed (default: as stop_grace_period says)")
+	secondsFlag(f, to, "timeout", "t", "`SECONDS` to wait before killing tasks (default: stop_grace_period)")
 }
 
 // invalidFlag returns the error for a value that is checked only when it is used, in the words that other wrong flags get.

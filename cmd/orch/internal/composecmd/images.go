@@ -12,26 +12,26 @@ func newBuildCommand(s *session) *cobra.Command {
 	var push, withDependencies bool
 	cmd := &cobra.Command{
 		Use:   "build [SERVICE...]",
-		Short: "Build the images of services on this machine",
-		Long: `Build the images of services with the Docker of this machine. No service changes. The next up or
-run from this machine takes these images, as long as their files stay the same.`,
+		Short: "Build the images of services on this host",
+		Long: `Build service images with the local Docker engine, without changing any service. The next up or run
+from this host uses these images, unless their source files have changed.`,
 		Example: "  orch compose build\n  orch compose build --no-cache --build-arg VERSION=1.2 web",
 	}
 	f := cmd.Flags()
-	f.StringArrayVar(&b.Args, "build-arg", nil, "set an argument of the build: `NAME=VALUE`, or NAME to pass a variable on")
-	f.BoolVar(&b.NoCache, "no-cache", false, "use no cache")
-	f.BoolVar(&b.PullBases, "pull", false, "ask the registry for newer base images")
+	f.StringArrayVar(&b.Args, "build-arg", nil, "set a build argument: `NAME=VALUE`, or NAME to read it from the environment")
+	f.BoolVar(&b.NoCache, "no-cache", false, "do not use the build cache")
+	f.BoolVar(&b.PullBases, "pull", false, "pull newer base images")
 	f.BoolVar(&push, "push", false, "push the images to their registries")
-	f.BoolVar(&withDependencies, "with-dependencies", false, "also build the images of the services on which they depend")
+	f.BoolVar(&withDependencies, "with-dependencies", false, "also build the images of dependencies")
 	cosmetic(f, "quiet,q", "parallel", "compress", "force-rm", "no-rm")
 	for _, spec := range []string{"memory,m=", "provenance=", "sbom="} {
-		ignore(f, spec, "only docker compose build has it")
+		ignore(f, spec, "only docker compose build supports it")
 	}
 
-	refuse(f, "builder=", "the variable BUILDX_BUILDER chooses the builder")
-	refuse(f, "ssh=", "write ssh below build in the file")
-	refuse(f, "check", "docker compose build --check needs no cluster")
-	refuse(f, "print", "docker compose build --print needs no cluster")
+	refuse(f, "builder=", "to choose a builder, set BUILDX_BUILDER")
+	refuse(f, "ssh=", "set build.ssh in the Compose file")
+	refuse(f, "check", "no cluster is needed for this; run: docker compose build --check")
+	refuse(f, "print", "no cluster is needed for this; run: docker compose build --print")
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		options := deploy.Options{Build: b, NoDeps: !withDependencies}
 		return s.unlessDry("build", func() error {
@@ -45,13 +45,13 @@ func newPullCommand(s *session) *cobra.Command {
 	var policy string
 	cmd := &cobra.Command{
 		Use:   "pull [SERVICE...]",
-		Short: "Have the nodes pull the images of services",
-		Long: `Have the nodes pull the images of services, except those that are built. No task is replaced. The
-next up from this machine takes the new images.`,
+		Short: "Pull service images on the nodes",
+		Long: `Pull service images on the nodes, skipping images that are built locally. No task is replaced. The
+next up from this host uses the new images.`,
 		Example: "  orch compose pull && orch compose up -d",
 	}
 	f := cmd.Flags()
-	f.BoolVar(&withDependencies, "include-deps", false, "also pull the images of the services on which they depend")
+	f.BoolVar(&withDependencies, "include-deps", false, "also pull the images of dependencies")
 	f.BoolVar(&ignoreFailures, "ignore-pull-failures", false, "succeed even if an image cannot be pulled")
 	f.StringVar(&policy, "policy", "always", "`WHEN` to pull: always or missing")
 	cosmetic(f, "quiet,q", "ignore-buildable", "parallel", "no-parallel")
@@ -60,7 +60,7 @@ next up from this machine takes the new images.`,
 			return err
 		}
 		if policy == "missing" {
-			s.env.Report().Notef("nothing is pulled now: a node pulls an image that it lacks when a task needs it")
+			s.env.Report().Notef("Nothing to pull: nodes pull missing images when a task needs them")
 			return nil
 		}
 		options := deploy.Options{NoDeps: !withDependencies}

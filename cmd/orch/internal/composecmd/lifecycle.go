@@ -54,13 +54,13 @@ func newStartCommand(s *session) *cobra.Command {
 	st := &start{}
 	cmd := &cobra.Command{
 		Use:   "start [SERVICE...]",
-		Short: "Start the services that are stopped",
-		Long: `Start the services that are stopped or have ended, with those that they depend on, and wait until
-they run. A schedule goes on at its times; its service runs now only if it is named.`,
+		Short: "Start stopped services",
+		Long: `Start stopped or exited services and their dependencies, and wait until they are running. A
+scheduled service resumes its schedule, and runs immediately only if you name it.`,
 		Example: "  orch compose start\n  orch compose start web",
 	}
 	secondsFlag(cmd.Flags(), &st.timeout, "wait-timeout", "", "how many `SECONDS` to wait for each service (default 120)")
-	ignore(cmd.Flags(), "wait", "start waits until the tasks run. orch compose up --wait also waits for their health checks")
+	ignore(cmd.Flags(), "wait", "start always waits for running tasks; to also wait for health checks, run: orch compose up --wait")
 	return s.translated(cmd, st.translate)
 }
 
@@ -72,7 +72,7 @@ func (st *start) translate(p *project, services []string) (sc script, _ error) {
 	}
 	jobs := p.selected(p.withDependencies(services))
 	if len(jobs) == 0 {
-		return sc, api.Errorf(api.JobNotFound, "%s has no services to start", p.name).WithHint("orch compose up -d deploys them")
+		return sc, api.Errorf(api.JobNotFound, "%s has no services to start", p.name).WithHint("to deploy them, run: orch compose up -d")
 	}
 	p.start(&sc, restartStep{timeout: st.timeout}, jobs, services)
 	sc.add(waitStep{timeout: cmp.Or(st.timeout, secondsOf(jobops.DefaultTimeout))}, namesOf(filter(jobs, isStarting)))
@@ -90,8 +90,8 @@ func newStopCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stop [SERVICE...]",
 		Short: "Stop the services, and keep their jobs",
-		Long: `Stop the services, each before those that it depends on. orch compose start starts them again,
-perhaps in new containers on other nodes: only their volumes are sure to be kept.`,
+		Long: `Stop services in reverse dependency order. Only their volumes are guaranteed to be kept: they may
+restart in new containers on other nodes. To start them again: orch compose start`,
 		Example: "  orch compose stop\n  orch compose stop -t 60 worker",
 	}
 	stopTimeoutFlag(cmd.Flags(), &timeout)
@@ -104,20 +104,21 @@ func newKillCommand(s *session) *cobra.Command {
 	var signal string
 	cmd := &cobra.Command{
 		Use:     "kill [SERVICE...]",
-		Short:   "Stop the services at once",
+		Short:   "Force-stop services",
 		Example: "  orch compose kill web",
 	}
-	cmd.Flags().StringVarP(&signal, "signal", "s", "SIGKILL", "only this `SIGNAL` is supported")
-	ignore(cmd.Flags(), "remove-orphans", "orch compose down --remove-orphans removes them")
+	cmd.Flags().StringVarP(&signal, "signal", "s", "SIGKILL", "`SIGNAL` to send; only SIGKILL is supported")
+	ignore(cmd.Flags(), "remove-orphans", "to remove orphans, run: orch compose down --remove-orphans")
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		if name := strings.TrimPrefix(strings.ToUpper(signal), "SIG"); name != "KILL" && name != "9" {
-			return notSupported("--signal "+signal, fmt.Sprintf("orch compose exec SERVICE sh -c 'kill -%s 1' sends it to a task", name))
+			return notSupported("--signal "+signal, fmt.Sprintf("to signal a task, run: orch compose exec SERVICE sh -c 'kill -%s 1'",
+				name))
 		}
 		err := s.playFor(cmd, services, func(p *project, services []string) (script, error) {
 			return p.stop(stopStep{timeout: secondsOf(0)}, services), nil
 		})
 		if api.CodeOf(err) == api.NewerRelease { // its hint names a flag that the user has not given
-			return api.Errorf(api.NewerRelease, "%s", err).WithHint("orch compose stop ends the tasks in their usual time")
+			return api.Errorf(api.NewerRelease, "%s", err).WithHint("to stop the tasks gracefully, run: orch compose stop")
 		}
 		return err
 	})
@@ -133,10 +134,10 @@ func newRestartCommand(s *session) *cobra.Command {
 	r := &restart{}
 	cmd := &cobra.Command{
 		Use:   "restart [SERVICE...]",
-		Short: "Restart the services, without changes of the file",
-		Long: `Restart the services, one task after the other, and wait until they run. Running tasks keep their
-containers. Changes of the file need orch compose up. A service with a schedule runs now only if it
-is named.`,
+		Short: "Restart services without applying Compose file changes",
+		Long: `Restart services one task at a time, and wait until they are running. Running tasks keep their
+containers. A scheduled service runs immediately only if you name it. To apply changes to the
+Compose file: orch compose up`,
 		Example: "  orch compose restart web",
 	}
 	cmd.Flags().BoolVar(&r.noDeps, "no-deps", false, "do not restart the services that have restart: true in their depends_on")
@@ -156,7 +157,7 @@ func (r *restart) translate(p *project, named []string) (sc script, _ error) {
 
 	jobs := p.selected(services)
 	if len(jobs) == 0 {
-		sc.report().Warnf("nothing is there to restart: orch compose up -d deploys the services")
+		sc.report().Warnf("no services to restart; to deploy them, run: orch compose up -d")
 	}
 
 	p.restart(&sc, restartStep{options: jobops.RestartOptions{InPlace: true}, stopTimeout: r.stopTimeout}, jobs, named)
@@ -167,17 +168,17 @@ func newScaleCommand(s *session) *cobra.Command {
 	u := &up{source: &s.source, detach: true, noRecreate: true}
 	cmd := &cobra.Command{
 		Use:     "scale SERVICE=N...",
-		Short:   "Set how many tasks services have, until the next up",
+		Short:   "Scale services until the next up",
 		Example: "  orch compose scale web=3 worker=2",
 		Args:    cli.SomeNames,
 	}
-	cmd.Flags().BoolVar(&u.noDeps, "no-deps", false, "do not start the services on which they depend")
+	cmd.Flags().BoolVar(&u.noDeps, "no-deps", false, "do not start dependencies")
 	return s.command(cmd, func(cmd *cobra.Command, sizes []string) error {
 		var services []string
 		for _, size := range sizes {
 			service, _, ok := strings.Cut(size, "=")
 			if !ok {
-				return exit.Usagef("%.80q is not SERVICE=N, as web=3", size)
+				return exit.Usagef("invalid argument %.80q: expected SERVICE=N, such as web=3", size)
 			}
 			services = append(services, service)
 		}

@@ -29,7 +29,7 @@ type listFlags struct {
 }
 
 func (l *listFlags) register(f *pflag.FlagSet, quiet string) {
-	f.StringVar(&l.format, "format", "table", "print in a `FORMAT`: table, json, or a Go template")
+	f.StringVar(&l.format, "format", "table", "output `FORMAT`: table, json, or a Go template")
 	f.BoolVarP(&l.quiet, "quiet", "q", false, quiet)
 }
 
@@ -106,13 +106,13 @@ func newLsCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Short:   "List the projects of the cluster",
-		Long:    "List the projects of the cluster that have a service which has not ended, and from where they were\ndeployed.",
+		Long:    "List the projects that have active services, and where each was deployed from.",
 		Example: "  orch compose ls -a",
 		Args:    cli.NoArguments,
 	}
 	l.register(cmd.Flags(), "print only the names")
-	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list those that are stopped")
-	cmd.Flags().StringArrayVar(&filters, "filter", nil, "list only those whose name matches: `name=REGEXP`")
+	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list stopped projects")
+	cmd.Flags().StringArrayVar(&filters, "filter", nil, "filter projects by name: `name=REGEXP`")
 	return s.command(cmd, func(cmd *cobra.Command, _ []string) error {
 		o, err := optionsFor[stack](s, cmd, l, "json")
 		if err != nil {
@@ -163,8 +163,8 @@ func (s *session) showing(cmd *cobra.Command, show func(jobs []string) action) *
 
 func newImagesCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{Use: "images [SERVICE...]", Short: "List the images of the tasks", Example: "  orch compose images"}
-	refuse(cmd.Flags(), "quiet,q", "each node has its own images. orch compose ps --format '{{.Image}}' prints their names")
-	refuse(cmd.Flags(), "format=", "orch compose ps --format json has the images")
+	refuse(cmd.Flags(), "quiet,q", "each node has its own images; to list their names, run: orch compose ps --format '{{.Image}}'")
+	refuse(cmd.Flags(), "format=", "to get the images as JSON, run: orch compose ps --format json")
 	return s.showing(cmd, func(jobs []string) action { return imagesAction{jobs} })
 }
 
@@ -184,11 +184,11 @@ func (a imagesAction) run(ctx context.Context, in invocation) error {
 
 func newStatsCommand(s *session) *cobra.Command {
 	var once bool
-	cmd := &cobra.Command{Use: "stats [SERVICE...]", Short: "Show what the tasks use, as orch stats does", Example: "  orch compose stats"}
-	cmd.Flags().BoolVar(&once, "no-stream", false, "print once, also on a terminal")
+	cmd := &cobra.Command{Use: "stats [SERVICE...]", Short: "Show the resource usage of tasks", Example: "  orch compose stats"}
+	cmd.Flags().BoolVar(&once, "no-stream", false, "print once, even on a terminal")
 	cosmetic(cmd.Flags(), "no-trunc")
-	ignore(cmd.Flags(), "all,a", "only tasks that run use anything")
-	refuse(cmd.Flags(), "format=", "orch stats -p PROJECT --format has fields of its own")
+	ignore(cmd.Flags(), "all,a", "only running tasks use resources")
+	refuse(cmd.Flags(), "format=", "for templates, with different field names, use: orch stats -p PROJECT --format TEMPLATE")
 	return s.showing(cmd, func(jobs []string) action { return statsAction{jobs, once} })
 }
 
@@ -213,8 +213,8 @@ func newVersionCommand(s *session) *cobra.Command {
 		Example: "  orch compose version --short",
 		Args:    cli.NoArguments,
 	}
-	cmd.Flags().BoolVar(&short, "short", false, "print only the number")
-	cmd.Flags().StringVarP(&format, "format", "f", "pretty", "print in a `FORMAT`: pretty or json")
+	cmd.Flags().BoolVar(&short, "short", false, "print only the version number")
+	cmd.Flags().StringVarP(&format, "format", "f", "pretty", "output `FORMAT`: pretty or json")
 	return s.command(cmd, func(*cobra.Command, []string) error {
 		version := s.env.Version.Version
 		switch err := cli.CheckChoice("--format", format, "pretty", "json"); {

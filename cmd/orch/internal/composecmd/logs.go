@@ -32,16 +32,16 @@ func newLogsCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "logs [SERVICE...]",
 		Short:   "Print the output of services",
-		Long:    "Print the output of services, as orch logs does. With -f it ends when they have all ended.",
+		Long:    "Print the output of services, like orch logs. With -f, follow it until all services have exited.",
 		Example: "  orch compose logs -f --tail 100\n  orch compose logs --no-log-prefix web",
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&l.follow, "follow", "f", false, "go on with new lines")
+	f.BoolVarP(&l.follow, "follow", "f", false, "follow log output")
 	f.StringVarP(&l.tail, "tail", "n", "all", "the last `N` lines of each task, or all")
 	f.StringVar(&l.since, "since", "", "lines since `TIME`: 10m (ago), or RFC 3339")
-	f.StringVar(&l.until, "until", "", "lines until `TIME`, as --since")
+	f.StringVar(&l.until, "until", "", "lines until `TIME`, in the format of --since")
 	f.BoolVarP(&l.withTimes, "timestamps", "t", false, "print the time of each line")
-	f.BoolVar(&l.noPrefix, "no-log-prefix", false, "do not print the task before each line")
+	f.BoolVar(&l.noPrefix, "no-log-prefix", false, "do not prefix lines with the task name")
 	indexFlag(cmd, &l.index)
 	cosmetic(f, "no-color")
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
@@ -78,7 +78,7 @@ func (l *logs) translate(p *project, services []string) (options jobops.Logs, na
 		return options, namesOf(p.selected(services)), nil
 	}
 	if len(services) != 1 || l.index < 0 {
-		return options, nil, exit.Usagef("--index needs one service, and counts its tasks from 1")
+		return options, nil, exit.Usagef("--index requires exactly one service and must be at least 1")
 	}
 	return options, []string{api.TaskID{Job: p.jobName(services[0]), Index: l.index - 1}.String()}, nil
 }

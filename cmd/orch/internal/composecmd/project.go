@@ -83,7 +83,7 @@ func (p *project) deployed(service string) (api.Job, error) {
 	job, ok := p.job(service)
 	if !ok {
 		return job, api.Errorf(api.NotRunning, "the service %s is not running", service).
-			WithHint("orch compose up -d %s starts it", service)
+			WithHint("to start it, run: orch compose up -d %s", service)
 	}
 	return job, nil
 }
@@ -114,7 +114,7 @@ func (p *project) checkServices(names []string) error {
 		}
 		slices.Sort(known)
 		return &exit.UsageError{Text: fmt.Sprintf("no such service: %.80s", name),
-			Hint: fmt.Sprintf("%s has %s", p.name, cmp.Or(strings.Join(slices.Compact(known), ", "), "none"))}
+			Hint: fmt.Sprintf("services of %s: %s", p.name, cmp.Or(strings.Join(slices.Compact(known), ", "), "none"))}
 	}
 	return nil
 }

@@ -121,19 +121,19 @@ func newPsCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ps [SERVICE...]",
 		Short: "List the tasks of the project",
-		Long: `List the tasks of the project that have not ended, with the fields and states of docker compose ps,
-and their nodes. NAME is the task, which the commands of orch take. -q prints the IDs of the
-containers, which only the Docker of their node knows. orch ps says more.`,
+		Long: `List the project's active tasks and their nodes, with the fields and states of docker compose ps.
+NAME is the task name, which other commands accept. The container IDs printed by -q are valid only
+on each task's node. For more detail: orch ps`,
 		Example: "  orch compose ps\n  orch compose ps --services --status running\n  orch compose ps --format '{{.Service}} {{.Health}}'",
 	}
 	f := cmd.Flags()
 	l.register(f, "print only the IDs of the containers")
-	f.BoolVarP(&l.all, "all", "a", false, "also list the tasks that have ended, and one-off commands")
+	f.BoolVarP(&l.all, "all", "a", false, "also list exited tasks and one-off commands")
 	f.BoolVar(&l.services, "services", false, "print only the names of the services")
-	f.BoolVar(&l.orphans, "orphans", true, "also list services that the file does not have any more")
-	f.BoolVar(&l.noTrunc, "no-trunc", false, "do not cut long texts")
+	f.BoolVar(&l.orphans, "orphans", true, "also list services that are no longer in the Compose file")
+	f.BoolVar(&l.noTrunc, "no-trunc", false, "do not truncate output")
 	f.StringArrayVar(&l.states, "status", nil, "list only tasks in this `STATE`: created, running, restarting, exited or dead")
-	f.StringArrayVar(&l.filters, "filter", nil, "`status=STATE` is --status STATE")
+	f.StringArrayVar(&l.filters, "filter", nil, "filter by `status=STATE`; same as --status STATE")
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		filters, err := cli.ParseFilters(l.filters, []cli.FilterKey{{Name: "status"}})
 		if err != nil {
@@ -206,14 +206,14 @@ func newPortCommand(s *session) *cobra.Command {
 	var protocol string
 	cmd := &cobra.Command{
 		Use:     "port SERVICE PORT",
-		Short:   "Print the port of the nodes that leads to a port of a service",
+		Short:   "Print the published port for a service port",
 		Example: "  orch compose port web 80",
 	}
 	indexFlag(cmd, &index)
 	cmd.Flags().StringVar(&protocol, "protocol", "tcp", "`PROTOCOL` of the port: tcp or udp")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
 		if len(args) != 2 {
-			return exit.Usagef("a service and a port are needed: %s", cmd.UseLine())
+			return exit.Usagef("a service and a port are required: %s", cmd.UseLine())
 		}
 
 		all, err := s.containers(cmd, args[:1])
@@ -230,6 +230,6 @@ func newPortCommand(s *session) *cobra.Command {
 		}
 
 		return api.Errorf(api.TaskNotFound, "no running task of %s publishes the port %.20s/%.20s", args[0], args[1], protocol).
-			WithHint("orch compose ps lists the ports")
+			WithHint("to list the ports, run: orch compose ps")
 	})
 }

@@ -39,40 +39,41 @@ func newRunCommand(s *session) *cobra.Command {
 	r := &run{}
 	cmd := &cobra.Command{
 		Use:   "run [flags] SERVICE [CMD [ARG...]]",
-		Short: "Run a command once, in a new task like those of a service",
-		Long: `Run a command once, in a new task of a service as the file has it now, also before any up. Its
-image is built if necessary, and the services that it depends on are started. The task runs where
-its volumes are, and has no ports or domains. The exit code is that of the command.
+		Short: "Run a one-off command in a new task of a service",
+		Long: `Run a one-off command in a new task of a service, as currently defined in the Compose file. The
+service need not be deployed. Its image is built if necessary, and its dependencies are started. The
+task runs on the node that has its volumes, without ports or domains. Returns the command's exit
+code.
 
-The task is always removed at its end, as with --rm. With -d it stays, until orch compose down
---remove-orphans or orch rm removes it.`,
+The task is removed when it exits, as with --rm. With -d, it is kept until you run orch rm or orch
+compose down --remove-orphans.`,
 		Example: "  orch compose run --rm web python manage.py migrate\n  orch compose run --rm --no-deps --entrypoint sh web",
 	}
 	f := cmd.Flags()
 	r.register(f)
-	f.BoolVar(&r.remove, "rm", false, "remove the task at its end")
-	f.BoolVar(&r.noDeps, "no-deps", false, "do not start the services on which it depends")
-	f.BoolVar(&r.build, "build", false, "build the image again, even if its files have not changed")
+	f.BoolVar(&r.remove, "rm", false, "remove the task when it exits")
+	f.BoolVar(&r.noDeps, "no-deps", false, "do not start dependencies")
+	f.BoolVar(&r.build, "build", false, "rebuild the image even if its files have not changed")
 	pullFlag(cmd, &r.pull)
 	f.StringVar(&r.name, "name", "", "`NAME` of the job")
-	f.Func("entrypoint", "run this `COMMAND` in place of the entry point", func(given string) error {
+	f.Func("entrypoint", "run this `COMMAND` instead of the entry point", func(given string) error {
 		r.entrypoint = &given
 		return nil
 	})
-	f.StringArrayVar(&r.envFiles, "env-from-file", nil, "read variables from `FILE`, one K=V a line")
+	f.StringArrayVar(&r.envFiles, "env-from-file", nil, "read variables from `FILE`, one K=V per line")
 	f.StringArrayVarP(&r.labels, "label", "l", nil, "label the container with `K=V`")
 	f.StringArrayVarP(&r.volumes, "volume", "v", nil, "also mount `SOURCE:TARGET[:ro]`: a volume, or an absolute path of the task's node")
 	f.StringArrayVarP(&r.ports, "publish", "p", nil, "publish `PORT:TARGET` on the node of the task")
 	f.BoolVarP(&r.servicePorts, "service-ports", "P", false, "publish the ports of the service")
-	f.BoolVar(&r.useAliases, "use-aliases", false, "also answer to the names of the service")
-	f.StringArrayVar(&r.capAdd, "cap-add", nil, "give the task the `CAPABILITY`")
-	f.StringArrayVar(&r.capDrop, "cap-drop", nil, "take the `CAPABILITY` from the task")
+	f.BoolVar(&r.useAliases, "use-aliases", false, "use the network aliases of the service")
+	f.StringArrayVar(&r.capAdd, "cap-add", nil, "add a Linux `CAPABILITY`")
+	f.StringArrayVar(&r.capDrop, "cap-drop", nil, "drop a Linux `CAPABILITY`")
 	overrideFlags(cmd, &r.withoutData, &r.takeOver)
 	cosmetic(f, "quiet,q", "quiet-build", "quiet-pull")
-	ignore(f, "remove-orphans", "orch compose up --remove-orphans removes them")
+	ignore(f, "remove-orphans", "to remove orphans, run: orch compose up --remove-orphans")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return exit.Usagef("a service is missing: %s", cmd.UseLine())
+			return exit.Usagef("a service is required: %s", cmd.UseLine())
 		}
 		if err := r.resolveVolumes(s, cmd); err != nil {
 			return err
@@ -107,7 +108,7 @@ func (r *run) resolveVolumes(s *session, cmd *cobra.Command) error {
 		if declared, ok := file.Volumes[source]; ok {
 			r.volumes[i] = declared.Name + ":" + rest
 		} else if path.IsAbs(source) {
-			s.env.Report().Warnf("-v mounts %s of the node that runs the task, which need not be this machine", source)
+			s.env.Report().Warnf("-v mounts %s from the node that runs the task, which may not be this host", source)
 		}
 	}
 	return nil
@@ -132,9 +133,9 @@ func (r *run) prepare(s *session, cmd *cobra.Command, service string) (job api.J
 func (r *run) translate(job api.Job, service string, command []string, terminal bool) (sc script, _ error) {
 	switch {
 	case r.detach && r.remove:
-		sc.report().Warnf("--rm is ignored with -d: orch compose down --remove-orphans removes the job")
+		sc.report().Warnf("--rm is ignored with -d; to remove the job, run: orch compose down --remove-orphans")
 	case !r.detach && !r.remove && r.name != "":
-		sc.report().Warnf("%s is removed when its command ends, as with --rm", r.name)
+		sc.report().Warnf("%s is removed when its command exits, as with --rm", r.name)
 	}
 
 	next := runStep{like: job, command: command, streams: r.streams(terminal), withoutData: r.withoutData}

@@ -36,15 +36,15 @@ type session struct {
 }
 
 func (s *session) register(f *pflag.FlagSet) {
-	f.StringArrayVar(&s.source.Files, "file", nil, "read this `FILE`; later ones change earlier ones, and - is stdin")
-	f.StringVar(&s.source.Project, "project-name", "", "`NAME` of the project (default: as the file says, or the name of its directory)")
-	f.StringVar(&s.source.ProjectDir, "project-directory", "", "`DIRECTORY` of the project (default: that of the first file)")
-	f.StringVar(&s.source.NodeDir, "node-directory", "", "where a node has the directory of the project: `NODE:DIR`, as for orch deploy")
-	f.StringArrayVar(&s.source.Profiles, "profile", nil, "also take the services of this `PROFILE`; * is all")
-	f.StringArrayVar(&s.source.EnvFiles, "env-file", nil, "read variables for the file from `FILE` in place of .env")
-	f.BoolVar(&s.dryRun, "dry-run", false, "change nothing, and say what would be done")
+	f.StringArrayVar(&s.source.Files, "file", nil, "Compose `FILE` to read, or - for stdin; later files override earlier ones")
+	f.StringVar(&s.source.Project, "project-name", "", "project `NAME` (default: the name in the Compose file, or the directory name)")
+	f.StringVar(&s.source.ProjectDir, "project-directory", "", "project `DIRECTORY` (default: directory of the first file)")
+	f.StringVar(&s.source.NodeDir, "node-directory", "", "project directory on a node, as `NODE:DIR`, for bind mounts such as ./data")
+	f.StringArrayVar(&s.source.Profiles, "profile", nil, "enable the services of this `PROFILE`; * enables all")
+	f.StringArrayVar(&s.source.EnvFiles, "env-file", nil, "read Compose variables from `FILE` instead of .env")
+	f.BoolVar(&s.dryRun, "dry-run", false, "show what would be done, without changing anything")
 	f.StringVar(&s.ansi, "ansi", "", "`WHEN` to colour and redraw: auto, always or never")
-	f.StringVar(&s.progress, "progress", "", "`MODE` of progress: auto or tty; with plain, quiet and json, each change is a line")
+	f.StringVar(&s.progress, "progress", "", "progress `MODE`: auto or tty; plain, quiet and json print one line per change")
 	f.Int("parallel", -1, "")
 	f.Lookup("parallel").Hidden = true
 	cosmetic(f, "compatibility", "all-resources", "no-ansi", "verbose")
@@ -110,7 +110,7 @@ func (s *session) load(ctx context.Context, services []string) (*project, error)
 	name := cmp.Or(s.source.Project, s.env.Getenv("COMPOSE_PROJECT_NAME"))
 	namesFiles := len(s.source.Files) > 0
 	if err != nil && (name == "" || namesFiles) {
-		return nil, &exit.UsageError{Text: err.Error(), Hint: "-f FILE names the file; with -p NAME, a project that is deployed needs none"}
+		return nil, &exit.UsageError{Text: err.Error(), Hint: "specify the Compose file with -f FILE, or a deployed project with -p NAME"}
 	}
 	if err != nil {
 		return &project{name: name, byName: true, unread: err}, nil //nolint:nilerr // commands that need the files report it
@@ -139,7 +139,7 @@ func (s *session) readOwn(cmd *cobra.Command, services []string) (*project, erro
 	}
 	if err := deploy.CheckOrigin(p.file, p.jobs); err != nil {
 		return nil, api.Errorf(api.JobExists, "%s", err).
-			WithHint("if that project is meant: orch compose -p %s %s. Otherwise -p NAME gives this one another name", p.name, cmd.Name())
+			WithHint("choose another name with -p NAME; to use the existing project, run: orch compose -p %s %s", p.name, cmd.Name())
 	}
 	return p, nil
 }

@@ -11,24 +11,24 @@ import (
 
 // The hints that commands and flags share.
 const (
-	createHint    = "a task gets its container when it starts. orch compose build and orch compose pull prepare the images"
-	anonymousHint = "no volume is deleted. orch compose down -v SERVICE deletes the anonymous and the named ones"
-	watchHint     = "after a change, orch compose up -d builds and replaces what differs"
+	createHint    = "containers are created when tasks start; to prepare images, use orch compose build or orch compose pull"
+	anonymousHint = "no volume is deleted; to delete both anonymous and named volumes, run: orch compose down -v SERVICE"
+	watchHint     = "to apply changes, run: orch compose up -d"
 )
 
 // unsupported has the commands of docker compose that orch lacks, with what to do instead.
 var unsupported = map[string]string{
-	"attach":  "orch compose logs -f SERVICE follows the output, and orch compose exec SERVICE sh gives a shell",
-	"commit":  "orch compose cp SERVICE:PATH . copies files out of a task",
+	"attach":  "to follow the output, run: orch compose logs -f SERVICE; for a shell, run: orch compose exec SERVICE sh",
+	"commit":  "to copy files out of a task, run: orch compose cp SERVICE:PATH .",
 	"create":  createHint,
-	"events":  "orch events -f follows the events of the cluster",
-	"export":  "orch compose cp SERVICE:/ - writes the files of a task as a tar archive",
-	"pause":   "orch compose stop ends the tasks, and keeps their volumes",
-	"publish": "docker compose publish needs no cluster",
-	"push":    "orch compose build --push builds the images and pushes them. orch compose up needs no registry",
-	"top":     "orch compose exec SERVICE ps lists the processes, and orch compose stats says what they use",
-	"unpause": "orch compose start starts what was stopped",
-	"volumes": "orch volume ls lists the volumes, and orch compose config --volumes those of the file",
+	"events":  "to follow cluster events, run: orch events -f",
+	"export":  "to export the files of a task as a tar archive, run: orch compose cp SERVICE:/ -",
+	"pause":   "to stop the tasks and keep their volumes, run: orch compose stop",
+	"publish": "no cluster is needed for this; run: docker compose publish",
+	"push":    "deploying needs no registry; to build and push images, run: orch compose build --push",
+	"top":     "to list processes, run: orch compose exec SERVICE ps; for resource usage, run: orch compose stats",
+	"unpause": "to start stopped services, run: orch compose start",
+	"volumes": "to list all volumes, run: orch volume ls; for the volumes in the Compose file, run: orch compose config --volumes",
 	"watch":   watchHint,
 }
 
@@ -36,8 +36,8 @@ var unsupported = map[string]string{
 func unsupportedCommands() (all []*cobra.Command) {
 	for name, hint := range unsupported {
 		all = append(all, &cobra.Command{
-			Use: name, Short: "Not supported", Long: "Not supported: " + hint + ".", Hidden: true,
-			Example:            "  orch compose " + name + "    # says what to do instead",
+			Use: name, Short: "Not supported", Long: "Not supported: " + hint, Hidden: true,
+			Example:            "  orch compose " + name + "    # prints an alternative",
 			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 			RunE:               func(cmd *cobra.Command, _ []string) error { return notSupported(cmd.CommandPath(), hint) },
 		})

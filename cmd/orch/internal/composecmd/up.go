@@ -38,40 +38,41 @@ func newUpCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "up [SERVICE...]",
 		Short: "Deploy the services, and follow their output",
-		Long: `Deploy the services with orch deploy, and follow their output until they have ended. Ctrl-C then
-stops them, also those that ran before. With -d they are left running.
+		Long: `Deploy the services, like orch deploy, and follow their output until they exit. Ctrl-C stops them,
+including services that were already running. With -d, they run in the background.
 
-Unlike docker compose, up waits until the services run, and ends with exit code 6 if one fails.
-It builds an image whenever its files have changed, and replaces tasks one after the other.
+Unlike docker compose, up waits until the services are running, and exits with code 6 if one fails.
+It rebuilds an image whenever its files have changed, and replaces tasks one at a time.
 
-With --abort-on-container-exit and its like, services without restart in the file are not restarted
-after a failure, until the next up. A service whose completion others wait for aborts nothing.`,
+With --abort-on-container-exit, --abort-on-container-failure or --exit-code-from, services without a
+restart policy are not restarted after a failure, until the next up. The successful exit of a
+service that others wait for does not abort the command.`,
 		Example: `  orch compose up -d --build --remove-orphans
   orch compose up -d --no-deps --force-recreate web
   orch compose up --exit-code-from tests`,
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&u.detach, "detach", "d", false, "leave the services running, and print none of their output")
+	f.BoolVarP(&u.detach, "detach", "d", false, "run the services in the background")
 	f.BoolVar(&u.wait, "wait", false, "also wait until the health checks pass; implies -d")
 	secondsFlag(f, &u.waitTimeout, "wait-timeout", "", "how many `SECONDS` to wait for each service (default 600)")
-	f.BoolVar(&u.build, "build", false, "also build images again whose files have not changed")
-	f.BoolVar(&u.noBuild, "no-build", false, "build nothing")
+	f.BoolVar(&u.build, "build", false, "rebuild images even if their files have not changed")
+	f.BoolVar(&u.noBuild, "no-build", false, "do not build images")
 	pullFlag(cmd, &u.pull)
-	f.BoolVar(&u.noDeps, "no-deps", false, "leave the services alone on which the named ones depend")
+	f.BoolVar(&u.noDeps, "no-deps", false, "do not deploy the dependencies of the named services")
 	f.BoolVar(&u.forceRecreate, "force-recreate", false, "replace the tasks, even if nothing has changed")
-	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "with --force-recreate, also those of their dependencies")
-	f.BoolVar(&u.noRecreate, "no-recreate", false, "only start the services that are deployed, and change none of them")
-	f.BoolVar(&u.removeOrphans, "remove-orphans", false, "remove the services that the file does not have any more")
-	f.StringArrayVar(&u.scale, "scale", nil, "run so many tasks, whatever the file says: `SERVICE=N`")
-	f.BoolVar(&u.abortOnExit, "abort-on-container-exit", false, "stop the services when a task ends, and end with its exit code")
-	f.BoolVar(&u.abortOnFailure, "abort-on-container-failure", false, "the same, when a task ends with an error")
-	f.StringVar(&u.exitCodeFrom, "exit-code-from", "", "end with the exit code of this `SERVICE`; implies --abort-on-container-exit")
+	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "with --force-recreate, also recreate dependencies")
+	f.BoolVar(&u.noRecreate, "no-recreate", false, "start existing services without updating them")
+	f.BoolVar(&u.removeOrphans, "remove-orphans", false, "remove the services that are no longer in the Compose file")
+	f.StringArrayVar(&u.scale, "scale", nil, "override the number of replicas: `SERVICE=N`")
+	f.BoolVar(&u.abortOnExit, "abort-on-container-exit", false, "stop the services when a task exits, and return its exit code")
+	f.BoolVar(&u.abortOnFailure, "abort-on-container-failure", false, "stop the services when a task fails, and return its exit code")
+	f.StringVar(&u.exitCodeFrom, "exit-code-from", "", "return the exit code of this `SERVICE`; implies --abort-on-container-exit")
 	f.StringArrayVar(&u.attach, "attach", nil, "follow only this `SERVICE`")
 	f.StringArrayVar(&u.noAttach, "no-attach", nil, "do not follow this `SERVICE`")
-	f.BoolVar(&u.attachDeps, "attach-dependencies", false, "also follow the services on which the named ones depend")
-	f.BoolVar(&u.noPrefix, "no-log-prefix", false, "do not print the task before each line")
+	f.BoolVar(&u.attachDeps, "attach-dependencies", false, "also follow the output of dependencies")
+	f.BoolVar(&u.noPrefix, "no-log-prefix", false, "do not prefix lines with the task name")
 	f.BoolVar(&u.withTimes, "timestamps", false, "print the time of each line")
-	secondsFlag(f, &u.stopTimeout, "timeout", "t", "after how many `SECONDS` tasks are killed when up stops them at its end")
+	secondsFlag(f, &u.stopTimeout, "timeout", "t", "`SECONDS` to wait before killing tasks when an attached up stops them")
 	overrideFlags(cmd, &u.withoutData, &u.takeOver)
 	cosmetic(f, "no-color", "quiet-pull", "quiet-build", "menu", "yes,y")
 	ignore(f, "renew-anon-volumes,V", anonymousHint)
@@ -107,12 +108,12 @@ after a failure, until the next up. A service whose completion others wait for a
 // overrideFlags adds the flags of orch deploy that the hints of its refusals name.
 func overrideFlags(cmd *cobra.Command, withoutData, takeOver *bool) {
 	cli.WithoutDataFlag(cmd, withoutData)
-	cmd.Flags().BoolVar(takeOver, "take-over", false, "go on with a project that was deployed from another place, as orch deploy does")
+	cmd.Flags().BoolVar(takeOver, "take-over", false, "update a project that was deployed from another directory or repository")
 }
 
 // pullFlag adds --pull to cmd, with the policies of docker compose.
 func pullFlag(cmd *cobra.Command, policy *string) {
-	cmd.Flags().StringVar(policy, "pull", "", "`WHEN` to pull images: always, missing or never (default: as the file says)")
+	cmd.Flags().StringVar(policy, "pull", "", "`WHEN` to pull images: always, missing or never (default: pull_policy)")
 }
 
 // pullPolicy returns the value of --pull as package deploy takes it.
@@ -129,11 +130,11 @@ func (u *up) aborts() bool { return u.abortOnExit || u.abortOnFailure || u.exitC
 func (u *up) check() error {
 	switch {
 	case (u.detach || u.wait) && u.aborts():
-		return exit.Usagef("with -d or --wait, up does not see the end of a task: leave out --abort-on-container-exit and its like")
+		return exit.Usagef("-d and --wait cannot be used with --abort-on-container-exit, --abort-on-container-failure or --exit-code-from")
 	case u.noRecreate && (u.forceRecreate || u.recreateDeps):
-		return exit.Usagef("--no-recreate does not go together with --force-recreate or --always-recreate-deps")
+		return exit.Usagef("--no-recreate cannot be used with --force-recreate or --always-recreate-deps")
 	case u.build && u.noBuild:
-		return exit.Usagef("--build and --no-build do not go together")
+		return exit.Usagef("--build and --no-build cannot be used together")
 	}
 	return nil
 }
@@ -169,7 +170,7 @@ func (u *up) translate(p *project, named []string) (sc script, _ error) {
 	all := u.services(p, named)
 	for _, name := range slices.Concat(u.attach, []string{u.exitCodeFrom}) {
 		if name != "" && !slices.Contains(all, name) {
-			return sc, exit.Usagef("%.80s is none of the services that up starts: %s", name, strings.Join(all, ", "))
+			return sc, exit.Usagef("%.80s is not among the services being started: %s", name, strings.Join(all, ", "))
 		}
 	}
 

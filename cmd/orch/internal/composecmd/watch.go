@@ -107,8 +107,8 @@ func newWaitCommand(s *session) *cobra.Command {
 	var removes bool
 	cmd := &cobra.Command{
 		Use:     "wait SERVICE...",
-		Short:   "Wait until the tasks of services have ended",
-		Long:    "Wait until the tasks of services have ended, and end with the first exit code among them that is not 0.",
+		Short:   "Wait until the tasks of services exit",
+		Long:    "Wait until the tasks of services exit, and return the first non-zero exit code.",
 		Example: "  orch compose wait tests",
 		Args:    cli.SomeNames,
 	}
