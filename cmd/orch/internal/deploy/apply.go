@@ -148,7 +148,7 @@ func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) err
 	if err == nil {
 		return a.checkRequests(ctx, c, s)
 	}
-	if errors.Is(err, exit.Status(exit.Failed)) && s.Job.Type == api.ServiceJob && endedWell(ctx, c, s.Job.Name) {
+	if errors.Is(err, exit.Status(exit.Failed)) && s.Job.Type == api.ServiceJob && hasCleanExit(ctx, c, s.Job.Name) {
 		a.observer.Observe(ServiceExited{Job: s.Job.Name})
 	}
 	return err
@@ -225,8 +225,8 @@ func (s *rollout) until(condition string) error {
 	}
 }
 
-// endedWell reports whether a task of a job has ended with exit code 0.
-func endedWell(ctx context.Context, c console.Client, job string) bool {
+// hasCleanExit reports whether a task of a job has ended with exit code 0.
+func hasCleanExit(ctx context.Context, c console.Client, job string) bool {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	tasks, _ := c.Tasks(ctx, api.TaskFilter{Job: job, All: true}) // an error only costs the user a hint

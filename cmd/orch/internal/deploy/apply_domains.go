@@ -16,8 +16,8 @@ import (
 // requestGrace is how long an orphan that has given up its domains has for its open requests, before it is removed.
 const requestGrace = 3 * time.Second
 
-// passedOn returns the domains that the named job has in the cluster, and that the file gives to other services only.
-func (p *plan) passedOn(name string) (out []api.Domain) {
+// movedDomains returns the domains that the named job has in the cluster, and that the file gives to other services only.
+func (p *plan) movedDomains(name string) (out []api.Domain) {
 	for _, has := range p.stored[name].Domains {
 		var gets []string
 		for _, job := range p.Jobs() {
@@ -35,7 +35,7 @@ func (p *plan) passedOn(name string) (out []api.Domain) {
 // withDomainsKept returns job with the domains that the file moves from it to other services, unless that would make it invalid. The job
 // keeps them until all services run, so that no name is without a job, or free for another project.
 func (p *plan) withDomainsKept(job api.Job) api.Job {
-	kept, passed := job, p.passedOn(job.Name)
+	kept, passed := job, p.movedDomains(job.Name)
 	kept.Domains = slices.Concat(job.Domains, passed)
 	if len(passed) == 0 || kept.Validate() != nil {
 		return job
@@ -52,7 +52,8 @@ func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans 
 		}
 	}
 
-	orphans = slices.DeleteFunc(slices.Clone(orphans), func(name string) bool { return !a.opts.Prune || len(a.plan.passedOn(name)) == 0 })
+	keepsDomains := func(name string) bool { return !a.opts.Prune || len(a.plan.movedDomains(name)) == 0 }
+	orphans = slices.DeleteFunc(slices.Clone(orphans), keepsDomains)
 	for _, name := range orphans {
 		if err := a.releaseDomainsOf(ctx, c, name); err != nil {
 			return err
@@ -67,7 +68,7 @@ func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans 
 
 // releaseDomainsOf stores the named job without the domains that it passes on. That replaces none of its tasks.
 func (a *applier) releaseDomainsOf(ctx context.Context, c console.Client, name string) error {
-	passed := a.plan.passedOn(name)
+	passed := a.plan.movedDomains(name)
 	if len(passed) == 0 {
 		return nil
 	}
@@ -81,7 +82,7 @@ func (a *applier) releaseDomainsOf(ctx context.Context, c console.Client, name s
 		_, err = c.Put(ctx, spec, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
 	}
 	if err != nil {
-		return fmt.Errorf("cannot take %s from %s, so deploy again: %w", strings.Join(domainNames(passed), ", "), name, err)
+		return fmt.Errorf("cannot remove %s from %s (deploy again to retry): %w", strings.Join(domainNames(passed), ", "), name, err)
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ func (a *applier) remove(ctx context.Context, c console.Client, names []string) 
 			j := a.observer.Watch(c, name, a.opts.Timeout.Limit)
 			err = j.UntilGone(ctx, before)
 		}
+
 		if err != nil && !errors.As(err, new(exit.Status)) {
 			err = fmt.Errorf("cannot remove %s: %w", name, err)
 		}
@@ -101,23 +102,28 @@ func (a *applier) stopFirst(ctx context.Context, w *progress.Waiter, orphan, ser
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", orphan, err)
 	}
-	if err := checkInReach(before, service); err != nil {
+
+	// A task on an unreachable node cannot be stopped, and would be a second writer.
+	if err := checkReachable(before, service); err != nil {
 		return err
 	}
+
 	if _, err = w.Service.Stop(ctx, orphan, api.WriteOptions{}); err != nil {
 		return fmt.Errorf("cannot stop %s: %w", orphan, err)
 	}
+
 	a.observer.Observe(OldWriterStopped{Orphan: orphan, Service: service})
 	return (&progress.Job{Waiter: w, Name: orphan}).UntilGone(ctx, before)
 }
 
-// checkInReach fails if a task of a job, whose data service is about to write to, is on a node that does not answer.
-func checkInReach(before progress.Status, service string) error {
+// checkReachable fails if a task of a job, whose data service is about to write to, is on a node that does not answer.
+func checkReachable(before progress.Status, service string) error {
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
 		if t.State == api.Lost {
 			return api.Errorf(api.NodeUnreachable,
-				"cannot start %s: %s may still run on %s, which does not answer, and writes to the same data", service, t.ID, t.NodeName).
-				WithHint("deploy again when %s is back, or after orch node rm %s", t.NodeName, t.NodeName)
+				"cannot start %s: %s writes to the same data and may still be running on %s, which is unreachable",
+				service, t.ID, t.NodeName).
+				WithHint("deploy again when %s is back, or remove the node first: orch node rm %s", t.NodeName, t.NodeName)
 		}
 	}
 	return nil

@@ -77,7 +77,7 @@ func (h *portHandover) put(ctx context.Context, c console.Client, job api.Job, o
 			err = h.rewrite(ctx, c, without, holder.ETag)
 		}
 		if err != nil {
-			return w, fmt.Errorf("cannot take port %d from %s: %w", p.Published, name, err)
+			return w, fmt.Errorf("cannot release port %d from %s: %w", p.Published, name, err)
 		}
 		before = append(before, holder)
 	}
@@ -97,9 +97,9 @@ func (h *portHandover) noteWrite(name, from, to string) {
 	}
 }
 
-// gaveUp reports whether the named job was rewritten to give up a port. It has changed then, even if its own write finds nothing to
+// releasedPort reports whether the named job was rewritten to give up a port. It has changed then, even if its own write finds nothing to
 // do.
-func (h *portHandover) gaveUp(name string) bool {
+func (h *portHandover) releasedPort(name string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.etags[name] != ""

@@ -32,6 +32,7 @@ func (a *applier) writeAfterPreStart(ctx context.Context, c console.Client, s *r
 	runner := stepRunner{waiter: j.Waiter, observe: a.observer.Observe}
 	p := &preStart{runner: runner, service: s, ports: &a.plan.ports, old: a.plan.stored[s.Job.Name], jobs: map[string]bool{}}
 	p.findEarlier(a.plan.stored)
+
 	steps, err := a.plan.dueSteps(ctx, c, &s.Service)
 	if err == nil {
 		if err := p.run(ctx, steps); err != nil {
@@ -59,7 +60,7 @@ func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 		}
 
 		p.runner.observe(StepStarted{Step: step.Name, Job: name})
-		end, err := p.runner.run(ctx, marked(unpinned(step.Spec()), p.stopped))
+		end, err := p.runner.run(ctx, withStopLabel(withoutDirectoryPins(step.Spec()), p.stopped))
 		if end == stepMayRun && p.stopped != 0 {
 			// Starting the service now would give its data two writers.
 			p.runner.observe(ServiceLeftStopped{Job: name, Step: step.Name})
@@ -86,8 +87,8 @@ func (p *preStart) findEarlier(jobs map[string]api.Job) {
 	}
 }
 
-// marked returns step with the label that its service is stopped for it, and has that generation then. 0 adds no label.
-func marked(step api.Job, generation uint64) api.Job {
+// withStopLabel returns step with the label that its service is stopped for it, and has that generation then. 0 adds no label.
+func withStopLabel(step api.Job, generation uint64) api.Job {
 	if generation != 0 {
 		step.Labels = maps.Clone(step.Labels)
 		step.Labels[api.LabelPreStartStops] = strconv.FormatUint(generation, 10)
@@ -112,15 +113,18 @@ func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
 	if before.Job.Type == api.BatchJob && !slices.ContainsFunc(before.Tasks, api.Task.MayRun) {
 		return nil // starting it again would begin a run
 	}
+
 	// A task on an unreachable node cannot be stopped, and may still write.
-	if err := checkInReach(before, steps[0].Name); err != nil {
+	if err := checkReachable(before, steps[0].Name); err != nil {
 		return err
 	}
+
 	if !before.Stopped() {
 		generation := before.Job.Generation + 1
 		if err := p.fetchImages(ctx, steps, generation); err != nil {
 			return err
 		}
+
 		p.runner.observe(ServiceStopped{Job: name, Step: steps[0].Name, Data: data})
 		p.stopped = generation
 		writing, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout) // the answer matters also after Ctrl-C
@@ -129,6 +133,7 @@ func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
 		if err != nil {
 			return fmt.Errorf("cannot stop %s: %w", name, err)
 		}
+
 		p.service.etag = written.Job.ETag
 		p.service.replaces = before.Templates()
 		p.ports.noteWrite(name, before.Job.ETag, written.Job.ETag)
@@ -165,7 +170,7 @@ func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, generation 
 		}
 		fetched[job.Image] = true
 		idle.Image, idle.Digest, idle.Pull = job.Image, job.Digest, job.Pull
-		if end, err := p.runner.run(ctx, marked(idle, generation)); err != nil && end != stepUnplaced { // the step can fetch it too
+		if end, err := p.runner.run(ctx, withStopLabel(idle, generation)); err != nil && end != stepUnplaced { // the step can fetch it too
 			return err
 		}
 	}

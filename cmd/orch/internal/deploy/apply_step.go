@@ -81,7 +81,7 @@ func (r stepRunner) await(ctx context.Context, job api.Job) (stepEnd, error) {
 	case err != nil:
 		return stepMayRun, r.leaveRunning(name, watch.state, err)
 	case watch.end == stepMayRun:
-		return stepMayRun, api.Errorf(api.Stale, "%s was started again by somebody meanwhile", name).WithHint("deploy again")
+		return stepMayRun, api.Errorf(api.Stale, "%s was restarted by another client", name).WithHint("deploy again")
 	case watch.end == stepFailed:
 		r.observe(StepFailed{Step: name, State: watch.state})
 		if !printed {
@@ -126,6 +126,7 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 		s.end = stepMayRun
 		return job.CreatedAt.After(s.job.CreatedAt), nil
 	}
+
 	tasks, err := s.w.Service.Tasks(ctx, api.TaskFilter{Job: s.job.Name, All: true})
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
 		return false, err
@@ -136,8 +137,8 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 		}
 	}
 
-	calledOff := removed || progress.Status{Job: job}.Stopped()
-	done, active, pending := s.count(tasks, calledOff)
+	cancelled := removed || progress.Status{Job: job}.Stopped()
+	done, active, pending := s.count(tasks, cancelled)
 	switch {
 	case done >= s.job.Replicas:
 		s.end = stepSucceeded
@@ -145,21 +146,23 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 	case active > 0:
 		s.placedAt = s.w.Now()
 		return false, nil
-	case calledOff || pending == 0:
+	case cancelled || pending == 0:
 		s.end = cmp.Or(s.end, stepFailed)
 		s.state = cmp.Or(s.state, "stopped")
 		return true, nil
 	case s.w.Now().Sub(s.placedAt) < placeWait:
 		return false, nil
 	}
+
+	// Stop the step, or a node could run it later, while its service is writing to the same data.
 	s.end = stepUnplaced
 	_, err = s.w.Service.Stop(ctx, s.job.Name, api.WriteOptions{})
 	return false, err
 }
 
-// count returns how many tasks of the run have succeeded, may be running, and have no node yet. It notes s.state on the way. CalledOff says
+// count returns how many tasks of the run have succeeded, may be running, and have no node yet. It notes s.state on the way. Cancelled says
 // that the job was stopped or removed, which gives up the tasks that are out of reach.
-func (s *stepWatch) count(tasks []api.Task, calledOff bool) (done, active, pending int) {
+func (s *stepWatch) count(tasks []api.Task, cancelled bool) (done, active, pending int) {
 	for _, t := range slices.Backward(tasks) {
 		switch {
 		case t.Life != s.job.CreatedAt.UnixMilli():
@@ -167,7 +170,7 @@ func (s *stepWatch) count(tasks []api.Task, calledOff bool) (done, active, pendi
 		case t.State == api.Complete, s.job.Attended && t.State == api.Running:
 			done++
 			continue
-		case t.MayRun(), t.State == api.Lost && !calledOff:
+		case t.MayRun(), t.State == api.Lost && !cancelled:
 			active++
 		case t.State == api.Pending:
 			pending++
@@ -194,6 +197,6 @@ func (r stepRunner) remove(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
 	defer cancel()
 	if _, err := r.waiter.Service.Remove(ctx, name, api.WriteOptions{}); err != nil && api.CodeOf(err) != api.JobNotFound {
-		notices(r.observe).Warnf("cannot remove %s: %s. orch rm %[1]s does that", name, err)
+		notices(r.observe).Warnf("cannot remove %s: %s; to retry, run: orch rm %[1]s", name, err)
 	}
 }

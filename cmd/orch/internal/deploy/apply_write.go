@@ -28,7 +28,7 @@ func (a *applier) write(ctx context.Context, c console.Client, s *rollout, j *pr
 		j.After(before)
 	}
 
-	if a.failedByFollowing(before.Job) {
+	if a.rolledBackAfterSecretChange(before.Job) {
 		j.Before = before.Job.RolledBack.From // the wait reports that
 		return nil, nil
 	}
@@ -45,7 +45,7 @@ func (a *applier) write(ctx context.Context, c console.Client, s *rollout, j *pr
 		return nil, err
 	}
 
-	s.changed = !exists || w.Job.ETag != before.Job.ETag || a.plan.ports.gaveUp(s.Job.Name) || len(a.plan.passedOn(s.Job.Name)) > 0
+	s.changed = !exists || w.Job.ETag != before.Job.ETag || a.plan.ports.releasedPort(s.Job.Name) || len(a.plan.movedDomains(s.Job.Name)) > 0
 	j.Retried = a.mayRetry(s.Job) && w.Job.Template == before.Job.Template && before.ShouldRetry()
 	a.notes.forgetPull(w.Job)
 	w, err = a.restartIfDue(ctx, c, s, before, w, j)
@@ -76,6 +76,7 @@ func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout
 	if before.Job.Name == "" {
 		return w, nil
 	}
+
 	if j.Retried || s.staysDown(before, w.Job) {
 		s.changed = true
 		if a.plan.purpose == toRollBack && w.Job.Schedule != "" { // a rollback resumes the schedule, and begins no run
@@ -125,14 +126,15 @@ func (a *applier) checkSent(sent, stored api.Job) error {
 	for _, f := range sent.Spec().Secrets {
 		ours := f.Version != "" && slices.ContainsFunc(a.plan.Values, func(v compose.Value) bool { return v.Name == f.Secret })
 		if ours && !slices.Contains(stored.Secrets, f) {
-			return api.Errorf(api.Stale, "it has got another %s than was sent, as secret %s was changed meanwhile", f.Path, f.Secret).
-				WithHint("orch deploy sends it again")
+			return api.Errorf(api.Stale,
+				"%s differs from the uploaded version, because secret %s changed during the deploy", f.Path, f.Secret).
+				WithHint("to upload it again, run: orch deploy")
 		}
 	}
 	return nil
 }
 
-// failedByFollowing reports whether job has got its new files from setSecrets, and has gone back before deploy came to write it.
-func (a *applier) failedByFollowing(job api.Job) bool {
+// rolledBackAfterSecretChange reports whether job has got its new files from setSecrets, and has gone back before deploy came to write it.
+func (a *applier) rolledBackAfterSecretChange(job api.Job) bool {
 	return job.RolledBack != nil && a.plan.followed[job.Name] && !a.opts.Detach
 }

@@ -37,7 +37,7 @@ func (e engine) outputWith(ctx context.Context, env []string, stdin io.Reader, a
 func (e engine) run(ctx context.Context, env []string, stdin io.Reader, stdout io.Writer, args ...string) error {
 	name, err := exec.LookPath("docker")
 	if err != nil {
-		return errors.New("there is no docker command on this machine: install it, or run orch deploy on one that has it")
+		return errors.New("docker command not found; install Docker, or deploy from a host that has it")
 	}
 
 	cmd := exec.CommandContext(ctx, name, args...)

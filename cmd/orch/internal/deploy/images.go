@@ -17,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// askForProcessor is how long a separate build waits for a node to say which processor it has.
-const askForProcessor = 5 * time.Second
+// platformTimeout is how long a separate build waits for a node to say which processor it has.
+const platformTimeout = 5 * time.Second
 
 // Build builds the images of a project on this machine, and changes no job. The next deploy from here runs these very images, as long as
 // their files stay the same. With push, each image that the files name is also sent to its registry.
@@ -32,13 +32,13 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 
 	builds := op.plan.Builds()
 	if len(builds) == 0 {
-		op.report.Notef("nothing to build: no service has the key build")
+		op.report.Notef("nothing to build: no service has a build section")
 		return nil
 	}
 
 	// If no node answers, the images are built for the processor of this machine.
 	_ = d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
-		ctx, cancel := context.WithTimeout(ctx, askForProcessor)
+		ctx, cancel := context.WithTimeout(ctx, platformTimeout)
 		defer cancel()
 		return op.plan.site.findSelf(ctx, c)
 	})
@@ -51,9 +51,9 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
 		}
 		if note.Hash == "" && len(args) > 0 {
-			op.report.Warnf("each deploy without --no-build builds %s again, and needs these arguments too", s.Name)
+			op.report.Warnf("every deploy without --no-build rebuilds %s, so pass it the same build arguments", s.Name)
 		}
-		op.report.Notef("%s has the image %s", s.Name, s.Job.Image)
+		op.report.Notef("Built %s as %s", s.Name, s.Job.Image)
 	}
 	return nil
 }
@@ -102,17 +102,17 @@ func (pu *puller) pullAll(ctx context.Context, c console.Client) error {
 // pullImage has the nodes of s fetch what its registry has under the name of its image, and says whether that is new.
 func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Service) error {
 	if slices.ContainsFunc(pu.plan.Builds(), func(b *compose.Service) bool { return b.Job.Image == s.Job.Image }) {
-		pu.report.Notef("%s is skipped: its image is built", s.Name)
+		pu.report.Notef("Skipped %s: its image is built locally", s.Name)
 		return nil
 	}
 
 	if s.Job.Pull == "never" {
-		pu.report.Notef("%s is skipped: it has pull_policy: never", s.Name)
+		pu.report.Notef("Skipped %s: pull_policy is never", s.Name)
 		return nil
 	}
 
 	idle := idleJob(s.Job)
-	idle.Name = pu.plan.passingName(s.Name, "pull")
+	idle.Name = pu.plan.temporaryJobName(s.Name, "pull")
 	idle.Labels = map[string]string{api.LabelProject: pu.plan.Project}
 	idle.Digest, idle.Pull, idle.Resources = "", "always", compose.DefaultReservation
 	MarkOneOff(&idle)
@@ -137,7 +137,7 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 
 	if old := pu.plan.stored[s.Job.Name]; old.Image == idle.Image && idle.Digest != "" && idle.Digest != old.Digest {
 		pu.notes.write(old.Name, pulledNote{JobID: old.ID, From: old.PinnedImage(), Digest: idle.Digest})
-		pu.report.Notef("%s has a new image, which the next deploy from this machine gives it", s.Name)
+		pu.report.Notef("Pulled a newer image for %s; the next deploy from this host will use it", s.Name)
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (ns noteStore) read(job string, n note) bool {
 // write leaves n for the next deploy of the named job. A failure is only a warning.
 func (ns noteStore) write(job string, n note) {
 	if err := ns.store(job, n); err != nil {
-		ns.report.Warnf("the next deploy of %s will not know of this image (%v): give it --build or --pull", job, err)
+		ns.report.Warnf("cannot record this image for the next deploy of %s (%v); deploy with --build or --pull", job, err)
 	}
 }
 

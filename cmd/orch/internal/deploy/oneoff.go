@@ -123,8 +123,8 @@ func (oo *oneOff) checkAndSend(ctx context.Context, c console.Client) error {
 // startFirst deploys the named services, on which the one-off command depends, if it may. It leaves all others as they are.
 func (oo *oneOff) startFirst(ctx context.Context, c console.Client, services []string) error {
 	if !oo.startsDependencies {
-		return api.Errorf(api.NotRunning, "it depends on %s, which does not run", services[0]).
-			WithHint("orch deploy %s starts that", services[0])
+		return api.Errorf(api.NotRunning, "dependency %s is not running", services[0]).
+			WithHint("to start it, run: orch deploy %s", services[0])
 	}
 	if oo.opts.DryRun {
 		oo.report.DryRunf("deploy %s", strings.Join(services, ", "))
@@ -229,15 +229,16 @@ func (oo *oneOff) lendImages() {
 // runFirst runs s, a job on which a one-off command depends, to its end. It is removed if it succeeds.
 func (oo *oneOff) runFirst(ctx context.Context, c console.Client, s compose.Service) error {
 	job := s.Job
-	job.Name = oo.plan.passingName(s.Name, "run")
+	job.Name = oo.plan.temporaryJobName(s.Name, "run")
 	job.Schedule, job.TimeZone = "", ""
 	job.Ports = nil
 	job.Domains = nil
 	job.Aliases = nil
 	job.Copies = 0
 	MarkOneOff(&job)
+
 	runner := newStepRunner(oo.observer, c, 0)
-	oo.report.Notef("%s runs first, as %s", s.Name, job.Name)
+	oo.report.Notef("Running dependency %s as %s", s.Name, job.Name)
 	if _, err := runner.run(ctx, job); err != nil {
 		return err
 	}
@@ -246,8 +247,8 @@ func (oo *oneOff) runFirst(ctx context.Context, c console.Client, s compose.Serv
 	return nil
 }
 
-// passingName returns a new name for a job that does something once for a service, and is removed then.
-func (p *plan) passingName(service, purpose string) string {
+// temporaryJobName returns a new name for a job that does something once for a service, and is removed then.
+func (p *plan) temporaryJobName(service, purpose string) string {
 	return compose.JobName(p.Project, fmt.Sprintf("%s-%s-%.4s", service, purpose, strings.ToLower(rand.Text())))
 }
 
@@ -285,6 +286,6 @@ func CheckManual(job api.Job) error {
 	if job.Labels[compose.LabelManual] != "false" {
 		return nil
 	}
-	return api.Errorf(api.Invalid, "%s runs only by its schedule", job.Name).
-		WithHint("remove manual: false from its triggers in the Compose file, and deploy that")
+	return api.Errorf(api.Invalid, "%s can only run on its schedule", job.Name).
+		WithHint("remove manual: false from its triggers in the Compose file, and deploy again")
 }

@@ -70,7 +70,7 @@ func ParseScale(text string) (service string, tasks int, _ error) {
 	service, number, _ := strings.Cut(text, "=")
 	tasks, err := strconv.Atoi(number)
 	if service == "" || err != nil || tasks < 0 || tasks > api.MaxReplicas {
-		return "", 0, fmt.Errorf("write a service and a number of tasks from 0 to %d, such as web=3", api.MaxReplicas)
+		return "", 0, fmt.Errorf("expected SERVICE=N with N from 0 to %d, such as web=3", api.MaxReplicas)
 	}
 	return service, tasks, nil
 }

@@ -82,8 +82,8 @@ func (p *plan) readJobs(ctx context.Context, c console.Client) error {
 			p.others = append(p.others, job)
 		}
 		if !own && p.Has(job.Name) {
-			return api.Errorf(api.JobExists, "there is a job %s already that does not belong to the project %s", job.Name, p.Project).
-				WithHint("orch rm %s removes it; -p gives the project another name", job.Name)
+			return api.Errorf(api.JobExists, "job %s already exists and does not belong to project %s", job.Name, p.Project).
+				WithHint("choose another project name with -p, or remove the job: orch rm %s", job.Name)
 		}
 	}
 

@@ -18,7 +18,7 @@ import (
 func (pc *placer) findVolumes(ctx context.Context, c console.Client, ask bool) error {
 	known, err := readVolumes(ctx, c)
 	if err != nil {
-		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
+		return fmt.Errorf("cannot list volumes: %w", err)
 	}
 
 	isKnown := func(v api.Volume) bool {
@@ -31,7 +31,7 @@ func (pc *placer) findVolumes(ctx context.Context, c console.Client, ask bool) e
 		local, err = pc.engine.volumes(ctx)
 	}
 	if err != nil {
-		pc.report.Warnf("services may begin without their data on another machine, since it is unknown which volumes this one has: %v", err)
+		pc.report.Warnf("cannot list the volumes of this host, so services may start on another node without their data: %v", err)
 	}
 
 	for i := range pc.plan.Services {

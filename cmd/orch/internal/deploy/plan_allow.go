@@ -34,7 +34,7 @@ func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
 	if len(more) > 0 && node.ID == "" {
 		node, err = c.Node(ctx, "self")
 		if err != nil {
-			return fmt.Errorf("cannot find out which node this machine is: %w", err)
+			return fmt.Errorf("cannot identify the connected node: %w", err)
 		}
 	}
 
@@ -51,7 +51,7 @@ func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
 	}
 
 	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", pc.plan.Project, node.Name, lacks).
-		WithHint("on %s, if systemd runs it, as root: echo %s >> %s && %s. Its tasks go on meanwhile",
+		WithHint("on %s, if systemd manages the agent, run as root (tasks keep running): echo %s >> %s && %s",
 			node.Name, line, pc.env.AgentEnvFile(), console.ReloadCommand(node.Version))
 }
 
@@ -70,7 +70,7 @@ func (pc *placer) needsAnywhere(ctx context.Context, c console.Client) (needs []
 			defer cancel()
 			nodes, err = c.Nodes(ctx)
 			if err != nil {
-				return nil, fmt.Errorf("cannot find out what the machines allow: %w", err)
+				return nil, fmt.Errorf("cannot read the permissions of the nodes: %w", err)
 			}
 		}
 
@@ -94,12 +94,12 @@ func (pc *placer) offerToAllow(ctx context.Context, c console.Client, node api.N
 		return false, nil // the node forbids something explicitly, or systemd does not run the agent
 	}
 
-	risk := " A container that has this can become root there."
+	risk := " A container with this permission can become root on the host."
 	if slices.Equal(lacks, []string{api.AllowNetRaw}) {
 		risk = ""
 	}
 
-	question := fmt.Sprintf("%s does not allow %s yet.%s Allow it? The agent restarts, and tasks go on. [y/N] ",
+	question := fmt.Sprintf("%s does not allow %s yet.%s Allow it? The agent will restart; tasks keep running. [y/N] ",
 		node.Name, strings.Join(lacks, ", "), risk)
 	output.Prompt(pc.env.Stderr, question)
 	answer, _ := bufio.NewReader(pc.env.Stdin).ReadString('\n') // without an answer, it is no
@@ -109,7 +109,7 @@ func (pc *placer) offerToAllow(ctx context.Context, c console.Client, node api.N
 	}
 
 	if err := setAllow(pc.env.AgentEnvFile(), line); err != nil {
-		return false, fmt.Errorf("cannot allow it: %w", err)
+		return false, fmt.Errorf("cannot update the agent's configuration: %w", err)
 	}
 	if out, err := exec.CommandContext(ctx, "systemctl", console.ReloadVerb(node.Version), "orch").CombinedOutput(); err != nil {
 		return false, fmt.Errorf("cannot restart the agent: %w: %s", err, strings.TrimSpace(string(out)))
@@ -124,7 +124,7 @@ func (pc *placer) offerToAllow(ctx context.Context, c console.Client, node api.N
 			return true, nil
 		}
 		if !timing.Sleep(ctx, 200*time.Millisecond) {
-			return false, errors.New("the agent does not answer yet, or does not allow it: systemctl status orch says more")
+			return false, errors.New("timed out waiting for the agent to apply the permission; for details, run: systemctl status orch")
 		}
 	}
 }

@@ -88,8 +88,7 @@ func (pl *planner) continueProject(ctx context.Context, c console.Client) error 
 	}
 
 	if name := pl.plan.Hidden(); name != "" && len(pl.plan.stored) == 0 { // too late for a project that runs already
-		pl.report.Warnf("give the project another name with -p. "+
-			"With this one, no container could reach hosts of the internet such as %s, which means a service", name)
+		pl.report.Warnf("this project name hides internet hosts such as %s from all containers; choose another name with -p", name)
 	}
 	pl.keepCopies()
 	pl.noteFormerAuthPorts()
@@ -114,7 +113,7 @@ func (pl *planner) keepCopies() {
 		if time.Duration(asked) >= time.Minute { // the least that copies allow
 			s.Job.FailoverAfter = asked
 		}
-		pl.report.Notef("%s keeps the copies of its data: x-orch-copies: 0 ends them", s.Name)
+		pl.report.Notef("%s keeps the copies of its data. To delete them, set x-orch-copies: 0", s.Name)
 	}
 }
 
@@ -133,8 +132,9 @@ func (pl *planner) checkWrites(ctx context.Context, c console.Client) error {
 		if !limited && !gains && !slices.ContainsFunc(slices.Concat(s.Job.Volumes, old.Volumes), special) {
 			continue
 		}
+
 		if err := pl.checkWrite(ctx, c, s.Job); err != nil {
-			return fmt.Errorf("cannot deploy %s, and nothing was changed: %w", s.Job.Name, err)
+			return fmt.Errorf("cannot deploy %s (nothing was changed): %w", s.Job.Name, err)
 		}
 	}
 	return nil
@@ -189,7 +189,7 @@ func (pl *planner) checkExternalSecrets(ctx context.Context, c console.Client) e
 			pl.report.Warnf("%s. Tasks wait until you create it: orch secret create %s FILE", missing, name)
 			continue
 		}
-		return api.Errorf(api.SecretNotFound, "cannot deploy %s, and nothing was changed: %s", pl.plan.Project, missing).
+		return api.Errorf(api.SecretNotFound, "cannot deploy %s (nothing was changed): %s", pl.plan.Project, missing).
 			WithHint("check the name with orch secret ls, or create it: orch secret create %s FILE", name)
 	}
 	return nil
@@ -220,7 +220,7 @@ func (pl *planner) checkAllWrites(ctx context.Context, c console.Client) error {
 		_, err := pl.plan.ports.plan(asking, c, job, pl.plan.writeOptions(job))
 		cancel()
 		if err != nil {
-			return fmt.Errorf("cannot roll back %s, and nothing was changed: %w", job.Name, err)
+			return fmt.Errorf("cannot roll back %s (nothing was changed): %w", job.Name, err)
 		}
 	}
 	return nil

@@ -39,18 +39,18 @@ func (pc *placer) placeMonitoring(ctx context.Context, c console.Client) (err er
 		pc.site.host, err = c.Node(ctx, "self")
 	}
 	if err != nil {
-		return fmt.Errorf("cannot find out which node this machine is: %w", err)
+		return fmt.Errorf("cannot identify the connected node: %w", err)
 	}
 
 	var cluster placement.Cluster
 	cluster.Nodes, err = c.Nodes(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot find out which machines the cluster has: %w", err)
+		return fmt.Errorf("cannot list nodes: %w", err)
 	}
 
 	cluster.Volumes, err = readVolumes(ctx, c)
 	if err != nil {
-		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
+		return fmt.Errorf("cannot list volumes: %w", err)
 	}
 
 	p := pc.plan.placement()
@@ -74,12 +74,12 @@ func (pc *placer) colocate(ctx context.Context, c console.Client) (err error) {
 	var cluster placement.Cluster
 	cluster.Nodes, err = c.Nodes(reading)
 	if err != nil {
-		return fmt.Errorf("cannot find out where services that share a volume can run: %w", err)
+		return fmt.Errorf("cannot determine where services that share a volume can run: %w", err)
 	}
 
 	cluster.Volumes, err = readVolumes(reading, c)
 	if err != nil {
-		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
+		return fmt.Errorf("cannot list volumes: %w", err)
 	}
 
 	pc.plan.newVolumes, err = p.Colocate(groups, cluster, func(job api.Job) api.NodeID { return pc.dryAuction(ctx, c, job) })
@@ -141,7 +141,7 @@ func (pc *placer) findNetworkOwners(ctx context.Context, c console.Client) error
 			var err error
 			services, err = c.Services(ctx)
 			if err != nil {
-				return fmt.Errorf("cannot find out whose network %s uses: %w", s.Name, err)
+				return fmt.Errorf("cannot determine whose network %s uses: %w", s.Name, err)
 			}
 		}
 
@@ -153,7 +153,7 @@ func (pc *placer) findNetworkOwners(ctx context.Context, c console.Client) error
 			return slices.ContainsFunc(o.Aliases, func(alias string) bool { return strings.EqualFold(alias, name) })
 		})
 		if at < 0 {
-			pc.report.Warnf("%s waits until there is a job %s, whose network it uses", s.Name, name)
+			pc.report.Warnf("%s will not start until job %s exists, because it uses that job's network", s.Name, name)
 			continue
 		}
 		s.Job.NetworkMode = "job:" + services[at].Job
@@ -179,11 +179,12 @@ func (pc *placer) placeProxies(ctx context.Context, c console.Client) error {
 
 		node, err := pc.commonNode(ctx, c, group)
 		if err != nil {
-			return fmt.Errorf("cannot find a machine for %s and the services that it finds: %w", proxy.Name, err)
+			return fmt.Errorf("cannot find a node for %s and the services it discovers: %w", proxy.Name, err)
 		}
 
 		if node.ID == "" {
-			pc.report.Warnf("%s finds only the containers of its own machine, and %s can run on others. Write the same constraint below deploy.placement of all, such as node.hostname==NAME",
+			pc.report.Warnf("%s only discovers containers on its own node, but %s can run on other nodes; "+
+				"give them all the same deploy.placement constraint, such as node.hostname==NAME",
 				proxy.Name, strings.Join(proxy.Finds, ", "))
 			continue
 		}
@@ -194,11 +195,11 @@ func (pc *placer) placeProxies(ctx context.Context, c console.Client) error {
 			}
 		}
 
-		if !slices.ContainsFunc(group, func(s *compose.Service) bool { return pc.isNews(*s, node.ID) }) {
+		if !slices.ContainsFunc(group, func(s *compose.Service) bool { return pc.shouldReportPin(*s, node.ID) }) {
 			continue
 		}
 
-		pc.report.Notef("%s runs only on %s, and so does %s: it finds only the containers of its own machine",
+		pc.report.Notef("Pinning %s to %s together with %s, which only discovers containers on its own node",
 			strings.Join(proxy.Finds, ", "), node.Name, proxy.Name)
 	}
 	return nil

@@ -63,8 +63,9 @@ func (dc *dataChecker) checkStandIns() error {
 			dirs = append(dirs, v.Directory())
 		}
 		if i := slices.IndexFunc(dirs, isStandIn); i >= 0 {
-			return preview.OtherData(fmt.Sprintf("%s would start with an empty %s: this machine has only a copy of it", s.Name, dirs[i]),
-				"deploy the project from the path that it had, with x-orch-copies below the service")
+			return preview.OtherData(fmt.Sprintf("%s would start with an empty %s: this host has a copy of the data, not the primary",
+				s.Name, dirs[i]),
+				"deploy the project from its previous path, with x-orch-copies set on the service")
 		}
 	}
 	return nil
@@ -108,7 +109,7 @@ func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, p h
 	places := dc.otherPlaces(nodes)
 	found := make([]api.PathContent, len(places))
 	var group errgroup.Group
-	group.SetLimit(composeWidth)
+	group.SetLimit(maxParallelQueries)
 	for i, place := range places {
 		group.Go(func() error {
 			there := hostPath{node: place.node, path: path.Join(place.dir, rel)}
@@ -127,7 +128,7 @@ func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, p h
 	return preview.OtherData(
 		fmt.Sprintf("%s would start with an empty %s on %s, while %s on %s has files",
 			p.service, p.path, p.node.Name, path.Join(dir, rel), name),
-		fmt.Sprintf("if these are its data: --node-directory %s:%s", name, dir))
+		fmt.Sprintf("to use those files, add --node-directory %s:%s", name, dir))
 }
 
 // A place is a node directory, with its node.

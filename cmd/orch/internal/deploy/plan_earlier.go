@@ -38,7 +38,7 @@ func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout t
 		}
 		switch job := pl.plan.stored[name]; {
 		case awaited[name]:
-			if err := runner.awaitTries(ctx, name, announce); err != nil {
+			if err := runner.awaitCurrentRuns(ctx, name, announce); err != nil {
 				return err
 			}
 		case job.Labels[api.LabelPreStartOf] != "":
@@ -77,9 +77,9 @@ func isAwaited(r api.ProjectRelease, s api.ReleasedService) bool {
 	return slices.ContainsFunc(r.Services, func(o api.ReleasedService) bool { return o.Service.DependsOn[s.Service.Name] == compose.Ended })
 }
 
-// awaitTries waits until the programs of the named job have ended that run now, and calls announce if there are any. It does not wait for
-// their restarts, since those of a migration that fails never end.
-func (r stepRunner) awaitTries(ctx context.Context, name string, announce func()) error {
+// awaitCurrentRuns waits until the running tasks of the named job have exited, and calls announce if there are any. It does not wait
+// for their restarts, since a failing migration restarts forever.
+func (r stepRunner) awaitCurrentRuns(ctx context.Context, name string, announce func()) error {
 	var first []api.Task
 	err := r.waiter.Poll(ctx, func(ctx context.Context) (bool, error) {
 		tasks, err := r.waiter.Service.Tasks(ctx, api.TaskFilter{Job: name, All: true})
@@ -96,10 +96,10 @@ func (r stepRunner) awaitTries(ctx context.Context, name string, announce func()
 			announce()
 		}
 
-		goesOn := func(t api.Task) bool {
+		stillRuns := func(t api.Task) bool {
 			return slices.ContainsFunc(first, func(f api.Task) bool { return f.Attempt == t.Attempt && f.Restarts == t.Restarts })
 		}
-		return !slices.ContainsFunc(tasks, goesOn), nil
+		return !slices.ContainsFunc(tasks, stillRuns), nil
 	})
 	if err != nil {
 		return r.leaveRunning(name, string(api.Running), err)
@@ -169,13 +169,14 @@ func (r stepRunner) awaitDeploy(ctx context.Context, c console.Client, project s
 		deploying := len(all) > 0 && all[0].State == api.ReleaseDeploying
 		if deploying && !announced {
 			announced = true
-			notices(r.observe).Notef("waiting for the deploy of %s, which runs pre_start", project)
+			notices(r.observe).Notef("Waiting for the deploy of %s, which is running pre_start", project)
 		}
 		return !deploying, err
 	})
 
 	if errors.Is(err, progress.ErrTimeout) {
-		notices(r.observe).Notef("The deploy still runs after %s, and nothing was started. orch history -p %s", r.waiter.Timeout, project)
+		notices(r.observe).Notef("Timed out after %s waiting for the deploy; nothing was started. For details: orch history -p %s",
+			r.waiter.Timeout, project)
 		return exit.Status(exit.Waiting)
 	}
 	return err

@@ -38,7 +38,8 @@ func (pf *projectFiles) readToDeploy(ctx context.Context, policyOrService, usage
 	}
 
 	if len(pf.plan.Services) == 0 {
-		return &exit.UsageError{Text: pf.plan.Project + " has no services to run", Hint: "--profile adds those of a profile"}
+		return &exit.UsageError{Text: pf.plan.Project + " has no services to run", Hint: "to enable the services of a profile, " +
+			"use --profile"}
 	}
 	return pf.overrideCanaries()
 }
@@ -89,7 +90,7 @@ func (pf *projectFiles) overrideCanaries() error {
 	}
 	tasks := *pf.opts.Canary
 	if tasks < 0 || tasks > api.MaxReplicas {
-		return exit.Usagef("--canary %d is not a number of tasks", tasks)
+		return exit.Usagef("invalid --canary %d: expected a number of tasks", tasks)
 	}
 
 	for i := range pf.plan.Services {
@@ -122,7 +123,7 @@ func (pf *projectFiles) makePlanFor(deployed compose.Deployed) error {
 
 	for _, name := range slices.Sorted(maps.Keys(pf.opts.Scale)) {
 		if !pf.plan.Has(compose.JobName(pf.plan.Project, name)) {
-			return fmt.Errorf("--scale: %s is not among the services that are deployed: name it too", name)
+			return fmt.Errorf("--scale: %s is not part of this deploy; add it to the list of services", name)
 		}
 	}
 	return nil

@@ -49,9 +49,9 @@ func (pl *planner) checkPrebuilt(ctx context.Context, c console.Client) error {
 
 	for _, p := range pl.plan.prebuilt {
 		if p.service.Job.Image == p.service.Job.Name {
-			return pl.needsAdmin(p.service.Name)
+			return pl.adminRequiredError(p.service.Name)
 		}
-		pl.report.Notef("%s gets %s from its registry, since only an admin can send the image of this machine",
+		pl.report.Notef("%s will pull %s from the registry, because uploading a local image requires an admin token",
 			p.service.Name, p.service.Job.Image)
 	}
 
@@ -65,12 +65,13 @@ func (pl *planner) checkUpload(ctx context.Context, c console.Client) error {
 	if len(builds) == 0 || !pl.site.remote || !notAdmin(ctx, c) {
 		return nil
 	}
-	return pl.needsAdmin(builds[0].Name)
+	return pl.adminRequiredError(builds[0].Name)
 }
 
-// needsAdmin returns the error for a token that may not send the image of that service.
-func (pl *planner) needsAdmin(service string) error {
-	return api.Errorf(api.Forbidden, "%s cannot be deployed, and nothing was changed: the image of %s is built on this machine, and sending it to %s needs the token of an admin",
+// adminRequiredError returns the error for a token that may not send the image of that service.
+func (pl *planner) adminRequiredError(service string) error {
+	return api.Errorf(api.Forbidden,
+		"%s cannot be deployed (nothing was changed): the image of %s is built locally, and uploading it to %s requires an admin token",
 		pl.plan.Project, service, pl.site.self.Name).
-		WithHint("use a token with the role admin. Or push the image to a registry, name it as image in the file, and run orch deploy --no-build")
+		WithHint("use an admin token, or push the image to a registry, set image in the Compose file, and run: orch deploy --no-build")
 }

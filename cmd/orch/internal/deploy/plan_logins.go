@@ -44,7 +44,7 @@ func (pl *planner) warnOfAccess() {
 	after := slices.DeleteFunc(pl.plan.jobsAfter(), func(j api.Job) bool { return pl.opts.Prune && slices.Contains(orphans, j.Name) })
 	after = append(after, pl.plan.others...)
 	for _, lost := range jobview.LostGuards(slices.Concat(pl.plan.storedJobs(), pl.plan.others), after) {
-		pl.report.Warnf("with this deploy, %s is no longer guarded by %s", lost.Path, lost.Guards)
+		pl.report.Warnf("with this deploy, %s is no longer protected by %s", lost.Path, lost.Guards)
 	}
 
 	uses := jobspec.LoginUses(after)

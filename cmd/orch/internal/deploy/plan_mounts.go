@@ -67,7 +67,7 @@ func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (com
 	for _, s := range services {
 		files, err := pf.formerData(ctx, c, s)
 		if err != nil {
-			return deployed, fmt.Errorf("cannot find out which files %s has written to: %w", s.Name, err)
+			return deployed, fmt.Errorf("cannot determine which files %s has written to: %w", s.Name, err)
 		}
 		for _, file := range files {
 			deployed.Data[file] = s.Job.Name
@@ -119,7 +119,7 @@ func (pf *projectFiles) nameAnonymous(ctx context.Context, c console.Client) err
 	defer cancel()
 	volumes, err := readVolumes(ctx, c)
 	if err != nil {
-		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
+		return fmt.Errorf("cannot list volumes: %w", err)
 	}
 
 	oneOff := ""

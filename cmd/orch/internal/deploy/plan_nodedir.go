@@ -50,7 +50,7 @@ func (p *plan) hostName() string {
 	if p.hasNodeDir() {
 		return p.site.host.Name
 	}
-	return "this machine"
+	return "this host"
 }
 
 // findHost sets site.host. A node that the cluster does not have is an error only if a service needs it: volumes with copies outlast it.
@@ -89,16 +89,16 @@ func (pc *placer) labelNodeDir(s *compose.Service) {
 	}
 }
 
-// notHere returns the error for s, which needs a path or a volume of this machine, while the node that answers is another one.
-func (pc *placer) notHere(ctx context.Context, c console.Client, s *compose.Service) error {
-	need := "run on this machine, since " + s.Here()
+// wrongHostError returns the error for s, which needs a path or a volume of this machine, while the node that answers is another one.
+func (pc *placer) wrongHostError(ctx context.Context, c console.Client, s *compose.Service) error {
+	need := "run on this host, because" + s.Here()
 	if len(s.Adopts) > 0 {
-		need = fmt.Sprintf("start on this machine, which has %s of its volume %s", s.Adopts[0].Directory(), s.Adopts[0].Source)
+		need = fmt.Sprintf("start on this host, which has directory %s of its volume %s", s.Adopts[0].Directory(), s.Adopts[0].Source)
 	}
-	return api.Errorf(api.Invalid, "%s has to %s. But the node that answers, %s, is another machine", s.Name, need, pc.site.self.Name).
-		WithHint("for code or configuration, add :ro to all mounts of the directory, and orch sends its files to the nodes. "+
-			"For data, use a named volume, or a directory on a node, which starts empty: "+
-			"write %s: %s at the top of the file, or add --node-directory %[2]s. Or deploy from a node",
+	return api.Errorf(api.Invalid, "%s must %s, but the connected node, %s, is a different host", s.Name, need, pc.site.self.Name).
+		WithHint("for code or configuration, add :ro to all mounts of the directory to upload its files to the nodes. For data, "+
+			"use a named volume, or a directory on a node (initially empty): add %s: %s at the top of the Compose file, "+
+			"or use --node-directory %[2]s. Alternatively, deploy from a node",
 			compose.NodeDirKey, pc.likelyNodeDir(ctx, c, s))
 }
 

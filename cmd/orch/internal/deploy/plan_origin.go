@@ -60,8 +60,8 @@ func originFor(p *compose.Project, jobs []api.Job) (string, error) {
 	case p.Named || slices.ContainsFunc(jobs, func(j api.Job) bool { return hasSameDirectory(p, j) }):
 		return known[0], nil // deploying from several places in turn changes nothing
 	}
-	return "", api.Errorf(api.JobExists, "there is a project %s already, from %s, and this one is from %s", p.Name, known[0], origin).
-		WithHint("-p NAME, or name: NAME in the file, gives this project another name; --take-over goes on with the other one, if this is the same project in a new place")
+	return "", api.Errorf(api.JobExists, "project %s already exists: it was deployed from %s, not from %s", p.Name, known[0], origin).
+		WithHint("choose another name with -p NAME or name: NAME in the Compose file; if the same project has moved, use --take-over")
 }
 
 // hasSameDirectory reports whether job was deployed with or from the directory that p has on a node, or with the one in which p lies.

@@ -17,15 +17,15 @@ import (
 
 // A hostPath is a path of a node that a service is to mount.
 type hostPath struct {
-	service  string
-	node     api.Node
-	path     string
-	found    api.PathContent // empty if the node cannot say
-	readOnly bool
-	mayMake  bool   // a missing directory is made
-	original string // what the path stands for on this machine, or ""
-	before   string // the path that the stored job mounts in its place, or ""
-	same     bool   // that is this very path, on this node
+	service   string
+	node      api.Node
+	path      string
+	found     api.PathContent // empty if the node cannot say
+	readOnly  bool
+	mayCreate bool   // a missing directory is made
+	original  string // what the path stands for on this machine, or ""
+	before    string // the path that the stored job mounts in its place, or ""
+	same      bool   // that is this very path, on this node
 }
 
 // moves reports whether the service gets p in place of another path, or of that of another node.
@@ -48,7 +48,7 @@ func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 		dc.noteNewCopies(s)
 		paths, err := dc.pathsOf(ctx, c, s)
 		if err != nil {
-			return fmt.Errorf("cannot find out where the data of %s are: %w", s.Name, err)
+			return fmt.Errorf("cannot locate the data of %s: %w", s.Name, err)
 		}
 
 		for _, p := range paths {
@@ -63,7 +63,7 @@ func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 
 			// A forgotten --node-directory must not swap the data of the service for the files of this machine.
 			if p.moves() && namesNoPlace {
-				return p.forgotten(old.Labels[labelNodeDir], dc.plan.dir)
+				return p.missingNodeDirError(old.Labels[labelNodeDir], dc.plan.dir)
 			}
 
 			if err := dc.checkPath(ctx, c, p); err != nil {
@@ -78,8 +78,8 @@ func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 func (dc *dataChecker) noteNewCopies(s compose.Service) {
 	for _, c := range s.Copies {
 		if was := pathAt(dc.plan.stored[s.Job.Name], c.Target()); was != "" {
-			dc.report.Warnf("%s gets a copy of %s from this machine, in place of %s of its node. "+
-				"To keep that, write its absolute path in the file", s.Name, c.Name, was)
+			dc.report.Warnf("%s will use a copy of the local %s instead of %s on its node; to keep the mount, "+
+				"use its absolute path in the Compose file", s.Name, c.Name, was)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.
 		id = dc.site.host.ID
 	}
 
-	home, _, err := dc.plan.dataHome(ctx, c, &s)
+	home, _, err := dc.plan.dataNode(ctx, c, &s)
 	if err != nil || cmp.Or(home, id) == "" {
 		return nil, err
 	}
@@ -110,8 +110,9 @@ func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.
 		if v.Named() && !adopted {
 			continue
 		}
+
 		p := hostPath{service: s.Name, node: node, path: pathOf(v), readOnly: v.ReadOnly, before: pathAt(old, v.Target)}
-		p.mayMake = adopted || slices.Contains(s.Dirs, p.path)
+		p.mayCreate = adopted || slices.Contains(s.Dirs, p.path)
 		p.same = p.before == p.path && cmp.Or(home, placement.NodeOf(old.Constraints), node.ID) == node.ID
 		if i := slices.IndexFunc(s.Originals, func(o compose.Original) bool { return o.There == p.path }); i >= 0 {
 			p.original = s.Originals[i].Here
@@ -128,7 +129,7 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, p hostPa
 	case code == api.NodeUnreachable && p.same:
 		return nil
 	case err != nil && code != api.NotSupported:
-		return fmt.Errorf("cannot look at %s on %s: %w", p.path, p.node.Name, err)
+		return fmt.Errorf("cannot inspect %s on %s: %w", p.path, p.node.Name, err)
 	}
 
 	if err := p.refusal(dc.opts.WithoutData); err != nil {
@@ -144,11 +145,12 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, p hostPa
 
 	switch {
 	case p.found == "" && !p.same:
-		dc.report.Warnf("%s starts only if %s exists on %s, since an earlier release of orch cannot make it: mkdir -p %[2]s there does",
+		dc.report.Warnf("%s requires %s on %s, and an older version of orch cannot create it; if it is missing, run on that node: "+
+			"mkdir -p %[2]s",
 			p.service, p.path, p.node.Name)
 	case p.found == api.PathEmpty && !p.same:
-		dc.report.Notef("%s is empty on %s%s", p.path, p.node.Name, p.notSent())
-	case p.found == api.PathMissing && p.mayMake && dc.plan.hasNodeDir() && !slices.ContainsFunc(dc.plan.newDirs, p.isAt):
+		dc.report.Notef("%s is empty on %s%s", p.path, p.node.Name, p.notUploadedNote())
+	case p.found == api.PathMissing && p.mayCreate && dc.plan.hasNodeDir() && !slices.ContainsFunc(dc.plan.newDirs, p.isAt):
 		dc.plan.newDirs = append(dc.plan.newDirs, p)
 	}
 	return nil
@@ -163,40 +165,42 @@ func (p hostPath) refusal(withoutData bool) error {
 	switch {
 	case missing && err == nil && !info.IsDir(): // the service would get a directory in place of its file
 		return api.Errorf(api.Invalid, "%s mounts the file %s, which does not exist. Nothing was changed", p.service, place).
-			WithHint("copy %s there: orch sends no file that a task may keep data in", p.original)
+			WithHint("copy %s to the node; files that may hold a task's data are not uploaded", p.original)
 	case withoutData:
 		return nil
 	case p.moves() && (missing || p.found == api.PathEmpty): // its data would stay behind at the old path
-		return preview.OtherData(fmt.Sprintf("%s would start with an empty %s, in place of the %s that it has", p.service, place, p.before),
-			"give --node-directory what the project has had, or stop the service and copy the files")
+		return preview.OtherData(fmt.Sprintf("%s would start with an empty %s instead of its current %s", p.service, place, p.before),
+			"set --node-directory to its previous value, or stop the service and copy the files")
 	case p.moves() && p.found == "": // a path that cannot be checked may be empty
-		return preview.OtherData(fmt.Sprintf("%s would get %s in place of the %s that it has, and an earlier release of orch cannot say whether that is empty",
-			p.service, place, p.before), "give --node-directory what the project has had")
+		return preview.OtherData(fmt.Sprintf("%s would mount %s instead of its current %s, "+
+			"and an older version of orch cannot check whether the new path is empty",
+			p.service, place, p.before), "set --node-directory to its previous value")
 	case p.same && missing: // a new directory would hide the loss, such as a disk that is not mounted
-		return preview.OtherData(fmt.Sprintf("%s would start without its data, since %s is gone", p.service, place),
-			"bring the files back there, or give --node-directory their new place")
+		return preview.OtherData(fmt.Sprintf("%s would start without its data, because%s no longer exists", p.service, place),
+			"restore the files, or set --node-directory to their new location")
 	case missing && p.readOnly && hasFiles(p.original): // the service cannot fill a read-only directory itself
-		return preview.OtherData(fmt.Sprintf("%s would read an empty %s: what %s has here is not sent, since it is private, too large, or written by a service",
-			p.service, place, p.original), "copy it there")
+		return preview.OtherData(fmt.Sprintf("%s would read an empty %s: the local %s is not uploaded, because it is private, "+
+			"too large, or written to by a service",
+			p.service, place, p.original), "copy the directory to the node")
 	}
 	return nil
 }
 
-// forgotten returns the error for a deploy from dir that names no node directory, and would leave the one, was, that the service has.
+// missingNodeDirError returns the error for a deploy from dir that omits was, the service's current node directory.
 // What p has does not matter: the directory of a developer has data too.
-func (p hostPath) forgotten(was, dir string) error {
-	return api.Errorf(api.VolumeDiffers, "%s would get %s on %s, in place of the %s that it has. Nothing was changed",
+func (p hostPath) missingNodeDirError(was, dir string) error {
+	return api.Errorf(api.VolumeDiffers, "%s would mount %s on %s instead of its current %s. Nothing was changed",
 		p.service, p.path, p.node.Name, p.before).
-		WithHint("it was deployed with --node-directory %s: give that again, or write %s: %[1]s at the top of the file. "+
-			"If its data are here now: --node-directory %[3]s:%s", was, compose.NodeDirKey, p.node.Name, dir)
+		WithHint("use --node-directory %s as in the last deploy, or add %s: %[1]s at the top of the Compose file. "+
+			"If the data has moved here, use --node-directory %[3]s:%s", was, compose.NodeDirKey, p.node.Name, dir)
 }
 
-// notSent returns the end of a sentence that says that the files which this machine has for p stay here, or "" if it has none.
-func (p hostPath) notSent() string {
+// notUploadedNote returns the end of a sentence that says that the files which this machine has for p stay here, or "" if it has none.
+func (p hostPath) notUploadedNote() string {
 	if !hasFiles(p.original) {
 		return ""
 	}
-	return fmt.Sprintf(". The files in %s of this machine are not sent, unless you mount it with :ro", p.original)
+	return fmt.Sprintf(". The local files in %s are uploaded only if you mount the directory with :ro", p.original)
 }
 
 func hasFiles(dir string) bool {
@@ -212,9 +216,10 @@ func askPath(ctx context.Context, c console.Client, p hostPath, create bool) (ap
 	}
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
+
 	answer, err := preparer.PreparePath(ctx, api.PathRequest{Node: string(p.node.ID), Path: p.path, Create: create})
 	if api.CodeOf(err) == api.NotFound {
-		err = api.Errorf(api.NotSupported, "the node that answers runs an earlier release of orch")
+		err = api.Errorf(api.NotSupported, "the connected node runs an older version of orch")
 	}
 	return answer.Found, err
 }

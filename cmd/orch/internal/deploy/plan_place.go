@@ -56,7 +56,7 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 	for i := range pc.plan.Services {
 		s := &pc.plan.Services[i]
 		if pc.site.remote && !pc.plan.hasNodeDir() && needsHost(*s) {
-			return pc.notHere(ctx, c, s)
+			return pc.wrongHostError(ctx, c, s)
 		}
 
 		pc.labelNodeDir(s)
@@ -82,41 +82,41 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 // notePlace tells the user on which node s runs, which is constrained to the host of the project for that reason. It fails if a node
 // directory names another node than the one to which its data tie the stored job.
 func (pc *placer) notePlace(ctx context.Context, c console.Client, s *compose.Service, why string) error {
-	home, name, err := pc.plan.dataHome(ctx, c, s)
+	home, name, err := pc.plan.dataNode(ctx, c, s)
 	elsewhere := home != "" && home != pc.site.host.ID
 	_, exists := pc.plan.stored[s.Job.Name]
 	switch {
 	case err != nil:
-		return fmt.Errorf("cannot find out which node has the data of %s: %w", s.Name, err)
+		return fmt.Errorf("cannot determine which node has the data of %s: %w", s.Name, err)
 	case elsewhere && pc.plan.hasNodeDir() && !exists:
-		pc.report.Warnf("%s starts on %s, not on %s, since it has had its data there: %s. Name %[2]s in later deploys, "+
-			"or take it to %[3]s as orch move --help says", s.Name, name, pc.site.host.Name, why)
+		pc.report.Warnf("%s starts on %s, where its data is, instead of %s: %s. Specify %[2]s in later deploys; "+
+			"to move the service to %[3]s, see: orch move --help", s.Name, name, pc.site.host.Name, why)
 	case elsewhere && pc.plan.hasNodeDir(): // the task would stay with its data, while the user expects the files of the named node
 		return api.Errorf(api.VolumeDiffers, "cannot deploy %s: %s has its data on %s, not on %s. Nothing was changed",
 			pc.plan.Project, s.Name, name, pc.site.host.Name).
-			WithHint("to go on with those: --node-directory %s:%s. "+
-				"To use what %s has: orch stop %s && orch move %[4]s.0 %[3]s, and deploy again",
+			WithHint("to keep using that data, add --node-directory %s:%s. To use the files on %s instead, deploy again after running: "+
+				"orch stop %s && orch move %[4]s.0 %[3]s",
 				name, pc.plan.NodeDir.Dir, pc.site.host.Name, s.Job.Name)
 	case elsewhere:
-		pc.report.Notef("%s has its data on %s, not on this machine: %s", s.Name, name, why)
-	case pc.isNews(*s, pc.site.host.ID):
+		pc.report.Notef("%s has its data on %s, not on this host: %s", s.Name, name, why)
+	case pc.shouldReportPin(*s, pc.site.host.ID):
 		pc.report.Notef("%s runs only on %s: %s", s.Name, pc.site.host.Name, why)
 	}
 	return nil
 }
 
-// isNews reports whether the user is to be told that s runs only on that node: once, and in each dry run.
-func (pc *placer) isNews(s compose.Service, node api.NodeID) bool {
+// shouldReportPin reports whether the user is to be told that s runs only on that node: once, and in each dry run.
+func (pc *placer) shouldReportPin(s compose.Service, node api.NodeID) bool {
 	return pc.opts.DryRun || !slices.Contains(pc.plan.storedService(s).Constraints, placement.OnNode(node))
 }
 
-// dataHome returns the node that has the directories which s shares with its stored or removed job, or "". A task that was moved with its
+// dataNode returns the node that has the directories which s shares with its stored or removed job, or "". A task that was moved with its
 // directory stays there, whatever its constraints say.
-func (p *plan) dataHome(ctx context.Context, c console.Client, s *compose.Service) (home api.NodeID, name string, err error) {
+func (p *plan) dataNode(ctx context.Context, c console.Client, s *compose.Service) (home api.NodeID, name string, err error) {
 	kept := func(v api.Volume) bool { return slices.Contains(s.Job.Data(), pathOf(v)) }
 	old, exists := p.stored[s.Job.Name]
 	if !exists {
-		home, name = formerHome(ctx, c, s.Job)
+		home, name = formerDataNode(ctx, c, s.Job)
 		return home, name, nil
 	}
 
@@ -137,8 +137,8 @@ func (p *plan) dataHome(ctx context.Context, c console.Client, s *compose.Servic
 	return t.Home, cmp.Or(n.Name, t.Home.Short()), nil
 }
 
-// formerHome returns the node to which the directories of a removed job of its name still tie the new job, or "".
-func formerHome(ctx context.Context, c console.Client, job api.Job) (home api.NodeID, name string) {
+// formerDataNode returns the node to which the directories of a removed job of its name still tie the new job, or "".
+func formerDataNode(ctx context.Context, c console.Client, job api.Job) (home api.NodeID, name string) {
 	if job.Type == api.GlobalJob || len(job.Data()) == 0 {
 		return "", ""
 	}

@@ -20,7 +20,7 @@ func (pl *planner) checkPorts(ctx context.Context, c console.Client) error {
 	defer cancel()
 	all, err := c.Jobs(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot find out which ports are taken: %w", err)
+		return fmt.Errorf("cannot determine which ports are taken: %w", err)
 	}
 
 	wanted := pl.plan.Jobs()
@@ -29,7 +29,7 @@ func (pl *planner) checkPorts(ctx context.Context, c console.Client) error {
 		for _, p := range job.Ports {
 			holder, err := pl.portHolder(job, p, wanted, all)
 			if err != nil {
-				return fmt.Errorf("cannot deploy %s, and nothing was changed: %w", pl.plan.Project, err)
+				return fmt.Errorf("cannot deploy %s (nothing was changed): %w", pl.plan.Project, err)
 			}
 			if holder == "" {
 				continue
@@ -54,7 +54,7 @@ func (pl *planner) portHolder(job api.Job, p api.Port, wanted, stored []api.Job)
 
 	if i := slices.IndexFunc(wanted, func(j api.Job) bool { return j.Name != job.Name && holds(j) }); i >= 0 {
 		return "", api.PortHeld(job.Name, p.Published, wanted[i].Name).
-			WithHint("the file gives the port to both: choose another one for one of them")
+			WithHint("both services publish this port in the Compose file; change one of them")
 	}
 
 	i := slices.IndexFunc(stored, holds)
@@ -68,7 +68,7 @@ func (pl *planner) portHolder(job api.Job, p api.Port, wanted, stored []api.Job)
 		return holder, nil
 	case isOrphan:
 		return "", api.PortHeld(job.Name, p.Published, holder).
-			WithHint("the file does not have %s any more: --prune passes the port on, and removes it", holder)
+			WithHint("%s is no longer in the Compose file; to remove it and reuse its port, use --prune", holder)
 	}
 	return "", api.PortHeld(job.Name, p.Published, holder)
 }

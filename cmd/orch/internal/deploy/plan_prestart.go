@@ -90,6 +90,7 @@ func (p *plan) dueSteps(ctx context.Context, c console.Client, s *compose.Servic
 		if p.opts.Pull == PullNever {
 			step.Pull = "never"
 		}
+
 		planned, err := planStep(ctx, c, step, old, next)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", step.Name, err)
@@ -137,6 +138,7 @@ func followData(ctx context.Context, c console.Client, step *api.Job, old api.Jo
 	if old.Type == api.GlobalJob || !slices.ContainsFunc(step.Volumes, shared) {
 		return nil
 	}
+
 	t, err := c.Task(ctx, api.TaskID{Job: old.Name}.Slot())
 	if err != nil && api.CodeOf(err) != api.TaskNotFound {
 		return err
@@ -147,9 +149,9 @@ func followData(ctx context.Context, c console.Client, step *api.Job, old api.Jo
 	return nil
 }
 
-// unpinned returns step with its directories as scratch, so that only its constraints choose the node. A pin would outlive the step, and
-// keep that of the next release on the old files after the service has moved.
-func unpinned(step api.Job) api.Job {
+// withoutDirectoryPins returns step with its directories as scratch, so that only its constraints choose the node. A pin would
+// outlive the step, and keep the next release's step on the old files after the service has moved.
+func withoutDirectoryPins(step api.Job) api.Job {
 	data := step.Data()
 	for _, v := range step.Volumes {
 		holdsVolume := slices.ContainsFunc(step.Volumes, func(o api.Volume) bool { // that has to go on binding the step
@@ -173,7 +175,7 @@ func writtenByBoth(ctx context.Context, c api.Service, step, service api.Job) (s
 	defer cancel()
 	t, err := c.Task(ctx, api.TaskID{Job: service.Name}.Slot())
 	if err != nil && api.CodeOf(err) != api.TaskNotFound {
-		return "", fmt.Errorf("cannot find out which volumes %s has: %w", service.Name, err)
+		return "", fmt.Errorf("cannot determine which volumes %s has: %w", service.Name, err)
 	}
 
 	for _, s := range t.Storage {

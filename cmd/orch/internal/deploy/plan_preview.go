@@ -31,7 +31,8 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 	}
 
 	for _, p := range pl.plan.newDirs {
-		result.Changes = append(result.Changes, fmt.Sprintf("make the empty directory %s on %s%s", p.path, p.node.Name, p.notSent()))
+		change := fmt.Sprintf("create the empty directory %s on %s%s", p.path, p.node.Name, p.notUploadedNote())
+		result.Changes = append(result.Changes, change)
 	}
 	for _, name := range pl.plan.orphans() {
 		if pl.plan.purpose == toRollBack {

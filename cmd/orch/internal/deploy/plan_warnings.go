@@ -38,12 +38,13 @@ func (pl *planner) noteCopies() {
 	}
 
 	if len(names) > 0 {
-		pl.report.Notef("tasks get copies of %s: after a change there, run orch deploy again",
+		pl.report.Notef("Tasks use a copy of %s. To apply later edits, run: orch deploy",
 			strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
 	}
 
 	if len(lost) > 0 {
-		pl.report.Warnf("a task loses what it changes in its copy of %s. Write :ro if it changes nothing, or mount the directory to keep the changes",
+		pl.report.Warnf("changes that a task makes to its copy of %s are lost; add :ro if the file is only read, "+
+			"or mount its directory to keep changes",
 			strings.Join(lost, ", "))
 	}
 }
@@ -64,8 +65,8 @@ func (pl *planner) warnOfDowntime() {
 
 		stopsService := func(step compose.Service) bool { return step.StepOf == s.Name && step.Job.BothWrite(s.Job) != "" }
 		if slices.ContainsFunc(pl.plan.Services, stopsService) {
-			pl.report.Warnf("each deploy causes downtime, because %s stops while its pre_start can write to %s. "+
-				"To avoid it, mount that with :ro in the step", s.Name, data)
+			pl.report.Warnf("each deploy causes downtime, because %s stops while its pre_start can write to %s. To avoid it, "+
+				"mount the volume with :ro in the step", s.Name, data)
 		}
 	}
 }
@@ -147,7 +148,7 @@ func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
 	defer cancel()
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot find out which platforms the machines have: %w", err)
+		return fmt.Errorf("cannot read the platforms of the nodes: %w", err)
 	}
 
 	for _, s := range pl.plan.Services {
@@ -157,7 +158,8 @@ func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
 			})
 		}
 		if s.Platform != "" && !slices.ContainsFunc(nodes, fits) {
-			pl.report.Warnf("no machine is %s, so %s cannot run. If its image exists for other platforms too, leave platform out of the file", s.Platform, s.Name)
+			pl.report.Warnf("no node has platform %s, so %s cannot run; if its image supports other platforms, "+
+				"remove platform from the Compose file", s.Platform, s.Name)
 		}
 	}
 	return nil
@@ -180,8 +182,8 @@ func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
 	case list.Isolated:
 		pl.noteInternal(list)
 	case err == nil, api.CodeOf(err) == api.NotSupported:
-		pl.report.Warnf("the networks of %s are not enforced, since the cluster is open: every container reaches every service, "+
-			"and the internet. orch network isolate changes that", pl.plan.Project)
+		pl.report.Warnf("the networks of %s are not enforced: the cluster is open, "+
+			"so every container can reach every service and the internet; to enforce them, run: orch network isolate", pl.plan.Project)
 	}
 	return nil
 }
@@ -194,7 +196,8 @@ func (pl *planner) noteInternal(list api.NetworkList) {
 			return slices.Contains(s.Job.InternalNetworks(), network.Name) && !wasInternal
 		}
 		if network.InternalBy == "" && slices.ContainsFunc(pl.plan.Services, marks) {
-			pl.report.Notef("note: the network %s becomes internal: services that have only such networks lose their egress", network.Name)
+			pl.report.Notef("note: the network %s becomes internal: services that are only on internal networks lose outbound access",
+				network.Name)
 		}
 	}
 }

@@ -23,8 +23,8 @@ import (
 // composeTimeout is how long all nodes together may take to list the containers that docker compose runs on them.
 const composeTimeout = 6 * time.Second
 
-// composeWidth is how many nodes are asked at the same time for their containers of docker compose.
-const composeWidth = 8
+// maxParallelQueries is how many nodes are asked at the same time for their containers of docker compose.
+const maxParallelQueries = 8
 
 // checkWriters fails if a new or stopped service would write to the same data as an orphan (a job that the Compose files do not have
 // any more) or as a container of docker compose: two databases on the same files destroy them. With --prune, it records the orphan
@@ -54,9 +54,9 @@ func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error
 			// Only --prune permits stopping the orphan, which has to happen before the service starts.
 			if !dc.opts.Prune {
 				return api.Errorf(api.Invalid,
-					"%s cannot be deployed: %s would write to %s at the same time as %s, which the file does not have any more",
+					"%s cannot be deployed: %s would write to %s at the same time as %s, which is no longer in the Compose file",
 					dc.plan.Project, s.Name, data, name).
-					WithHint("with --prune, orch deploy stops %s first, and then removes it. Its data stay", name)
+					WithHint("to stop %s first and then remove it, use --prune; its data is kept", name)
 			}
 			dc.plan.stopBefore[s.Job.Name] = append(dc.plan.stopBefore[s.Job.Name], name)
 		}
@@ -96,13 +96,13 @@ func (dc *dataChecker) checkOtherProjects(ctx context.Context, c console.Client)
 			text := fmt.Sprintf("%s would write to %s at the same time as %s", s.Name, data, other.Name)
 			// A node directory stays the same when a project is renamed, so there the clash is unlikely to be intended.
 			if !dc.plan.hasNodeDir() && other.Labels[labelNodeDir] == "" || len(hostPaths(other)) == 0 {
-				dc.report.Warnf("%s, of the project %s", text, other.Project())
+				dc.report.Warnf("%s (project %s)", text, other.Project())
 				continue
 			}
 
 			return api.Errorf(api.Invalid, "%s cannot be deployed: %s", dc.plan.Project, text).
-				WithHint("-p %s goes on with that project, and --node-directory gives this one a directory of its own. "+
-					"To rename the project, first run orch stop -p %[1]s", other.Project())
+				WithHint("to update that project, use -p %s; to use a separate directory, set --node-directory. To rename the project, "+
+					"first run: orch stop -p %[1]s", other.Project())
 		}
 	}
 	return nil
@@ -150,7 +150,7 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 	var found error
 	var silent []string
 	var group errgroup.Group
-	group.SetLimit(composeWidth)
+	group.SetLimit(maxParallelQueries)
 	for _, n := range nodes {
 		here := slices.DeleteFunc(slices.Clone(starting), func(s compose.Service) bool {
 			return s.Job.Misfit(n.Traits()) != ""
@@ -176,7 +176,8 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 	_ = group.Wait() // the goroutines return no errors
 	if found == nil && len(silent) > 0 {
 		slices.Sort(silent)
-		dc.report.Warnf("it is unknown whether docker compose still runs this project on %s. If it does, two programs may write to the same data: docker compose down ends that",
+		dc.report.Warnf("cannot check whether docker compose is still running this project on %s; if so, "+
+			"two programs may write to the same data. To stop it, run there: docker compose down",
 			strings.Join(silent, ", "))
 	}
 	return found
@@ -191,14 +192,15 @@ func (dc *dataChecker) clash(starting []compose.Service, with api.ComposeContain
 		if data == "" || !own {
 			continue
 		}
-		state := "still runs"
+
+		state := "is still running"
 		if !with.Running {
-			state = "would start again with the Docker engine"
+			state = "would restart with the Docker engine"
 		}
 		return api.Errorf(api.Invalid,
-			"%s cannot be deployed: %s would write to %s at the same time as the container %s of docker compose, which %s on %s",
+			"%s cannot be deployed: %s would write to %s at the same time as the docker compose container %s, which %s on %s",
 			dc.plan.Project, s.Name, data, with.Name, state, on.Name).
-			WithHint("docker compose down removes that container and keeps its data. On %s: %s", on.Name, dc.downCommand(with))
+			WithHint("to remove the container and keep its data, run on %s: %s", on.Name, dc.downCommand(with))
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (pr *preparer) prepare(ctx context.Context, c console.Client) error {
 		s := &pr.plan.Services[i]
 		for _, t := range s.Trees {
 			if err := pr.uploader.distributeTree(ctx, c, t, s.Name); err != nil {
-				return fmt.Errorf("cannot hand out %s: %w", t.Source, err)
+				return fmt.Errorf("cannot distribute %s: %w", t.Source, err)
 			}
 		}
 	}
@@ -66,9 +66,9 @@ func (pr *preparer) prepare(ctx context.Context, c console.Client) error {
 func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
 	for _, p := range pr.plan.newDirs {
 		if _, err := askPath(ctx, c, p, true); err != nil {
-			return fmt.Errorf("cannot make the directory that %s mounts: %w", p.service, err)
+			return fmt.Errorf("cannot create the directory that %s mounts: %w", p.service, err)
 		}
-		pr.report.Notef("%s did not exist on %s: made an empty directory%s", p.path, p.node.Name, p.notSent())
+		pr.report.Notef("%s did not exist on %s: created an empty directory%s", p.path, p.node.Name, p.notUploadedNote())
 	}
 
 	if pr.plan.hasNodeDir() {
@@ -82,9 +82,9 @@ func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
 				continue
 			}
 			if err := os.MkdirAll(dir, 0o755); err != nil {
-				return fmt.Errorf("cannot make the directory that %s mounts: %w", s.Name, err)
+				return fmt.Errorf("cannot create the directory that %s mounts: %w", s.Name, err)
 			}
-			pr.report.Notef("%s did not exist: made an empty directory", dir)
+			pr.report.Notef("%s did not exist: created an empty directory", dir)
 		}
 	}
 	return nil
@@ -107,7 +107,7 @@ func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
 				return fmt.Errorf("cannot use the volume %s of %s: %w", v.Source, pr.plan.hostName(), err)
 			}
 			if err != nil {
-				pr.report.Warnf("%s can run only on %s, since the cluster does not take over its volume: %v", s.Name, pr.plan.hostName(), err)
+				pr.report.Warnf("%s can run only on %s, becausethe cluster failed to adopt its volume: %v", s.Name, pr.plan.hostName(), err)
 				s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pr.site.host.ID))
 				break
 			}
@@ -154,7 +154,7 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 		}
 		built[s.Job.Image], s.Job.Image = image, image
 		if err := pr.uploader.distributeImage(ctx, c, image, s.Name); err != nil {
-			return fmt.Errorf("cannot hand out the image of %s: %w", s.Name, err)
+			return fmt.Errorf("cannot distribute the image of %s: %w", s.Name, err)
 		}
 	}
 
@@ -175,7 +175,7 @@ func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[str
 			err = pr.uploader.distributeImage(ctx, c, image, p.service.Name)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("cannot hand out the image of %s: %w", p.service.Name, err)
+			return nil, fmt.Errorf("cannot distribute the image of %s: %w", p.service.Name, err)
 		}
 		names[p.service.Job.Image] = image
 	}
@@ -199,7 +199,8 @@ func (pr *preparer) noteFewerTasks() {
 	for _, s := range pr.plan.Services {
 		_, asked := pr.opts.Scale[s.Name]
 		if old := pr.plan.stored[s.Job.Name]; s.Job.Type == api.ServiceJob && old.Replicas > s.Job.Replicas && !asked {
-			pr.report.Notef("%s is scaled from %d down to %d, as in the file: deploy.replicas: %[2]d there keeps its tasks",
+			pr.report.Notef("Scaling %s down from %d to %d to match the Compose file. To keep the previous scale, "+
+				"set deploy.replicas: %[2]d",
 				s.Job.Name, old.Replicas, s.Job.Replicas)
 		}
 	}

@@ -97,7 +97,7 @@ func (b *builder) build(ctx context.Context, s *compose.Service) (string, error)
 		printed, err = b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), slices.Insert(args, 1, "--load")...)
 	}
 	if err == nil && printed == "" {
-		err = errors.New("the builder has kept the image: choose another with docker buildx use default")
+		err = errors.New("the builder did not load the image into Docker; to switch builders, run: docker buildx use default")
 	}
 	if err != nil {
 		return "", err

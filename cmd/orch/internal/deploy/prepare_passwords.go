@@ -40,8 +40,9 @@ func (vs *valueSender) setPasswords(ctx context.Context, c console.Client) error
 
 // warnOfNewPasswords says, after a failure, which passwords the deploy has replaced all the same.
 func (vs *valueSender) warnOfNewPasswords() {
-	for _, name := range vs.inForce {
-		vs.report.Warnf("the new passwords of %s stay in force, so that no removed user gets in: orch deploy with the earlier file undoes that", name)
+	for _, name := range vs.activeSecrets {
+		vs.report.Warnf("the new passwords in %s remain active, so that removed users stay locked out; to undo, "+
+			"restore the previous file and run: orch deploy", name)
 	}
 }
 
@@ -63,8 +64,8 @@ func (vs *valueSender) storePasswords(ctx context.Context, c console.Client, v c
 
 	vs.plan.newPasswords = true
 	if len(after.Jobs) > 0 {
-		vs.inForce = append(vs.inForce, v.Name)
-		vs.report.Notef("secret %s has changed: its passwords count from now on", v.Name)
+		vs.activeSecrets = append(vs.activeSecrets, v.Name)
+		vs.report.Notef("Secret %s changed; the new passwords are now active", v.Name)
 	}
 	return nil
 }

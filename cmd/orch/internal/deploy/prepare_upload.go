@@ -32,7 +32,7 @@ func (u *uploader) distributeTree(ctx context.Context, c console.Client, t compo
 			return err
 		}
 	}
-	return u.distribute(ctx, c, t.Image, "what "+service+" mounts",
+	return u.distribute(ctx, c, t.Image, "the files that "+service+" mounts",
 		func() error { return upload(ctx, c, api.ImageLoad{Image: t.Image}, t.Archive) })
 }
 
@@ -81,7 +81,7 @@ func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load a
 		return true
 	}
 
-	u.report.Notef("%s could not complete the image from the layers that it has, so all of it is sent", u.site.self.Name)
+	u.report.Notef("%s could not reuse its existing layers; uploading the whole image", u.site.self.Name)
 	return false
 }
 
@@ -121,15 +121,15 @@ func (u *uploader) distribute(ctx context.Context, c console.Client, image, what
 	if api.CodeOf(err) == api.ImageNotFound || u.site.remote && err != nil && !errors.As(err, new(exit.Status)) {
 		u.report.Notef("sending %s to %s", what, u.site.self.Name)
 		if err := upload(); api.CodeOf(err) == api.NotFound {
-			return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, to which nothing can be sent", u.site.self.Name).
-				WithHint("upgrade it, or run orch deploy on a node")
+			return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not accept uploads", u.site.self.Name).
+				WithHint("upgrade the node, or deploy from a node")
 		} else if err != nil {
 			return err
 		}
 		err = u.observer.Waiter(c, 0).PushImage(ctx, push, what)
 	}
 	if err != nil {
-		u.report.Notef("not all machines have %s yet: the others copy it when they need it", what)
+		u.report.Notef("Some nodes do not have %s yet; they will download on demand", what)
 	}
 	return nil
 }
@@ -144,9 +144,10 @@ func upload(ctx context.Context, c console.Client, load api.ImageLoad, write fun
 		written <- err
 		w.CloseWithError(err)
 	}()
+
 	archive := bufio.NewReader(r)
 	if _, err := archive.Peek(1); err != nil { // docker save can take longer to begin than the node would wait
-		return fmt.Errorf("cannot pack it: %w", err)
+		return fmt.Errorf("cannot create the archive: %w", err)
 	}
 
 	loader, err := console.As[api.ImageLoader](c)
@@ -158,7 +159,7 @@ func upload(ctx context.Context, c console.Client, load api.ImageLoad, write fun
 	select {
 	case fault := <-written:
 		if fault != nil {
-			return fmt.Errorf("cannot pack it: %w", fault)
+			return fmt.Errorf("cannot create the archive: %w", fault)
 		}
 	default:
 	}

@@ -23,8 +23,8 @@ type valueSender struct {
 	observer Observer
 	report   output.Reporter
 
-	passwords []compose.Value // what send has left for setPasswords
-	inForce   []string        // the secrets among these that have replaced the passwords of a domain
+	passwords     []compose.Value // what send has left for setPasswords
+	activeSecrets []string        // the secrets among these that have replaced the passwords of a domain
 }
 
 // send sends the files, configs and secrets of the project to the cluster, and writes their versions into the jobs of the plan. No
@@ -46,7 +46,7 @@ func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 			return vs.setSecrets(ctx, c, values, err.Error())
 		case code == api.NotFound, code == api.NotSupported:
 			view, _ := c.View() // without it, only the name is missing
-			return vs.setSecrets(ctx, c, values, "node "+view.Name+" runs an earlier release of orch")
+			return vs.setSecrets(ctx, c, values, "node "+view.Name+" runs an older version of orch")
 		default:
 			return fmt.Errorf("cannot store %s: %w", v.Name, err)
 		}
@@ -74,9 +74,10 @@ func readValues(values []compose.Value) ([]compose.Value, error) {
 			continue
 		}
 		if info, err := os.Stat(v.File); err == nil && info.Size() > api.MaxSecretSize {
-			return nil, api.Errorf(api.TooLarge, "the value of %s, %s, has %d bytes (at most %d)",
+			return nil, api.Errorf(api.TooLarge, "the value of %s (%s) is too large: %d bytes (at most %d)",
 				v.Name, v.File, info.Size(), api.MaxSecretSize)
 		}
+
 		content, err := os.ReadFile(v.File)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the value of %s: %w", v.Name, err)
@@ -103,7 +104,7 @@ func (vs *valueSender) noteOldValues(sent map[string]string) {
 		}
 		for _, f := range job.Secrets {
 			if version, ok := sent[f.Secret]; ok && version != f.Version {
-				vs.report.Notef("%s is not part of this deploy, and keeps its %s as it is", name, f.Path)
+				vs.report.Notef("%s is not part of this deploy and keeps its current version of %s", name, f.Path)
 			}
 		}
 	}
@@ -120,12 +121,13 @@ func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values 
 		if vs.plan.isOneOff { // it must change no other job
 			s, err := c.Secret(ctx, v.Name)
 			if err != nil && api.CodeOf(err) != api.SecretNotFound {
-				return fmt.Errorf("cannot find out who uses %s: %w", v.Name, err)
+				return fmt.Errorf("cannot determine who uses %s: %w", v.Name, err)
 			}
 			if len(s.Jobs) > 0 {
 				continue
 			}
 		}
+
 		if err := c.SetSecret(ctx, v.Name, v.Content); err != nil {
 			return fmt.Errorf("cannot store %s: %w", v.Name, err)
 		}
@@ -133,7 +135,7 @@ func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values 
 
 	err := vs.awaitFollowers(ctx, c)
 	if len(vs.plan.followed) > 0 {
-		vs.report.Warnf("%s. Until it is upgraded, changed files reach all services at once, and orch rollback does not undo that", why)
+		vs.report.Warnf("%s. Until it is upgraded, changed files reach all services at once, and cannot be rolled back", why)
 	}
 	return err
 }
@@ -142,7 +144,7 @@ func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values 
 func (vs *valueSender) awaitFollowers(ctx context.Context, c console.Client) error {
 	secrets, err := c.Secrets(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot find out which files have changed: %w", err)
+		return fmt.Errorf("cannot determine which files have changed: %w", err)
 	}
 
 	outdated := func(f api.SecretFile) bool {

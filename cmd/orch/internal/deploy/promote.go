@@ -53,7 +53,7 @@ func (pl *planner) findCanaries(ctx context.Context, c console.Client, services 
 	}
 
 	none := func(in string) error {
-		return api.Errorf(api.Stale, "%s has no canaries", in).WithHint("orch ps -o wide -p %s shows what runs", project)
+		return api.Errorf(api.Stale, "%s has no canaries", in).WithHint("to list the tasks, run: orch ps -o wide -p %s", project)
 	}
 	templates := map[string]string{}
 	for _, name := range names {
@@ -80,8 +80,8 @@ func (pl *planner) planPromotion(ctx context.Context, c console.Client, services
 	}
 
 	if !maps.Equal(now, judged) {
-		return api.Errorf(api.Stale, "%s has got other canaries meanwhile, so nothing was promoted", project).
-			WithHint("orch history -p %s shows them, and the same command promotes them", project)
+		return api.Errorf(api.Stale, "the canaries of %s have changed in the meantime, so nothing was promoted", project).
+			WithHint("check the new canaries before you promote again: orch history -p %s", project)
 	}
 
 	all, err := Releases(ctx, c, project, api.ReleaseQuery{})
@@ -152,7 +152,7 @@ func (a *applier) showCanaries(ctx context.Context, c console.Client) error {
 		case job.Update.Canary > 0:
 			waiting = append(waiting, job)
 		case existed && old.Update.Canary == 0 && old.Template != job.Template && job.Type != api.BatchJob:
-			a.report.Warnf("all tasks of %s get the new version, since it has no more than %s",
+			a.report.Warnf("all tasks of %s get the new version, becauseit has no more than %s",
 				job.Name, output.Count(asked.Update.Canary, "working task"))
 		}
 	}

@@ -57,7 +57,7 @@ func (rl *releaseLog) end(ctx context.Context, outcome api.DeployOutcome) {
 	var err error
 	rl.history, err = rl.lock.EndRelease(ctx, rl.plan.Project, api.ReleaseEnd{Deploy: rl.lock.deploy, Outcome: outcome})
 	if err != nil {
-		rl.report.Warnf("the end of the release is not recorded (%v): orch history -p %s says what runs now", err, rl.plan.Project)
+		rl.report.Warnf("cannot record the result of the release (%v); to see what is running: orch history -p %s", err, rl.plan.Project)
 	}
 }
 
@@ -141,6 +141,6 @@ func (rl *releaseLog) read(ctx context.Context, c console.Client) {
 	var err error
 	rl.history, err = Releases(ctx, c, rl.plan.Project, api.ReleaseQuery{})
 	if err != nil {
-		rl.report.Warnf("cannot read the releases (%v): orch history -p %s says what runs now", err, rl.plan.Project)
+		rl.report.Warnf("cannot read the releases (%v); to see what is running: orch history -p %s", err, rl.plan.Project)
 	}
 }

@@ -56,13 +56,14 @@ func (l *projectLock) keep(ctx context.Context) error {
 			return nil
 		}
 		if lock, err := l.ask(ctx, api.LockRenew, 2*renewEvery); err == nil && !lock.Granted && !lock.Since.IsZero() {
-			return api.Errorf(api.Stale, "a deploy by %s has taken over %s while this one was out of reach", holderOf(lock), l.project).
-				WithHint("orch history -p %s shows both; deploy again if this one is the newer", l.project)
+			return api.Errorf(api.Stale,
+				"a deploy by %s took the lock of %s while this deploy was disconnected", holderOf(lock), l.project).
+				WithHint("deploy again if your version is newer; to compare, run: orch history -p %s", l.project)
 		}
 	}
 }
 
-func holderOf(lock api.ProjectLock) string { return cmp.Or(lock.By, "somebody") }
+func holderOf(lock api.ProjectLock) string { return cmp.Or(lock.By, "an unknown user") }
 
 // withLock calls do once no other deploy of the project runs, and sets rl.lock for it. The context of do ends if the lock is lost. A dry
 // run takes no lock, and neither does a deploy through a node that cannot store one.
@@ -92,6 +93,7 @@ func (rl *releaseLog) withLock(ctx context.Context, c console.Client, do func(co
 		lost = l.keep(held)
 		cancel()
 	})
+
 	err = do(held)
 	cancel()
 	keeping.Wait()
@@ -111,10 +113,12 @@ func (rl *releaseLog) awaitLock(ctx context.Context, l *projectLock) error {
 		if err != nil || lock.Granted {
 			return err
 		}
+
 		if !lock.Since.Equal(told) {
 			told = lock.Since
 			rl.observer.Observe(LockAwaited{Project: l.project, Holder: holderOf(lock), Since: lock.Since})
 		}
+
 		if limited && rl.env.Now().Sub(began) >= rl.opts.Timeout.Limit {
 			rl.observer.Observe(LockTimedOut{Project: l.project, After: rl.opts.Timeout.Limit})
 			return exit.Status(exit.Waiting)
@@ -135,7 +139,7 @@ func (rl *releaseLog) doWithoutReleases(c console.Client, err error) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("cannot %s %s, and nothing was changed: %w", rl.plan.purpose, rl.plan.Project, err)
+	return fmt.Errorf("cannot %s %s (nothing was changed): %w", rl.plan.purpose, rl.plan.Project, err)
 }
 
 // explainOldNode returns err, or a better error if it says that the node has no routes for releases.
@@ -144,8 +148,8 @@ func explainOldNode(c console.Client, err error) error {
 		return err
 	}
 	view, _ := c.View()
-	return api.Errorf(api.NotSupported, "%s keeps no releases of projects until orch is upgraded there", cmp.Or(view.Name, "the node")).
-		WithHint("orch upgrade does that; --api names another node")
+	return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not record releases", cmp.Or(view.Name, "the node")).
+		WithHint("connect to another node with --api, or run: orch upgrade")
 }
 
 // whoAmI returns the user and the machine that run the command, such as "ann@laptop".

@@ -60,7 +60,7 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	defer cancel()
 	jobs, err := c.Jobs(ctx)
 	if err != nil {
-		rl.report.Warnf("cannot find out which services are stopped: %v", err)
+		rl.report.Warnf("cannot determine which services are stopped: %v", err)
 	}
 
 	summary := Summary{

@@ -32,6 +32,7 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 	if err := op.plan.readJobs(ctx, c); err != nil {
 		return err
 	}
+
 	// Older code must not start on data that a migration is still changing.
 	if err := op.planner.awaitEarlier(ctx, c, migrationTimeout); err != nil {
 		return err
@@ -39,11 +40,12 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 
 	rp := &rollbackPlanner{plan: op.plan, opts: op.opts, observer: op.deployer.Observer, report: op.report}
 	if err := rp.makePlan(ctx, c); err != nil {
-		return fmt.Errorf("cannot roll back %s, and nothing was changed: %w", op.plan.Project, err)
+		return fmt.Errorf("cannot roll back %s (nothing was changed): %w", op.plan.Project, err)
 	}
 	if err := op.planner.checkRollback(ctx, c); err != nil {
 		return err
 	}
+
 	op.check(ctx, c, jobview.Accepted)
 	if op.opts.DryRun {
 		op.check(ctx, c, jobview.Previewed)

@@ -32,27 +32,30 @@ func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error
 	if err != nil {
 		return err
 	}
+
 	number := cmp.Or(rp.plan.target.Number, wayBack(all))
 	if number == 0 {
-		return api.Errorf(api.JobNotFound, "it has no earlier good release").
-			WithHint("orch history -p %s lists its releases, and orch rollback JOB takes one job back", project)
+		return api.Errorf(api.JobNotFound, "no earlier successful release found").
+			WithHint("to list releases, run: orch history -p %s; to roll back a single job, run: orch rollback JOB", project)
 	}
+
 	found, err := Releases(ctx, c, project, api.ReleaseQuery{Number: number, Check: true})
 	switch {
 	case err != nil:
 		return err
 	case len(found) == 0:
-		return api.Errorf(api.JobNotFound, "it has no release %d", number).
-			WithHint("orch history -p %s lists the last %d", project, api.ProjectReleasesKept)
+		return api.Errorf(api.JobNotFound, "release %d not found", number).
+			WithHint("to list the last %[2]d releases, run: orch history -p %[1]s", project, api.ProjectReleasesKept)
 	case !found[0].State.Good():
-		return api.Errorf(api.Invalid, "release %d has never run as a whole: its state is %s", number, found[0].State).
-			WithHint("orch history -p %s lists the others, and orch deploy tries its files again", project)
+		return api.Errorf(api.Invalid, "release %d was never fully deployed (state: %s)", number, found[0].State).
+			WithHint("deploy its files again, or choose another release: orch history -p %s", project)
 	}
 	rp.plan.target = &found[0]
 
 	if err := rp.checkFailedValues(ctx, c); err != nil {
 		return err
 	}
+
 	facts, err := rp.readFacts(ctx, c, all)
 	if err != nil {
 		return err
@@ -112,10 +115,10 @@ func (rp *rollbackPlanner) checkFailedValues(ctx context.Context, c console.Clie
 		case len(notes) == 0:
 		case len(now.Differs(*s.Spec)) == 0 && !isStopped(now):
 			rp.keptValues = append(rp.keptValues, now.Name)
-			rp.report.Notef("%s has gone back by itself, and stays as it is; %s", s.Service.Name, notes[0])
+			rp.report.Notef("%s was already rolled back automatically and is unchanged; %s", s.Service.Name, notes[0])
 		default:
-			return api.Errorf(api.Stale, "%s would get a file or secret again with which it has failed", s.Service.Name).
-				WithHint("%s, and so does orch deploy for a file of the project", notes[0])
+			return api.Errorf(api.Stale, "%s would get the same file or secret that made it fail", s.Service.Name).
+				WithHint("%s; for a file of the project, restore it and run: orch deploy", notes[0])
 		}
 	}
 	return nil
@@ -142,8 +145,9 @@ func (rp *rollbackPlanner) checkContents(ctx context.Context, c console.Client) 
 
 // lacks returns the error for something of the target release that is gone.
 func (rp *rollbackPlanner) lacks(what string) error {
-	return api.Errorf(api.ImageNotFound, "release %d needs %s, which no live node has and no registry gives", rp.plan.target.Number, what).
-		WithHint("run orch deploy with the files of that release, or choose another from orch history -p %s", rp.plan.Project)
+	return api.Errorf(api.ImageNotFound,
+		"release %d requires %s, which is not available from any live node or registry", rp.plan.target.Number, what).
+		WithHint("deploy the files of that release again, or choose another release: orch history -p %s", rp.plan.Project)
 }
 
 // withImageCommand returns the command that repeats this rollback, and also takes back the images of these services.

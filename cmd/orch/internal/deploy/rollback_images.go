@@ -119,9 +119,9 @@ func (rp *rollbackPlanner) noteImage(s *rollbackService) {
 	switch {
 	case !s.stays:
 	case s.staysWith != "":
-		rp.report.Warnf("%s stays as it is, with %s, since it shares that image with %s", s.name, image, s.staysWith)
+		rp.report.Warnf("%s is not rolled back and keeps %s, becauseit shares that image with %s", s.name, image, s.staysWith)
 	case s.exists && rp.plan.stored[s.target.Name].Image == image:
-		rp.report.Notef("%s stays as it is, with %s, since it has data", s.name, image)
+		rp.report.Notef("%s is not rolled back and keeps %s, becauseit has data", s.name, image)
 	default:
 		rp.report.Notef("%s gets %s, the last image that has run on its data", s.name, image)
 	}
@@ -150,8 +150,9 @@ func (rp *rollbackPlanner) checkImagesOfData() error {
 	}
 
 	if takesOver || len(rp.keptImages) > 0 && !changes {
-		return api.Errorf(api.VolumeDiffers, "an older image may not read the newer data of %s", strings.Join(rp.keptImages, ", ")).
-			WithHint("if it does: %s", rp.withImageCommand(rp.keptImages))
+		return api.Errorf(api.VolumeDiffers,
+			"an older image may be unable to read the newer data of %s", strings.Join(rp.keptImages, ", ")).
+			WithHint("to roll back anyway, run: %s", rp.withImageCommand(rp.keptImages))
 	}
 	return nil
 }

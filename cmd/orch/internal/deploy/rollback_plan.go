@@ -101,7 +101,8 @@ func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistor
 	}
 
 	if jobspec.KeepCopies(&job, now) || job.Copies > s.target.Copies {
-		rp.report.Notef("%s keeps the copies of its data: orch update %s --copies %d ends them", s.name, job.Name, s.target.Copies)
+		rp.report.Notef("%s keeps the copies of its data. To delete the extra copies: orch update %s --copies %d",
+			s.name, job.Name, s.target.Copies)
 	}
 	restored := jobspec.RestoreGuards(&job, rp.laterJobs(now, history))
 	if jobspec.KeepGuards(&job, now, rp.plan.storedJobs()...) || restored {
@@ -128,12 +129,12 @@ func (rp *rollbackPlanner) planScale(s *rollbackService, job api.Job, history re
 	addsWriters := job.Replicas > now.Replicas && job.Writes() && !s.target.Writes()
 	switch {
 	case addsWriters:
-		rp.report.Notef("%s keeps the scale %d, since further tasks would write to the same data", s.name, now.Replicas)
+		rp.report.Notef("%s stays scaled to %d, because more tasks would write to the same data", s.name, now.Replicas)
 	case rescaled:
-		rp.report.Notef("%s is scaled from %d back to %d", s.name, now.Replicas, job.Replicas)
+		rp.report.Notef("Scaling %s from %d back to %d", s.name, now.Replicas, job.Replicas)
 		return job.Replicas
 	default:
-		rp.report.Notef("%s keeps the scale %d, which no release has set: orch scale %s=%d changes that",
+		rp.report.Notef("%s stays scaled to %d, as set outside a release. To change: orch scale %s=%d",
 			s.name, now.Replicas, job.Name, job.Replicas)
 	}
 	return now.Replicas

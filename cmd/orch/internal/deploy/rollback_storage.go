@@ -170,26 +170,26 @@ func (rp *rollbackPlanner) noteStorage(s *rollbackService, now api.Job) {
 		asTarget := sameSource(gets, target) && gets.ReadOnly == target.ReadOnly
 		switch {
 		case isWritable(has) && !sameSource(gets, has):
-			rp.report.Warnf("%s loses %s at %s, which only a release that did not succeed has mounted. What it wrote there is not deleted",
+			rp.report.Warnf("%s no longer mounts %s at %s, because only an unsuccessful release added that mount; the data is kept",
 				s.name, pathOf(has), path)
 		case isWritable(gets) && mountAt(s.current, path).Target == "":
-			rp.report.Notef("%s gets %s back at %s, which a later release has removed", s.name, pathOf(gets), path)
+			rp.report.Notef("%s mounts %s at %s again; a later release had removed that mount", s.name, pathOf(gets), path)
 		case gets.Target == "" && isWritable(target) && !s.stays:
-			rp.report.Notef("%s does not get %s back at %s, since a rollback does not change its data", s.name, pathOf(target), path)
+			rp.report.Notef("%s does not mount %s at %s again, becausea rollback does not change its data", s.name, pathOf(target), path)
 		case gets.Target != "" && !asTarget && (isWritable(gets) || !s.stays):
-			rp.report.Notef("%s keeps %s at %s, since a rollback does not change its data", s.name, pathOf(gets), path)
+			rp.report.Notef("%s keeps %s at %s, becausea rollback does not change its data", s.name, pathOf(gets), path)
 		}
 	}
 
 	if !s.stays && !slices.Equal(job.Constraints, s.target.Constraints) {
-		rp.report.Notef("%s keeps its constraints, since a rollback does not move its data", s.name)
+		rp.report.Notef("%s keeps its constraints, becausea rollback does not move its data", s.name)
 	}
 }
 
 // warnOfLeftVolumes warns of the anonymous volumes that s had before it was removed.
 func (rp *rollbackPlanner) warnOfLeftVolumes(s *rollbackService) {
 	for _, v := range s.left {
-		rp.report.Warnf("%s starts with a new volume at %s. What it wrote there before its removal is in the volume %s on %s",
+		rp.report.Warnf("%s starts with a new volume at %s. Its previous data is in volume %s on %s",
 			s.name, v.Path, v.Name, v.NodeName)
 	}
 }

@@ -25,7 +25,7 @@ type site struct {
 func (st *site) findSelf(ctx context.Context, c console.Client) error {
 	self, err := c.Node(ctx, "self")
 	if err != nil {
-		return fmt.Errorf("cannot find out which node this machine is: %w", err)
+		return fmt.Errorf("cannot identify the connected node: %w", err)
 	}
 	st.self = self
 	st.remote = console.OverSSH(c) || !isLocal(self)

@@ -39,38 +39,36 @@ func NewCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "deploy [FILE|SERVICE...]",
 		SuggestFor: []string{"up", "compose", "stack"},
-		Short:      "Run what a Compose file says, on all machines",
-		Long: `Run what a Compose file says, on all machines, and wait until it runs. Without FILE, this is
-compose.yaml or docker-compose.yml in this directory or one above it, as with docker compose. With
-the name of a SERVICE, only that and what it depends on is deployed. A file of that name wins.
-Flags such as --scale and --build-arg hold for this deploy: the next one goes by the file again.
+		Short:      "Deploy a Compose project to the cluster",
+		Long: `Deploy a Compose project to the cluster and wait until it is running. Without FILE, orch looks for
+compose.yaml or docker-compose.yml in the current directory and its parents. With SERVICE, only that
+service and its dependencies are deployed; a file of the same name takes precedence. Flags such as
+--scale and --build-arg apply to this deploy only.
 
-Each service becomes a job: web in the project shop is the job shop-web. In the directory of the
-file, other commands know it as web, too: orch logs web. Services reach each other by their names,
-wherever they run, and their ports are open on every machine. Images that are built here are handed
-to the other machines, and so are files that services mount, and directories that they mount
-read-only. A service that mounts anything else of this machine runs only here, and the machine has
-to allow it (orch start --allow host-mounts).
+Each service becomes a job: web in the project shop is the job shop-web. In the project directory,
+other commands also accept the service name: orch logs web. Services reach each other by name, and
+their ports are published on every node. Locally built images, mounted files and read-only
+directories are copied to the nodes. Any other bind mount pins the service to this host, which must
+allow it (orch start --allow host-mounts).
 
-On a laptop or in CI, name a node for such services, and the directory of the project there:
-x-orch-node-directory: n1:/srv/shop at the top of the file, or --node-directory at each deploy.
-./data is then /srv/shop/data on n1, ../logs is /srv/logs, and an absolute path is that of n1.
-A missing directory is made empty: nothing in ./data is sent, while files and read-only
-directories still are. A service that would get an empty directory in place of the one that it
-has is refused. Sending the images that a laptop builds needs the token of an admin.
+To deploy such a service from a laptop or CI, specify a project directory on a node: add
+x-orch-node-directory: n1:/srv/shop at the top of the file, or pass --node-directory every time.
+./data then means /srv/shop/data on n1, ../logs means /srv/logs, and absolute paths refer to n1.
+Missing directories are created empty: only files and read-only directories are uploaded. The deploy
+is refused if an empty directory would replace a service's current one. Uploading locally built
+images requires an admin token.
 
-Deploying again changes only what differs, starts what was stopped, and tries again what has
-failed. What orch cannot do as the file says is printed with its line. If the project would not
-work, nothing is changed.
+Deploying again applies changes, starts stopped services and retries failed ones. Unsupported
+settings are reported with their line numbers. If the project would not work, nothing is changed.
 
-A new service must not write to data that something else still changes: a service that the file
-does not have any more, or docker compose. So deploy refuses it, and says how to end the other one.
+A new service is refused if it would write to the same data as docker compose, or as a service that
+is no longer in the file. The error explains how to stop the other writer.
 
-Each deploy that changes something is a release: orch history -p lists them, and orch rollback -p
-goes back. A second deploy of the project waits for the first.
+Each deploy that changes something creates a release. List releases with orch history -p, and undo
+one with orch rollback -p. Deploys of the same project run one at a time.
 
-If a service fails or finds no room, those that depend on it are left as they are. The exit
-codes are those of orch run.`,
+If a service fails or no node has capacity for it, the services that depend on it are not changed.
+Exit codes are the same as for orch run.`,
 		Example: `  orch deploy
   orch deploy web                                        # and what web depends on
   orch deploy --no-deps --force-recreate web             # new tasks for web alone
@@ -87,47 +85,48 @@ codes are those of orch run.`,
 
 func (d *command) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringArrayVarP(&d.source.Files, "file", "f", nil, "read this `FILE`; later ones change earlier ones, and - is stdin")
-	f.StringVarP(&d.source.Project, "project", "p", "", "`NAME` of the project (default: as the file says, or the name of its directory)")
-	f.StringArrayVar(&d.source.Profiles, "profile", nil, "also run the services of this `PROFILE`; * is all")
-	f.StringArrayVar(&d.source.EnvFiles, "env-file", nil, "read variables for the file from `FILE` in place of .env")
+	f.StringArrayVarP(&d.source.Files, "file", "f", nil, "Compose `FILE` to read, or - for stdin; later files override earlier ones")
+	f.StringVarP(&d.source.Project, "project", "p", "", "project `NAME` (default: the name in the Compose file, or the directory name)")
+	f.StringArrayVar(&d.source.Profiles, "profile", nil, "enable the services of this `PROFILE`; * enables all")
+	f.StringArrayVar(&d.source.EnvFiles, "env-file", nil, "read Compose variables from `FILE` instead of .env")
 	f.StringVar(&d.source.ProjectDir, "project-directory", "",
-		"`DIR` where relative paths begin and .env lies (default: that of the first file)")
+		"base `DIR` for relative paths and .env (default: directory of the first file)")
 	f.StringVar(&d.source.NodeDir, "node-directory", "",
-		"mount ./data and the like from `NODE:DIR`, the directory of the project on that node")
+		"project directory on a node, as `NODE:DIR`, for bind mounts such as ./data")
 
 	// These are hidden, since orch compose up is the documented way to ask for them.
-	f.StringArrayVar(&d.source.Services, "service", nil, "deploy this `SERVICE`, also if a file has its name")
+	f.StringArrayVar(&d.source.Services, "service", nil, "deploy this `SERVICE`, even if a file has the same name")
 	f.BoolVar(&d.options.WaitHealthy, "wait", false, "wait until the health checks of all services pass")
-	f.BoolVar(&d.options.NoRestart, "no-restart", false, "neither restart nor take back a service that fails, unless the file says so")
+	f.BoolVar(&d.options.NoRestart, "no-restart", false,
+		"do not restart or roll back a failed service, unless the Compose file requires it")
 	for _, name := range []string{"service", "wait", "no-restart"} {
 		f.Lookup(name).Hidden = true
 	}
 
-	f.BoolVar(&d.options.NoDeps, "no-deps", false, "leave the services as they are on which the named ones depend")
+	f.BoolVar(&d.options.NoDeps, "no-deps", false, "do not deploy the dependencies of the named services")
 	f.BoolVar(&d.options.Recreate, "force-recreate", false,
-		"replace the tasks of the named services, or of all, although nothing has changed")
-	f.Var(&d.scales, "scale", "run this many tasks of a service, whatever the file says: `SERVICE=N`")
-	f.BoolVar(&d.options.DryRun, "dry-run", false, "change nothing, and say what would change and where the tasks would run")
+		"replace the tasks of the named services (default: all), even if nothing changed")
+	f.Var(&d.scales, "scale", "override the number of replicas: `SERVICE=N`")
+	f.BoolVar(&d.options.DryRun, "dry-run", false, "show what would change and where tasks would run, without changing anything")
 	cli.WithoutDataFlag(cmd, &d.options.WithoutData)
-	f.BoolVar(&d.options.Prune, "prune", false, "remove the services of the project that the file does not have any more")
+	f.BoolVar(&d.options.Prune, "prune", false, "remove services that are no longer in the Compose file")
 	f.BoolVar(&d.options.TakeOver, "take-over", false,
-		"go on with a project that was deployed from another place, as after its directory was moved")
+		"update a project that was deployed from another directory or repository")
 
-	f.BoolVar(&d.options.Build.Force, "build", false, "also build images again whose files have not changed")
+	f.BoolVar(&d.options.Build.Force, "build", false, "rebuild images even if their files have not changed")
 	f.StringArrayVar(&d.options.Build.Args, "build-arg", nil,
-		"give all builds this argument: `NAME=VALUE`, or NAME for the value that it has here")
-	f.BoolVar(&d.options.Build.NoCache, "no-cache", false, "build all images again, without the cache of the builder")
-	f.BoolVar(&d.source.NoBuild, "no-build", false, "build nothing: pull the images of the file, as for a copy without its sources")
+		"set a build argument: `NAME=VALUE`, or NAME to read it from the environment")
+	f.BoolVar(&d.options.Build.NoCache, "no-cache", false, "rebuild all images without the build cache")
+	f.BoolVar(&d.source.NoBuild, "no-build", false, "do not build; use the images named in the Compose file")
 	d.pull.addTo(f)
 
 	f.IntVar(&d.canary, "canary", 0,
-		"replace only `N` tasks of each changed service that has more, and wait for orch promote; 0 replaces all")
-	f.BoolVarP(&d.options.Detach, "detach", "d", false, "wait only for services on which others depend")
+		"update only `N` tasks of each changed service, then wait for orch promote; 0 updates all")
+	f.BoolVarP(&d.options.Detach, "detach", "d", false, "wait only for services that others depend on")
 	f.BoolVar(&d.options.Atomic, "atomic", false,
-		"go back to the last good release if a service fails, answers only with errors, or the time is up")
+		"roll back if a service fails, returns only server errors, or times out")
 	cli.WithImageFlag(cmd, &d.options.WithImage, "--atomic")
-	f.Var(&d.timeout, "timeout", "how long to wait for each service; 0 waits for ever")
+	f.Var(&d.timeout, "timeout", "how long to wait for each service; 0 waits forever")
 	d.format.Register(cmd, "name")
 }
 
@@ -147,11 +146,11 @@ func (d *command) checkFlags(cmd *cobra.Command) error {
 
 	switch o := d.options; {
 	case o.Atomic && o.Detach:
-		return exit.Usagef("--atomic and -d do not go together: only a deploy that waits sees a failure")
+		return exit.Usagef("--atomic cannot be used with -d: the deploy must wait to detect a failure")
 	case len(o.WithImage) > 0 && !o.Atomic:
-		return exit.Usagef("--with-image needs --atomic")
+		return exit.Usagef("--with-image requires --atomic")
 	case d.source.NoBuild && (o.Build.NoCache || len(o.Build.Args) > 0):
-		return exit.Usagef("--no-build builds nothing, so --no-cache and --build-arg do not go with it")
+		return exit.Usagef("--no-build cannot be used with --no-cache or --build-arg")
 	}
 	return nil
 }

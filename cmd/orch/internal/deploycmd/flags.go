@@ -16,10 +16,10 @@ import (
 // ComposeFlagHints maps flags of docker compose up and docker stack deploy that orch deploy lacks to a hint about what to use
 // instead.
 var ComposeFlagHints = map[string]string{
-	"c":              "write the file without a flag: orch deploy FILE",
-	"compose-file":   "write the file without a flag: orch deploy FILE",
-	"project-name":   "-p NAME names the project",
-	"remove-orphans": "--prune removes the services that the file does not have any more",
+	"c":              "pass the file as an argument: orch deploy FILE",
+	"compose-file":   "pass the file as an argument: orch deploy FILE",
+	"project-name":   "to set the project name, use -p NAME",
+	"remove-orphans": "to remove services that are no longer in the Compose file, use --prune",
 }
 
 func isPullPolicy(word string) bool {
@@ -36,7 +36,7 @@ type pullFlag struct {
 
 func (p *pullFlag) addTo(flags *pflag.FlagSet) {
 	p.flags = flags
-	flags.Var(p, "pull", "`WHEN` to ask the registry, in place of pull_policy: always, for new images of the same names; missing; or never")
+	flags.Var(p, "pull", "`WHEN` to pull images, overriding pull_policy: always, missing or never")
 	flags.Lookup("pull").NoOptDefVal = string(deploy.PullAlways)
 }
 
@@ -48,7 +48,7 @@ func (p *pullFlag) Set(text string) error {
 	case isPullPolicy(text):
 		p.policy = deploy.PullPolicy(text)
 	case err != nil:
-		return errors.New("write always, missing or never")
+		return errors.New("expected always, missing or never")
 	case on:
 		p.policy = deploy.PullAlways
 	default:

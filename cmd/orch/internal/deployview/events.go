@@ -12,29 +12,31 @@ func (v *view) reportRelease(event deploy.Event) {
 	report := v.reporter()
 	switch e := event.(type) {
 	case deploy.LockAwaited:
-		report.Notef("waiting for the deploy of %s that %s began %s ago", e.Project, e.Holder, output.Since(v.env.Now(), e.Since))
+		report.Notef("Waiting for another deploy of %s, started by %s %s ago", e.Project, e.Holder, output.Since(v.env.Now(), e.Since))
 	case deploy.LockTimedOut:
-		report.Notef("That still runs after %s, and nothing was changed. orch history -p %s", e.After, e.Project)
+		report.Notef("Timed out after %s waiting for the other deploy; nothing was changed. For details: orch history -p %s",
+			e.After, e.Project)
 	case deploy.PlanApplied:
 		if e.Changed == 0 && !e.NewPasswords {
-			report.Notef("%s has not changed: it was like this already", e.Project)
+			report.Notef("%s is up to date", e.Project)
 		} else {
 			report.Notef("%s: %d of %s changed", e.Project, e.Changed, output.Count(e.Services, "service"))
 		}
 	case deploy.CanariesWaiting:
-		report.Notef("with canaries: %s. orch stats -p %s · orch rollback -p %[2]s", strings.Join(e.Jobs, ", "), e.Project)
+		report.Notef("Canaries: %s. To compare versions: orch stats -p %s · To undo: orch rollback -p %[2]s",
+			strings.Join(e.Jobs, ", "), e.Project)
 	case deploy.AtomicDeployFailed:
 		if e.CanUndo {
-			report.Notef("--atomic: the deploy has failed")
+			report.Notef("--atomic: the deploy failed")
 		} else {
-			report.Notef("--atomic: no good release of %s is known, so nothing goes back", e.Project)
+			report.Notef("--atomic: cannot roll back, because %s has no known successful release", e.Project)
 		}
 	case deploy.RollbackStarted:
-		report.Notef("%s goes back to release %d", e.Project, e.Release)
+		report.Notef("Rolling back %s to release %d", e.Project, e.Release)
 	case deploy.RollbackSkipped:
-		report.Notef("%s already runs release %d, so there is nothing to roll back", e.Project, e.Release)
+		report.Notef("%s is already running release %d; nothing to roll back", e.Project, e.Release)
 		if e.Earlier != 0 {
-			report.Notef("To return to the release before it: orch rollback -p %s %d", e.Project, e.Earlier)
+			report.Notef("To roll back to the previous release: orch rollback -p %s %d", e.Project, e.Earlier)
 		}
 	}
 }
@@ -44,30 +46,30 @@ func (v *view) reportRollout(event deploy.Event) {
 	report := v.reporter()
 	switch e := event.(type) {
 	case deploy.RecreateSkipped:
-		report.Notef("%s keeps its tasks, since it waits at its canaries: --canary 0 replaces all", e.Job)
+		report.Notef("%s was not recreated, because it is paused at the canary. To replace all tasks, use --canary 0", e.Job)
 	case deploy.ServiceExited:
-		report.Notef("%s ended by itself, without an error. If it is to run only once, write restart: on-failure in the file", e.Job)
+		report.Notef("%s exited with code 0. If it should run only once, set restart: on-failure in the Compose file", e.Job)
 	case deploy.RequestsFailed:
 		reportf := report.Warnf
 		if e.Fatal {
 			reportf = report.Errorf
 		}
-		reportf("the new version of %s answered %d of %d requests with a server error (the old one: %d of %d). "+
-			"To see them: orch logs --requests %[1]s", e.Job, e.New.Errors, e.New.Total, e.Old.Errors, e.Old.Total)
+		reportf("the new version of %s answered %d of %d requests with a server error (previous version: %d of %d). To see them: "+
+			"orch logs --requests %[1]s", e.Job, e.New.Errors, e.New.Total, e.Old.Errors, e.Old.Total)
 	case deploy.DomainsKept:
-		report.Notef("%s keeps %s until a deployment succeeds", e.Job, strings.Join(e.Domains, ", "))
+		report.Notef("%s keeps %s until a deploy succeeds", e.Job, strings.Join(e.Domains, ", "))
 	case deploy.OldWriterStopped:
-		report.Notef("%s stops first, since %s takes over its data", e.Orphan, e.Service)
+		report.Notef("Stopping %s first, because %s will use its data", e.Orphan, e.Service)
 	case deploy.OldWriterKept:
-		report.Notef("%s is kept, and stopped for %s. orch rm %s && orch restart %[1]s goes back to it", e.Orphan, e.Service, e.Job)
+		report.Notef("%s was stopped for %s, but not removed. To switch back: orch rm %s && orch restart %[1]s", e.Orphan, e.Service, e.Job)
 	case deploy.OrphansKept:
-		report.Notef("the file does not have %s any more: --prune removes that", strings.Join(e.Jobs, ", "))
+		report.Notef("No longer in the Compose file: %s. To remove, use --prune", strings.Join(e.Jobs, ", "))
 	case deploy.OrphanRemoved:
 		report.Notef("%s removed", e.Job)
 	case deploy.OrphanStopped:
-		report.Notef("%s is stopped, since release %d does not have it: orch rm %[1]s removes it", e.Job, e.Release)
+		report.Notef("Stopped %s, which is not part of release %d. To remove it: orch rm %[1]s", e.Job, e.Release)
 	case deploy.MigrationStopped:
-		report.Notef("%s is stopped, since it has failed", e.Job)
+		report.Notef("Stopped %s, because it failed", e.Job)
 	}
 }
 
@@ -76,29 +78,31 @@ func (v *view) reportStep(event deploy.Event) {
 	report := v.reporter()
 	switch e := event.(type) {
 	case deploy.EarlierStepAwaited:
-		report.Notef("waiting for %s, which an earlier deploy has started. orch logs -f %[1]s · orch stop %[1]s ends it", e.Step)
+		report.Notef("Waiting for %s, started by an earlier deploy. To follow: orch logs -f %[1]s · To stop: orch stop %[1]s", e.Step)
 	case deploy.StepStarted:
-		report.Notef("%s runs before %s starts", e.Step, e.Job)
+		report.Notef("Running %s before starting %s", e.Step, e.Job)
 	case deploy.StepFailed:
-		report.Notef("%s has not succeeded (%s). orch logs %[1]s", e.Step, e.State)
+		report.Notef("%s failed (%s). For details: orch logs %[1]s", e.Step, e.State)
 	case deploy.StepUnplaced:
-		report.Notef("no node takes %s (%s)", e.Step, e.Reason)
+		report.Notef("No node can run %s (%s)", e.Step, e.Reason)
 	case deploy.StepTimedOut:
-		report.Notef("%s has not ended after %s (%s). It goes on without being watched. orch logs -f %[1]s · orch stop %[1]s ends it",
+		report.Notef("%s has not finished after %s (%s) and continues in the background. To follow: orch logs -f %[1]s · To stop: "+
+			"orch stop %[1]s",
 			e.Step, e.After, e.State)
 	case deploy.StepUnwatched:
-		report.Notef("%s goes on without being watched. orch logs -f %[1]s", e.Step)
+		report.Notef("%s continues in the background. To follow: orch logs -f %[1]s", e.Step)
 	case deploy.ServiceStopped:
-		report.Notef("%s stops first, since %s can write to %s", e.Job, e.Step, e.Data)
+		report.Notef("Stopping %s first, because %s can write to %s", e.Job, e.Step, e.Data)
 	case deploy.ServiceLeftStopped:
-		report.Notef("%s stays stopped, since %s may still write to its data. orch deploy waits for that, and goes on", e.Job, e.Step)
+		report.Notef("%s stays stopped, because %s may still be writing to its data. To wait for the step and continue: orch deploy",
+			e.Job, e.Step)
 	case deploy.ServiceRestarted:
 		if e.Err != nil {
-			report.Notef("%s may still be stopped: %s. orch restart %[1]s starts it", e.Job, e.Err)
+			report.Notef("%s may still be stopped: %s. To start it: orch restart %[1]s", e.Job, e.Err)
 		} else {
-			report.Notef("%s starts again", e.Job)
+			report.Notef("Restarting %s", e.Job)
 		}
 	case deploy.ServiceUntouched:
-		report.Notef("%s is left as it is", e.Job)
+		report.Notef("%s was not changed", e.Job)
 	}
 }

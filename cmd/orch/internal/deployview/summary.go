@@ -2,6 +2,7 @@ package deployview
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -13,11 +14,29 @@ import (
 func reportSummary(report output.Reporter, s deploy.Summary) {
 	reportNewest(report, s.Project, s.Newest)
 	if s.Unaffected {
-		report.Notef("%s still runs release %d", s.Project, s.Current)
+		report.Notef("%s is still running release %d", s.Project, s.Current)
 		return
 	}
 
-	for _, group := range s.Groups {
+	if !allRunNewest(s) {
+		reportGroups(report, s.Groups)
+	}
+	reportWayBack(report, s)
+}
+
+// allRunNewest reports whether every service fully runs the newest release. A list of them would then repeat the line before it.
+func allRunNewest(s deploy.Summary) bool {
+	if s.Newest.State != api.ReleaseCurrent || len(s.Groups) != 1 {
+		return false
+	}
+
+	group := s.Groups[0]
+	hasCaveat := func(service deploy.ServiceState) bool { return service.Caveat != "" }
+	return group.Release == s.Newest.Number && !slices.ContainsFunc(group.Services, hasCaveat)
+}
+
+func reportGroups(report output.Reporter, groups []deploy.ServiceGroup) {
+	for _, group := range groups {
 		services := strings.Join(output.Texts(group.Services, serviceText), ", ")
 		if group.Release == 0 {
 			report.Notef("  no release: %s", services)
@@ -25,26 +44,25 @@ func reportSummary(report output.Reporter, s deploy.Summary) {
 			report.Notef("  release %d: %s", group.Release, services)
 		}
 	}
-	reportWayBack(report, s)
 }
 
 func reportNewest(report output.Reporter, project string, newest api.ProjectRelease) {
 	name := fmt.Sprintf("release %d", newest.Number)
 	if newest.BackTo != 0 {
-		name += fmt.Sprintf(" (back to %d)", newest.BackTo)
+		name += fmt.Sprintf(" (rollback to %d)", newest.BackTo)
 	}
 
 	switch newest.State {
 	case api.ReleaseCurrent:
-		report.Notef("%s runs %s", project, name)
+		report.Notef("%s is running %s", project, name)
 	case api.ReleaseFailed:
-		report.Notef("%s of %s has failed", name, project)
+		report.Notef("%s of %s failed", name, project)
 	case api.ReleaseInterrupted:
 		report.Notef("%s of %s is incomplete", name, project)
 	case api.ReleaseCanary:
-		report.Notef("%s of %s waits at its canaries: orch promote -p %[2]s goes on", name, project)
+		report.Notef("%s of %s is paused at the canary. To continue: orch promote -p %[2]s", name, project)
 	default:
-		report.Notef("%s of %s goes on without being watched", name, project)
+		report.Notef("%s of %s continues in the background", name, project)
 	}
 }
 
@@ -60,13 +78,13 @@ func reportWayBack(report output.Reporter, s deploy.Summary) {
 	isFailedRollback := s.Newest.State == api.ReleaseFailed && s.Newest.BackTo != 0
 	switch {
 	case len(s.KeptImages.Services) > 0:
-		report.Warnf("not taken back, since an older image may not read newer data: %s. If it does: %s",
+		report.Warnf("not rolled back, because an older image may be unable to read newer data: %s. To roll back anyway: %s",
 			strings.Join(s.KeptImages.Services, ", "), s.KeptImages.Command)
 	case s.FilesStay:
-		report.Notef("orch deploy with the earlier files goes back")
+		report.Notef("To undo, restore the previous files and run: orch deploy")
 	case isFailedRollback && s.Current != 0 && s.Current != s.WayBack:
-		report.Notef("orch rollback -p %s %d tries again, and orch rollback -p %[1]s %[3]d undoes it", s.Project, s.WayBack, s.Current)
+		report.Notef("To retry: orch rollback -p %s %d · To undo: orch rollback -p %[1]s %[3]d", s.Project, s.WayBack, s.Current)
 	case s.WayBack != 0:
-		report.Notef("orch rollback -p %s %d goes back", s.Project, s.WayBack)
+		report.Notef("To undo: orch rollback -p %s %d", s.Project, s.WayBack)
 	}
 }

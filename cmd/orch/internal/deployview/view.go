@@ -48,12 +48,12 @@ func (v *view) Observe(event deploy.Event) {
 		v.redraw = console.CanRedraw(v.env, v.env.Stderr) && len(e.Jobs) <= maxRedrawn
 	case deploy.DependencyAwaited:
 		if v.redraw {
-			v.screen.Show(e.Job, []string{fmt.Sprintf("%s  waits for %s", e.Job, e.Dependency)})
+			v.screen.Show(e.Job, []string{fmt.Sprintf("%s  waiting for %s", e.Job, e.Dependency)})
 		}
 	case deploy.RolloutSkipped:
 		v.screen.Show(e.Job, nil)
 		if !e.Interrupted {
-			v.reporter().Notef("%s is left as it is, since it depends on %s", e.Job, e.Dependency)
+			v.reporter().Notef("Skipped %s, because it depends on %s", e.Job, e.Dependency)
 		}
 	case deploy.RolloutsEnded:
 		v.screen = nil

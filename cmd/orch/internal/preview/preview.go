@@ -42,7 +42,7 @@ func Check(ctx context.Context, report output.Reporter, c console.Client, f Flag
 			return err
 		}
 		if all == nil && specified && (f.DryRun || w.Old.Name != "") {
-			output.Collect(&messages).Warnf("the node that answers cannot say what becomes of the data: upgrade it")
+			output.Collect(&messages).Warnf("the connected node cannot predict the effect on data; upgrade orch on that node")
 		}
 		for _, d := range all {
 			if err := w.refusal(d, f); err != nil {
@@ -94,14 +94,14 @@ func (w Write) refusal(d api.PlanData, f Flags) error {
 	case d.Effect == api.DataBarred, d.Effect == api.CopiesKept && w.EndsCopies:
 		return refuse(d.Detail, d.Hint)
 	case d.Effect == api.CopiesEnded && !w.NamesCopies:
-		return refuse(d.Detail, fmt.Sprintf("if they are to go, first run orch update %s --copies %d", w.Job.Name, w.Job.Copies))
+		return refuse(d.Detail, fmt.Sprintf("to delete the copies, first run: orch update %s --copies %d", w.Job.Name, w.Job.Copies))
 	}
 	return nil
 }
 
 // OtherData returns the refusal to start a task on other data than the newest. The hint says how to keep those.
 func OtherData(detail, hint string) error {
-	return refuse(detail, hint+"; --without-data starts it with what is there")
+	return refuse(detail, hint+"; to start without the latest data, use --without-data")
 }
 
 func refuse(detail, hint string) error {

@@ -189,11 +189,11 @@ func (v Verdict) WhyKept() string {
 	case Deleted:
 		return ""
 	case KeptInUse:
-		return fmt.Sprintf("volume %s stays: %s uses it", v.Name, strings.Join(v.Others, ", "))
+		return fmt.Sprintf("volume %s is kept: in use by %s", v.Name, strings.Join(v.Others, ", "))
 	case KeptExternal:
 		why = "it is external"
 	case KeptDirectory:
-		why = "it stands for a mounted directory"
+		why = "it is backed by a mounted directory"
 	case KeptAdopted:
 		why = "it was adopted, not created by orch"
 	case KeptForeign:
@@ -203,7 +203,7 @@ func (v Verdict) WhyKept() string {
 	case KeptRead:
 		why = "the removed jobs only read it"
 	case KeptDropped:
-		why = "the Compose file no longer has it"
+		why = "it is no longer in the Compose file"
 	}
-	return fmt.Sprintf("volume %s stays: %s. To remove it: orch volume rm %[1]s", v.Name, why)
+	return fmt.Sprintf("volume %s is kept: %s. To remove it: orch volume rm %[1]s", v.Name, why)
 }

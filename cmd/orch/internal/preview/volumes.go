@@ -33,7 +33,7 @@ func RemoveJobs(ctx context.Context, report output.Reporter, c console.Client, r
 			if withVolumes {
 				sayRemoved(report, entry)
 			} else {
-				report.DryRunf("%s stays", describe(entry))
+				report.DryRunf("%s is kept", describe(entry))
 			}
 		}
 	}
@@ -72,11 +72,12 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 	for _, name := range names {
 		own := Named(all, name)
 		if len(own) == 0 {
-			return api.Errorf(api.VolumeNotFound, "there is no volume %.80q to remove", name).WithHint("orch volume ls lists the volumes")
+			return api.Errorf(api.VolumeNotFound, "volume %.80q not found", name).WithHint("to list volumes, run: orch " +
+				"volume ls")
 		}
 		if i := slices.IndexFunc(own, func(v api.VolumeCopy) bool { return v.Used && len(v.Jobs) > 0 }); i >= 0 {
 			return api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(own[i].Jobs, ", ")).
-				WithHint("orch rm removes a job")
+				WithHint("remove the jobs first: orch rm JOB")
 		}
 		if err := CheckLateWrites(own); err != nil && node != "" {
 			return err
@@ -102,7 +103,8 @@ func RemovedVolume(report output.Reporter, removed []api.VolumeCopy, node string
 		case v.Directory != "":
 			report.Notef("on %s, the files of %s stay in %s", v.NodeName, v.Name, describeDirectory(v))
 		case v.Adopted:
-			report.Notef("orch did not make %s on %s, and leaves its data there: docker volume rm %[1]s deletes it", v.Name, v.NodeName)
+			report.Notef("Volume %s on %s was not created by orch, so its data is kept. To delete the data: docker volume rm %[1]s",
+				v.Name, v.NodeName)
 		}
 	}
 }
@@ -128,7 +130,7 @@ func sayRemoved(report output.Reporter, v api.VolumeCopy) {
 	case v.Directory != "":
 		report.DryRunf("%s is removed, but its files stay in %s", describe(v), describeDirectory(v))
 	case v.Adopted:
-		report.DryRunf("%s is forgotten; orch did not make it, and leaves its data", describe(v))
+		report.DryRunf("%s is removed from the cluster; its data is kept, because orch did not create it", describe(v))
 	default:
 		report.DryRunf("%s is deleted", describe(v))
 	}
@@ -143,7 +145,7 @@ func setsAside(v api.VolumeCopy) bool {
 }
 
 func describeAside(v api.VolumeCopy) string {
-	return fmt.Sprintf("%s %s, so it is set aside as a volume of its own, which orch volume ls lists", describe(v), lateWrites)
+	return fmt.Sprintf("%s %s, so it is set aside as a separate volume; to find it, run: orch volume ls", describe(v), lateWrites)
 }
 
 func describeDirectory(v api.VolumeCopy) string {
@@ -170,8 +172,8 @@ func LacksOwners(all []api.VolumeCopy) bool {
 func CheckLateWrites(entries []api.VolumeCopy) error {
 	for i, e := range legacy.CompleteVolume(entries) {
 		if legacy.IsOldEntry(entries[i]) && !e.Copy && setsAside(e) {
-			return refuse(describe(e)+" "+lateWrites+", and the node that answers would delete them",
-				"upgrade that node, or wait until "+e.NodeName+" is back and has set them aside")
+			return refuse(describe(e)+" "+lateWrites+", and the connected node would delete them",
+				"upgrade the connected node, or wait until "+e.NodeName+" is back and has set the writes aside")
 		}
 	}
 	return nil

@@ -63,10 +63,10 @@ func (p *Planner) checkSplit(g Group, have []api.VolumeCopy, nodes []api.Node) (
 			continue
 		}
 
-		text := fmt.Sprintf("%s has to run on %s, since %s, but the volume %s that it needs is on %s",
+		text := fmt.Sprintf("%s must run on %s, because %s, but its volume %s is on %s",
 			s.Name, p.Self.Name, s.Here(), v.Name, v.NodeName)
-		hint := fmt.Sprintf("run orch deploy on %s, or bring the volume here: orch volume ls names a job that has it, "+
-			"and orch move --help says how", v.NodeName)
+		hint := fmt.Sprintf("deploy from %s, or move the volume here (to find its job: orch volume ls; to move the job: orch move --help)",
+			v.NodeName)
 		stored := p.Jobs[s.Job.Name].Volumes
 		if slices.ContainsFunc(s.Job.Volumes, func(m api.Volume) bool {
 			return m.OfNode() && !slices.ContainsFunc(stored, func(o api.Volume) bool { return o.OfNode() && o.Source == m.Source })
@@ -95,9 +95,9 @@ func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) erro
 		if hasData {
 			return nil
 		}
-		return api.Errorf(api.Invalid, "%s cannot be deployed: %s share a volume, and no machine meets all their constraints: %s",
+		return api.Errorf(api.Invalid, "%s cannot be deployed: %s share a volume, and no node meets all their constraints: %s",
 			p.Plan.Project, g, strings.Join(all, ", ")).
-			WithHint("change the constraints, or give each service a volume of its own")
+			WithHint("change the constraints, or give each service its own volume")
 	}
 
 	here := OnNode(p.Self.ID)
@@ -112,7 +112,7 @@ func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) erro
 				if !p.DryRun && slices.Contains(p.Jobs[s.Job.Name].Constraints, here) { // an earlier deploy has said it
 					continue
 				}
-				p.report().Notef("%s runs only on %s: a volume ties it to %s, which %s",
+				p.report().Notef("%s runs only on %s: it shares a volume with %s, which %s",
 					s.Name, p.Self.Name, g[i].Name, "mounts "+strings.Join(g[i].Mounts, ", "))
 			}
 		}

@@ -66,7 +66,7 @@ func (p *Planner) placeMonitoring(g Group, have []api.VolumeCopy, nodes []api.No
 	m := g.monitor()
 	why := strings.Join(m.Watches, ", ")
 	if at := p.firstElsewhere(have, nodes); at >= 0 {
-		p.report().Notef("%s mounts %s of %s, since the volume %s is there", m.Name, why, have[at].NodeName, have[at].Name)
+		p.report().Notef("%s mounts %s of %s, becausethe volume %s is there", m.Name, why, have[at].NodeName, have[at].Name)
 		return
 	}
 
@@ -90,10 +90,10 @@ func (p *Planner) placeMonitoring(g Group, have []api.VolumeCopy, nodes []api.No
 	}
 
 	g.constrain(p.Self.ID, all)
-	p.report().Notef("%s runs only on %s: it mounts %s. A constraint or mode: global changes that", m.Name, p.Self.Name, why)
+	p.report().Notef("%s runs only on %s: it mounts %s. To override, set a placement constraint or mode: global", m.Name, p.Self.Name, why)
 	for _, s := range g {
 		if s != m && p.Plan.Has(s.Job.Name) {
-			p.report().Notef("%s runs only on %s: a volume or a network ties it to %s", s.Name, p.Self.Name, m.Name)
+			p.report().Notef("%s runs only on %s: it shares a volume or network with %s", s.Name, p.Self.Name, m.Name)
 		}
 	}
 }

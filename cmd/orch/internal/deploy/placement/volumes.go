@@ -78,6 +78,7 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 	if i < 0 {
 		return ""
 	}
+
 	job := g[i].Job
 	job.Replicas = 1
 	job.Schedule = ""
@@ -85,6 +86,8 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 	job.Ports = nil
 	job.Resources = api.Resources{}
 	job.Limits = api.Resources{}
+
+	// Exclude the nodes on which any service of the group could not run.
 	for _, n := range nodes {
 		if slices.ContainsFunc(g, func(s *compose.Service) bool {
 			return api.Lacks(s.Job.Access().Needs(), n.Allow) != "" ||
@@ -93,12 +96,14 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 			job.Constraints = append(slices.Clip(job.Constraints), "node.id!="+string(n.ID))
 		}
 	}
+
 	for _, s := range g {
 		job.Resources = job.Resources.Add(s.Job.Resources)
 		if job.NetworkMode == "" {
 			job.Ports = append(job.Ports, s.Job.HostPorts()...)
 		}
 	}
+
 	for k, v := range g.volumes() { // a node whose engine has one of the volumes from docker compose wins the auction
 		if !binds(g[i], v.For(0).Source) {
 			v.Target = fmt.Sprintf("/orch-volume-%d", k)
