@@ -243,7 +243,7 @@ func RefuseAll(aw bidding.Award, why *api.Refusal) []*api.Refusal {
 func NotSynced() *api.Refusal {
 	return &api.Refusal{
 		Code: codeNotSynced, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-		Reason: "has not yet compared tables with the auctioneer",
+		Reason: "has not synced with the scheduling node yet",
 	}
 }
 

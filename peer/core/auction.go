@@ -194,7 +194,7 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 		}
 		tooOld := ""
 		if !n.CanRead(format) {
-			tooOld = fmt.Sprintf("runs orch %s, which does not know what this job asks for: upgrade it", n.Version)
+			tooOld = fmt.Sprintf("runs orch %s, which does not support this job's options: upgrade the node", n.Version)
 		}
 		out = append(out, bidding.Candidate{
 			ID: id, Name: n.Name, Alive: n.Alive, State: n.State, Cordoned: n.Cordoned(), Drivers: n.Drivers, Allow: n.Allow,
@@ -214,7 +214,7 @@ func (au *Auctioneer) AwardToSend(to api.NodeID, aw bidding.Award) (bidding.Awar
 		return aw, malformed(err)
 	}
 	if cur, ok := au.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
-		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job has gone since the auction began"}
+		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed during the auction"}
 	}
 	aw.Unsynced = to != au.cfg.ID && !au.cfg.Cluster.Synced(to)
 	return aw, nil

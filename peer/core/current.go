@@ -135,7 +135,7 @@ func (f *Freshness) noteSyncs(now time.Time) {
 	}
 
 	if !now.Before(u.until) {
-		f.log.Info("waits no longer for other members, and acts on what it knows")
+		f.log.Info("timed out waiting for other nodes, continuing with the local cluster state")
 	}
 	f.catchUp = nil
 }

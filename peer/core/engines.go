@@ -193,7 +193,7 @@ func (e *EngineCheck) SplitEngine(done *Comparison, id string, now time.Time) (s
 	for _, v := range e.volumesOf(done.Engine) {
 		// The comparison did not ask about this volume, so it is not known which engine has it.
 		if !slices.Contains(done.Volumes, v.Key.Name) {
-			return s, api.Errorf(api.Stale, "volume %s was made meanwhile", v.Key.Name)
+			return s, api.Errorf(api.Stale, "volume %s was created during the engine check", v.Key.Name)
 		}
 		made, here := done.Here[v.Key.Name]
 		there := done.holder(v.Key.Name)

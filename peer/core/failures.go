@@ -71,7 +71,7 @@ func (m *failureMemory) excluded(job, hash string, now time.Time) (failures int,
 	if left := f.until.Sub(now); left > 0 {
 		refusal = &api.Refusal{
 			Code: bidding.CodeExcluded, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Millisecond)),
-			Reason: fmt.Sprintf("%s failed here %s ago, sits out for %s more", f.task, now.Sub(f.at).Round(time.Second),
+			Reason: fmt.Sprintf("%s failed here %s ago, backing off for another %s", f.task, now.Sub(f.at).Round(time.Second),
 				left.Round(time.Second)),
 		}
 	}

@@ -99,7 +99,7 @@ func (f *taskFlow) postStart(h action.Container, hooks []api.Hook) error {
 	t.noteStopAsked(h.ID, f.Now)
 	err := f.Do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)})
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		log.WithError(err).Warn("stop failed, trying again")
+		log.WithError(err).Warn("failed to stop the container, retrying")
 		return runtime.ErrBusy
 	}
 	return errors.New(reason.New(reason.PostStartFailed, failure).String())
@@ -112,7 +112,7 @@ func (t *Tasks) endContainer(f *flow.Flow, h action.Container, grace time.Durati
 	canRun := h.State == runtime.Running && h.Reason != runtime.Paused
 	if len(hooks) > 0 && canRun && grace > 0 {
 		if err := t.runHooks(f, effect.RunHooks{Container: h, Hooks: hooks, Within: grace}); err != nil {
-			t.log.WithField("task", h.Labels.Task()).WithError(err).Warn("pre_stop failed, stopping all the same")
+			t.log.WithField("task", h.Labels.Task()).WithError(err).Warn("pre_stop failed, stopping anyway")
 		}
 	}
 	return f.Do(effect.End{Container: h, Grace: grace})

@@ -112,14 +112,14 @@ func (d *Departure) Depart() *flow.Flow {
 	return d.flows.add(func(f *flow.Flow) {
 		_ = f.Do(effect.List{}) // a container may have started since the last list
 		if err := f.Do(effect.EndAll{Containers: d.machine.listing.Containers}); err != nil {
-			d.log.WithError(err).Error("containers could not be stopped, and are left behind")
+			d.log.WithError(err).Error("failed to stop containers, leaving them behind")
 		}
 		_ = f.Do(effect.List{})
 		if err := d.storeRemoval(f); err != nil {
 			d.log.WithError(err).Warn(reason.New(reason.StillMember).String())
 		}
 		if err := f.Do(effect.Withdraw{}); err != nil {
-			d.log.WithError(err).Warn("this node has not left cleanly")
+			d.log.WithError(err).Warn("failed to leave the cluster cleanly")
 		}
 		for _, a := range d.volumes.Undeleted() { // no task has them any more
 			if err := f.Do(effect.DeleteOf(a)); err != nil {
@@ -140,5 +140,5 @@ func (d *Departure) storeRemoval(f *flow.Flow) error {
 			return err
 		}
 	}
-	return errors.New("others keep changing the record of this node")
+	return errors.New("too many concurrent changes to this node's record")
 }

@@ -31,7 +31,7 @@ type Amendment func(ms *Membership, m *record.Member, now time.Time) error
 func Drain(d api.Draining) Amendment {
 	return func(ms *Membership, m *record.Member, now time.Time) error {
 		if ms.phase.leaving {
-			return api.Errorf(api.Invalid, "node %s is leaving already", ms.cfg.Name)
+			return api.Errorf(api.Invalid, "node %s is already leaving", ms.cfg.Name)
 		}
 		m.Draining, m.DrainBy = true, time.Time{}
 		if t := d.Timeout; t != nil {
@@ -78,7 +78,7 @@ func Label(change api.LabelChange) Amendment {
 			}
 		}
 		if len(given) > api.MaxGivenLabels {
-			return api.Errorf(api.Invalid, "node %s would be given %d labels (at most %d)", ms.cfg.Name, len(given), api.MaxGivenLabels)
+			return api.Errorf(api.Invalid, "node %s would have %d labels (at most %d)", ms.cfg.Name, len(given), api.MaxGivenLabels)
 		}
 		m.Given, m.Labels = given, ms.machine.labels(given)
 		return nil
@@ -94,7 +94,7 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 
 	old := ms.index.Members[ms.cfg.ID]
 	if old == nil || old.Removed {
-		return nil, false, api.Errorf(api.NotReady, "node %s is no member at the moment", ms.cfg.Name)
+		return nil, false, api.Errorf(api.NotReady, "node %s is not currently a member of the cluster", ms.cfg.Name)
 	}
 
 	m := *old

@@ -169,7 +169,7 @@ func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time
 			n.Since = since
 		}
 	} else {
-		n.Reason = "no answer to gossip"
+		n.Reason = "not responding to gossip"
 	}
 
 	if n.Alive {

@@ -62,7 +62,7 @@ func (au *Auctioneer) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) 
 		if a != nil && a.Epoch() >= s.Epoch && a.State != record.Awarded {
 			return aw, nil, &api.Refusal{
 				Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-				Reason: "the award was decided meanwhile",
+				Reason: "the award was already decided",
 			}
 		}
 		if a == nil || a.Epoch() < s.Epoch {

@@ -84,7 +84,7 @@ func (f *taskFlow) recordRunning(a action.RecordPin) {
 	f.noteMounts(driver, a.Key)
 	if err != nil && !errors.As(err, new(action.ElsewhereError)) {
 		f.tasks.log.WithField("task", a.Key.String()).WithError(err).
-			Warn("this node could not be recorded as the one with the task's data, trying again")
+			Warn("failed to record the location of the task's data, retrying")
 	}
 }
 

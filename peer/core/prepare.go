@@ -173,7 +173,7 @@ func (pf *Prefetcher) unprepared(j *record.Job, now time.Time) *api.Refusal {
 	case p == nil || p.hash != j.Hash:
 		return &api.Refusal{
 			Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-			Reason: "has yet to fetch what it needs",
+			Reason: "has not pulled the image yet",
 		}
 	case p.ready:
 		return nil
@@ -183,7 +183,7 @@ func (pf *Prefetcher) unprepared(j *record.Job, now time.Time) *api.Refusal {
 		}
 	}
 
-	doing := "fetches " + j.Spec.Image + " first"
+	doing := "is pulling " + j.Spec.Image + " first"
 	if p.progress != "" {
 		doing += " (" + p.progress + ")"
 	}
@@ -207,7 +207,7 @@ func fetch(f *flow.Flow, e effect.Fetch) error {
 	err := f.Do(e)
 	f.Deadline = time.Time{}
 	if err != nil && f.TimedOut {
-		return fmt.Errorf("image %s was not fetched within its start timeout", e.Spec.Image)
+		return fmt.Errorf("image %s was not pulled within the start timeout", e.Spec.Image)
 	}
 	return err
 }

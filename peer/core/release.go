@@ -39,7 +39,7 @@ func (au *Auctioneer) askRelease(f *flow.Flow, r action.Release) {
 		err = f.Do(effect.AskRelease{Node: r.Via[i], Release: r})
 	}
 	if err != nil {
-		au.log.WithError(err).WithField("task", r.Key.String()).Debug("the owner of a slot could not be asked to release it")
+		au.log.WithError(err).WithField("task", r.Key.String()).Debug("failed to ask the task's node to stop it for a move")
 	}
 }
 

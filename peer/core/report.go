@@ -167,7 +167,7 @@ func (t *Tasks) countFailure(a *record.Assignment, steady bool, now time.Time) {
 func (t *Tasks) adopt(ad action.Adopt, now time.Time) {
 	a := t.attemptOf(&ad.Container)
 	a.SetReason(reason.FromText("found running"))
-	t.log.WithField("task", ad.Container.Labels.Task()).Info("wrote the record of a task from the labels of its container")
+	t.log.WithField("task", ad.Container.Labels.Task()).Info("recovered the task record from container labels")
 	t.volumes.SettleData(a, now)
 	t.table.put(a.Record, now)
 }

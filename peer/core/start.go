@@ -168,7 +168,7 @@ func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
 	// If some are missing still, the job has missed a change, and gets the present values.
 	for i, s := range sealed {
 		if s.Sealed == nil {
-			return nil, errors.New("secret " + files[i].Secret + " does not exist, or not with the value that the job names")
+			return nil, errors.New("secret " + files[i].Secret + " does not exist, or no longer has the version that the job requires")
 		}
 	}
 
@@ -191,7 +191,7 @@ func mayJoin(x *index.Index, j *record.Job) (err error) {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("it uses the network of another job, which only an admin can give it now: %w", err)
+		return fmt.Errorf("sharing the other job's network now requires an admin token: %w", err)
 	}
 	return nil
 }
@@ -214,23 +214,23 @@ func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Dur
 	case !t.phase.acts():
 		return nil, t.phase.Ready()
 	case !t.table.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
-		return refuse("node %s does not run %s any more", t.cfg.Name, id)
+		return refuse("node %s is no longer running %s", t.cfg.Name, id)
 	case a.State != api.Running && j.Lifecycle().AtMostOnce:
-		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
+		return nil, api.Errorf(api.NotRunning, "task %s is %s and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
 	case a.State != api.Running:
 		return refuse("task %s is %s", id, a.State)
 	case !a.IsCurrent(j):
-		return refuse("task %s is about to be replaced, since its job has changed", id)
+		return refuse("task %s is about to be replaced because its job has changed", id)
 	case t.ledger.worksOn(k):
-		return refuse("task %s is being started or stopped already", id)
+		return refuse("task %s is already starting or stopping", id)
 	}
 
 	i := slices.IndexFunc(t.machine.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.ID == a.ContainerID })
 	if i < 0 || !t.machine.hasDriver(j.Spec.Driver) {
-		return refuse("task %s has just started, or just ended", id)
+		return refuse("task %s has just started or exited", id)
 	}
 
-	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
+	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "on request"}
 	old := t.machine.listing.Containers[i]
 	grace := time.Duration(*cmp.Or(stopTimeout, &old.Labels.StopTimeout))
 	t.table.updateSlot(k, epoch, now, func(a *record.Assignment) { markStarting(a, s) })

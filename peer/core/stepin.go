@@ -68,7 +68,7 @@ func (au *Auctioneer) askHigher(f *flow.Flow, a action.AskHigher) {
 		}
 	}
 	if !cared {
-		au.log.WithField("job", a.Job).Info("its coordinator is silent, taking over")
+		au.log.WithField("job", a.Job).Info("the job's coordinator is not responding, scheduling from this node")
 	}
 }
 

@@ -27,14 +27,14 @@ func (f *taskFlow) stop(s action.Stop) {
 	log.WithField("why", s.Why.String()).Info("stopping")
 	err := f.tasks.endContainer(f.Flow, s.Container, s.Grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		log.WithError(err).Warn("stop failed, trying again")
+		log.WithError(err).Warn("failed to stop the container, retrying")
 	}
 }
 
 // remove deletes an exited container. A failure is only logged, since the next tick asks again.
 func (f *taskFlow) remove(r action.Remove) {
 	if err := f.Do(effect.Delete{Container: r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		f.tasks.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("remove failed, trying again")
+		f.tasks.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("failed to remove the container, retrying")
 	}
 }
 
@@ -74,7 +74,7 @@ func (t *Tasks) Release(r action.Release, now time.Time) {
 				a.Replaces = a.LastGood()
 			}
 			a.State = api.Stopping
-			a.SetReason(reason.FromText("let go, to be placed anew"))
+			a.SetReason(reason.FromText("stopped for rescheduling"))
 		})
 	}
 }

@@ -136,7 +136,7 @@ func (t *Table) Correct(key string) {
 func (t *Table) put(encode func(time.Time) (gossip.Record, error), now time.Time) {
 	r, err := encode(now)
 	if err != nil {
-		t.log.WithError(err).Error("a record cannot be written")
+		t.log.WithError(err).Error("failed to encode a record")
 		return
 	}
 	t.applyRecord(r, now)

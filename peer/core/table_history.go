@@ -49,7 +49,7 @@ func (t *Table) LoadHistory(job string, b []byte) (needed bool, err error) {
 	for _, line := range f.Versions {
 		j, bad := record.ReadJob(line.Record)
 		if bad == nil && j.Spec.Name != job {
-			bad = fmt.Errorf("it names job %.80q", j.Spec.Name)
+			bad = fmt.Errorf("the entry belongs to job %.80q", j.Spec.Name)
 		}
 		if bad != nil {
 			err = errors.Join(err, fmt.Errorf("version %d: %w", line.Stamp.Minor, bad))

@@ -56,10 +56,10 @@ type Names struct {
 }
 
 var namesByCause = [causes]Names{
-	CauseClock:       {api.AlertClockOff, "clock_off", api.EventAlarmClock, "the clock agrees with the other nodes' again"},
-	CauseClone:       {api.AlertNodeTwin, api.AlarmClone, api.EventAlarmClone, "its clone is not seen any more"},
-	CauseDisk:        {api.AlertDiskLow, api.AlarmDiskFull, api.EventAlarmDiskFull, "its disk has room again, or the node has gone"},
-	CauseDriver:      {api.AlertEngineDown, "driver", api.EventAlarmDriver, "driver SUBJECT works again, or its node has gone"},
+	CauseClock:       {api.AlertClockOff, "clock_off", api.EventAlarmClock, "the clock is in sync with the other nodes again"},
+	CauseClone:       {api.AlertNodeTwin, api.AlarmClone, api.EventAlarmClone, "the clone is no longer detected"},
+	CauseDisk:        {api.AlertDiskLow, api.AlarmDiskFull, api.EventAlarmDiskFull, "the disk has free space again, or the node is gone"},
+	CauseDriver:      {api.AlertEngineDown, "driver", api.EventAlarmDriver, "driver SUBJECT is available again, or the node is gone"},
 	CauseIsolated:    {api.AlertNodeAway, "isolated", "", ""},
 	CauseNotReady:    {api.AlertNodeNotReady, "not_ready", "", ""},
 	CauseOtherSecret: {api.AlertOtherSecret, "other_secret", "", ""},
@@ -67,9 +67,9 @@ var namesByCause = [causes]Names{
 	CauseService: {api.AlertConnectionsRefused, "", api.EventAlarmService,
 		"connections to SUBJECT have not been refused for " + refusalLasts.String()},
 	CauseSnap: {api.AlertDockerSnap, api.AlarmSnap, api.EventAlarmDriver,
-		"its Docker is not from snap any more, or the node has gone"},
-	CauseTableFull:  {api.AlertTableFull, "table_full", api.EventAlarmTable, "the table has room again"},
-	CauseTableLost:  {api.AlertTableLost, api.AlarmTableLost, api.EventAlarmTableLost, "its table does not count as lost any more"},
+		"Docker is no longer installed from snap, or the node is gone"},
+	CauseTableFull:  {api.AlertTableFull, "table_full", api.EventAlarmTable, "the cluster state is no longer full"},
+	CauseTableLost:  {api.AlertTableLost, api.AlarmTableLost, api.EventAlarmTableLost, "the cluster state is no longer marked as lost"},
 	CauseUnreadable: {api.AlertJobsUnreadable, "unreadable", "", ""},
 	CauseVersions:   {api.AlertVersionConflict, "versions", "", ""},
 }

@@ -26,7 +26,7 @@ func NodeAlarms(w *world.World, n *world.Node) (out []Alarm) {
 		driver := reason.Cut(name, 64)
 		out = append(out, Alarm{
 			Cause: CauseDriver, Node: n.ID, Subject: driver, Since: since,
-			Event: "driver " + driver + " does not work any more; its tasks move after " + world.DriverGrace.String(),
+			Event: "driver " + driver + " is unavailable; its tasks will move after " + world.DriverGrace.String(),
 		})
 	}
 	return out

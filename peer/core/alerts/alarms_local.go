@@ -41,7 +41,7 @@ func (l Local) Conditions(w *world.World) (out []Condition) {
 func (l Local) alarms(w *world.World) (out []Alarm) {
 	name := w.NodeName
 	if l.View.Isolated {
-		detail := fmt.Sprintf("node %s knows %d other nodes and sees none of them", name, l.View.Known-1)
+		detail := fmt.Sprintf("node %s cannot reach any of the %d other nodes", name, l.View.Known-1)
 		out = append(out, Alarm{Cause: CauseIsolated, Detail: detail})
 	}
 	faults := slices.Concat(l.machineAlarms(w), l.membershipAlarms(w), serviceAlarms(w, l.Services))
@@ -68,8 +68,8 @@ func (l Local) machineAlarms(w *world.World) (out []Alarm) {
 		off := l.ClockOff.Round(time.Second)
 		out = append(out, Alarm{
 			Cause: CauseClock, fact: WrongClock{l.ClockOff},
-			Detail: fmt.Sprintf("the clock of node %s is %s off from the other nodes'", w.NodeName, off),
-			Event:  fmt.Sprintf("the clock is %s off from the other nodes'; it refuses to create jobs", off),
+			Detail: fmt.Sprintf("the clock of node %s is off by %s", w.NodeName, off),
+			Event:  fmt.Sprintf("the clock is off by %s, so the node cannot create jobs", off),
 		})
 	}
 	if !l.TableFullSince.IsZero() {
@@ -81,7 +81,7 @@ func (l Local) machineAlarms(w *world.World) (out []Alarm) {
 	}
 	for driver, why := range l.DriverFaults {
 		if why != "" {
-			detail := fmt.Sprintf("node %s cannot use its driver %s: %s", w.NodeName, driver, why)
+			detail := fmt.Sprintf("node %s cannot use driver %s: %s", w.NodeName, driver, why)
 			out = append(out, Alarm{Cause: CauseDriver, Subject: driver, Detail: detail})
 		}
 	}
@@ -104,7 +104,7 @@ func (l Local) membershipAlarms(w *world.World) (out []Alarm) {
 	if l.OtherSecret {
 		out = append(out, Alarm{
 			Cause: CauseOtherSecret, fact: OtherSecret{},
-			Detail: node + " is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER",
+			Detail: node + " is isolated because the other nodes use a different cluster secret; rejoin with the new token: orch join PEER",
 		})
 	}
 	return out

@@ -21,7 +21,7 @@ const (
 
 // tooMany stands for all alerts that have no room among the notices.
 var tooMany = api.Alert{
-	ID: "more", Kind: "more", About: "the cluster", Message: "there are more alerts than messages can follow", Command: "orch status",
+	ID: "more", Kind: "more", About: "the cluster", Message: "too many alerts to report individually", Command: "orch status",
 }
 
 // update returns the notices brought up to date with what the node has seen. It changes the given ones.

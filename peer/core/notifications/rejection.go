@@ -10,7 +10,7 @@ import (
 // probe is the alert that takes the place of a rejected message. It tells the reader where to look, and the sender that the receiver works.
 var probe = api.Alert{
 	ID: "rejected", Kind: "rejected", About: "this receiver", Command: "orch status",
-	Message: "this receiver has rejected a message, and may miss alerts",
+	Message: "this receiver rejected a message and may miss alerts",
 }
 
 // A rejection is what a sender remembers from when a receiver rejects a message until nothing is left to say. The zero value is none.

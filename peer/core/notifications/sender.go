@@ -257,7 +257,7 @@ func FailingSince(w *world.World, r *record.Receiver) time.Time {
 func Show(w *world.World, r *record.Receiver, times Times) api.Receiver {
 	d := merge(inTable(w, r))
 	if r.Format == api.ReceiverHeartbeat && !r.Off && times.allFail(w, inTable) {
-		d.Error = "it is not called while no receiver takes messages"
+		d.Error = "heartbeats are paused because all alert receivers are failing"
 	}
 	return api.Receiver{
 		Name: r.Name, Format: r.Format, Host: r.Host, Off: r.Off, CreatedAt: time.UnixMilli(int64(r.Stamp.Major)).UTC(),

@@ -95,17 +95,17 @@ func (l List) String() string {
 // A Silence is a fact that says for how long something has not responded.
 type Silence time.Duration
 
-// String returns a phrase such as "has not answered for 20 s". It rounds down, so that the text does not change all the time.
+// String returns a phrase such as "has not responded for 20 s". It rounds down, so that the text does not change all the time.
 func (s Silence) String() string {
 	d := time.Duration(s)
 	switch {
 	case d < 10*time.Second:
-		return "does not answer"
+		return "is not responding"
 	case d < time.Minute:
-		return fmt.Sprintf("has not answered for %d s", d/(10*time.Second)*10)
+		return fmt.Sprintf("has not responded for %d s", d/(10*time.Second)*10)
 	case d < 2*time.Hour:
-		return fmt.Sprintf("has not answered for %d min", d/time.Minute)
+		return fmt.Sprintf("has not responded for %d min", d/time.Minute)
 	default:
-		return fmt.Sprintf("has not answered for %d h", d/time.Hour)
+		return fmt.Sprintf("has not responded for %d h", d/time.Hour)
 	}
 }

@@ -4,80 +4,83 @@ package reason
 
 // Why a node that has just started does not schedule or accept writes yet.
 const (
-	Starting      Code = "starting"
-	HasTwin       Code = "another agent runs with this node's key at %s: stop it, or remove the copied data directory and join anew"
-	Unreachable   Code = "it is not yet certain that the others can reach this node"
-	ReachedNobody Code = "has not reached anybody of the cluster it joins"
-	NotCompared   Code = "has not yet compared its table with another node's"
-	Settling      Code = "waiting for other nodes to be seen"
+	Starting Code = "starting"
+	HasTwin  Code = "another agent is using this node's key at %s: stop that agent, " +
+		"or remove the copied data directory and join again"
+	Unreachable   Code = "waiting for confirmation that other nodes can reach this node"
+	ReachedNobody Code = "has not reached any node of the cluster yet"
+	NotCompared   Code = "has not synced with another node yet"
+	Settling      Code = "waiting for other nodes"
 )
 
 // What a user has to decide about a node whose replica of the table is damaged or lost. Some have the data directory as a fact.
 const (
-	TableLost Code = "the table of node %s %s, and no other member has given it back: jobs and secrets may be missing. " +
-		"Its containers and volumes stay as they are. " +
-		"If you have a backup of %s/table.db, stop the agent, put it back, and start the agent. If not, " +
-		"create the secrets and jobs that are missing again under their names: " +
-		"they replace their containers, and find their named volumes. Then delete %[3]s/table.lost, " +
-		"and the containers of jobs that are still unknown are removed"
+	TableLost Code = "the cluster state of node %s %s, and no other node has restored it: jobs and secrets may be missing. " +
+		"Containers and volumes are left untouched. " +
+		"If you have a backup of %s/table.db, stop the agent, restore the file, and start the agent. " +
+		"Otherwise, recreate the missing secrets and jobs under the same names: " +
+		"the jobs replace their containers and reuse their named volumes. " +
+		"Then delete %[3]s/table.lost, which removes the containers of jobs that are still unknown"
 	TableDamaged   Code = "was damaged (the file is kept as %s)"
 	TableMissing   Code = "was missing"
-	OtherTableLost Code = "the table of node %s was damaged or lost, and no other member has given it back. " +
-		"Its containers and volumes stay as they are; orch nodes on that machine says how to go on"
-	TableAwaited Code = "its table was damaged or lost, and it waits for another member to give it back. " +
-		"If all of them are gone for good, stop the agent, delete %s/peers.json, and start it without --join"
-	VolumeUnknown Code = "has lost its table, and does not have volume %s, which another machine may have; " +
-		"if the volume is a new one, orch volume create %s --node %s makes it"
+	OtherTableLost Code = "the cluster state of node %s was damaged or lost, and no other node has restored it. " +
+		"Containers and volumes are left untouched. For recovery steps, run on that node: orch nodes"
+	TableAwaited Code = "the cluster state was damaged or lost; waiting for another node to restore it. " +
+		"If all other nodes are permanently gone, stop the agent, delete %s/peers.json, and start the agent without --join"
+	VolumeUnknown Code = "has lost its cluster state and does not have volume %s, which may be on another node; " +
+		"if the volume is new, run: orch volume create %s --node %s"
 )
 
 // What users are told when two agents run with one node's key, as after a machine was cloned.
 const (
-	ChecksKey      Code = "it checks whether another agent runs with this node's key"
-	AwaitsOriginal Code = "it has a new address, may be on another machine, and waits up to %s to see whether the node still lives " +
-		"at %s"
-	ComparesEngine Code = "it checks whether its container engine is that of %s, which has the same id"
-	IsClone        Code = "this machine is a clone of node %s: another agent runs with this node's key at %s. " +
-		"Nothing runs here until you decide, and the volumes stay as they are. %s"
-	CloneSteps Code = "To make it a node of its own, stop its agent, move %s away, " +
-		"start the agent under another name (ORCH_NAME), and run orch join PEER. " +
-		"To have it replace the original, with the data that it has, stop the original for good and delete %[1]s/clone here"
-	HasClone Code = "the machine at %s is a clone of node %s, and runs nothing until you decide. %s. " +
-		"To have it replace the original, with the data that it has, stop the original for good and delete the file clone in that " +
-		"directory"
-	HasRival Code = "the machine at %s is a clone of node %s. It runs an earlier release, which does not stand back: " +
-		"stop its agent and its containers now. %s"
-	CloneAway Code = "To make it a node of its own, stop its agent, move its data directory away, " +
-		"start the agent under another name (ORCH_NAME), and run orch join PEER there"
-	SameKey Code = "this machine is a clone: the agent at %s has the same key, so the two cannot be two nodes"
+	ChecksKey      Code = "checking whether another agent is using this node's key"
+	AwaitsOriginal Code = "the address has changed and this may be a different host; " +
+		"waiting up to %s to see whether the node is still running at %s"
+	ComparesEngine Code = "checking whether the container engine is shared with %s, which reports the same engine id"
+	IsClone        Code = "this host is a clone of node %s: another agent is using this node's key at %s. " +
+		"No tasks run here until you resolve this, and volumes are left untouched. %s"
+	CloneSteps Code = "To make the clone a separate node, stop its agent, move %s elsewhere, " +
+		"start the agent under another name (ORCH_NAME), and run: orch join PEER. " +
+		"To replace the original with the clone and its data, stop the original permanently and delete %[1]s/clone on this host"
+	HasClone Code = "the host at %s is a clone of node %s and runs no tasks until you resolve this. %s. " +
+		"To replace the original with the clone and its data, " +
+		"stop the original permanently and delete the file named clone in the clone's data directory"
+	HasRival Code = "the host at %s is a clone of node %s. " +
+		"It runs an older version of orch that does not detect clones: stop its agent and its containers now. %s"
+	CloneAway Code = "To make the clone a separate node, stop its agent, move its data directory elsewhere, " +
+		"start the agent under another name (ORCH_NAME), and run on that host: orch join PEER"
+	SameKey Code = "this host is a clone: the agent at %s has the same key, and each node needs its own key"
 
-	TryOwnKey = "stop the agent here, move %s away, start the agent, and run orch join again; volumes stay where they are"
+	TryOwnKey = "stop the agent on this host, move %s elsewhere, start the agent, and run orch join again; " +
+		"volumes are not affected"
 )
 
 // Why a node with a full disk takes no tasks.
 const (
-	DiskFull Code = "the disk of node %s is full (%s). Its tasks go on, but it takes no new ones and counts for no write. " +
-		"Make room on the disk with its data directory, as with orch rm of a job that fills it and orch volume rm of what that has " +
-		"left; the node then recovers by itself"
+	DiskFull Code = "the disk of node %s is full (%s). " +
+		"Its tasks keep running, but the node accepts no new tasks and does not count toward durable writes. " +
+		"The node recovers automatically once you free space on the disk of its data directory, " +
+		"for example by removing a job (orch rm) and its volumes (orch volume rm)"
 	DiskHasBytes  Code = "%s of %s free"
 	DiskNoInodes  Code = "no inodes left"
-	DiskUnwritten Code = "changes of its table are only in memory"
-	DiskHoldsTask Code = "the disk of %s is full, so its tasks could not start again if the move failed: " +
-		"make a little room there first"
+	DiskUnwritten Code = "changes to the cluster state are only in memory"
+	DiskHoldsTask Code = "the disk of %s is full, so its tasks could not restart if the move failed: " +
+		"free some space on that node first"
 	DiskFullRefuse Code = "has a full disk"
 )
 
 // What a node could not clean up when it left the cluster.
 const (
-	StillMember Code = "the others may count this node as failed: orch node rm makes them forget it"
-	VolumeLeft  Code = "the removed volume %s could not be deleted, and is left behind: " +
-		"remove the containers that use it (docker ps -a --filter volume=%[1]s), and then run docker volume rm %[1]s"
+	StillMember Code = "other nodes may report this node as failed; remove it with orch node rm"
+	VolumeLeft  Code = "failed to delete the removed volume %s: " +
+		"remove the containers that use it (docker ps -a --filter volume=%[1]s), then run: docker volume rm %[1]s"
 )
 
 // Why the view of a node is not current. The first fact is its name.
 const (
-	StaleAfterBoot   Code = "node %s has just started, and waits to hear from %s until %s, so that nothing runs twice"
-	StaleAfterStall  Code = "node %s was asleep or stalled, and waits to hear from %s until %s, so that nothing runs twice"
-	StaleBehindRelay Code = "node %s waits for the members behind its relay %s, which restarts, so that nothing runs twice"
+	StaleAfterBoot   Code = "node %s has just started and is waiting for %s until %s, to avoid running tasks twice"
+	StaleAfterStall  Code = "node %s was suspended or stalled and is waiting for %s until %s, to avoid running tasks twice"
+	StaleBehindRelay Code = "node %s is waiting for the nodes behind its restarting relay %s, to avoid running tasks twice"
 )
 
 // NodeAndMore names one of several nodes, and counts the others.

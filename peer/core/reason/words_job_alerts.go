@@ -4,66 +4,70 @@ package reason
 
 // What is wrong with a task. The first fact is the task.
 const (
-	TaskCrashes     Code = "%s ends again and again"
-	TaskNeverStarts Code = "%s fails to start, again and again"
-	TaskUnhealthy   Code = "%s fails its health check"
-	TaskOver        Code = "%s has failed, and does not start again before orch restart %s or an update"
-	TaskUnseen      Code = "%s may not run: the engine of node %s does not answer, and no other node starts it, since its data are there"
-	TaskPaused      Code = "%s is paused on node %s, and answers nobody"
-	TaskDeaf        Code = "%s runs, but does not listen on port %d, to which port %d of all nodes leads"
-	TaskWaits       Code = "%s does not run: %s"
-	TaskAway        Code = "%s is on node %s, which is away; %s"
-	EarlierServes   Code = "%s, while the earlier version goes on"
-	OthersToo       Code = "%s (%d tasks in all)"
-	JobNowhere      Code = "%s does not run: no node may run it"
-	UpdateStands    Code = "the update of %s makes no progress: %s still runs an earlier version; orch rollback %[1]s calls it off"
+	TaskCrashes     Code = "%s keeps crashing"
+	TaskNeverStarts Code = "%s keeps failing to start"
+	TaskUnhealthy   Code = "%s is failing its health check"
+	TaskOver        Code = "%s has failed and stays down until you update the job or restart it (orch restart %s)"
+	TaskUnseen      Code = "%s may be down: the container engine of node %s is not responding, " +
+		"and the task cannot move because its data is there"
+	TaskPaused    Code = "%s is paused on node %s and is not responding"
+	TaskDeaf      Code = "%s is running but not listening on port %d, the target of ingress port %d"
+	TaskWaits     Code = "%s is not running: %s"
+	TaskAway      Code = "%s is on node %s, which is unreachable; %s"
+	EarlierServes Code = "%s; the previous version is still running"
+	OthersToo     Code = "%s (%d tasks affected)"
+	JobNowhere    Code = "%s is not running: no node is eligible"
+	UpdateStands  Code = "the update of %s is stuck: %s is still running a previous version; to cancel, run: orch rollback %[1]s"
 )
 
 // Why a task does not run, or what becomes of it.
 const (
-	NoRoom        Code = "no node that may run it has room for it"
-	NotRepeated   Code = "it was cut short, and runs at most once: orch restart %s runs it anew, and orch rm %[1]s removes it"
-	NoneTakes     Code = "no node takes it"
-	LastFailed    Code = "its last attempt has failed"
-	HolderAway    Code = "%s, and is away"
-	AwaitsMount   Code = "it waits for the disk with its data to be mounted on %s"
-	AwaitsLease   Code = "node %s reaches too few other machines to write to data that have copies"
-	AwaitsAwarder Code = "it runs at most once, and the node that may award it is away"
-	DataLostOn    Code = "node %s has lost its volume %s"
-	StaysFrozen   Code = "it may still run there, so it is frozen until that node is back or removed"
-	StaysWithData Code = "it waits for that node, which has its data"
-	StaysPut      Code = "it runs at most once, so no other node starts it"
-	MovesAfter    Code = "another node starts it after %s"
+	NoRoom      Code = "no eligible node has enough free capacity"
+	NotRepeated Code = "the task was interrupted and runs at most once; to run it again: orch restart %s; " +
+		"to remove it: orch rm %[1]s"
+	NoneTakes     Code = "no node accepts the task"
+	LastFailed    Code = "the last attempt failed"
+	HolderAway    Code = "%s and is unreachable"
+	AwaitsMount   Code = "waiting for its data disk to be mounted on %s"
+	AwaitsLease   Code = "node %s cannot reach enough other nodes to write safely to a volume with copies"
+	AwaitsAwarder Code = "the task runs at most once, and the only node that can schedule it is unreachable"
+	DataLostOn    Code = "node %s has lost volume %s"
+	StaysFrozen   Code = "the task may still be running, so it is frozen until that node returns or is removed"
+	StaysWithData Code = "the task is waiting for that node, which has its data"
+	StaysPut      Code = "the task runs at most once, so no other node will start it"
+	MovesAfter    Code = "another node will start the task after %s"
 )
 
 // Past events. The first fact is the job.
 const (
-	WentBack    Code = "the update of %s to version %d has failed, and the job went back to the version before"
-	RunFailed   Code = "the run of %s that began at %s has failed"
-	RunOverdue  Code = "the run of %s that was due at %s has not begun"
-	RunOverlaps Code = "the run of %s that was due at %s was skipped, since the one before had not ended"
-	RunUnplaced Code = "no node took the run of %s that was due at %s"
+	WentBack    Code = "the update of %s to version %d failed and was rolled back"
+	RunFailed   Code = "the run of %s started at %s failed"
+	RunOverdue  Code = "the run of %s scheduled for %s has not started"
+	RunOverlaps Code = "the run of %s scheduled for %s was skipped because the previous run had not finished"
+	RunUnplaced Code = "no node accepted the run of %s scheduled for %s"
 )
 
 // Why a job cannot start. The facts are the job and the image.
 const (
-	ImageNowhere  Code = "%s needs image %s, which no live node has and no registry gives"
-	PinnedNowhere Code = "%s needs image %s, which no live node has and no registry gives; " +
-		"if you build it anew, orch update %[1]s --image %[2]s has to follow the push"
+	ImageNowhere  Code = "%s needs image %s, which was not found on any reachable node or in a registry"
+	PinnedNowhere Code = "%s needs image %s, which was not found on any reachable node or in a registry; " +
+		"if you rebuild the image, push it and then run: orch update %[1]s --image %[2]s"
 )
 
 // What is wrong with the data of a volume. The first fact is the volume.
 const (
-	CopiesFew     Code = "volume %s has %d of the %d copies that %s asks for"
-	GoneButCopied Code = "volume %s is gone from node %s, so its copies have the only data that are left"
-	GoneForGood   Code = "volume %s is gone from node %s, as after docker volume prune or without its disk, and has no copies"
-	CopiesFault   Code = "volume %s is not copied as %s asks: %s"
-	CopyStale     Code = "the copy of volume %s on %s has not been updated since %s"
-	UpgradeHome   Code = "if %s runs an earlier release, upgrade it: that stops copies when their jobs change"
-	CopyNotWhole  Code = "the copy of volume %s on %s is not whole"
-	CopyHasDamage Code = "the copy of volume %s on %s has files that are missing or differ from their checksums"
-	KeptAside     Code = "volume %s on %s keeps data of volume %s that may exist nowhere else: a task can mount it to look; " +
-		"orch status --dismiss %[1]s keeps it, and orch volume rm %[1]s deletes it"
+	CopiesFew     Code = "volume %s has %d of the %d copies that %s requires"
+	GoneButCopied Code = "volume %s is missing from node %s; only its copies still have the data"
+	GoneForGood   Code = "volume %s is missing from node %s and has no copies (possible causes: docker volume prune, " +
+		"an unmounted disk)"
+	CopiesFault Code = "volume %s is not being copied as %s requires: %s"
+	CopyStale   Code = "the copy of volume %s on %s has not been updated since %s"
+	UpgradeHome Code = "if %s runs an older version of orch, upgrade it: " +
+		"older versions stop updating copies when their jobs change"
+	CopyNotWhole  Code = "the copy of volume %s on %s is incomplete"
+	CopyHasDamage Code = "the copy of volume %s on %s has missing files or checksum mismatches"
+	KeptAside     Code = "volume %s on %s holds data from volume %s that may exist nowhere else; " +
+		"mount it in a task to inspect it; to keep it: orch status --dismiss %[1]s; to delete it: orch volume rm %[1]s"
 	VolumeFailedOver Code = "volume %s failed over from %s to %s and has its data as of %s; any later writes are only on %[2]s"
 )
 
@@ -90,36 +94,37 @@ const (
 
 // What users feel. The first fact is the job or the task.
 const (
-	ServiceDown    Code = "%s has no ready task: %s"
-	ServiceFlaps   Code = "%s comes and goes: it was without a ready task %d times within an hour"
-	RequestsFail   Code = "most of the latest requests for %s at %s have failed on %s: they got a status from 500 up, or no answer"
-	RunsTwice      Code = "%s runs twice: node %s has not stopped its container, although the task runs on %s; the agent's log there says why"
-	RunSlow        Code = "the run of %s that began at %s still goes on, and the ones before took at most %s"
-	RunsUnfinished Code = "none of the last runs of %s has come to its end"
-	TaskRelapses   Code = "%s keeps crashing, after up to %s each time"
+	ServiceDown  Code = "%s has no ready task: %s"
+	ServiceFlaps Code = "%s is flapping: it had no ready task %d times in the last hour"
+	RequestsFail Code = "most of the recent requests for %s at %s failed on %s (status 5xx or no response)"
+	RunsTwice    Code = "%s is running twice: node %s has not stopped its container, although the task now runs on %s; " +
+		"check the agent log on %[2]s"
+	RunSlow        Code = "the run of %s started at %s is still running; previous runs took at most %s"
+	RunsUnfinished Code = "none of the recent runs of %s finished"
+	TaskRelapses   Code = "%s keeps crashing, at intervals of up to %s"
 )
 
 // Why a task is not ready, if no alert says it. The first fact is the task.
 const (
-	UnreadyUnplaced Code = "%s has no node"
-	UnreadyAway     Code = "%s is on node %s, which does not answer"
+	UnreadyUnplaced Code = "%s is not assigned to a node"
+	UnreadyAway     Code = "%s is on node %s, which is not responding"
 	UnreadyState    Code = "%s is %s on node %s"
-	UnreadyHealth   Code = "%s runs, and has not passed its health check"
+	UnreadyHealth   Code = "%s is running but has not passed its health check"
 )
 
 // Additions to the sentence of an alert, which is the first fact.
 const (
-	ComesAndGoes Code = "%s; this comes and goes (%d times within an hour)"
-	CameAndWent  Code = "this comes and goes (%[2]d times within an hour), and is gone for now: %[1]s"
+	ComesAndGoes Code = "%s; flapping (%d times in the last hour)"
+	CameAndWent  Code = "flapping (%[2]d times in the last hour), currently resolved: %[1]s"
 	WithExitCode Code = "%s (exit code %d)"
 	WithOOM      Code = "%s (out of memory, exit code %d)"
-	WithWaiting  Code = "%s; %s cannot run without it"
+	WithWaiting  Code = "%s; %s cannot run without this node"
 )
 
 // Who misses a node that is away. The first fact is its name.
 const (
-	AwayAwarder Code = "node %s does not answer, and it alone may begin the runs of %s: see whether its machine is on, and has a network"
-	AwayEntry   Code = "node %s does not answer, so clients that come to its address reach no domain and no ingress port"
-	AwayRelay   Code = "node %s does not answer, and was the relay to %s"
-	AwaitsNode  Code = "node %s is away, and no live node may run it"
+	AwayAwarder Code = "node %s is unreachable, and no other node can start the runs of %s: check its power and network"
+	AwayEntry   Code = "node %s is unreachable, so domains and ingress ports are unavailable at its address"
+	AwayRelay   Code = "node %s is unreachable and was the relay to %s"
+	AwaitsNode  Code = "node %s is unreachable, and no other node is eligible"
 )

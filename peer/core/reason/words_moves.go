@@ -4,50 +4,54 @@ package reason
 
 // Why the data of a task do not move, or have to.
 const (
-	DataMisplaced Code = "%s, but %s %s: change the constraint, or orch move %s NODE takes its volumes to a node that meets it"
-	UpgradeToMove Code = "%s runs an earlier release, which cannot move these volumes: upgrade it"
-	StaysForNow   Code = "%s drains or leaves, and keeps it only until it can go to another node: orch node resume %[1]s keeps it there"
+	DataMisplaced Code = "%s, but %s %s: change the constraint, or move the task and its volumes to a matching node: " +
+		"orch move %s NODE"
+	UpgradeToMove Code = "%s runs an older version of orch that cannot move these volumes: upgrade the node"
+	StaysForNow   Code = "%s is draining or leaving, so the task will move again when possible; " +
+		"to keep it there, run: orch node resume %[1]s"
 )
 
 // Why a node that drains or leaves keeps data of a job that has no task on it.
 const (
-	VolumeStays Code = "volume %s, which %s needs, stays: %s"
-	NotUsedYet  Code = "no task has started with it there, so orch does not know whether it has data; orch restart %s starts one"
-	CopyByHand  Code = "%s. Copy these data to another node, and then: orch move %s NODE"
+	VolumeStays Code = "volume %s, used by %s, cannot move: %s"
+	NotUsedYet  Code = "no task has used the volume on this node yet, so it may or may not have data; " +
+		"to start a task, run: orch restart %s"
+	CopyByHand Code = "%s. Copy the data to another node, then run: orch move %s NODE"
 )
 
 // Why a node could not run a task even with its data.
 const (
-	UpgradeToRun  Code = "%s runs an earlier release, which cannot run %s: upgrade it"
-	PortTakenBy   Code = "%s has port %d there"
-	ContainerUses Code = "container %s uses volume %s there"
-	ReplicaUnfit  Code = "%s has a copy of its volume %s, but would refuse the task (%s): change that first, and then move it there"
+	UpgradeToRun  Code = "%s runs an older version of orch that cannot run %s: upgrade the node"
+	PortTakenBy   Code = "%s is using port %d on that node"
+	ContainerUses Code = "container %s is using volume %s on that node"
+	ReplicaUnfit  Code = "%s has a copy of volume %s but cannot run the task (%s): fix the cause, then move the task there"
 )
 
 // Alerts about data that cannot go where they should, or that a task has left.
 const (
-	CopyInUse     Code = "container %s on %s uses volume %s, so the copy there cannot take over: stop that container"
-	DemotionFails Code = "volume %s on %s, which its tasks have left, cannot become a copy"
-	MoveStuck     Code = "volume %s, which %s needs, does not leave %s: %s"
-	NewerLeft     Code = "%s ran twice during a partition, and goes on with the data on %s. What it wrote to %s on %s meanwhile is in " +
-		"volume %s there"
+	CopyInUse Code = "container %s on %s is using volume %s, which blocks failover to the copy on that node: " +
+		"stop the container"
+	DemotionFails Code = "volume %s on %s, a former primary, cannot be converted to a copy"
+	MoveStuck     Code = "volume %s, used by %s, cannot move off %s: %s"
+	NewerLeft     Code = "%s ran twice during a network partition and now uses the data on %s. " +
+		"The other instance's writes to %s on %s are in volume %s on that node"
 )
 
 // Where anonymous volumes are, and why a task waits for them.
 const (
 	HasShared       Code = "%s has the anonymous volumes of %s (%s)"
-	SharedApart     Code = "no node has all of its data: %s, but %s. Use orch move %s NODE to bring them together"
-	SharedMisfit    Code = "%s, but %s. Use orch move %s NODE to take them to a node that meets the constraint"
-	AnonymousFirst  Code = "waits until its anonymous volumes (%s) are copied from %s"
+	SharedApart     Code = "no node has all of the task's data: %s, but %s; to move the data to one node, run: orch move %s NODE"
+	SharedMisfit    Code = "%s, but %s; to move the volumes to a node that meets the constraint, run: orch move %s NODE"
+	AnonymousFirst  Code = "waiting for its anonymous volumes (%s) to be copied from %s"
 	AnonymousCopied Code = "copies its anonymous volumes (%s) to %s"
 	AnonymousOfTask Code = "anonymous volume at %s of %s"
 )
 
 // Why anonymous volumes stay on their node, and what that means.
 const (
-	AnonymousOldNode Code = "%s runs an earlier release, which cannot move anonymous volumes"
+	AnonymousOldNode Code = "%s runs an older version of orch that cannot move anonymous volumes"
 	AnonymousForced  Code = "the drain was forced"
-	AnonymousUnknown Code = "the task last ran under an earlier release"
+	AnonymousUnknown Code = "the task last ran under an older version of orch"
 	AnonymousStay    Code = "the anonymous volumes of %s (%s) stay on %s: %s"
 	AnonymousLeft    Code = "%s started on %s without its anonymous volumes (%s), which stay on %s: %s"
 )
@@ -56,36 +60,36 @@ const (
 const (
 	PlanAnonymousKept Code = "%s keeps its anonymous volume at %s on %s"
 	PlanAnonymousLeft Code = "%s will no longer see its data at %s, which stays in the volume %s on %s"
-	PlanAnonymousHint Code = "to keep the data, mount that volume: -v %s:%s, or name: %[1]s below the volume in a Compose file"
-	PlanAnonymousOld  Code = "%s would not start on its data at %s: they have moved from the volume %s to %s on %s"
+	PlanAnonymousHint Code = "to keep the data, mount the volume with -v %s:%s, or set name: %[1]s on the volume in the Compose file"
+	PlanAnonymousOld  Code = "%s would start without its current data at %s: the data has moved from volume %s to %s on %s"
 	AnonymousVolumeAt Code = "%s (volume %s)"
-	AnonymousNoCopies Code = "%s has copies, but they lack its anonymous volumes, which a failover would lose: %s. " +
-		"Mount each volume by name, and mark it as scratch if it may be lost"
+	AnonymousNoCopies Code = "the copies of %s do not include its anonymous volumes, which would be lost in a failover: %s. " +
+		"Mount each volume by name, and mark it as scratch if its data is disposable"
 )
 
 // What a dry run says about the data of a task.
 const (
-	PlanKept    Code = "%s goes on with %s on %s"
-	PlanNew     Code = "%s starts with a new %s, or with what its node has of that name"
+	PlanKept    Code = "%s keeps using %s on %s"
+	PlanNew     Code = "%s uses %s (created if missing)"
 	PlanLeft    Code = "%s no longer uses %s, which stays on %s"
-	PlanAwaited Code = "%s waits for %s: %s"
-	PlanOther   Code = "%s would start with what %s has in %s, but the newest data of %s are on %s"
-	PlanBarred  Code = "%s would have to start on %s, but the data of %s are in the volume %s on %s"
+	PlanAwaited Code = "%s will wait for %s: %s"
+	PlanOther   Code = "%s would start with the data on %s in %s, but the newest data of %s is on %s"
+	PlanBarred  Code = "%s would have to start on %s, but the data of %s is in volume %s on %s"
 
-	PlanKeepMount  Code = "leave the mount as it was"
-	PlanKeepVolume Code = "go on mounting the volume %s: in a Compose file, write x-orch-copies: %d below the service"
-	PlanKeepPath   Code = "deploy the project from the path that it had, or write %s in the file"
-	PlanTakeThere  Code = "to go on with these, first run orch volume create %s --node %s -o type=none -o o=bind -o device=%s"
+	PlanKeepMount  Code = "leave the mount unchanged"
+	PlanKeepVolume Code = "keep mounting volume %s: in the Compose file, set x-orch-copies: %d on the service"
+	PlanKeepPath   Code = "deploy the project from its previous path, or use %s in the Compose file"
+	PlanTakeThere  Code = "to keep using this data, first run: orch volume create %s --node %s -o type=none -o o=bind -o device=%s"
 )
 
 // What a dry run says about the replicas of a volume.
 const (
-	PlanCopiesAsked Code = "volume %s has copies, since %s asks for %d"
+	PlanCopiesAsked Code = "volume %s has copies because %s requests %d"
 	PlanCopiesKept  Code = "volume %s keeps its copies on %s"
-	PlanCopiesEnded Code = "volume %s loses %d of its copies on %s, with their history"
+	PlanCopiesEnded Code = "volume %s will lose %d of its copies on %s, including their snapshots"
 	PlanEndCopy     Code = "orch volume rm %s --node %s"
-	PlanEndCopies   Code = "%s ends them"
-	PlanSpareCopies Code = "that is more than jobs ask for, and orch volume ls shows how old each is"
+	PlanEndCopies   Code = "to delete the copies, run: %s"
+	PlanSpareCopies Code = "there are more copies than jobs require; to see the age of each, run: orch volume ls"
 )
 
 // MovesWithout says that a move takes a task away from data that nobody sends.

@@ -4,84 +4,90 @@ package reason
 
 // Why a name has no certificate, or no new one.
 const (
-	DomainStopped  Code = "no job with this domain runs"
+	DomainStopped  Code = "no job with this domain is running"
 	NotOrderedYet  Code = "no node has ordered a certificate yet"
 	OrderUnderWay  Code = "node %s is ordering a certificate"
-	OrderFailed    Code = "the last order has failed: %s"
-	OrderLimited   Code = "the authority allows no order before %s"
-	CertificateEnd Code = "its certificate expires at %s"
-	HasExpired     Code = "its certificate has expired at %s"
+	OrderFailed    Code = "the last certificate order failed: %s"
+	OrderLimited   Code = "rate limited by the certificate authority until %s"
+	CertificateEnd Code = "the certificate expires at %s"
+	HasExpired     Code = "the certificate expired at %s"
 	OwnUnusable    Code = "the certificate in secret %s cannot be used: %s"
-	OwnEnds        Code = "the certificate in secret %s expires at %s: orch secret create %[1]s FILE stores the next one"
-	OwnEnded       Code = "the certificate in secret %s has expired at %s: orch secret create %[1]s FILE stores the next one"
+	OwnEnds        Code = "the certificate in secret %s expires at %s; to replace it, run: orch secret create %[1]s FILE"
+	OwnEnded       Code = "the certificate in secret %s expired at %s; to replace it, run: orch secret create %[1]s FILE"
 )
 
 // What an authority cannot do for a name.
 const (
-	StagingCertificate Code = "its certificate is from a staging authority, which no browser trusts"
-	StagingAuthority   Code = "its next certificate comes from a staging authority, which no browser trusts"
-	WeeklyLimit        Code = "Let's Encrypt issues %d new certificates a week below %s, and %d names have or need one this week: " +
-		"some may wait for days, unless a wildcard with cert=SECRET serves them"
+	StagingCertificate Code = "the certificate is from a staging certificate authority, which browsers do not trust"
+	StagingAuthority   Code = "the next certificate will come from a staging certificate authority, which browsers do not trust"
+	WeeklyLimit        Code = "Let's Encrypt issues at most %d new certificates per week for %s, " +
+		"and %d names count toward this week's limit: some may wait for days, " +
+		"unless you provide a wildcard certificate with cert=SECRET"
 )
 
 // Why a job does not get the requests for one of its domains.
 const (
-	RouteShadowed    Code = "%s gets no requests for %s, since the older job %s has that too"
-	RouteForeign     Code = "%s gets no requests for it, since the name belongs to the project of %s"
-	RouteOtherTLS    Code = "the options cert and http of %s do not count, since those of the older job %s do"
-	RouteDeaf        Code = "no ready task of %s listens on port %d: its ports are %v"
-	RouteUnready     Code = "%s takes no requests: %s"
-	DomainPortOf     Code = "port %d of all nodes is an ingress port of %s"
-	DomainPortClosed Code = "port %d cannot be opened on %s: ss -ltnp 'sport = %[1]d' there shows which program has it, " +
-		"and ORCH_NO_DOMAINS=true in /etc/orch/env leaves it to that"
-	PortOfDomains Code = "port %d of all nodes serves the domains of %s"
+	RouteShadowed    Code = "%s receives no requests for %s because the older job %s has the same route"
+	RouteForeign     Code = "%s receives no requests because the domain belongs to the project of %s"
+	RouteOtherTLS    Code = "the cert and http options of %s are ignored because the older job %s takes precedence"
+	RouteDeaf        Code = "no ready task of %s is listening on port %d (open ports: %v)"
+	RouteUnready     Code = "%s is not accepting requests: %s"
+	DomainPortOf     Code = "port %d is in use on all nodes as an ingress port of %s"
+	DomainPortClosed Code = "cannot open port %d on %s: find the process that uses the port (ss -ltnp 'sport = %[1]d'), " +
+		"or set ORCH_NO_DOMAINS=true in /etc/orch/env to serve no domains there"
+	PortOfDomains Code = "port %d is in use on all nodes for the domains of %s"
 )
 
 // LateDomainPort says why a task of a new version has failed.
-const LateDomainPort Code = "did not listen on port %d within its start timeout: if it serves %s on another port, name that in the domain"
+const LateDomainPort Code = "did not listen on port %d within its start timeout: if the task serves %s on another port, " +
+	"set that port in the domain"
 
 // Alerts about domains.
 const (
-	TaskDeafToDomain  Code = "%s runs, but does not listen on port %d, to which the domain %s leads"
+	TaskDeafToDomain  Code = "%s is running but not listening on port %d, the target of domain %s"
 	DomainUncertified Code = "domain %s has no valid certificate: %s"
-	DomainStaging     Code = "domain %s is not for visitors: %s"
-	DomainExpiring    Code = "the certificate of domain %s is not renewed in time: %s"
+	DomainStaging     Code = "domain %s is not ready for production: %s"
+	DomainExpiring    Code = "certificate renewal for domain %s is overdue: %s"
 )
 
 // Hints and commands about domains.
 const (
-	TryOtherDomain    = "a name belongs to one project: choose another one, or take it from %s first"
-	TryWholeName      = "a name belongs to one project: run the job in that project, or first give a job of yours %s without a path"
-	TryFreePort       = "give %s a domain in place of that port, or stop it first: orch stop %[1]s"
-	TryDomainInstead  = "give the job a domain too, or choose another port"
-	TryUpgrade        = "orch upgrade brings all machines to this release; orch node rm %s forgets one that is gone for good"
-	TryDomains        = "orch domain ls lists the domains"
-	TryForceAuthority = "try that authority in a cluster without live sites; to replace them all the same, add --force"
-	RunLeaveStaging   = "orch domain config --authority letsencrypt"
-	RunDomains        = "orch domain ls --no-trunc"
+	TryOtherDomain = "a domain can belong to only one project: choose another domain, or remove it from %s first"
+	TryWholeName   = "a domain can belong to only one project: run the job in that project, " +
+		"or first add %s without a path to one of your jobs"
+	TryFreePort       = "give %s a domain instead of the port, or stop the job first: orch stop %[1]s"
+	TryDomainInstead  = "use a domain for this job too, or choose another port"
+	TryUpgrade        = "to upgrade all nodes, run: orch upgrade; if the node is permanently gone, run: orch node rm %s"
+	TryDomains        = "to list domains, run: orch domain ls"
+	TryForceAuthority = "test this certificate authority in a cluster without live sites; " +
+		"to replace the certificates anyway, add --force"
+	RunLeaveStaging = "orch domain config --authority letsencrypt"
+	RunDomains      = "orch domain ls --no-trunc"
 )
 
 // How clients may get to a domain that is not meant for them.
 const (
-	PrivateNameOpen Code = "anybody who asks for %s at the public address of node %s gets it: " +
-		"add allow=private to the domain, or allow=all if that is meant"
-	GuardBesidePort Code = "%s also publishes port %s, where the guard of %s does not apply: " +
-		"remove the port, or bind it to 127.0.0.1, if it leads to the same site"
-	GuardOnHost    Code = "%s is in the network of its machine, where the guard of %s does not apply: have it listen on 127.0.0.1 only"
-	GuardInherited Code = "%s of %s has the guards of %s, but only while that job has them: " +
-		"give it the same options, or allow=all if it is public"
-	GuardBypassed Code = "%s leads to %s of %s without the guard of %s: give %s the same options, or allow=all if that is meant"
-	GuardUnknown  Code = "node %s runs an earlier release, which cannot guard %s: orch upgrade brings it to this one"
+	PrivateNameOpen Code = "anyone can reach %s through the public address of node %s: add allow=private to the domain, " +
+		"or allow=all if this is intended"
+	GuardBesidePort Code = "%s also publishes port %s, which bypasses the access rules of %s: if the port serves the same site, " +
+		"remove it or bind it to 127.0.0.1"
+	GuardOnHost    Code = "%s uses the host network, which bypasses the access rules of %s: make the job listen on 127.0.0.1 only"
+	GuardInherited Code = "%s of %s inherits the access rules of %s, but only while that job has them: " +
+		"set the same options on this route, or allow=all if it is public"
+	GuardBypassed Code = "%s exposes %s of %s without the access rules of %s: set the same options on %s, " +
+		"or allow=all if this is intended"
+	GuardUnknown Code = "node %s runs an older version of orch that cannot enforce the access rules of %s; " +
+		"to upgrade, run: orch upgrade"
 )
 
 // AuthServiceDeaf says why forward-auth lets nobody in.
-const AuthServiceDeaf Code = "nobody gets in, since no ready task of %s listens on port %d for forward-auth"
+const AuthServiceDeaf Code = "all requests are rejected because no ready task of %s is listening on port %d for forward-auth"
 
 // RedirectLoops says why clients never arrive.
-const RedirectLoops Code = "%s redirects for ever, unless a job has the domain %s"
+const RedirectLoops Code = "%s redirects in a loop unless a job has the domain %s"
 
 // TryBringBack is the hint for a write that has to wait for an absent node.
-const TryBringBack = "start that node; orch node rm %s forgets one that is gone for good"
+const TryBringBack = "start the node; if it is permanently gone, run: orch node rm %s"
 
 // LateAuthPort is why the update of a login service has failed.
 const LateAuthPort Code = "did not listen on 0.0.0.0:%d within its start timeout, and forward-auth needs that port. " +
@@ -89,18 +95,22 @@ const LateAuthPort Code = "did not listen on 0.0.0.0:%d within its start timeout
 
 // Why a guard of a domain lets nobody in.
 const (
-	LockedBySecret   Code = "nobody gets into %s, which needs the output of htpasswd -nB USER in secret %s: %s"
+	LockedBySecret   Code = "%s rejects all requests: secret %s must contain the output of htpasswd -nB USER: %s"
 	LockedByAuthPort Code = "%s rejects all requests: its login service %s does not listen on 0.0.0.0:%d"
-	LockedByLogin    Code = "nobody gets into %s, since its login service %s is stopped or unknown (in another project, it is NAME.PROJECT)"
+	LockedByLogin    Code = "%s rejects all requests: its login service %s is stopped or does not exist (for another project, " +
+		"use NAME.PROJECT)"
 )
 
 // The alerts about floating addresses. The first fact is the address.
 const (
-	AddressUnheld   Code = "none of the nodes that answer holds the floating address %s"
-	AddressOff      Code = "the floating address %s is off since the restore: add it again once the former cluster does not use it"
-	AddressInUse    Code = "the device with the MAC address %[2]s uses the floating address %[1]s: give it another one, or no node can take it over"
-	AddressLost     Code = "the device with the MAC address %[2]s has the floating address %[1]s, and no node does: give that device another one"
-	AddressHeldMore Code = "the floating address %s is held by %s, which do not hear each other's ARP"
+	AddressUnheld Code = "no reachable node holds the floating address %s"
+	AddressOff    Code = "the floating address %s was disabled by the restore: " +
+		"add it again when the previous cluster no longer uses it"
+	AddressInUse Code = "another device (MAC %[2]s) is using the floating address %[1]s, which prevents failover: " +
+		"change that device's IP address"
+	AddressLost Code = "the floating address %[1]s is held by another device (MAC %[2]s) instead of a node: " +
+		"change that device's IP address"
+	AddressHeldMore Code = "the floating address %s is held by several nodes (%s) that do not receive each other's ARP packets"
 )
 
 // The commands of these alerts.

@@ -5,84 +5,83 @@ package reason
 
 // What is wrong with a node. The first fact is its name.
 const (
-	AwayBare      Code = "node %s does not answer"
-	AwayIdle      Code = "node %s does not answer, and no task waits for it: see whether its machine is on, and has a network"
-	AwayWithTasks Code = "node %s does not answer, and has %s"
-	LinksBroken   Code = "node %s lives, and has no connection to %s: open the ports of orch between these machines"
-	InMinority    Code = "node %s reaches %d of the %d other members: it is cut off, or they are down"
-	OnlyRelay     Code = "node %s is the only relay between %s: its loss is a partition, in which tasks run twice and tasks with copies " +
-		"may stop; join a second machine with a public address"
-	DockerDown   Code = "Docker on node %s cannot be used (%s): look at systemctl status docker on that machine"
-	FilterDown   Code = "node %s runs no containers (%s): mend that on its machine, and restart its agent"
-	DriverDown   Code = "a driver of node %s does not work (%s)"
-	FromSnap     Code = "node %s has Docker from snap, where no task starts: install it from another source"
-	ClockDiffers Code = "the clock of node %s is about %s off from the others, so it creates no jobs: set it on that machine"
-	KeyShared    Code = "another agent has the key of node %s, at %s: stop it, or make that machine a node of its own"
-	PortNotOpen  Code = "node %s does not serve job %s: %s"
-	TableGone    Code = "the table of node %s was damaged or lost, and no other member has given it back"
-	TableRefuses Code = "the table of node %s is full, and has refused records: remove jobs that are not needed"
-	Quarantines  Code = "node %s was away for long, and has set aside jobs that the others do not know: %s"
+	AwayBare      Code = "node %s is unreachable"
+	AwayIdle      Code = "node %s is unreachable (no tasks are waiting for it): check its power and network"
+	AwayWithTasks Code = "node %s is unreachable and has %s"
+	LinksBroken   Code = "node %s is up but has no connection to %s: open orch's ports between these nodes"
+	InMinority    Code = "node %s can reach %d of the %d other nodes: either it is disconnected or they are down"
+	OnlyRelay     Code = "node %s is the only relay between %s: if it fails, the cluster splits, tasks run twice, " +
+		"and tasks with copies may stop; add a second node with a public address"
+	DockerDown   Code = "Docker on node %s is unavailable (%s); on that node, run: systemctl status docker"
+	FilterDown   Code = "node %s cannot run containers (%s): fix the problem on that node and restart its agent"
+	DriverDown   Code = "a driver on node %s is unavailable (%s)"
+	FromSnap     Code = "node %s uses Docker from snap, which cannot run tasks: install Docker from another source"
+	ClockDiffers Code = "the clock of node %s is off by about %s, so the node cannot create jobs: correct its clock"
+	KeyShared    Code = "another agent is using the key of node %s at %s: stop that agent, or make its host a separate node"
+	PortNotOpen  Code = "node %s cannot serve job %s: %s"
+	TableGone    Code = "the cluster state of node %s was damaged or lost, and no other node has restored it"
+	TableRefuses Code = "the cluster state of node %s is full and has rejected records: remove unused jobs"
+	Quarantines  Code = "node %s was down for a long time and has set aside jobs that are unknown to the other nodes: %s"
 )
 
 // How the agent of a node has died. The facts are the node, the time, and the path of the trace if there is one.
 const (
-	AgentCrashed Code = "the agent of node %s crashed at %s, and was started again: the trace is in %s on that machine"
-	AgentStuck   Code = "the agent of node %s was stuck, exited at %s, and was started again: the trace is in %s on that machine"
-	AgentKilled  Code = "the agent of node %s was killed, and was started again at %s: there is no trace, but the kernel's log on that " +
-		"machine says if memory ran out"
+	AgentCrashed Code = "the agent of node %s crashed at %s and was restarted: the stack trace is in %s on that node"
+	AgentStuck   Code = "the agent of node %s was stuck, exited at %s, and was restarted: the stack trace is in %s on that node"
+	AgentKilled  Code = "the agent of node %s was killed and was restarted at %s: there is no stack trace; " +
+		"check that node's kernel log for out-of-memory kills"
 )
 
 // ReloadFailed is the alert about an agent whose successor did not start. The fact is the node.
-const ReloadFailed Code = "a reload of node %s has failed, so its agent may not start after a restart or a reboot: " +
-	"mend what the log on that machine names, and run systemctl reload orch there"
+const ReloadFailed Code = "node %s failed to reload, so its agent may not start after a restart or reboot: on that node, " +
+	"fix the error in the agent log, then run: systemctl reload orch"
 
 // MemoryUnlimited is the alert about an engine that drops limits of memory. The facts are the node and the jobs.
-const MemoryUnlimited Code = "Docker on node %s has no memory cgroup, and ignores the limit of %s: add cgroup_enable=memory to the " +
-	"kernel's command line (on a Raspberry Pi in /boot/firmware/cmdline.txt), and reboot"
+const MemoryUnlimited Code = "Docker on node %s has no memory cgroup and ignores the memory limit of %s: " +
+	"add cgroup_enable=memory to the kernel command line (/boot/firmware/cmdline.txt on a Raspberry Pi) and reboot"
 
 // Why a node does not work with the others. The first fact is its name, but for KeptOut, which gets the conflict.
 const (
-	StaysUnready  Code = "the agent of node %s runs, and does not become ready: orch status on that machine says why"
-	JobsTooNew    Code = "node %s cannot read some jobs (%s), and leaves their tasks alone: upgrade orch on that machine"
-	KeptOut       Code = "a node is kept out of the cluster: %s"
-	SecretDiffers Code = "node %s is alone, and the nodes that it knows have another secret: " +
-		"if it has missed a rotation, take the token that orch token prints on another node, " +
-		"and give it to orch join PEER on this one"
+	StaysUnready  Code = "the agent of node %s is running but not ready; for details, run on that node: orch status"
+	JobsTooNew    Code = "node %s cannot read some jobs (%s) and does not manage their tasks: upgrade orch on that node"
+	KeptOut       Code = "a node cannot join the cluster: %s"
+	SecretDiffers Code = "node %s is isolated because the other nodes use a different cluster secret: if it missed a rotation, " +
+		"get the current token on another node (orch token) and rejoin with it: orch join PEER"
 )
 
 // ServiceRefuses is the alert about refused connections. The facts are the service and the nodes that refuse them.
-const ServiceRefuses Code = "connections to %s keep being refused on %s: only that node's events say why, " +
-	"so run orch events on that machine"
+const ServiceRefuses Code = "connections to %s keep being refused on %s; for details, run on that node: orch events"
 
 // RelayRestarts is why a member is away and does not count as dead. The fact is the name of its relay.
-const RelayRestarts Code = "reached through %s, which restarts"
+const RelayRestarts Code = "reached through %s, which is restarting"
 
 // What becomes of the tasks of a node that is away.
 const (
-	WillStay     = "not start elsewhere unless you decide so"
+	WillStay     = "not start elsewhere automatically"
 	WillFailOver = "fail over to a copy"
-	WillMove     = "start elsewhere when a node can take over"
+	WillMove     = "start elsewhere when a node is available"
 )
 
 // What is wrong with a disk. The first fact is the node, and the last how much room there is.
 const (
-	DataDiskFull  Code = "the disk of node %s is full, so it takes no new tasks: %s"
-	DataDiskLow   Code = "the disk of node %s is nearly full: %s; docker system df and du there show what takes the room"
-	EngineDiskLow Code = "Docker's disk on node %s (%s) is nearly full: %s; docker system df there shows what takes the room"
-	BytesLeft     Code = "%s of %s are free"
-	FewInodes     Code = "it runs out of inodes"
+	DataDiskFull  Code = "the disk of node %s is full, so the node accepts no new tasks: %s"
+	DataDiskLow   Code = "the disk of node %s is nearly full: %s; check usage on that node with du or docker system df"
+	EngineDiskLow Code = "Docker's disk on node %s (%s) is nearly full: %s; check usage on that node with docker system df"
+	BytesLeft     Code = "%s of %s available"
+	FewInodes     Code = "running out of inodes"
 )
 
 // MemoryLow says that a node is short of memory. The facts are the node, what is free of how much, and who uses most.
-const MemoryLow Code = "node %s is short of memory: %s of %s are free; most is used by %s"
+const MemoryLow Code = "node %s is low on memory: %s of %s available; top consumers: %s"
 
 // What a node says of the cluster as a whole.
 const (
-	VersionsDiffer Code = "the members have run different versions for more than a day (%s): finish the upgrade"
-	PathsNarrow    Code = "the network drops large packets between %s: orch sends smaller ones, but pulls and other programs may hang; " +
-		"have the router clamp the MSS, or lower the MTU of the machines behind it (try 1280)"
-	MemberUnheard  Code = "it has just started, and has not heard of node %s yet"
-	ReportsMissing Code = "it has just started, and not all nodes have said how they are"
+	VersionsDiffer Code = "nodes have been running different versions for more than a day (%s): finish the upgrade"
+	PathsNarrow    Code = "the network drops large packets between %s: orch sends smaller packets, " +
+		"but image pulls and other programs may hang; " +
+		"enable MSS clamping on the router, or lower the MTU of the hosts behind it (try 1280)"
+	MemberUnheard  Code = "the agent has just started and has not heard from node %s yet"
+	ReportsMissing Code = "the agent has just started and is waiting for status reports from other nodes"
 )
 
 // The commands of the alerts about nodes. A node, a job or a file follows those that end with a space or "=".
@@ -104,13 +103,13 @@ const (
 )
 
 // ReceiverFails is the alert about a receiver of notifications. The facts are its name and its host.
-const ReceiverFails Code = "no call of receiver %s, at %s, gets through"
+const ReceiverFails Code = "cannot deliver notifications to receiver %s at %s"
 
 // Alarms of a node that name a command.
 const (
-	QuarantineAlarm Code = "node %s set aside %s that the others did not know: orch recover lists and restores them"
-	TableFullAlarm  Code = "the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed"
-	TableFullEvent  Code = "the table is full, and new records are refused; orch rm removes jobs that are not needed"
+	QuarantineAlarm Code = "node %s set aside %s unknown to the other nodes; to list or restore, run: orch recover"
+	TableFullAlarm  Code = "the cluster state of node %s is full and has rejected records: remove unused jobs with orch rm"
+	TableFullEvent  Code = "the cluster state is full and new records are rejected: remove unused jobs with orch rm"
 )
 
 // FilterFault begins the fault of a driver that cannot enforce networks. Nodes gossip a fault as text, so it keeps its spelling.

@@ -8,32 +8,32 @@ import "github.com/exitae337/orchestergo/api"
 const FirstPlacement Code = "first placement"
 
 // RanAllAlong is why a node reclaims a slot after a partition. Its fact is the node with the replacement.
-const RanAllAlong Code = "it ran all along, so its replacement on %s stops"
+const RanAllAlong Code = "the original task kept running, so its replacement on %s is stopped"
 
 // Why a slot is placed, or moved to another node.
 const (
-	AwardDeclined Code = "its last award was declined: %s"
+	AwardDeclined Code = "the last assignment was declined: %s"
 	AttemptFailed Code = "attempt @%d failed: %s"
-	TaskWas       Code = "it was %s"
+	TaskWas       Code = "the task was %s"
 	OwnerLeft     Code = "%s left"
-	OwnerLate     Code = "%s did not get it running in time"
+	OwnerLate     Code = "%s did not start the task in time"
 	OwnerFailed   Code = "%s failed"
 	OwnerFailedAs Code = "%s failed (%s at %s)"
 	NodeMoving    Code = "%s is %s"
-	DriverLost    Code = "driver %s of its node does not work any more"
+	DriverLost    Code = "driver %s on its node is unavailable"
 	Misplaced     Code = "%s %s"
-	TooMany       Code = "%s may have only %d of %s"
+	TooMany       Code = "%s exceeds the per-node limit of %d for %s"
 )
 
 // Why only some nodes can run a slot: what ties the slot to them.
 const (
-	OwnTask          Code = "it is the task of %s"
-	StillRuns        Code = "it still runs on %s"
-	HasData          Code = "%s has its data (%s)"
-	HasVolume        Code = "%s has its volume %s"
-	MayWrite         Code = "%s may still run the task of the job that was removed, which writes to its volume"
-	HasNetwork       Code = "%s runs %s, whose network it uses"
-	SidecarHas       Code = "%s uses its network, and %s"
+	OwnTask          Code = "the task belongs to node %s"
+	StillRuns        Code = "the task is still running on %s"
+	HasData          Code = "%s has the task's data (%s)"
+	HasVolume        Code = "%s has volume %s"
+	MayWrite         Code = "%s may still be running a task of the removed job that writes to the same volume"
+	HasNetwork       Code = "%s runs %s, whose network this task shares"
+	SidecarHas       Code = "%s shares this task's network, and %s"
 	HasSidecarData   Code = "%s has the data (%s)"
 	HasSidecarVolume Code = "%s has the volume %s"
 	Both             Code = "%s, %s"
@@ -42,54 +42,54 @@ const (
 
 // Why a slot is not placed on any node, and what a user can do about that.
 const (
-	SecretMissing  Code = "secret %s does not exist; orch secret create %[1]s creates it"
-	SecretsMissing Code = "secrets %s do not exist; orch secret create creates them"
-	ValueMissing   Code = "the content of its file %s has not reached this node; orch deploy sends it again"
+	SecretMissing  Code = "secret %s does not exist; to create it, run: orch secret create %[1]s"
+	SecretsMissing Code = "secrets %s do not exist; create them with orch secret create"
+	ValueMissing   Code = "the content of file %s has not reached this node; to send it again, run: orch deploy"
 	SecretsNew     Code = "its secrets have just been created"
 
-	NoNetworkOwner     Code = "there is no job %s, whose network it uses"
-	NetworkOwnerEnds   Code = "%s, whose network it uses, is not to run"
+	NoNetworkOwner     Code = "needs the network of job %s, which does not exist"
+	NetworkOwnerEnds   Code = "needs the network of %s, which is not scheduled to run"
 	AwaitsNetworkOwner Code = api.AwaitsNetwork + "%s"
-	NetworkOwnerApart  Code = "%s, but %s: orch move %s %s starts it there, with what that has"
+	NetworkOwnerApart  Code = "%s, but %s; to start the task with the data on %[4]s, run: orch move %[3]s %[4]s"
 
-	DataApart     Code = "%s: orch move %s NODE brings its volumes together"
-	DataGone      Code = "%s, and has been away since %s; %s"
-	DataLeft      Code = "%s, and has left the cluster; %s"
-	StartsWithout Code = "orch move %s starts it on another node, without the data"
-	StartsIfSure  Code = "once you are sure that it does not, orch move %s starts it on another node"
+	DataApart     Code = "%s; to move the volumes to one node, run: orch move %s NODE"
+	DataGone      Code = "%s and has been unreachable since %s; %s"
+	DataLeft      Code = "%s and has left the cluster; %s"
+	StartsWithout Code = "to start on another node without the data, run: orch move %s"
+	StartsIfSure  Code = "once you are sure that the old task has stopped, run: orch move %s"
 
-	StartsRestored    Code = "if you put the data back on another node, orch move %s NODE starts it with them"
-	StartsOnSuccessor Code = "another node is called %s now: once the data are back there, orch move %s %[1]s starts it with them"
-	DeployThere       Code = "%s, and then run orch deploy there"
-	HeldToEarlier     Code = "it runs only on the %s on which it was deployed, and another node is called %[1]s now: " +
-		"once its files are back there, run orch deploy there"
-	HeldToLeft Code = "it runs only on the node on which it was deployed, which has left the cluster: " +
-		"run orch deploy on a node that has its files"
+	StartsRestored    Code = "if you restore the data on another node, run: orch move %s NODE"
+	StartsOnSuccessor Code = "a new node is now named %s: restore the data there, then run: orch move %s %[1]s"
+	DeployThere       Code = "%s; then run on that node: orch deploy"
+	HeldToEarlier     Code = "the job is tied to the node where it was deployed, and the name %s now belongs to a new node: " +
+		"restore the project files on the new node, then run there: orch deploy"
+	HeldToLeft Code = "the job is tied to the node where it was deployed, which has left the cluster; " +
+		"on a node that has the project files, run: orch deploy"
 
-	OnlyOldData  Code = "%s; orch move %s %s starts it with that"
-	StartsOld    Code = "orch move %s %s starts it with that copy; %s"
-	StartsFree   Code = "orch move %s %s starts it without"
-	DeleteVolume Code = "to start it without, first delete the copy: orch volume rm %s --node %s"
-	DeletePaths  Code = "to start it without, first move %s on %s to another place"
+	OnlyOldData  Code = "%s; to start with that data, run: orch move %s %s"
+	StartsOld    Code = "to start with that data, run: orch move %s %s; %s"
+	StartsFree   Code = "to start without the data, run: orch move %s %s"
+	DeleteVolume Code = "to start without the data, first delete it: orch volume rm %s --node %s"
+	DeletePaths  Code = "to start without the data, first move %s on %s elsewhere"
 
-	AwarderLeft Code = "it runs at most once, and the node that awarded it has left: " +
-		"another node awards it once that node is in touch with all members; orch node rm forgets a node that is gone for good"
-	AwarderAway Code = "it runs at most once, and only node %s may award it, which is away; " +
-		"orch node rm forgets a node that is gone for good"
-	NotDecided Code = "awarded to %s, which has not answered yet"
-	RanOnce    Code = "it ran on %s, which is lost; orch restart %s runs the whole job anew"
-	MayHaveRun Code = "it may have run on %s, which is lost; orch restart %s runs the whole job anew"
+	AwarderLeft Code = "the task runs at most once, and the node that scheduled it has left: " +
+		"scheduling resumes when all nodes are reachable; remove permanently lost nodes with orch node rm"
+	AwarderAway Code = "the task runs at most once and can only be scheduled by node %s, which is unreachable; " +
+		"if the node is permanently gone, remove it with orch node rm"
+	NotDecided Code = "assigned to %s, which has not responded yet"
+	RanOnce    Code = "the task ran on %s, which is lost; to run the whole job again: orch restart %s"
+	MayHaveRun Code = "the task may have run on %s, which is lost; to run the whole job again: orch restart %s"
 )
 
 // Why a task stays where it is, although it should run elsewhere or in another version of its job.
 const (
-	StaysOnce Code = "runs at most once, and is not moved: its node waits until it ends"
-	DataStays Code = "stays, since %s, and %s. To move it: orch stop %s, copy the data to another node, orch move %s NODE, " +
-		"orch restart %[3]s"
-	SidecarStays     Code = "stays with %s, whose network it uses"
-	MisplacedSidecar Code = "stays, since %s, although %s"
-	MisplacedHolder  Code = "stays, since %s, although %s; orch move --help says how to move both"
-	UpdatePaused     Code = "is not replaced, since the update is paused: orch update %s --resume goes on"
+	StaysOnce Code = "runs at most once and cannot move: its node is waiting for the task to finish"
+	DataStays Code = "cannot move because %s, and %s. " +
+		"To move it manually: orch stop %s, copy the data to another node, orch move %s NODE, orch restart %[3]s"
+	SidecarStays     Code = "stays with %s, whose network it shares"
+	MisplacedSidecar Code = "cannot move because %s, although %s"
+	MisplacedHolder  Code = "cannot move because %s, although %s; to move the task with its data, see: orch move --help"
+	UpdatePaused     Code = "is not replaced because the update is paused; to continue, run: orch update %s --resume"
 	NotReplaced      Code = "is not replaced: %s"
 	CannotReplace    Code = "cannot be replaced: %s"
 	CannotMove       Code = "cannot move: %s"
@@ -98,17 +98,17 @@ const (
 
 // The sentences about a silent node.
 const (
-	SpareForSilent Code = "a spare, since %s went silent"
+	SpareForSilent Code = "started as a spare because %s went silent"
 	OnSilentNode   Code = "its node is silent"
-	MachineSilent  Code = "silent: its machine does not respond, but has not been declared dead"
+	MachineSilent  Code = "silent: not responding, but not yet declared failed"
 )
 
 // What becomes of the two sides of a preemption.
 const (
 	Preempted       Code = "preempted on %s for %s, which has priority %d"
 	AwaitsRoom      Code = "starts %s"
-	WonByPreempting Code = "%s, since no node had room"
-	RoomNotMade     Code = "the room for it has not become free"
+	WonByPreempting Code = "%s, because no node had free capacity"
+	RoomNotMade     Code = "preemption did not free enough capacity"
 )
 
 // The kinds of [Preempted] and [AwaitsRoom].
@@ -131,21 +131,21 @@ const InQueue Code = "waiting in the queue for free capacity"
 // The alerts about the queue and about preemptions.
 const (
 	QueueStuck     Code = "%d batch jobs cannot start. The oldest: %s"
-	OftenPreempted Code = "%s has been preempted %d times, last for %s: raise its priority, or add capacity"
+	OftenPreempted Code = "%s has been preempted %d times, most recently by %s: raise its priority or add capacity"
 )
 
 // What a node does for a task that no node has taken yet. Users get both with [KindAwaitsRoom].
 const (
-	RoomIsKept     Code = "awaits room on %s, which keeps it free as other tasks end, for %d minutes at a time"
-	RoomAfterFetch Code = "awaits room on %s, which %s"
+	RoomIsKept     Code = "waiting for capacity on %s, which is reserving it as other tasks finish (for %d minutes at a time)"
+	RoomAfterFetch Code = "waiting for capacity on %s, which %s"
 )
 
 // UpdateStopsNone says how an update gets the room of tasks with a lower priority. The facts are the node, and twice the job.
-const UpdateStopsNone Code = "an update does not preempt: scale down a job of a lower priority on %s, " +
-	"or accept a pause and let it preempt with orch stop %s, then orch restart %s"
+const UpdateStopsNone Code = "updates do not preempt other tasks: scale down a lower-priority job on %s; " +
+	"or, to preempt at the cost of downtime, run: orch stop %s && orch restart %s"
 
 // BehindReservation replaces [InQueue] while a node reserves its capacity for another task.
-const BehindReservation Code = "waiting in the queue: %s keeps its room for %s"
+const BehindReservation Code = "waiting in the queue: %s is reserving capacity for %s"
 
 // Rebalanced is the reason for the auction of a slot that a rebalance moves. The facts are the score on the new node and that on the
 // old one, each with the name of the node.
@@ -156,52 +156,52 @@ const KindRebalanced Kind = "rebalanced"
 
 // Why a rebalance leaves a task where it is.
 const (
-	StaysBatch       Code = "a batch task would begin its work again"
+	StaysBatch       Code = "a batch task would have to start over"
 	StaysGlobal      Code = "a global job has one task on each node"
-	TiedByData       Code = "it has data on its node"
-	StaysStopFirst   Code = "its old instance has to stop before a new one starts"
-	NeverTwice       Code = "it must never run twice (on_partition is freeze)"
-	StaysSidecar     Code = "it uses the network of job %s"
-	StaysWithSidecar Code = "job %s uses its network"
-	StaysAtAddress   Code = "clients reach it at the address of its node"
-	StaysPacked      Code = "its job packs its tasks onto few nodes"
-	StaysPaused      Code = "it is paused"
-	StaysCordoned    Code = "node %s is cordoned, and keeps its tasks"
-	StaysUnreadable  Code = "a newer release of orch has written its job"
-	StaysUnsettled   Code = "%s is being placed, replaced or checked: try again when it runs well"
+	TiedByData       Code = "the task has data on its node"
+	StaysStopFirst   Code = "the old instance must stop before a new instance starts"
+	NeverTwice       Code = "the task must never run twice (on_partition is freeze)"
+	StaysSidecar     Code = "the task shares the network of job %s"
+	StaysWithSidecar Code = "job %s shares this task's network"
+	StaysAtAddress   Code = "clients connect to the task at its node's address"
+	StaysPacked      Code = "the job packs its tasks onto few nodes"
+	StaysPaused      Code = "the task is paused"
+	StaysCordoned    Code = "node %s is cordoned and keeps its tasks"
+	StaysUnreadable  Code = "the job was written by a newer version of orch"
+	StaysUnsettled   Code = "%s is being placed, replaced or checked: try again when it is healthy"
 )
 
 // Why the move of a task has failed.
 const (
-	NotChosen     Code = "the rebalance has chosen %s"
-	MoveOvertaken Code = "the task or its job has changed meanwhile"
-	MoveNotBegun  Code = "node %s, which coordinates the job, has not begun the move: try again"
-	MoveLostNode  Code = "node %s has gone before the new instance was good"
-	MoveEnded     Code = "the new instance on %s has ended: %s"
+	NotChosen     Code = "the rebalance chose %s"
+	MoveOvertaken Code = "the task or its job changed during the move"
+	MoveNotBegun  Code = "node %s, which coordinates the job, did not start the move: try again"
+	MoveLostNode  Code = "node %s became unreachable before the new instance was ready"
+	MoveEnded     Code = "the new instance on %s stopped: %s"
 )
 
 // What would become of a task if a node died.
 const (
-	LossMoves       Code = "another node has room"
-	LossPreempts    Code = "tasks of a lower priority make room, if there is none"
-	LossFailsOver   Code = "%s; it goes on with the last copy of its data"
-	LossLeavesData  Code = "%s; it starts without its data in %s"
-	LossLikelyRuns  Code = "it is likely to find room for %s, unless other tasks take that first"
-	LossLikelyWaits Code = "other tasks are likely to have the room that it needs: %s"
-	LossPreempted   Code = "likely to be stopped on %s for %s"
-	LossNoRoom      Code = "no node that may run it has %s free"
-	LossNoNode      Code = "no other node may run it"
-	LossNoPlace     Code = "each other node that may run it has its port taken, or as many of its tasks as allowed"
-	LossFrozen      Code = "it is not replaced before orch node rm %s, because of --on-partition freeze"
-	LossNoCopy      Code = "%s, and no live node has a copy that could take over"
-	LossNoVotes     Code = "too few nodes would be left to agree on a failover; orch move %s NODE goes on with a copy"
-	LossNoLease     Code = "%s would stop it, since too few nodes would be left to confirm that it alone writes to %s"
-	LossNoImage     Code = "no other node has the image %s, and no registry gives it"
-	LossNoOwner     Code = "it needs the network of %s"
+	LossMoves       Code = "another node has capacity"
+	LossPreempts    Code = "lower-priority tasks are preempted if needed"
+	LossFailsOver   Code = "%s; the task fails over to the latest copy of its data"
+	LossLeavesData  Code = "%s; the task starts without its data in %s"
+	LossLikelyRuns  Code = "%s is likely to be available, unless other tasks claim it first"
+	LossLikelyWaits Code = "other tasks are likely to claim the required capacity: %s"
+	LossPreempted   Code = "likely to be preempted on %s by %s"
+	LossNoRoom      Code = "no eligible node has %s free"
+	LossNoNode      Code = "no other node is eligible"
+	LossNoPlace     Code = "on every other eligible node, the port is in use or the per-node task limit is reached"
+	LossFrozen      Code = "with --on-partition freeze, the task is not replaced until you run: orch node rm %s"
+	LossNoCopy      Code = "%s, and no reachable node has a copy to fail over to"
+	LossNoVotes     Code = "too few nodes would remain for an automatic failover; to fail over manually, run: orch move %s NODE"
+	LossNoLease     Code = "%s would stop the task: too few nodes would remain to confirm that it is the only writer of %s"
+	LossNoImage     Code = "image %s was not found on any other node or in a registry"
+	LossNoOwner     Code = "the task needs the network of %s"
 	LossGlobal      Code = "each node has its own task of a global job"
-	LossOnce        Code = "it runs at most once"
-	LossReplaced    Code = "it is being replaced, and its earlier instance runs on %s"
-	LossCopyFails   Code = "the copies of %s may be of no use: %s"
-	LossNeedsLocal  Code = "it needs %s, which another machine may lack"
-	LossImageUnseen Code = "there is room, but %s runs no containers and cannot look for its image: ask another node"
+	LossOnce        Code = "the task runs at most once"
+	LossReplaced    Code = "the task is being replaced, and its previous instance is running on %s"
+	LossCopyFails   Code = "the copies of %s may be unusable: %s"
+	LossNeedsLocal  Code = "the task needs %s, which other nodes may not have"
+	LossImageUnseen Code = "capacity is available, but %s runs no containers and cannot check for the image: query another node"
 )

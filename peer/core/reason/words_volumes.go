@@ -5,116 +5,117 @@ package reason
 // Why the named volumes of a task are not migrated to another node.
 const (
 	MigratesNoAtMostOnce  Code = "its job runs at most once"
-	MigratesNoDirectories Code = "orch copies volumes, but no directories: in a Compose file, x-orch-copies: " +
-		"0 below the service makes volumes of them"
-	MigratesOnlyLocal Code = "orch copies no volumes with a driver or options of their own, " +
-		"except those that stand for a directory"
-	ReleaseCannotMigrate Code = "%s runs an earlier release, which does not copy volumes"
-	MigratesWith         Code = "%s has to move with it: %s"
-	EngineShared         Code = "%s uses the same engine, and has %s"
-	TargetHasVolume      Code = "%s has a volume %s of its own"
-	TargetAway           Code = "%s is away, or cannot have volumes"
-	NoTarget             Code = "there is no other node that could have it"
-	DiskAway             Code = "nothing is mounted at %s: mount that disk; or orch volume rm %s --node %s gives up what it has"
-	NoBidder             Code = "no other node takes it: %s"
-	NotMigratedYet       Code = "does not move to %s yet: %s. orch move %s %s keeps it where it is"
+	MigratesNoDirectories Code = "bind mounts cannot be copied: to convert them to volumes, set x-orch-copies: " +
+		"0 on the service in the Compose file"
+	MigratesOnlyLocal    Code = "volumes with a custom driver or options cannot be copied, unless they bind a directory"
+	ReleaseCannotMigrate Code = "%s runs an older version of orch that cannot copy volumes"
+	MigratesWith         Code = "%s must move too: %s"
+	EngineShared         Code = "%s shares the container engine and runs %s"
+	TargetHasVolume      Code = "%s already has a different volume named %s"
+	TargetAway           Code = "%s is unreachable or does not support volumes"
+	NoTarget             Code = "no other node can store the data"
+	DiskAway             Code = "nothing is mounted at %s: mount the disk, or discard its data: orch volume rm %s --node %s"
+	NoBidder             Code = "no other node accepts the task: %s"
+	NotMigratedYet       Code = "cannot move to %s yet: %s; to cancel the move, run: orch move %s %s"
 )
 
 // Why the volumes of a task do not have the replicas that its job wants.
 const (
 	FewReplicas  Code = "has %d of %d copies of its data: %s"
-	NoReplicaYet Code = "has no whole copy of its data on %s yet: %s"
-	StaleReplica Code = "has only an old copy of its data on %s, of %s: %s"
+	NoReplicaYet Code = "has no complete copy of its data on %s yet: %s"
+	StaleReplica Code = "has an outdated copy of its data on %s (snapshot from %s): %s"
 	NotUpdated   Code = "cannot update the copies of its data: %s"
-	NotDemoted   Code = "the volume of %s becomes a copy once its disk is there, " +
-		"and no container uses it (docker ps --filter volume=%s)"
-	OwnInTheWay Code = "%s has a volume %s of its own, which no task uses: once you do not need that, " +
-		"orch volume rm %[2]s --node %[1]s makes way for a copy"
-	ReplicaNodeAway Code = "that node has been away since %s"
-	LateWrites      Code = "may have writes that the new home lacks, which its first update sets aside" // released commands look for this
+	NotDemoted   Code = "the volume on %s becomes a copy once its disk is mounted and no container uses it (docker ps --filter " +
+		"volume=%s)"
+	OwnInTheWay Code = "%s has an unused volume named %s that blocks the copy; " +
+		"if you do not need its data, run: orch volume rm %[2]s --node %[1]s"
+	ReplicaNodeAway Code = "the node has been unreachable since %s"
+
+	// Released clients search for the words before the comma.
+	LateWrites Code = "may have writes that the new home lacks, which are set aside when this copy is first updated"
 )
 
 // Why a primary sends nothing to its replicas, and what a user can do if it has lost its data or its node is lost.
 const (
-	PrimaryLost   Code = "%s has lost its volume %s, so its copies stay as they are"
-	OthersInDoubt Code = "its other volumes (%s) are not copied meanwhile, and are old if that machine was set back"
-	PrimaryNoDisk Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
-	PrimaryBehind Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, " +
-		"so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. " +
-		"Either way, the other data are set aside"
-	NewerOnOld Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can " +
-		"set them aside"
-	OldPrimaryMayWrite Code = "starts on %s once %s has been away for %s, since that may only be cut off and still write"
-	OldPrimaryStops    Code = "starts on %s once %s has stopped what writes there"
-	OnlyReplicas       Code = "only copies of its volume %s are left"
-	UseReplicaOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
-	UseReplica         Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"
-	ReplicaDamaged     Code = "%s has a damaged copy of its volume %s; orch move %s %[1]s starts it with what is left"
+	PrimaryLost   Code = "%s has lost volume %s, so the copies are not updated"
+	OthersInDoubt Code = "copying of the other volumes (%s) is paused, and they are outdated if the host was rolled back"
+	PrimaryNoDisk Code = "nothing is mounted at %s on %s, so the copies are not updated"
+	PrimaryBehind Code = "the copy on %s has data that %s lacks (disk replaced or rolled back?) and is not updated; " +
+		"to use the copy: orch move %s %[1]s; to keep the primary: orch move %[3]s %[2]s; either way, the other data is set aside"
+	NewerOnOld Code = "the copy on %s has data that the primary lacks, " +
+		"and is not updated until its node is upgraded and can set the data aside"
+	OldPrimaryMayWrite Code = "starts on %s once %s has been unreachable for %s, because a disconnected node may still be writing"
+	OldPrimaryStops    Code = "starts on %s once %s has stopped writing to the volume"
+	OnlyReplicas       Code = "only copies of volume %s are left"
+	UseReplicaOfTime   Code = "%s has a copy of volume %s from %s; to start from this copy, run: orch move %s %[1]s"
+	UseReplica         Code = "%s has a copy of volume %s; to start from this copy, run: orch move %s %[1]s"
+	ReplicaDamaged     Code = "%s has a damaged copy of volume %s; to start with the remaining data, run: orch move %s %[1]s"
 	NoneWhole          Code = "no copy is whole of %s; %s"
-	ReplicaAway        Code = "%s has a copy of its volume %s, and is away: bring that machine back"
-	StartsEmpty        Code = "orch move %s %s --without-data starts it with empty volumes"
+	ReplicaAway        Code = "%s has a copy of volume %s but is unreachable: bring the node back"
+	StartsEmpty        Code = "to start with empty volumes, run: orch move %s %s --without-data"
 
-	MountsNotReplicated Code = "no copy has what is mounted at %s, so no other node takes over by itself"
-	MountsStay          Code = "what is mounted at %s would stay behind: orch move %s %s moves the rest"
-	DirsStayBehind      Code = "does not take %s along: it starts with what %s has there, or empty"
-	StaysBehind         Code = "does not take the data of its volume %s along, which stay on %s"
-	MountsLeftOut       Code = "leaves out what is mounted at %s, which stays on %s"
+	MountsNotReplicated Code = "copies do not include the file system mounted at %s, so automatic failover is disabled"
+	MountsStay          Code = "the file system mounted at %s would be left behind; to move the rest, run: orch move %s %s"
+	DirsStayBehind      Code = "leaves %s behind and starts with whatever %s has at the same path, if anything"
+	StaysBehind         Code = "leaves the data of volume %s behind on %s"
+	MountsLeftOut       Code = "excludes the file system mounted at %s, which stays on %s"
 
-	ReplicaUnwanted Code = "not kept up to date, since no job asks for copies; orch volume rm %s --node %s removes it"
-	ReplicaSurplus  Code = "one more than --copies %d asks for; orch volume rm %s --node %s removes it"
-	UpgradeNode     Code = "%s runs an earlier release, which may delete copies and their history: upgrade it"
-	UpgradeToYield  Code = "%s runs an earlier release, which can undo a failover if you remove a copy while it is cut off: upgrade it"
-	StaysSince      Code = "stays, since %s"
+	ReplicaUnwanted Code = "not updated because no job requests copies; to remove it, run: orch volume rm %s --node %s"
+	ReplicaSurplus  Code = "extra copy beyond --copies %d; to remove it, run: orch volume rm %s --node %s"
+	UpgradeNode     Code = "%s runs an older version of orch that may delete copies and their snapshots: upgrade the node"
+	UpgradeToYield  Code = "%s runs an older version of orch that can undo a failover if you remove a copy while the node is " +
+		"disconnected: upgrade the node"
+	StaysSince Code = "cannot move because %s"
 )
 
 // What the list of volumes says of a volume that ties no task to its node, or that its node has trouble with.
 const (
 	SetAside    Code = "set aside: %s"
-	ToSetAside  Code = "is to keep, and may still be empty: %s"
-	AsideNoDisk Code = "its directory is missing, as if its disk is not mounted; it kept %s"
-	AsideInDir  Code = "Docker does not have it any more, but its files may still be in %s; " +
-		"orch volume rm %s --node %s removes this entry"
-	AsideGone Code = "gone: Docker does not have it any more, as after docker volume prune; " +
-		"orch volume rm %s --node %s removes this entry"
+	ToSetAside  Code = "being set aside (may still be empty): %s"
+	AsideNoDisk Code = "directory not found (is the disk mounted?); the volume held %s"
+	AsideInDir  Code = "not found in Docker, but the files may still be in %s; " +
+		"to remove this entry, run: orch volume rm %s --node %s"
+	AsideGone Code = "gone: not found in Docker, possibly after docker volume prune; " +
+		"to remove this entry, run: orch volume rm %s --node %s"
 	InDirectory Code = "its files are in the directory %s" // released commands look for these words
 	MountedBy   Code = "%s, mounted by %s"
-	OnlyScratch Code = "scratch: a task that starts on another node does not find these data"
+	OnlyScratch Code = "scratch: this data does not follow a task to another node"
 	VolumeFault Code = "volume %s on %s: %s"
 )
 
 // Why a task that reads replicas of volumes waits, is refused, or has ended.
 const (
 	NoReplicaHere    Code = "has no copy of volume %s"
-	WritesToReplica  Code = "keeps a copy of volume %s, which the task would write to: mount it read-only, or use another volume"
-	ReplicaNotWhole  Code = "has no whole copy of volume %s yet"
-	ReplicaPromoted  Code = "node %s has begun to use its copy of volume %s, so nobody can read that any more"
-	NoReplicas       Code = "no machine has a copy of volume %s: orch update %s --copies 1 keeps one"
-	ReplicaSoon      Code = "no machine has a copy of volume %s yet, which %s wants: %s"
-	ReplicasAway     Code = "the copy of volume %s is on %s, which has been away since %s"
-	ReplicasUnwanted Code = "no machine has a copy of volume %s: orch keeps copies for the jobs that use a volume, " +
-		"and no job uses this one"
-	NoSuchVolume Code = "there is no volume %s, so there is no copy of it; orch volume ls lists all"
+	WritesToReplica  Code = "holds a copy of volume %s, which the task would write to: mount it read-only, or use another volume"
+	ReplicaNotWhole  Code = "has no complete copy of volume %s yet"
+	ReplicaPromoted  Code = "node %s promoted its copy of volume %s to primary, so the copy can no longer be read"
+	NoReplicas       Code = "no node has a copy of volume %s; to create a copy, run: orch update %s --copies 1"
+	ReplicaSoon      Code = "no node has a copy of volume %s yet (requested by %s): %s"
+	ReplicasAway     Code = "the copy of volume %s is on %s, which has been unreachable since %s"
+	ReplicasUnwanted Code = "no node has a copy of volume %s because no job uses the volume"
+	NoSuchVolume     Code = "volume %s does not exist, so it has no copy; to list volumes, run: orch volume ls"
 )
 
 // What becomes of a task whose node is lost, if other nodes have replicas of its volumes.
 const (
-	FailsOver      Code = "after %s, the node with the newest copy starts it, if most machines agree"
-	ReplicaRefuses Code = "%s has a copy, and takes over only when it can run the task: %s"
-	ReplicaDrains  Code = "it drains or leaves, which orch node resume %s ends"
-	LostTooSoon    Code = "it was lost while its data changed hands, so no node takes over by itself"
-	Unfenced       Code = "first make sure that %s is off: if it is only cut off, the task still runs there"
-	TooFewMembers  Code = "%d of %d machines are there, and %d have to agree before a node starts it with a copy by itself"
-	FailedOver     Code = "%s had the newest copy of its data, and %d of %d machines agreed that %s was gone"
-	LaterThere     Code = "started from a copy of %s; %s may have up to %s of later writes, and more if it was only cut off"
-	LaterKept      Code = "started from a copy of %s; the other data that %s had, with later writes if there were any, are in the volume %s"
+	FailsOver      Code = "after %s, the task fails over to the node with the newest copy, if a majority of nodes agree"
+	ReplicaRefuses Code = "%s has a copy, but failover is blocked until that node can run the task: %s"
+	ReplicaDrains  Code = "the node is draining or leaving (to cancel: orch node resume %s)"
+	LostTooSoon    Code = "automatic failover is not possible because the node was lost during a change of primary"
+	Unfenced       Code = "first make sure that %s is powered off: if it is only disconnected, the task is still running there"
+	TooFewMembers  Code = "%d of %d nodes are reachable, but automatic failover requires %d"
+	FailedOver     Code = "%s had the newest copy of the data, and %d of %d nodes agreed that %s was down"
+	LaterThere     Code = "started from a snapshot taken at %s; " +
+		"%s may have up to %s of later writes, or more if it was only disconnected"
+	LaterKept Code = "started from a snapshot taken at %s; the data from %s, including any later writes, is in volume %s"
 )
 
 // Why a node does not promote its replicas yet, although the primary is away.
 const (
-	ReplicaSilent Code = "%s has copies too, and does not say how old they are"
-	ReplicaNewer  Code = "%s has newer copies, or as new ones and more room"
-	TooFewAgree   Code = "%d members agree that its node is gone, and %d have to, for volume %s"
+	ReplicaSilent Code = "%s also has copies but has not reported their age"
+	ReplicaNewer  Code = "%s has newer copies, or equally new copies and more capacity"
+	TooFewAgree   Code = "%d nodes agree that the primary is down, but %d are required to fail over volume %s"
 )
 
 // TryAwaitStep is the hint for a service that cannot start beside its step of pre_start.
-const TryAwaitStep = "orch restart %s waits for the step, and orch stop %s ends it"
+const TryAwaitStep = "to start after the step finishes, run: orch restart %s; to stop the step, run: orch stop %s"

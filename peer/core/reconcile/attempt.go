@@ -59,7 +59,7 @@ func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Co
 	case needsDisk && s.MissingDisk != nil && s.MissingDisk(k) != "":
 		return s.awaitDisk(k, a, s.MissingDisk(k))
 	case start && s.Jobs[k.Job].SpecOf(a.Hash) == nil:
-		const why = "its job has changed, and this node no longer has the specification that it was started with"
+		const why = "the job has changed, and this node no longer has the task's original specification"
 		return []action.Action{giveBack(k, a, containers, why)}
 	}
 	return out
@@ -234,7 +234,7 @@ func (s *State) awaitAward(k record.SlotKey, a *record.Assignment) []action.Acti
 	if s.Wanted(k) && s.Now.Sub(s.Changed(k)) < awardWait {
 		return nil
 	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: "the award did not arrive", Declined: true}}
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: "the assignment did not reach the node", Declined: true}}
 }
 
 // vanished returns the actions for a task that runs at most once, was about to start or ran, and has no container. It may
@@ -244,7 +244,7 @@ func (s *State) vanished(k record.SlotKey, a *record.Assignment) []action.Action
 	if s.Now.Sub(s.Changed(k)) < awardWait {
 		return nil
 	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: "its container is gone; it may have run"}}
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: "its container is gone; the task may have run"}}
 }
 
 // stopHalfStarted returns the action that stops c, the container of attempt a, if its start was not finished, as when the agent ended

@@ -13,7 +13,7 @@ import (
 )
 
 // interruptedByRestart is the reason given for a task whose exit no agent saw; see [runtime.Container.Interrupted].
-const interruptedByRestart = "interrupted when its machine or Docker restarted"
+const interruptedByRestart = "interrupted by a restart of the host or Docker"
 
 // containerExited returns the actions for an attempt whose container c has exited. It works out why, and applies the
 // restart policy.
@@ -37,7 +37,7 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 		code = -1 // whatever code an engine gives such a container
 		endedItself = false
 		crashed = false
-		why = "it never started"
+		why = "the container never started"
 	} else if s.endedUnhealthy(a, c) {
 		code = -1
 		endedItself = false
@@ -95,7 +95,7 @@ func (s *State) applyRestartPolicy(k record.SlotKey, a *record.Assignment, exitC
 	switch {
 	case v.State == api.Running && wait > 0:
 		r.State, r.Ended = api.Starting, ended
-		r.Reason = fmt.Sprintf("%s, restarts in %s (%d of %d)", why, v.Delay, restarts+1, s.Jobs[k.Job].Spec.Restart.Attempts)
+		r.Reason = fmt.Sprintf("%s, restarting in %s (%d of %d)", why, v.Delay, restarts+1, s.Jobs[k.Job].Spec.Restart.Attempts)
 		if a.RestartPending() && a.Reason == r.Reason {
 			return nil // the record says so already
 		}
@@ -134,7 +134,7 @@ func (s *State) interrupted(k record.SlotKey, a *record.Assignment, c *action.Co
 	if v := runtime.AfterInterruption(s.Jobs[k.Job].Spec); v.State != api.Running {
 		return action.Report{
 			Key: k, Epoch: a.Epoch(), State: v.State,
-			Reason: interruptedByRestart + "; it may not have finished its work", Container: &c.Container,
+			Reason: interruptedByRestart + "; the task may not have finished", Container: &c.Container,
 		}
 	}
 	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: interruptedByRestart}

@@ -53,7 +53,7 @@ func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers 
 	latestHere := owner != nil && owner.Owner() == s.Self && !owner.State.Final()
 	earlierHere := owner != nil && owner.Earlier != nil && owner.Earlier.Node == s.Self
 	if !latestHere && !earlierHere {
-		r := giveBack(k, a, containers, fmt.Sprintf("%s, whose network it uses, does not run here any more", slot))
+		r := giveBack(k, a, containers, fmt.Sprintf("%s, whose network this task shares, no longer runs on this node", slot))
 		r.Declined = a.State == api.Accepted && s.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
 		return []action.Action{r}
 	}

@@ -71,7 +71,7 @@ func startAfterQuorum(k record.SlotKey, a *record.Assignment, c *action.Containe
 	if c != nil && c.Interrupted {
 		return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: describeExit(c)}
 	}
-	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts, Why: "it had to wait for other machines"}
+	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts, Why: "too few nodes were reachable"}
 }
 
 // awaitDisk returns the report that the attempt a waits until a file system is mounted at point, or nothing if its record

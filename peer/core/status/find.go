@@ -26,15 +26,15 @@ func FindSlot(w *world.World, id api.TaskID, typed string) (j *record.Job, k rec
 	j = w.Job(id.Job)
 	switch {
 	case j == nil:
-		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)
+		err = api.Errorf(api.TaskNotFound, "task %s not found: job %s does not exist", typed, id.Job)
 	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil,
 		id.Index < max(1, j.Spec.Replicas) && !j.Lifecycle().Global && w.BoundNodes(j, j.Slot(id.Index)) != nil: // it may be moved before it runs
 		k = j.Slot(id.Index)
 	case j.Lifecycle().Global:
-		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).
-			WithHint("orch ps %s lists them", id.Job)
+		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: a global job has one task per eligible node", id.Job, id.Slot()).
+			WithHint("to list tasks, run: orch ps %s", id.Job)
 	default:
-		err = api.Errorf(api.TaskNotFound, "job %s has no task %s (it has %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)
+		err = api.Errorf(api.TaskNotFound, "job %s has no task %s (replicas: %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)
 	}
 	return j, k, err
 }
@@ -64,7 +64,7 @@ func FindNodeFunc(w *world.World, id string, meant func(*world.Node) bool) (*wor
 	}
 	switch len(exact) {
 	case 0:
-		return nil, api.Errorf(api.NodeNotFound, "no node is named %.80q", id).WithHint("orch nodes lists them")
+		return nil, api.Errorf(api.NodeNotFound, "node %.80q not found", id).WithHint("to list nodes, run: orch nodes")
 	case 1:
 		return exact[0], nil
 	}
@@ -73,8 +73,8 @@ func FindNodeFunc(w *world.World, id string, meant func(*world.Node) bool) (*wor
 		ids[i] = n.ID.Short()
 	}
 	slices.Sort(ids)
-	return nil, api.Errorf(api.AmbiguousName, "%q is the name of %d nodes: %s", id, len(exact), strings.Join(ids, ", ")).
-		WithHint("name it by one of these short ids")
+	return nil, api.Errorf(api.AmbiguousName, "%q matches %d nodes: %s", id, len(exact), strings.Join(ids, ", ")).
+		WithHint("use one of these short ids")
 }
 
 // prefer returns those of nodes that are wanted, or all if none is.
@@ -93,9 +93,9 @@ func IsAway(s api.NodeStatus) bool {
 // ReceiverNotFound returns the error that there is no receiver of that name. It repeats only a valid name, since what was given
 // in its place may be the URL.
 func ReceiverNotFound(name string) error {
-	e := api.Errorf(api.ReceiverNotFound, "that is not the name of a receiver")
+	e := api.Errorf(api.ReceiverNotFound, "invalid receiver name")
 	if api.ValidReceiverName(name) {
-		e = api.Errorf(api.ReceiverNotFound, "no receiver is named %q", name)
+		e = api.Errorf(api.ReceiverNotFound, "receiver %q not found", name)
 	}
-	return e.WithHint("orch notify ls lists them")
+	return e.WithHint("to list receivers, run: orch notify ls")
 }

@@ -179,15 +179,15 @@ func CheckReadable(w *world.World, name string) error {
 	if !ok {
 		return nil
 	}
-	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v",
+	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, written by node %s: %v",
 		w.NodeName, name, w.DescribeWriter(u.Stamp), u.Why).
-		WithHint("ask a node of the release that wrote it, or upgrade this one")
+		WithHint("upgrade this node, or connect to a node with the newer version of orch")
 }
 
 // UnreadableJobs returns a sentence for each job that this node cannot read, in no order.
 func UnreadableJobs(w *world.World) (why []string) {
 	for name, u := range w.Index.Unreadable {
-		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v",
+		why = append(why, fmt.Sprintf("cannot read job %s, written by node %s, and does not manage its tasks: %v",
 			name, w.DescribeWriter(u.Stamp), u.Why))
 	}
 	return why

@@ -125,8 +125,8 @@ func MatchesNode(want string, id api.NodeID, name string) bool {
 
 // SnapWarning says that the named node has Docker from snap, and what to do.
 func SnapWarning(node string) string {
-	return "node " + node + " has Docker from snap, which starts no container with no-new-privileges " +
-		"and does not see the agent's files, so tasks fail there. " +
-		"Install Docker from the packages of docker.com or of the system instead, and restart the agent. " +
-		"Save what you need first: snap remove docker deletes its volumes and images"
+	return "node " + node + " uses Docker from snap, which cannot start containers with no-new-privileges " +
+		"or access the agent's files, so tasks fail there. " +
+		"Install Docker from docker.com or your distribution's packages instead, and restart the agent. " +
+		"Back up your data first: removing the snap deletes its volumes and images"
 }

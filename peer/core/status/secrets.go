@@ -38,7 +38,7 @@ func Secrets(w *world.World, name string) ([]api.Secret, error) {
 
 // SecretNotFound returns the error that there is no secret of that name.
 func SecretNotFound(name string) error {
-	return api.Errorf(api.SecretNotFound, "no secret is named %.80q", name).WithHint(reason.TrySecrets)
+	return api.Errorf(api.SecretNotFound, "secret %.80q not found", name).WithHint(reason.TrySecrets)
 }
 
 // Tokens lists the API tokens that are not removed as users see them, sorted by name.

@@ -82,7 +82,7 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		t.Reason = reason.Join(t.Reason, reason.New(reason.RunSkipped, skipped.UTC().Format(time.RFC3339)).String())
 	}
 	if s := t.Serving; s != nil && (!t.State.Live() || t.Failures > 0) {
-		t.Reason = reason.Join(t.Reason, s.Attempt+" still runs on "+s.NodeName)
+		t.Reason = reason.Join(t.Reason, s.Attempt+" is still running on "+s.NodeName)
 	}
 	return t
 }
@@ -285,7 +285,7 @@ func whyOwnerSilent(w *world.World, j *record.Job, a *record.Assignment) *reason
 
 // ownerAway says that the node n, which has that name, is away, and why if that is known.
 func ownerAway(name string, n *world.Node) *reason.Reason {
-	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("away, "+n.Reason, ", "))
+	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("unreachable, "+n.Reason, ", "))
 }
 
 // whyEngineSilent says that the engine which runs the attempt a does not answer, or returns nil.

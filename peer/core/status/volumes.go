@@ -95,13 +95,13 @@ func describeDisuse(v, primary *record.Volume, shown api.VolumeCopy) string {
 	case v.IsReplica():
 		return ""
 	case v.IsGivenUp():
-		return "given up: tasks start without it"
+		return "abandoned: tasks start without this volume"
 	case primary == nil || shown.Used:
 		return ""
 	}
-	why := fmt.Sprintf("tasks use the copy on %s", cmp.Or(primary.NodeName, primary.Node.Short()))
+	why := fmt.Sprintf("tasks use the volume on %s", cmp.Or(primary.NodeName, primary.Node.Short()))
 	if primary.NodeName == shown.NodeName {
-		why += fmt.Sprintf("; this one is of %s, another node of that name", shown.Node.Short())
+		why += fmt.Sprintf("; this entry belongs to %s, another node with the same name", shown.Node.Short())
 	}
 	return why
 }
@@ -114,7 +114,7 @@ func describeAbsence(v *record.Volume, n *world.Node) string {
 	case !n.IsMember():
 		return "its node has left the cluster"
 	}
-	return "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
+	return "its node has been unreachable since " + n.AbsentSince.UTC().Format(time.RFC3339)
 }
 
 // describePrimary says that the named node has lost the primary v or fails to replicate it, or returns "".
@@ -147,11 +147,11 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	case v.Running:
 		out.Used = true
 	case w.AnonymousFor(&j.Spec, k) != nil:
-		out.Reason += ", left here when the task went to another node"
+		out.Reason += ", left behind when the task moved to another node"
 	case a != nil && a.Owner() == w.Self && a.Since == v.Since:
 		out.Used = true
 	default:
-		out.Reason += ", which has started elsewhere without it"
+		out.Reason += ", which started on another node without this volume"
 	}
 	out.Jobs = append(out.Jobs, v.Job)
 	return out
