@@ -89,15 +89,15 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	case aw.Seq < st.LastSeq:
 		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d arrived after award %d", aw.Seq, st.LastSeq)}
 	case !st.SameJob:
-		return Verdict{Refusal: refuseFor(time.Second, CodeStaleJob, "has another version of the job")}
+		return Verdict{Refusal: refuseFor(time.Second, CodeStaleJob, "has a different version of the job")}
 	case !st.Wanted:
-		return Verdict{Refusal: refuse(CodeNotWanted, RetryNever, "%s is not wanted", taskName(st, slot))}
+		return Verdict{Refusal: refuse(CodeNotWanted, RetryNever, "%s is no longer needed", taskName(st, slot))}
 	}
 	if verdict, decided := decideByEpoch(slot, st, b.ID); decided {
 		return verdict
 	}
 	if aw.Seq == st.LastSeq { // it was refused before, and the slot may be another node's by now
-		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d was answered before", aw.Seq)}
+		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d was already answered", aw.Seq)}
 	}
 	if st.DataElsewhere != nil {
 		return Verdict{Refusal: st.DataElsewhere}
@@ -105,12 +105,12 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	// The owner may have accepted the slot although the auctioneer has not heard so.
 	if st.Job.Frozen() && st.servedByOther(b.ID) && st.OwnerUnreachable {
 		return Verdict{
-			Refusal: refuseFor(time.Second, CodeFrozen, "%s may run on %s, which is out of reach", taskName(st, slot), st.Owner.Short()),
+			Refusal: refuseFor(time.Second, CodeFrozen, "%s may still be running on %s, which is unreachable", taskName(st, slot), st.Owner.Short()),
 		}
 	}
 	if st.Rival != "" {
 		return Verdict{
-			Refusal: refuseFor(time.Second, CodeRival, "%s auctions %s too, and may have awarded it", st.Rival.Short(), taskName(st, slot)),
+			Refusal: refuseFor(time.Second, CodeRival, "%s is also scheduling %s and may have assigned it", st.Rival.Short(), taskName(st, slot)),
 		}
 	}
 	if refusal := b.whyNot(st.Job); refusal != nil {
@@ -124,7 +124,7 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 		return Verdict{Refusal: st.NotPrepared}
 	case runsElsewhere:
 		return Verdict{
-			Refusal: refuseFor(time.Second, CodeAfterStop, "%s runs on %s and must stop first", taskName(st, slot), st.Owner.Short()),
+			Refusal: refuseFor(time.Second, CodeAfterStop, "%s is running on %s and must stop first", taskName(st, slot), st.Owner.Short()),
 		}
 	}
 	return v
@@ -145,13 +145,13 @@ func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, dec
 		return Verdict{Accept: true, Already: true}, true
 	case slot.Epoch <= known: // this includes an award without an epoch
 		return Verdict{
-			Refusal: refuseFor(time.Second, CodeStaleEpoch, "epoch %d of %s is known, epoch %d was awarded",
+			Refusal: refuseFor(time.Second, CodeStaleEpoch, "epoch %d of %s already exists, so the award of epoch %d is stale",
 				known, taskName(st, slot), slot.Epoch),
 		}, true
 	case slot.Epoch >= MaxEpoch:
 		return Verdict{Refusal: refuse(CodeStaleEpoch, RetryNever, "no epoch above %d can be awarded", uint64(MaxEpoch-1))}, true
 	case st.MayHaveRun:
-		return Verdict{Refusal: refuse(CodeMayHaveRun, RetryNever, "%s runs at most once, and may have run", taskName(st, slot))}, true
+		return Verdict{Refusal: refuse(CodeMayHaveRun, RetryNever, "%s runs at most once and may already have run", taskName(st, slot))}, true
 	}
 	return Verdict{}, false
 }
@@ -195,9 +195,9 @@ func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
 func decideByUse(slot AwardSlot, b Bidder) Verdict {
 	switch {
 	case slot.IfSpare > b.spare():
-		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, "has only %s to spare by now, for a task of %s", b.spare(), slot.IfSpare)}
+		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, "now has only %s of memory available, but the task needs %s", b.spare(), slot.IfSpare)}
 	case slot.IfHeadroom > b.Headroom():
-		return Verdict{Refusal: refuseFor(time.Second, CodeOutbid, "has become fuller since its bid")}
+		return Verdict{Refusal: refuseFor(time.Second, CodeOutbid, "has less free capacity than when it bid")}
 	}
 	return Verdict{Accept: true}
 }

@@ -126,8 +126,8 @@ func (o offer) compare(p offer) int {
 
 // Clauses for [api.SheetRow.Outranked].
 const (
-	lacksVolumes  = "which lacks volumes of the job"
-	shortOfMemory = "which is short of memory"
+	lacksVolumes  = "which lacks the job's volumes"
+	shortOfMemory = "which is low on memory"
 )
 
 // outranks returns a clause that says why p loses against o whatever their scores, or "".
@@ -138,7 +138,7 @@ func (o offer) outranks(p offer) string {
 	case o.shortfall < p.shortfall:
 		return shortOfMemory
 	case o.score < p.score && o.compare(p) < 0:
-		return "which is about as good"
+		return "which scored about the same"
 	}
 	return ""
 }

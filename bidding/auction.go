@@ -183,7 +183,7 @@ func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effe
 		}
 	default:
 		if err := a.checkBid(bid); err != nil {
-			b.withdrawn = refuse(CodeMalformed, RetryNever, "its bid cannot be right: %v", err)
+			b.withdrawn = refuse(CodeMalformed, RetryNever, "invalid bid: %v", err)
 			break
 		}
 		b.bid = bid
@@ -198,7 +198,7 @@ func (a *Auction) dropTaken(from api.NodeID, taken map[int]uint64) {
 	a.open = slices.DeleteFunc(a.open, func(slot int) bool {
 		o := a.slots[slot]
 		if epoch, ok := taken[slot]; ok && epoch >= o.Epoch {
-			o.refuse(from, refuseFor(time.Second, CodeStaleEpoch, "another node has it, under epoch %d", epoch))
+			o.refuse(from, refuseFor(time.Second, CodeStaleEpoch, "the task is already assigned to another node (epoch %d)", epoch))
 			o.done = true
 		}
 		return o.done
@@ -228,7 +228,7 @@ func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now t
 	if len(rest) == 0 {
 		delete(a.unsettled, seq)
 	} else if !a.lot.StopFirst { // otherwise Tick repeats it
-		a.giveUp(seq, "the answer leaves the slot out", now)
+		a.giveUp(seq, "the response omits the task", now)
 	}
 	return a.advance(now)
 }
@@ -254,10 +254,10 @@ func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 	if !b.answered {
 		b.answered, b.took = true, now.Sub(a.started)
 	}
-	b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "not alive")
+	b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "node is down")
 	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
 		if a.unsettled[seq].to == node {
-			a.giveUp(seq, "not alive", now)
+			a.giveUp(seq, "node is down", now)
 		}
 	}
 	return a.advance(now)
@@ -269,7 +269,7 @@ func (a *Auction) Tick(now time.Time) []Effect {
 	var effects []Effect
 	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
 		if s := a.unsettled[seq]; !now.Before(s.due) {
-			effects = append(effects, a.timedOut(seq, "no answer for "+now.Sub(s.at).Round(time.Millisecond).String(), now)...)
+			effects = append(effects, a.timedOut(seq, "timed out after "+now.Sub(s.at).Round(time.Millisecond).String(), now)...)
 		}
 	}
 	return append(effects, a.advance(now)...)
@@ -281,10 +281,10 @@ func (a *Auction) Cancel(now time.Time) {
 		return
 	}
 	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
-		a.giveUp(seq, "the auction was broken off", now)
+		a.giveUp(seq, "the auction was cancelled", now)
 	}
 	for _, slot := range a.open {
-		a.slots[slot].refuse("", refuseFor(time.Second, CodeCancelled, "the auction was broken off"))
+		a.slots[slot].refuse("", refuseFor(time.Second, CodeCancelled, "the auction was cancelled"))
 	}
 	a.ended = now
 }

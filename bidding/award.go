@@ -219,7 +219,7 @@ func (a *Auction) send(s *sentAward, now time.Time) Effect {
 // explainWin says why a node gets a slot: "0.871 before vps1 0.693".
 func explainWin(row api.SheetRow) string {
 	if row.RunnerUp == "" {
-		return row.Win() + ", the only node that could take it"
+		return row.Win() + ", the only available node"
 	}
 	return row.Win()
 }
@@ -238,7 +238,7 @@ func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
 	}
 	refusal := outcome.Refusal
 	if refusal == nil {
-		refusal = refuseFor(time.Second, CodeStaleEpoch, "its record of the slot says otherwise")
+		refusal = refuseFor(time.Second, CodeStaleEpoch, "has a conflicting record of the task")
 	}
 	row.Outcome, row.Reason = "refused", refusal.Reason
 	slot.refuse(p.Node, refusal)
@@ -285,7 +285,7 @@ func (a *Auction) timedOut(seq uint64, why string, now time.Time) []Effect {
 func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
 	s := a.unsettled[seq]
 	delete(a.unsettled, seq)
-	refusal := refuseFor(time.Second, CodeNoAnswer, "no answer to an award: %s", why)
+	refusal := refuseFor(time.Second, CodeNoAnswer, "no response to the award: %s", why)
 	if b := a.bidders[s.to]; b.withdrawn == nil {
 		b.withdrawn = refusal
 	}
@@ -327,11 +327,11 @@ func (a *Auction) checkBid(bid Bid) error {
 		return err
 	}
 	if beside := len(bid.Scores) - len(bid.StopFirst); beside > len(a.lot.Call.Slots) {
-		return fmt.Errorf("%d copies for %d slots", beside, len(a.lot.Call.Slots))
+		return fmt.Errorf("%d scores for %d slots", beside, len(a.lot.Call.Slots))
 	}
 	for _, slot := range slices.AppendSeq(slices.Clone(bid.StopFirst), maps.Keys(bid.Taken)) {
 		if a.slots[slot] == nil {
-			return errors.New("it names a slot that is not on offer")
+			return errors.New("the bid names a slot that is not in the auction")
 		}
 	}
 	return nil

@@ -165,7 +165,7 @@ func (c *bidBuilder) addBeside() {
 		case c.instances == wanted:
 			return
 		case len(claim.Ports) > 0:
-			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "one task a node: each wants port %s/%s",
+			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "limited to one task per node: each task needs port %s/%s",
 				claim.Ports[0].HostPort(), transport(claim.Ports[0]))
 		case claim.MaxPerNode > 0 && had+c.instances >= claim.MaxPerNode:
 			c.bid.Refusal = refuseMaxPerNode(claim)

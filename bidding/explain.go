@@ -16,7 +16,7 @@ type fullNode struct {
 }
 
 // explainUnplaced says why nobody took a slot. All nodes that lack room share one sentence
-// about the best of them, since each has other figures: "needs 64GiB; the best is home with
+// about the best of them, since each has other figures: "needs 64GiB; the closest match is home with
 // 28GiB free of 31.2GiB".
 func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	need := a.lot.Call.Job.Resources
@@ -50,7 +50,7 @@ func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	case room == "":
 		return a.groupReasons(refusals, a.notAsked())
 	case never:
-		room += " (never fits on any node here)"
+		room += " (exceeds the total capacity of every node)"
 	}
 	if len(others)+len(notAsked) == 0 {
 		return room
@@ -82,13 +82,13 @@ func describeShortage(need api.Resources, nodes []fullNode) string {
 	var what, has []string
 	if cpus {
 		what = append(what, need.CPUs.String()+" cpus")
-		has = append(has, fmt.Sprintf("%s cpus free of %s (more with orch start --cpus)", best.free.CPUs, best.capacity.CPUs))
+		has = append(has, fmt.Sprintf("%s cpus free of %s (increase with orch start --cpus)", best.free.CPUs, best.capacity.CPUs))
 	}
 	if memory {
 		what = append(what, need.Memory.String())
 		has = append(has, fmt.Sprintf("%s free of %s", best.free.Memory, best.capacity.Memory))
 	}
-	return fmt.Sprintf("needs %s; the best is %s with %s", strings.Join(what, " and "), best.name, strings.Join(has, " and "))
+	return fmt.Sprintf("needs %s; the closest match is %s with %s", strings.Join(what, " and "), best.name, strings.Join(has, " and "))
 }
 
 // coverage is the part of the needed resources that the node has free, by the scarcer one.
@@ -104,7 +104,7 @@ func (n fullNode) coverage(need api.Resources, memory, cpus bool) float64 {
 }
 
 // groupReasons lists reasons, each with the nodes that gave it: "vps1, home: port 80/tcp is
-// taken by web.0; old: draining".
+// in use by web.0; old: draining".
 func (a *Auction) groupReasons(refusals []NodeRefusal, notAsked []api.NotAsked) string {
 	var reasons []string
 	names := map[string][]string{}
@@ -121,7 +121,7 @@ func (a *Auction) groupReasons(refusals []NodeRefusal, notAsked []api.NotAsked) 
 		add(n.Reason, displayName(n.Node, n.NodeName))
 	}
 	if len(reasons) == 0 {
-		return "no node to ask"
+		return "no nodes available"
 	}
 	if driver, ok := strings.CutPrefix(reasons[0], "no driver "); ok && len(reasons) == 1 {
 		return "no node has the driver " + driver + " (orch start --drivers)"

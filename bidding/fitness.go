@@ -137,16 +137,16 @@ func (s *fitnessInput) siblingsTerm() float64 { return 1 / (1 + float64(max(0, s
 // addNotes adds a note for users to those score terms whose value does not explain itself.
 func (s *fitnessInput) addNotes(terms []api.Term) {
 	if s.siblings > 0 {
-		terms[2].Note = fmt.Sprintf("runs %d of %s", s.siblings, s.job.Name)
+		terms[2].Note = fmt.Sprintf("already runs %d of %s", s.siblings, s.job.Name)
 	}
 	if terms[4].Value == 0 {
-		terms[4].Note = "pulls " + s.job.Image
+		terms[4].Note = "must pull " + s.job.Image
 	}
 	if s.starting > 0 {
-		terms[5].Note = fmt.Sprintf("%d starting, %d at once", s.starting, s.maxStarts)
+		terms[5].Note = fmt.Sprintf("%d starting, limit %d", s.starting, s.maxStarts)
 	}
 	if s.failures > 0 {
-		terms[6].Note = fmt.Sprintf("failed here %d times lately", s.failures)
+		terms[6].Note = fmt.Sprintf("failed here %d times recently", s.failures)
 	}
 }
 

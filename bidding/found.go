@@ -44,12 +44,12 @@ const foundRetry = 5 * time.Second
 
 // The reasons for which a found volume keeps a slot from a node. The facts are its name and, but for the last, its age.
 const (
-	foundAmongOthers = "has data in a volume %s of an earlier cluster%s, and is not the only one: " +
-		"orch volume create %[1]s --node NODE says which to use"
-	foundReplica = "has only a copy of volume %s of an earlier cluster%s: " +
-		"orch volume create %[1]s --node NODE there starts with it, and ends its history"
-	foundElsewhere = "lacks volume %s, which another node has from an earlier cluster: " +
-		"orch volume create %[1]s --node NODE there starts without those data"
+	foundAmongOthers = "is one of several nodes with data in volume %s from a previous cluster%s; " +
+		"to choose a node, run: orch volume create %[1]s --node NODE"
+	foundReplica = "has only a copy of volume %s from a previous cluster%s; " +
+		"to start from the copy and discard its snapshots, run for that node: orch volume create %[1]s --node NODE"
+	foundElsewhere = "lacks volume %s, which another node has from a previous cluster; " +
+		"to start here without that data, run: orch volume create %[1]s --node NODE"
 )
 
 // barByFound bars each open slot that needs a found volume from the nodes that are not known to have the right data.

@@ -38,7 +38,7 @@ func (a *Auction) dropOversized() {
 	a.open = slices.DeleteFunc(a.open, func(slot int) bool {
 		s := a.slots[slot]
 		if size := a.jobFrameSize() + s.frameSize(); size > wire.MaxFrame {
-			s.refuse("", refuse(CodeTooLarge, RetryNever, "an award would take %d bytes; the limit is %d: make the job smaller",
+			s.refuse("", refuse(CodeTooLarge, RetryNever, "the job specification is too large to send (%d bytes, limit %d)",
 				size, wire.MaxFrame))
 			s.done = true
 		}

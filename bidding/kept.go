@@ -37,7 +37,7 @@ func (r KeptRoom) refusal(need, free api.Resources, after int) *api.Refusal {
 	for _, k := range r.against(after) {
 		free = free.Sub(k.Resources).Max(api.Resources{})
 		if !need.Fits(free) {
-			return refuse(CodeRoomKept, RetryCapacity, "keeps its room for %s, %s", k.Task, k.Why)
+			return refuse(CodeRoomKept, RetryCapacity, "is reserving capacity for %s, %s", k.Task, k.Why)
 		}
 	}
 	return nil

@@ -150,7 +150,7 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 	}
 	for _, p := range c.Ports {
 		if holder, taken := l.portHolder(p, key); taken {
-			return refuse(CodePortTaken, RetryCapacity, "port %s/%s is taken by %s", p.HostPort(), transport(p),
+			return refuse(CodePortTaken, RetryCapacity, "port %s/%s is in use by %s", p.HostPort(), transport(p),
 				api.TaskID{Job: holder.Job, Index: holder.Slot})
 		}
 	}
@@ -175,7 +175,7 @@ func (l Ledger) count(c Claim) (n int) {
 
 // refuseMaxPerNode returns the refusal for c on a node that has the maximum number of tasks of c's job.
 func refuseMaxPerNode(c Claim) *api.Refusal {
-	return refuse(CodeMaxPerNode, RetryCapacity, "may have only %d of %s", c.MaxPerNode, c.Job)
+	return refuse(CodeMaxPerNode, RetryCapacity, "has reached the per-node limit of %d for %s", c.MaxPerNode, c.Job)
 }
 
 // fitsFree returns nil if need fits into what is free.
@@ -193,7 +193,7 @@ func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	}
 	reason := strings.Join(lacks, ", ")
 	if !need.Fits(l.capacity) {
-		return refuse(CodeNoRoom, RetryNever, "%s (never fits here)", reason)
+		return refuse(CodeNoRoom, RetryNever, "%s (exceeds the node's total capacity)", reason)
 	}
 	return refuse(CodeNoRoom, RetryCapacity, "%s", reason)
 }

@@ -72,7 +72,7 @@ func (p Preemption) compareLoss(q Preemption) (order int, why string) {
 		why   string
 	}{
 		{FalseFirst(p.HasData, q.HasData), "which would stop a task with data"},
-		{cmp.Compare(p.Priority, q.Priority), "which would stop a higher priority"},
+		{cmp.Compare(p.Priority, q.Priority), "which would stop a higher-priority task"},
 		{FalseFirst(p.IsLast, q.IsLast), "which would stop the last task of a service"},
 		{cmp.Compare(p.Repeats, q.Repeats), "which would preempt the same task again"},
 		{cmp.Compare(p.Stops, q.Stops), "which would stop more tasks"},

@@ -89,7 +89,7 @@ func (b *bidder) recordBid(size api.Bytes) api.SheetBid {
 	}
 	if len(b.bid.Preemptions) > 0 && line.Refusal != nil {
 		refusal := *line.Refusal
-		refusal.Reason += "; would take it " + b.bid.Preemptions[0].String()
+		refusal.Reason += "; would run the task " + b.bid.Preemptions[0].String()
 		line.Refusal = &refusal
 	}
 	if b.late && line.Refusal == nil {

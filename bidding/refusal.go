@@ -80,11 +80,11 @@ func CheckWire(version int) *api.Refusal {
 	if version >= wire.MinVersion && version <= wire.MaxVersion {
 		return nil
 	}
-	older := "there" // where the other node is
+	older := "the sender"
 	if version > wire.MaxVersion {
-		older = "here"
+		older = "this node"
 	}
 	return refuse(CodeWire, RetryNever,
-		"speaks protocol versions %d to %d, and was asked in version %d: upgrade the older orch, which is the one %s",
+		"supports protocol versions %d to %d but received version %d: upgrade orch on %s",
 		wire.MinVersion, wire.MaxVersion, version, older)
 }

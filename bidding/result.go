@@ -96,7 +96,7 @@ func (b *bidder) refusal() *api.Refusal {
 	case b.withdrawn != nil:
 		return b.withdrawn
 	case !b.answered:
-		return refuseFor(time.Second, CodeNoAnswer, "no bid in time")
+		return refuseFor(time.Second, CodeNoAnswer, "did not bid in time")
 	}
 	return b.bid.Refusal
 }

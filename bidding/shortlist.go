@@ -80,7 +80,7 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	for i, at := range order[:n] {
 		chosen[i] = ask[at]
 	}
-	why := fmt.Sprintf("not among the %d best by gossip", n)
+	why := fmt.Sprintf("not among the %d best candidates", n)
 	for _, at := range order[n:] {
 		notAsked = append(notAsked, ask[at].notAsked(why))
 		emptied := ask[at]

@@ -91,11 +91,11 @@ func (b *Bidder) describeMemory(call *Call) string {
 		note += fmt.Sprintf(" (%s outside orch)", b.Use.Other)
 	}
 	if presumed := b.presumed(); presumed > 0 {
-		note += fmt.Sprintf(", %s presumed for new tasks", presumed)
+		note += fmt.Sprintf(", %s estimated for new tasks", presumed)
 	}
 	switch {
 	case call.Size > b.spare():
-		note += fmt.Sprintf(", overfilled by a task of %s", call.Size)
+		note += fmt.Sprintf(", not enough for a task of %s", call.Size)
 	case call.excess() > 0:
 		note += fmt.Sprintf(", the task counts as %s", call.Size)
 	}

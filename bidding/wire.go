@@ -51,13 +51,13 @@ func (c Call) Check() error {
 	case c.Auction == "" || len(c.Auction) > maxID:
 		return fmt.Errorf("auction id of %d bytes (1 to %d are allowed)", len(c.Auction), maxID)
 	case !api.ValidJobName(c.Job.Name):
-		return fmt.Errorf("%.80q is not a job name", c.Job.Name)
+		return fmt.Errorf("invalid job name %.80q", c.Job.Name)
 	case r.CPUs < 0 || r.Memory < 0 || r.CPUs > 1e9 || r.Memory > 1<<50, c.Size < 0 || c.Size > 1<<50:
 		return errors.New("resources out of range")
 	case len(c.Job.Ports) > api.MaxPorts:
 		return fmt.Errorf("%d ports (at most %d)", len(c.Job.Ports), api.MaxPorts)
 	case len(c.Slots) == 0:
-		return errors.New("no slots on offer")
+		return errors.New("no slots in the call for bids")
 	}
 	last := -1
 	for _, slot := range c.Slots {
@@ -74,14 +74,14 @@ func (b Bid) Check() error {
 	last := 1.0
 	for _, s := range b.Scores {
 		if !(s >= 0 && s <= last) {
-			return fmt.Errorf("score %v (they are within 0 and 1 and never rise)", s)
+			return fmt.Errorf("invalid score %v: scores must be between 0 and 1 and must not increase", s)
 		}
 		last = s
 	}
 	seen := make(map[int]bool, len(b.StopFirst))
 	for _, slot := range b.StopFirst {
 		if !api.ValidIndex(slot) || seen[slot] {
-			return fmt.Errorf("slot %d out of range or named twice", slot)
+			return fmt.Errorf("slot %d out of range or duplicated", slot)
 		}
 		seen[slot] = true
 	}
@@ -120,11 +120,11 @@ func (a Award) Check() error {
 	for _, s := range a.Slots {
 		switch {
 		case !api.ValidIndex(s.Slot) || seen[s.Slot]:
-			return fmt.Errorf("slot %d out of range or named twice", s.Slot)
+			return fmt.Errorf("slot %d out of range or duplicated", s.Slot)
 		case s.Epoch == 0 || s.Epoch >= MaxEpoch:
 			return fmt.Errorf("epoch %d (1 to %d are allowed)", s.Epoch, uint64(MaxEpoch-1))
 		case s.Failures < 0:
-			return fmt.Errorf("%d failures", s.Failures)
+			return fmt.Errorf("invalid failure count %d", s.Failures)
 		}
 		seen[s.Slot] = true
 	}
@@ -148,15 +148,15 @@ func (a Answer) Check() error {
 // that this node can read.
 func (a Answer) Matches(aw Award) error {
 	if len(a.Slots) != len(aw.Slots) {
-		return fmt.Errorf("the answer is about %d slots, and the award about %d", len(a.Slots), len(aw.Slots))
+		return fmt.Errorf("the response has %d slots, expected %d", len(a.Slots), len(aw.Slots))
 	}
 	for i, s := range a.Slots {
 		if s.Slot != aw.Slots[i].Slot {
-			return fmt.Errorf("the answer is about slot %d in place of slot %d", s.Slot, aw.Slots[i].Slot)
+			return fmt.Errorf("the response has slot %d, expected slot %d", s.Slot, aw.Slots[i].Slot)
 		}
 	}
 	if CheckWire(a.Wire) != nil && !refusesWire(a) {
-		return fmt.Errorf("the answer has protocol version %d, which this node does not speak", a.Wire)
+		return fmt.Errorf("the response has unsupported protocol version %d", a.Wire)
 	}
 	return nil
 }

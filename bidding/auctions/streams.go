@@ -42,7 +42,7 @@ func exchange[Q, A bidding.Message](
 ) (answer A, err error) {
 	id, err := peer.Decode(string(to))
 	if err != nil {
-		return answer, fmt.Errorf("%.80q is not a node id: %w", string(to), err)
+		return answer, fmt.Errorf("invalid node id %.80q: %w", string(to), err)
 	}
 	if err := ask(ctx, id, request, &answer); err != nil {
 		return answer, err
