@@ -85,6 +85,7 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	if refusal := CheckWire(aw.Wire); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
+
 	switch {
 	case aw.Seq < st.LastSeq:
 		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d arrived after award %d", aw.Seq, st.LastSeq)}
@@ -93,34 +94,39 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	case !st.Wanted:
 		return Verdict{Refusal: refuse(CodeNotWanted, RetryNever, "%s is no longer needed", taskName(st, slot))}
 	}
+
 	if verdict, decided := decideByEpoch(slot, st, b.ID); decided {
 		return verdict
 	}
 	if aw.Seq == st.LastSeq { // it was refused before, and the slot may be another node's by now
 		return Verdict{Refusal: refuseFor(time.Second, CodeStaleAward, "award %d was already answered", aw.Seq)}
 	}
+
+	// Starting here would give the task empty or outdated data.
 	if st.DataElsewhere != nil {
 		return Verdict{Refusal: st.DataElsewhere}
 	}
-	// The owner may have accepted the slot although the auctioneer has not heard so.
+
+	// The owner may have accepted the slot without the auctioneer's knowledge.
 	if st.Job.Frozen() && st.servedByOther(b.ID) && st.OwnerUnreachable {
-		return Verdict{
-			Refusal: refuseFor(time.Second, CodeFrozen, "%s may still be running on %s, which is unreachable", taskName(st, slot), st.Owner.Short()),
-		}
+		const format = "%s may still be running on %s, which is unreachable"
+		return Verdict{Refusal: refuseFor(time.Second, CodeFrozen, format, taskName(st, slot), st.Owner.Short())}
 	}
 	if st.Rival != "" {
-		return Verdict{
-			Refusal: refuseFor(time.Second, CodeRival, "%s is also scheduling %s and may have assigned it", st.Rival.Short(), taskName(st, slot)),
-		}
+		const format = "%s is also scheduling %s and may have assigned it"
+		return Verdict{Refusal: refuseFor(time.Second, CodeRival, format, st.Rival.Short(), taskName(st, slot))}
 	}
+
 	if refusal := b.whyNot(st.Job); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
+
 	v := decideByCapacity(slot, st, b)
 	runsElsewhere := st.Job.StopFirst() && st.servedByOther(b.ID) && st.OwnerAlive
 	switch {
 	case !v.Accept:
 	case (v.stopsHere() || runsElsewhere) && st.NotPrepared != nil:
+		// Stop nothing until the image is here: the pull may fail.
 		return Verdict{Refusal: st.NotPrepared}
 	case runsElsewhere:
 		return Verdict{
@@ -133,25 +139,27 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 // decideByEpoch decides awards whose epoch is not above all known epochs of the slot, and awards of a slot that
 // must not run again. decided is false if the other checks of [Consider] have to decide.
 func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, decided bool) {
-	known := st.LabelEpoch
+	highestEpoch := st.LabelEpoch
 	if st.Known {
-		known = max(known, st.Epoch)
+		highestEpoch = max(highestEpoch, st.Epoch)
 	}
+
 	acceptedBefore := st.Known && st.Epoch == slot.Epoch && st.Owner == self && st.Served
 	switch {
 	case st.Complete:
 		return Verdict{Refusal: refuse(CodeComplete, RetryNever, "%s is complete", taskName(st, slot))}, true
-	case acceptedBefore && known == slot.Epoch:
+	case acceptedBefore && highestEpoch == slot.Epoch:
 		return Verdict{Accept: true, Already: true}, true
-	case slot.Epoch <= known: // this includes an award without an epoch
+	case slot.Epoch <= highestEpoch: // this includes an award without an epoch
 		return Verdict{
 			Refusal: refuseFor(time.Second, CodeStaleEpoch, "epoch %d of %s already exists, so the award of epoch %d is stale",
-				known, taskName(st, slot), slot.Epoch),
+				highestEpoch, taskName(st, slot), slot.Epoch),
 		}, true
 	case slot.Epoch >= MaxEpoch:
 		return Verdict{Refusal: refuse(CodeStaleEpoch, RetryNever, "no epoch above %d can be awarded", uint64(MaxEpoch-1))}, true
 	case st.MayHaveRun:
-		return Verdict{Refusal: refuse(CodeMayHaveRun, RetryNever, "%s runs at most once and may already have run", taskName(st, slot))}, true
+		refusal := refuse(CodeMayHaveRun, RetryNever, "%s runs at most once and may already have run", taskName(st, slot))
+		return Verdict{Refusal: refusal}, true
 	}
 	return Verdict{}, false
 }
@@ -169,16 +177,19 @@ func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
 		refusal := l.Fits(claim)
 		return Verdict{Accept: refusal == nil, StopFirst: stopFirst && refusal == nil, Refusal: refusal}
 	}
+
 	switch {
 	case st.CanKeep:
 		return try(without, false)
 	case st.RunsOldInstance && st.Job.StopFirst():
 		return try(without, true)
 	}
+
 	beside := try(ledger, false)
 	if kept := b.Kept.refusal(claim.Resources, ledger.Free(), slot.After); beside.Accept && kept != nil {
 		beside = Verdict{Refusal: kept}
 	}
+
 	switch {
 	case beside.Accept && !st.RunsOldInstance:
 		return decideByUse(slot, b)
@@ -195,7 +206,8 @@ func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
 func decideByUse(slot AwardSlot, b Bidder) Verdict {
 	switch {
 	case slot.IfSpare > b.spare():
-		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, "now has only %s of memory available, but the task needs %s", b.spare(), slot.IfSpare)}
+		const format = "now has only %s of memory available, but the task needs %s"
+		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, b.spare(), slot.IfSpare)}
 	case slot.IfHeadroom > b.Headroom():
 		return Verdict{Refusal: refuseFor(time.Second, CodeOutbid, "has less free capacity than when it bid")}
 	}

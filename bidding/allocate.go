@@ -63,23 +63,29 @@ type Placement struct {
 func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 	a := newAllocation(curves, rules)
 	placed := make([]Placement, 0, len(slots))
-	var left []int // slots that only a node with an old instance of them can take
-	var last []int // slots that such a node can take only if it stops the old instance first
+
+	// Prefer the nodes that need not stop an old instance.
+	var unplaced []int
 	for _, slot := range slots {
 		if p, ok := a.placeBeside(slot, a.stopFirstOffers[slot]); ok {
 			placed = append(placed, p)
 		} else {
-			left = append(left, slot)
+			unplaced = append(unplaced, slot)
 		}
 	}
-	for _, slot := range left {
+
+	// Next, try to place the task beside its old instance.
+	var needStop []int
+	for _, slot := range unplaced {
 		if p, ok := a.placeBeside(slot, nil); ok {
 			placed = append(placed, p)
 		} else {
-			last = append(last, slot)
+			needStop = append(needStop, slot)
 		}
 	}
-	for _, slot := range last {
+
+	// Stopping the old instance first causes downtime, so it is the last resort.
+	for _, slot := range needStop {
 		if p, ok := a.placeStopFirst(slot); ok {
 			placed = append(placed, p)
 		}
@@ -145,12 +151,14 @@ func (o offer) outranks(p offer) string {
 
 func newAllocation(curves []Curve, rules Rules) *allocation {
 	a := &allocation{rules: rules, stopFirstOffers: map[int][]offer{}}
+
 	byName := map[string]*zoneOffers{}
 	for _, c := range curves {
 		tie := tieBreak(rules.Seed, c.Node)
 		if rules.Instances == nil {
 			c.Zone = ""
 		}
+
 		if len(c.Scores) > 0 {
 			z := byName[c.Zone]
 			if z == nil {
@@ -161,18 +169,20 @@ func newAllocation(curves []Curve, rules Rules) *allocation {
 			first.luck = rules.luck(tie)
 			z.curves = append(z.curves, &curveHead{offer: first, rest: c.Scores[1:], spare: c.Spare})
 		}
+
 		for _, s := range c.StopFirst {
 			a.stopFirstOffers[s.Slot] = append(a.stopFirstOffers[s.Slot], offer{node: c.Node, score: s.Score, tie: tie})
 		}
 	}
+
 	for _, z := range a.zones {
 		heap.Init(&z.curves)
 	}
 	return a
 }
 
-// before reports whether z gets a slot before o: it has fewer instances, or as many and the better offer. Existing
-// volumes come before that. Both must have an offer.
+// before reports whether zone z should get the next slot rather than o. Existing volumes decide first, then fewer instances, then the
+// better offer. Both zones must have an offer.
 func (z *zoneOffers) before(o *zoneOffers) bool {
 	if z.instances != o.instances && z.curves[0].volumes == o.curves[0].volumes {
 		return z.instances < o.instances
@@ -184,10 +194,12 @@ func (z *zoneOffers) before(o *zoneOffers) bool {
 // passes over barred nodes, and those whose offers are in avoid.
 func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 	barred := a.rules.Barred[slot]
+	isExcluded := func(node api.NodeID) bool {
+		return slices.Contains(barred, node) || slices.ContainsFunc(avoid, func(o offer) bool { return o.node == node })
+	}
 	next := func() (best *zoneOffers) {
 		for _, z := range a.zones {
-			for len(z.curves) > 0 && (slices.Contains(barred, z.curves[0].node) ||
-				slices.ContainsFunc(avoid, func(o offer) bool { return o.node == z.curves[0].node })) {
+			for len(z.curves) > 0 && isExcluded(z.curves[0].node) {
 				z.passed = append(z.passed, heap.Pop(&z.curves).(*curveHead))
 			}
 			if len(z.curves) > 0 && (best == nil || z.before(best)) {
@@ -196,17 +208,20 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 		}
 		return best
 	}
+
 	defer a.restore()
 	zone := next()
 	if zone == nil {
 		return Placement{}, false
 	}
+
 	winner := heap.Pop(&zone.curves).(*curveHead)
 	p := Placement{Slot: slot, Node: winner.node, Score: winner.score, Overfills: winner.shortfall > 0}
 	if second := next(); second != nil {
 		p.RunnerUp, p.RunnerUpScore = second.curves[0].node, second.curves[0].score
 		p.Outranked = winner.outranks(second.curves[0].offer)
 	}
+
 	zone.instances++
 	if len(winner.rest) > 0 {
 		winner.score, winner.rest = winner.rest[0], winner.rest[1:]

@@ -103,10 +103,12 @@ func NewAuction(lot Lot, seq *Sequence) *Auction {
 		lot.Deadline = BidDeadline
 	}
 	lot.Deadline = min(lot.Deadline, MaxDeadline)
+
 	lot.Call.Wire = wire.MaxVersion
 	lot.Call.Auction = lot.ID
 	lot.Call.Dry = lot.Dry
 	lot.Call.Slots = nil
+
 	a := &Auction{lot: lot, seq: seq, bidders: map[api.NodeID]*bidder{}, slots: map[int]*slotState{}, unsettled: map[uint64]*sentAward{}}
 	for _, s := range lot.Slots {
 		if a.slots[s.Slot] == nil {
@@ -117,6 +119,7 @@ func NewAuction(lot Lot, seq *Sequence) *Auction {
 	}
 	slices.Sort(a.open)
 	a.lot.Call.Slots = slices.Clone(a.open)
+
 	for _, c := range lot.Candidates {
 		a.admit(c)
 	}
@@ -137,11 +140,13 @@ func (a *Auction) askMore(now time.Time) []Effect {
 	if len(a.open) == 0 || len(a.lot.More) == 0 {
 		return nil
 	}
+
 	next := a.lot.More[:min(len(a.order), len(a.lot.More))]
 	a.lot.More = a.lot.More[len(next):]
 	a.called = now
 	a.biddingClosed = time.Time{}
 	a.extended = false
+
 	var effects []Effect
 	for _, c := range next {
 		a.admit(c)
@@ -154,6 +159,7 @@ func (a *Auction) askMore(now time.Time) []Effect {
 func (a *Auction) Start(now time.Time) []Effect {
 	a.started, a.called = now, now
 	a.dropOversized()
+
 	var effects []Effect
 	if len(a.open) > 0 {
 		for _, b := range a.order {
@@ -170,9 +176,11 @@ func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effe
 	if b == nil || b.answered || a.Done() {
 		return nil
 	}
+
 	b.answered = true
 	b.late = !a.biddingClosed.IsZero()
 	b.took = now.Sub(a.called)
+
 	switch {
 	case err != nil:
 		b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "no bid: %v", err)
@@ -212,10 +220,12 @@ func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now t
 	if s == nil || s.to != from {
 		return nil
 	}
+
 	bySlot := make(map[int]Outcome, len(outcomes))
 	for _, o := range outcomes {
 		bySlot[o.Slot] = o
 	}
+
 	var rest []sentSlot
 	for _, p := range s.slots {
 		if o, ok := bySlot[p.Slot]; ok {
@@ -224,6 +234,7 @@ func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now t
 			rest = append(rest, p)
 		}
 	}
+
 	s.slots = rest
 	if len(rest) == 0 {
 		delete(a.unsettled, seq)
@@ -251,10 +262,12 @@ func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 	if b == nil || a.Done() {
 		return nil
 	}
+
 	if !b.answered {
 		b.answered, b.took = true, now.Sub(a.started)
 	}
 	b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "node is down")
+
 	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
 		if a.unsettled[seq].to == node {
 			a.giveUp(seq, "node is down", now)
@@ -300,6 +313,7 @@ func (a *Auction) Next() time.Time {
 		}
 		return a.called.Add(a.lot.Deadline)
 	}
+
 	var next time.Time
 	for _, s := range a.unsettled {
 		if next.IsZero() || s.due.Before(next) {

@@ -17,20 +17,24 @@ func (a *Auction) advance(now time.Time) []Effect {
 	if a.Done() {
 		return nil
 	}
+
 	if a.biddingClosed.IsZero() {
 		if !a.shouldCloseBidding(now) {
 			return nil
 		}
 		a.biddingClosed = now
 	}
+
 	a.barByFound()
 	effects := a.award(a.allocate(), now)
 	if len(a.unsettled) > 0 {
 		return effects
 	}
+
 	if calls := a.askMore(now); len(calls) > 0 {
 		return calls
 	}
+
 	effects = a.award(a.allocatePreempting(), now) // only now is it known that no node has room
 	if len(a.unsettled) == 0 {
 		a.ended = now
@@ -50,6 +54,7 @@ func (a *Auction) shouldCloseBidding(now time.Time) bool {
 	case elapsed < a.lot.Deadline:
 		return false
 	}
+
 	placements := a.allocate()
 	a.extended = len(placements) < len(a.open) || a.awaitsBetterFit(placements)
 	return !a.extended
@@ -76,18 +81,23 @@ func (a *Auction) allocate() []Placement {
 	if len(a.open) == 0 {
 		return nil
 	}
+
 	barred := map[int][]api.NodeID{}
 	for _, slot := range a.open {
 		if s := a.slots[slot]; len(s.Barred) > 0 {
 			barred[slot] = s.Barred
 		}
 	}
+
 	curves := make([]Curve, 0, len(a.order))
 	for _, b := range a.order {
 		curves = append(curves, b.remaining(a.lot.Call.Size))
 	}
-	least := a.volumesByPreempting()
-	curves = slices.DeleteFunc(curves, func(c Curve) bool { return c.Volumes < least })
+
+	// A node that has the job's volumes wins even if it must preempt. Any other node would start without the data.
+	minVolumes := a.volumesByPreempting()
+	curves = slices.DeleteFunc(curves, func(c Curve) bool { return c.Volumes < minVolumes })
+
 	rules := Rules{Seed: a.lot.Seed, Barred: barred, Instances: a.instancesByZone(), Size: a.lot.Call.Size, NearTie: a.nearTie}
 	if slices.ContainsFunc(curves, a.isLastResort) {
 		others := slices.DeleteFunc(slices.Clone(curves), a.isLastResort)
@@ -104,6 +114,7 @@ func (a *Auction) instancesByZone() map[string]int {
 	if a.lot.Call.Job.SpreadOver == "" {
 		return nil
 	}
+
 	instances := maps.Clone(a.lot.Call.Zones)
 	if instances == nil {
 		instances = map[string]int{}
@@ -123,6 +134,7 @@ func (b *bidder) remaining(size api.Bytes) Curve {
 	if b.withdrawn != nil || !b.answered {
 		return c
 	}
+
 	beside := len(b.bid.Scores) - len(b.bid.StopFirst)
 	c.Scores = b.lowered(b.bid.Scores[min(b.usedBeside, beside):beside])
 	for i, slot := range b.bid.StopFirst {
@@ -162,16 +174,18 @@ func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 	if len(placements) == 0 {
 		return nil
 	}
+
 	placed := make(map[int]bool, len(placements))
 	byNode := map[api.NodeID][]sentSlot{}
 	var nodes []api.NodeID
-	before := 0
+	awardedBefore := 0
 	for _, b := range a.order {
-		before += b.awarded()
+		awardedBefore += b.awarded()
 	}
+
 	for i, p := range placements {
 		placed[p.Slot] = true
-		sent := sentSlot{Placement: p, row: len(a.rows), after: before + i, ifHeadroom: a.reliesOnHeadroom(p)}
+		sent := sentSlot{Placement: p, row: len(a.rows), after: awardedBefore + i, ifHeadroom: a.reliesOnHeadroom(p)}
 		a.bidders[p.Node].use(p)
 		if byNode[p.Node] == nil {
 			nodes = append(nodes, p.Node)
@@ -180,16 +194,19 @@ func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 		a.rows = append(a.rows, a.recordRow(p))
 	}
 	a.open = slices.DeleteFunc(a.open, func(slot int) bool { return placed[slot] })
+
 	if a.lot.Dry {
 		for _, p := range placements {
 			a.slots[p.Slot].place(p)
 		}
 		return nil
 	}
+
 	timeout := AwardTimeout
 	if a.lot.StopFirst {
 		timeout = AwardResend
 	}
+
 	var effects []Effect
 	for _, node := range nodes {
 		for _, slots := range a.splitByFrame(byNode[node]) {
@@ -204,14 +221,15 @@ func (a *Auction) send(s *sentAward, now time.Time) Effect {
 	s.due = now.Add(s.timeout)
 	aw := &Award{Wire: wire.MaxVersion, Auction: a.lot.ID, Boot: a.lot.Boot, Seq: a.seq.Next(), Job: a.lot.JobRecord}
 	for _, p := range s.slots {
-		of := a.slots[p.Slot]
+		slot := a.slots[p.Slot]
 		aw.Slots = append(aw.Slots, AwardSlot{
-			Slot: p.Slot, Epoch: of.Epoch, Failures: of.Failures, Record: of.Record,
-			Pin: of.Pin, Reason: of.Reason, ReasonCode: of.ReasonCode,
+			Slot: p.Slot, Epoch: slot.Epoch, Failures: slot.Failures, Record: slot.Record,
+			Pin: slot.Pin, Reason: slot.Reason, ReasonCode: slot.ReasonCode,
 			Won: explainWin(a.rows[p.row]), StopFirst: p.StopFirst, MayPreempt: p.Preemption != nil, After: p.after,
 			IfSpare: a.reliesOnSpare(p.Placement), IfHeadroom: p.ifHeadroom,
 		})
 	}
+
 	a.unsettled[aw.Seq] = s
 	return Effect{To: s.to, Award: aw}
 }
@@ -231,11 +249,13 @@ func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
 	node := a.bidders[p.Node]
 	row := &a.rows[p.row]
 	row.TookMS = milliseconds(took)
+
 	if outcome.Accepted {
 		row.Outcome = "accepted"
 		slot.place(p.Placement)
 		return
 	}
+
 	refusal := outcome.Refusal
 	if refusal == nil {
 		refusal = refuseFor(time.Second, CodeStaleEpoch, "has a conflicting record of the task")
@@ -243,15 +263,16 @@ func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
 	row.Outcome, row.Reason = "refused", refusal.Reason
 	slot.refuse(p.Node, refusal)
 	node.release(p.Placement)
-	known := outcome.Epoch >= slot.Epoch
+
+	epochTaken := outcome.Epoch >= slot.Epoch
 	switch {
-	case known && (!outcome.Unserved || outcome.Epoch >= MaxEpoch-1 || slot.epochRaises == maxEpochRaises):
+	case epochTaken && (!outcome.Unserved || outcome.Epoch >= MaxEpoch-1 || slot.epochRaises == maxEpochRaises):
 		slot.done = true // another node has it, or the epochs rise faster than this auction can follow
 	case slices.Contains([]string{CodeStaleAward, CodeNotWanted, CodeRival, CodeMayHaveRun, CodeTooFewDisks}, refusal.Code):
 		slot.done = true // another auction has the slot, or every other node would refuse as well
 	case refusal.Code == CodeAfterStop, refusal.Code == CodePreparing:
 		slot.done = true // this node will take it later, so no other one need fetch the image
-	case known:
+	case epochTaken:
 		slot.Epoch, slot.epochRaises = outcome.Epoch+1, slot.epochRaises+1
 	case refusal.Code == CodeOverfills && a.reliesOnSpare(p.Placement) > 0:
 		spare := min(outcome.Spare, a.lot.Call.Size-1) // so no later award to the node relies on it, and the auction ends
@@ -261,19 +282,21 @@ func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
 	default:
 		slot.Barred = append(slot.Barred, p.Node)
 	}
+
 	if !isAboutSlot(refusal.Code) {
 		node.withdrawn = refusal
 	}
 	a.reopen(slot)
 }
 
-// timedOut handles an award that got no answer in time. Slots of a service go to other nodes.
-// What must not run twice is awarded to the same node again.
+// timedOut handles an award that got no response in time. Its slots go to other nodes, unless the task must not run twice: then the
+// award is sent to the same node again.
 func (a *Auction) timedOut(seq uint64, why string, now time.Time) []Effect {
 	if !a.lot.StopFirst {
 		a.giveUp(seq, why, now)
 		return nil
 	}
+
 	s := a.unsettled[seq]
 	delete(a.unsettled, seq)
 	s.timeout = min(2*s.timeout, maxResend)
@@ -285,15 +308,18 @@ func (a *Auction) timedOut(seq uint64, why string, now time.Time) []Effect {
 func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
 	s := a.unsettled[seq]
 	delete(a.unsettled, seq)
+
 	refusal := refuseFor(time.Second, CodeNoAnswer, "no response to the award: %s", why)
 	if b := a.bidders[s.to]; b.withdrawn == nil {
 		b.withdrawn = refusal
 	}
+
 	for _, p := range s.slots {
 		row, slot := &a.rows[p.row], a.slots[p.Slot]
 		row.Outcome = "silent"
 		row.Reason = why
 		row.TookMS = milliseconds(now.Sub(s.at))
+
 		slot.refuse(s.to, refusal)
 		slot.unanswered = slot.Epoch
 		slot.Epoch++
@@ -321,7 +347,7 @@ func (s *slotState) refuse(node api.NodeID, refusal *api.Refusal) {
 	s.refusals = append(s.refusals, NodeRefusal{Node: node, Refusal: *refusal})
 }
 
-// checkBid fails for a bid that cannot be right in this auction.
+// checkBid returns an error if the bid is invalid or does not match this auction.
 func (a *Auction) checkBid(bid Bid) error {
 	if err := bid.Check(); err != nil {
 		return err

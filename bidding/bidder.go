@@ -33,7 +33,7 @@ type Bidder struct {
 	GPUs           int               // that its containers can use
 	UsingGPUs      int               // tasks that use some of them
 	RecentFailures int               // of the job's current template on this node
-	NotAccepting   *api.Refusal      // recent failures of the job's current task template on this node
+	NotAccepting   *api.Refusal      // why the node accepts no tasks at all, or nil
 	Excluded       *api.Refusal      // why the node refuses this job for now, since its tasks have failed here; nil if it does not
 	// Misfit says why the job does not fit the node: it does not meet a constraint, the image does not exist for
 	// its platform, or another job has the port on every node. It is nil if the job fits.
@@ -68,6 +68,7 @@ func MakeBid(call Call, b Bidder) Bid {
 		Taken:     b.Taken,
 		Found:     b.Found,
 	}
+
 	bid.Refusal = CheckWire(call.Wire)
 	if bid.Refusal != nil {
 		return bid
@@ -76,11 +77,13 @@ func MakeBid(call Call, b Bidder) Bid {
 	if bid.Refusal != nil {
 		return bid
 	}
+
 	if call.Size > 0 {
 		bid.Spare = b.spareFor(&call)
 	} else {
 		b.Use = Use{}
 	}
+
 	c := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
 	c.addBeside()
 	c.bid.Contested = c.instances > 0 && b.Kept.refusal(call.Job.Resources, bid.Free, 1) != nil
@@ -94,6 +97,7 @@ func (b Bidder) whyNot(job api.Job) *api.Refusal {
 	if b.NotAccepting != nil {
 		return b.NotAccepting
 	}
+
 	why, has := b.Drivers[job.Driver]
 	switch {
 	case !has:
@@ -101,6 +105,7 @@ func (b Bidder) whyNot(job api.Job) *api.Refusal {
 	case why != "":
 		return refuseFor(driverRetry, CodeNoDriver, "driver %s: %s", job.Driver, why)
 	}
+
 	if lacks := api.Lacks(job.Access().Needs(), b.Allow); lacks != "" {
 		return refuse(CodeNotAllowed, RetryNever, "%s", lacks)
 	}
@@ -150,16 +155,19 @@ func (c *bidBuilder) addBeside() {
 	if wanted == 0 {
 		return
 	}
+
 	claim := c.claim(c.call.Slots[0])
 	c.bid.Refusal = c.bidder.Ledger.Fits(claim)
-	had := c.bidder.Ledger.count(claim)
+	existing := c.bidder.Ledger.count(claim)
 	for c.bid.Refusal == nil {
 		c.bid.Refusal = c.bidder.Kept.refusal(claim.Resources, c.bidder.Ledger.capacity.Sub(c.used), c.instances)
 		if c.bid.Refusal != nil {
 			return
 		}
+
 		c.used = c.used.Add(claim.Resources)
 		c.addScore()
+
 		rest := Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}
 		switch {
 		case c.instances == wanted:
@@ -167,7 +175,7 @@ func (c *bidBuilder) addBeside() {
 		case len(claim.Ports) > 0:
 			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "limited to one task per node: each task needs port %s/%s",
 				claim.Ports[0].HostPort(), transport(claim.Ports[0]))
-		case claim.MaxPerNode > 0 && had+c.instances >= claim.MaxPerNode:
+		case claim.MaxPerNode > 0 && existing+c.instances >= claim.MaxPerNode:
 			c.bid.Refusal = refuseMaxPerNode(claim)
 		default:
 			c.bid.Refusal = rest.fitsFree(claim.Resources)
@@ -181,12 +189,14 @@ func (c *bidBuilder) addStopFirst() {
 	if c.instances == len(c.call.Slots) {
 		return
 	}
+
 	ledger := c.bidder.Ledger
 	added := make([]Claim, c.instances) // by addBeside
 	for i := range added {
 		added[i] = c.claim(-1 - i)
 	}
 	ledger = ledger.With(added...)
+
 	for _, slot := range c.ownOldSlots() {
 		claim := c.claim(slot)
 		without := ledger.Without(job.Name, c.call.Incarnation, slot)
@@ -196,9 +206,11 @@ func (c *bidBuilder) addStopFirst() {
 			}
 			continue
 		}
+
 		c.bid.StopFirst = append(c.bid.StopFirst, slot)
 		c.used = without.used.Add(claim.Resources)
 		c.addScore()
+
 		// If the old instance is larger than the new one, the next slot does not get the
 		// difference: it may be the only one that is awarded.
 		claim.Resources = claim.Resources.Max(ledger.used.Sub(without.used))
@@ -252,6 +264,7 @@ func (c *bidBuilder) addScore() []api.Term {
 		maxStarts:  b.MaxStarts,
 		failures:   b.RecentFailures,
 	}
+
 	terms := in.terms()
 	s := score(terms)
 	if c.instances == 0 {

@@ -23,39 +23,43 @@ func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	var full []fullNode
 	var others []NodeRefusal
 	var notAsked []api.NotAsked
-	never := true
+	neverFits := true
+
 	for _, r := range refusals {
 		b := a.bidders[r.Node]
 		if r.Refusal.Code != CodeNoRoom || b == nil || b.Capacity == (api.Resources{}) {
-			others, never = append(others, r), false
+			others, neverFits = append(others, r), false
 			continue
 		}
+
 		free := b.bid.Free
 		for range b.bid.Scores {
 			free = free.Sub(need)
 		}
 		full = append(full, fullNode{displayName(b.ID, b.Name), free.Max(api.Resources{}), b.Capacity})
-		never = never && !need.Fits(b.Capacity)
+		neverFits = neverFits && !need.Fits(b.Capacity)
 	}
+
 	for _, n := range a.notAsked() {
-		never = never && n.Capacity != (api.Resources{}) && !need.Fits(n.Capacity)
+		neverFits = neverFits && n.Capacity != (api.Resources{}) && !need.Fits(n.Capacity)
 		if n.Code == CodeNoRoom {
 			full = append(full, fullNode{displayName(n.Node, n.NodeName), n.Free, n.Capacity})
 		} else {
 			notAsked = append(notAsked, n)
 		}
 	}
-	room := describeShortage(need, full)
+
+	shortage := describeShortage(need, full)
 	switch {
-	case room == "":
+	case shortage == "":
 		return a.groupReasons(refusals, a.notAsked())
-	case never:
-		room += " (exceeds the total capacity of every node)"
+	case neverFits:
+		shortage += " (exceeds the total capacity of every node)"
 	}
 	if len(others)+len(notAsked) == 0 {
-		return room
+		return shortage
 	}
-	return room + "; " + a.groupReasons(others, notAsked)
+	return shortage + "; " + a.groupReasons(others, notAsked)
 }
 
 // describeShortage says what is needed, and which node comes closest. It returns "" if
@@ -72,13 +76,16 @@ func describeShortage(need api.Resources, nodes []fullNode) string {
 	if len(nodes) == 0 {
 		return ""
 	}
+
 	if !memory && !cpus { // some lack memory, and the others CPU
 		memory, cpus = true, true
 	}
+
 	best := slices.MaxFunc(nodes, func(a, b fullNode) int {
 		return cmp.Or(cmp.Compare(a.coverage(need, memory, cpus), b.coverage(need, memory, cpus)),
 			cmp.Compare(a.capacity.Memory, b.capacity.Memory), strings.Compare(b.name, a.name))
 	})
+
 	var what, has []string
 	if cpus {
 		what = append(what, need.CPUs.String()+" cpus")
@@ -114,18 +121,21 @@ func (a *Auction) groupReasons(refusals []NodeRefusal, notAsked []api.NotAsked) 
 		}
 		names[reason] = append(names[reason], name)
 	}
+
 	for _, r := range refusals {
 		add(r.Refusal.Reason, a.nameOf(r.Node))
 	}
 	for _, n := range notAsked {
 		add(n.Reason, displayName(n.Node, n.NodeName))
 	}
+
 	if len(reasons) == 0 {
 		return "no nodes available"
 	}
 	if driver, ok := strings.CutPrefix(reasons[0], "no driver "); ok && len(reasons) == 1 {
 		return "no node has the driver " + driver + " (orch start --drivers)"
 	}
+
 	const few = 4
 	var parts []string
 	for _, reason := range reasons[:min(few, len(reasons))] {

@@ -25,7 +25,7 @@ type fitnessInput struct {
 	zone       string
 	zones      map[string]int // other instances of the job by zone, as in [Call]
 	inZone     int            // instances before this one in the bid, which Call does not count
-	hasImage   bool           // instances before this one in the bid, which Call.Zones does not count
+	hasImage   bool           // the node need not pull the image
 	volumes    [2]int         // Bidder.HasVolumes and Bidder.NewVolumes
 	gpus       [2]int         // tasks that use GPUs, including the instances before this one in the bid, and Bidder.GPUs
 	starting   int
@@ -66,6 +66,7 @@ func (s *fitnessInput) terms() []api.Term {
 	if s.starting > 0 {
 		start -= fraction(float64(s.starting), float64(s.maxStarts))
 	}
+
 	terms := []api.Term{
 		{Name: fitTerm, Value: s.fit(), Weight: 2},
 		{Name: "balance", Value: 1 - math.Abs(cpu-memory), Weight: 1},
@@ -76,12 +77,14 @@ func (s *fitnessInput) terms() []api.Term {
 		{Name: "failures", Value: 1 / (1 + float64(max(0, s.failures))), Weight: 1},
 	}
 	s.addNotes(terms)
+
 	if has, all := s.volumes[0], s.volumes[1]; all > 0 {
 		terms = append(terms, api.Term{Name: volumesTerm, Value: float64(has) / float64(all), Weight: 10})
 	}
 	if using, all := s.gpus[0], s.gpus[1]; !s.job.GPUs.IsZero() && all > 0 {
 		terms = append(terms, api.Term{Name: "gpus", Value: float64(all) / float64(all+using), Weight: 2 * spread})
 	}
+
 	for i := range terms {
 		terms[i].Value = round4(terms[i].Value)
 		terms[i].Weight = s.weights.of(terms[i].Name, terms[i].Weight)
@@ -162,6 +165,7 @@ func (s *fitnessInput) zoneTerm() float64 {
 			fewest = min(fewest, max(0, n))
 		}
 	}
+
 	if !known {
 		return 1
 	}

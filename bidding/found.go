@@ -27,8 +27,8 @@ func (f Found) Age() string {
 	return " (as of " + f.Changed.UTC().Format(time.RFC3339) + ")"
 }
 
-// NewestFirst orders what engines have of one volume. Replicas come last: the time of one is that of its snapshot, which is later than
-// the last change of the very data that it follows.
+// NewestFirst orders the findings of one volume from newest to oldest. Replicas always come last: their time is the snapshot time, which
+// is later than the last write to the data that they were copied from.
 func NewestFirst(a, b Found) int {
 	switch {
 	case a.Replica == b.Replica:
@@ -58,6 +58,7 @@ func (a *Auction) barByFound() {
 	if len(finders) == 0 {
 		return
 	}
+
 	slices.SortStableFunc(finders, func(x, y *bidder) int { return NewestFirst(x.bid.Found[0], y.bid.Found[0]) })
 	for _, slot := range a.open {
 		s := a.slots[slot]
@@ -69,6 +70,7 @@ func (a *Auction) barByFound() {
 		if len(found) == 0 {
 			continue
 		}
+
 		engine := onlyEngine(found)
 		for _, b := range slices.Concat(finders, a.order) { // users read the first reasons
 			if why := b.refuseByFound(names, found[0].Volume, engine); why != nil && !slices.Contains(s.Barred, b.ID) {
@@ -84,7 +86,8 @@ func (b *bidder) foundOf(names []string) []Found {
 	return slices.DeleteFunc(slices.Clone(b.bid.Found), func(f Found) bool { return !slices.Contains(names, f.Volume) })
 }
 
-// onlyEngine returns the engine of all in found, or "" if there are several, or one of them is a replica.
+// onlyEngine returns the single engine that has all the found volumes. It returns "" if there are several engines or any replica, since
+// only a person can then choose the right data.
 func onlyEngine(found []Found) string {
 	if slices.ContainsFunc(found, func(f Found) bool { return f.Replica || f.Engine != found[0].Engine }) {
 		return ""
@@ -92,8 +95,8 @@ func onlyEngine(found []Found) string {
 	return found[0].Engine
 }
 
-// refuseByFound returns why b must not get a slot with the named volumes, or nil. Some bidder has found the volume first, and engine is
-// the result of onlyEngine.
+// refuseByFound returns why b must not get a slot that needs the named volumes, or nil. First names a volume that some bidder has found,
+// and engine is the result of onlyEngine.
 func (b *bidder) refuseByFound(names []string, first, engine string) *api.Refusal {
 	own := b.foundOf(names)
 	at := slices.IndexFunc(own, func(f Found) bool { return f.Replica })

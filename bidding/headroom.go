@@ -42,24 +42,26 @@ func (a *Auction) reliesOnHeadroom(p Placement) float64 {
 	if a.reliesOnSpare(p) == 0 || a.lot.Call.Job.Pack || b.awarded() > 0 || share == 0 {
 		return 0
 	}
+
 	lead := max(0, p.Score-p.RunnerUpScore) / share
 	return max(0, round4(b.headroom()-lead-headroomTolerance))
 }
 
-// headroom returns that of b, as far as the auction knows.
+// headroom returns the latest headroom that b has reported.
 func (b *bidder) headroom() float64 { return min(1, b.bid.Headroom) - b.headroomLost }
 
-// noteOutbid notes that b has only so much headroom left.
+// noteOutbid records the reduced headroom that b reported with [CodeOutbid].
 func (a *Auction) noteOutbid(b *bidder, left float64) {
 	b.headroomLost += b.headroom() - max(0, left)
 	a.nearTie = headroomTolerance * b.bid.fitShare()
 }
 
-// lowered returns what scores of b's bid are worth with its present headroom.
+// lowered returns the scores reduced by the headroom that b has lost since its bid.
 func (b *bidder) lowered(scores []float64) []float64 {
 	if b.headroomLost == 0 {
 		return scores
 	}
+
 	loss := b.headroomLost * b.bid.fitShare()
 	scores = slices.Clone(scores)
 	for i := range scores {

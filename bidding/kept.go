@@ -18,13 +18,13 @@ type Kept struct {
 	ExceptFirst bool
 }
 
-// isLastResort reports whether c counts only if no other node takes a slot. Its node offers contested room since it knows of no other for
-// the job, and may not have heard yet of room that has just become free. Existing volumes still come first.
+// isLastResort reports whether c should be used only if no other node takes a slot. Its node offers capacity that another service also
+// needs, and may not know that capacity has just become free elsewhere. A node that has the job's volumes is never a last resort.
 func (a *Auction) isLastResort(c Curve) bool {
 	return a.bidders[c.Node].bid.Contested && c.Volumes == 0
 }
 
-// against returns what is withheld from an instance that follows so many other new ones.
+// against returns the reservations that apply to a new instance. After is the number of new instances before it.
 func (r KeptRoom) against(after int) KeptRoom {
 	if after > 0 {
 		return r
@@ -32,7 +32,7 @@ func (r KeptRoom) against(after int) KeptRoom {
 	return slices.DeleteFunc(slices.Clone(r), func(k Kept) bool { return k.ExceptFirst })
 }
 
-// refusal returns nil if an instance that follows so many other new ones finds what it needs in free, beside the kept room.
+// refusal returns nil if need fits into free once the reservations are subtracted. After is as in [KeptRoom.against].
 func (r KeptRoom) refusal(need, free api.Resources, after int) *api.Refusal {
 	for _, k := range r.against(after) {
 		free = free.Sub(k.Resources).Max(api.Resources{})

@@ -107,12 +107,14 @@ func (l Ledger) With(claims ...Claim) Ledger {
 			c.Resources = c.Resources.Max(old.Resources)
 			c.Ports = append(append([]api.Port{}, old.Ports...), c.Ports...)
 		}
+
 		l.used = l.used.Add(c.Resources)
 		all.Insert(key, c)
 		for _, p := range c.Ports {
 			ports.Insert(portKey(p, key), portClaim{p, c, string(key)})
 		}
 	}
+
 	l.claims, l.ports = all.Commit(), ports.Commit()
 	return l
 }
@@ -142,6 +144,7 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 	if v, ok := l.claims.Get(key); ok {
 		need = need.Sub(v.(Claim).Resources).Max(api.Resources{})
 	}
+
 	if refusal := l.fitsFree(need); refusal != nil {
 		return refusal
 	}
@@ -184,6 +187,7 @@ func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	if need.Fits(free) {
 		return nil
 	}
+
 	var lacks []string
 	if need.Memory > free.Memory {
 		lacks = append(lacks, fmt.Sprintf("needs %s; %s free of %s", need.Memory, free.Memory, l.capacity.Memory))
@@ -191,6 +195,7 @@ func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	if need.CPUs > free.CPUs {
 		lacks = append(lacks, fmt.Sprintf("needs %s cpus; %s free of %s", need.CPUs, free.CPUs, l.capacity.CPUs))
 	}
+
 	reason := strings.Join(lacks, ", ")
 	if !need.Fits(l.capacity) {
 		return refuse(CodeNoRoom, RetryNever, "%s (exceeds the node's total capacity)", reason)

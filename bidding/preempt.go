@@ -44,6 +44,7 @@ func PreemptionOf(victims []Victim) Preemption {
 			names = append(names, api.TaskID{Job: t.Job, Index: t.Slot}.Slot())
 		}
 	}
+
 	const few = 3
 	slices.Sort(names)
 	p.Stops = len(names)
@@ -85,8 +86,8 @@ func (p Preemption) compareLoss(q Preemption) (order int, why string) {
 	return 0, ""
 }
 
-// lacksOnlyRoom reports whether b could take the claim, after so many other new instances, if it stopped tasks. No task is stopped for its
-// port, nor while the node keeps room for a task that comes first.
+// lacksOnlyRoom reports whether capacity is all that keeps b from taking the claim, so that preemption would help. After is the number
+// of new instances before this one. A node never preempts for a port, or while it reserves capacity for a task that comes first.
 func (b Bidder) lacksOnlyRoom(c Claim, after int) bool {
 	portTaken := after > 0 && len(c.Ports) > 0
 	tooMany := c.MaxPerNode > 0 && b.Ledger.count(c)+after >= c.MaxPerNode
@@ -107,8 +108,10 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 	if !c.call.MayPreempt || c.bid.Refusal == nil || c.bid.Refusal.Code != CodeNoRoom {
 		return nil
 	}
+
 	c.bid.Scores = slices.Clone(c.bid.Scores)
 	c.bid.LaterTerms = slices.Clone(c.bid.LaterTerms)
+
 	claim := c.claim(c.call.Slots[0])
 	candidates := c.bidder.victims()
 	wanted := min(len(c.call.Slots)-len(c.ownOldSlots()), c.instances+maxPreemptions)
@@ -118,9 +121,11 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 		if !ok {
 			break
 		}
+
 		candidates = rest
 		c.used = c.used.Sub(RoomOf(chosen...))
 		terms := c.addScore()
+
 		p := PreemptionOf(chosen)
 		if len(offers) < maxRecordPreemptions {
 			p.Terms = terms
@@ -150,8 +155,8 @@ func (b *bidder) mayPreemptFor(s *slotState) bool {
 	return s.MayPreempt && b.withdrawn == nil && b.usedPreemptions < len(b.bid.Preemptions) && !slices.Contains(s.Barred, b.ID)
 }
 
-// volumesByPreempting returns the greatest share of the job's new volumes on a node that would stop tasks for the first open slot. No node
-// with less gets that slot, even if it has room. Slots with such volumes are auctioned one at a time.
+// volumesByPreempting returns the largest share of the job's new volumes among the nodes that offer to preempt for the first open slot.
+// Checking one slot is enough, because slots with such volumes are auctioned one at a time.
 func (a *Auction) volumesByPreempting() (most float64) {
 	for _, b := range a.order {
 		if b.mayPreemptFor(a.slots[a.open[0]]) {
@@ -175,6 +180,7 @@ func (a *Auction) allocatePreempting() (placed []Placement) {
 		if len(able) == 0 {
 			continue
 		}
+
 		slices.SortFunc(able, func(x, y *bidder) int {
 			p, q := offers(x)[0], offers(y)[0]
 			return cmp.Or(cmp.Compare(q.Volumes, p.Volumes), zones[x.Zone]-zones[y.Zone], p.Compare(q),

@@ -24,6 +24,7 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 	if called.IsZero() {
 		called = now
 	}
+
 	s := api.Sheet{
 		ID:             a.lot.ID,
 		Job:            a.lot.Call.Job.Name,
@@ -41,9 +42,11 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		AwardMS:        milliseconds(now.Sub(called)),
 		TotalMS:        milliseconds(now.Sub(a.started)),
 	}
+
 	for _, b := range a.order {
 		s.Bids = append(s.Bids, b.recordBid(a.lot.Call.Size))
 	}
+
 	first := func(b api.SheetBid) offer {
 		o := offer{node: b.Node, score: -1, volumes: -1, tie: tieBreak(a.lot.Seed, b.Node)}
 		if len(b.Scores) > 0 {
@@ -77,6 +80,7 @@ func (b *bidder) recordBid(size api.Bytes) api.SheetBid {
 		TookMS:    milliseconds(b.took),
 		Overfills: len(b.bid.Scores) > len(b.bid.StopFirst) && size > b.bid.Spare,
 	}
+
 	for _, values := range b.bid.LaterTerms[:min(maxRecordScores-1, len(b.bid.LaterTerms))] {
 		line.LaterTerms = append(line.LaterTerms, values[:min(len(values), len(line.Terms))])
 	}
@@ -111,6 +115,7 @@ func (a *Auction) recordRow(p Placement) api.SheetRow {
 		Outranked:     p.Outranked,
 		Outcome:       "silent", // until answered
 	}
+
 	if p.Preemption != nil {
 		r.Preempts = true
 		r.Reason = p.Preemption.String()

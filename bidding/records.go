@@ -31,12 +31,15 @@ func NewAuctionRecords() *AuctionRecords {
 func (k *AuctionRecords) Add(s api.Sheet) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	if _, ok := k.byID[s.ID]; ok {
 		return
 	}
+
 	k.order = append(k.order, s.ID)
 	k.byID[s.ID] = s
 	k.rows += recordSize(s)
+
 	for len(k.order) > 1 && (len(k.order) > maxRecords || k.rows > maxRows) {
 		k.rows -= recordSize(k.byID[k.order[0]])
 		delete(k.byID, k.order[0])

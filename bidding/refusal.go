@@ -80,6 +80,7 @@ func CheckWire(version int) *api.Refusal {
 	if version >= wire.MinVersion && version <= wire.MaxVersion {
 		return nil
 	}
+
 	older := "the sender"
 	if version > wire.MaxVersion {
 		older = "this node"

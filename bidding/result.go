@@ -61,6 +61,7 @@ func (a *Auction) Result() Result {
 	r := Result{Auction: a.lot.ID}
 	general := a.generalRefusals()
 	common := a.unplacedSlot(0, general) // made once: thousands of slots can be left for the same reasons
+
 	for _, slot := range a.lot.Call.Slots {
 		o := a.slots[slot]
 		if o.unanswered > 0 {
@@ -101,8 +102,7 @@ func (b *bidder) refusal() *api.Refusal {
 	return b.bid.Refusal
 }
 
-// overrideRefusals returns general with the refusals of one slot in place of those by the
-// same nodes.
+// overrideRefusals merges the refusals of one slot into a copy of general. A node's refusal of the slot replaces its general refusal.
 func overrideRefusals(general, own []NodeRefusal) []NodeRefusal {
 	out := slices.Clone(general)
 	for _, r := range own {
@@ -119,14 +119,17 @@ func overrideRefusals(general, own []NodeRefusal) []NodeRefusal {
 // unplacedSlot returns the result for a slot with these refusals: why it is unplaced, and when to retry.
 func (a *Auction) unplacedSlot(slot int, refusals []NodeRefusal) UnplacedSlot {
 	l := UnplacedSlot{Slot: slot, Refusals: refusals, Retry: RetryCapacity, Why: a.explainUnplaced(refusals)}
-	never := len(refusals) > 0 && len(a.notAsked()) == 0
+	permanent := len(refusals) > 0 && len(a.notAsked()) == 0
 	for _, r := range refusals {
-		never = never && r.Refusal.Retry == RetryNever
-		if after := time.Duration(r.Refusal.After); r.Refusal.Retry == RetryAfter && (l.Retry != RetryAfter || after < l.After) {
+		permanent = permanent && r.Refusal.Retry == RetryNever
+
+		after := time.Duration(r.Refusal.After)
+		isSoonest := l.Retry != RetryAfter || after < l.After
+		if r.Refusal.Retry == RetryAfter && isSoonest {
 			l.Retry, l.After = RetryAfter, after
 		}
 	}
-	if never {
+	if permanent {
 		l.Retry = RetryNever
 	}
 	return l

@@ -66,20 +66,26 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 			ask = append(ask, *c)
 		}
 	}
+
 	if len(ask) <= ShortlistBest+ShortlistRandom || needsAddress(call.Job) || call.Job.SpreadOver != "" {
 		return ask, notAsked, nil
 	}
+
 	order := rankByGossip(&call, ask, rnd)
 	n := howManyToAsk(&call, ask, order)
+
+	// Add a few random nodes, in case gossip is wrong about them.
 	for range min(ShortlistRandom, len(ask)-n) {
 		other := n + min(len(ask)-n-1, int(rnd()*float64(len(ask)-n)))
 		order[n], order[other] = order[other], order[n]
 		n++
 	}
+
 	chosen := make([]Candidate, n)
 	for i, at := range order[:n] {
 		chosen[i] = ask[at]
 	}
+
 	why := fmt.Sprintf("not among the %d best candidates", n)
 	for _, at := range order[n:] {
 		notAsked = append(notAsked, ask[at].notAsked(why))
@@ -92,8 +98,8 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	return chosen, notAsked, more
 }
 
-// howManyToAsk returns how many of the candidates, in that order, seem to have twice the room that the slots need: by reservations,
-// and also by use as long as further ones have memory to spare.
+// howManyToAsk returns how many candidates, taken in order, appear to have twice the capacity that the slots need. It counts by
+// reservations, and also by memory in use as long as the next candidate has memory to spare.
 func howManyToAsk(call *Call, all []Candidate, order []int) int {
 	wanted := 2 * len(call.Slots)
 	room, fitting := 0, 0
@@ -119,6 +125,8 @@ func rankByGossip(call *Call, all []Candidate, rnd func() float64) []int {
 	for i := range all {
 		ranks[i] = standing{at: i, score: all[i].estimateScore(call)}
 	}
+
+	// Shuffle, so that concurrent auctions do not all ask the same nodes.
 	for i := len(ranks) - 1; i > 0; i-- {
 		j := min(i, int(rnd()*float64(i+1)))
 		ranks[i], ranks[j] = ranks[j], ranks[i]
@@ -126,9 +134,11 @@ func rankByGossip(call *Call, all []Candidate, rnd func() float64) []int {
 	for i := range ranks {
 		ranks[i].tie = i
 	}
+
 	slices.SortFunc(ranks, func(x, y standing) int {
 		return cmp.Or(cmp.Compare(y.score, x.score), all[x.at].Tasks-all[y.at].Tasks, x.tie-y.tie)
 	})
+
 	order := make([]int, len(ranks))
 	for i, r := range ranks {
 		order[i] = r.at
@@ -192,6 +202,7 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 	if !used.Fits(c.Capacity) || c.maxNewInstances(call) == 0 {
 		return -1
 	}
+
 	s := fitnessInput{job: &call.Job, capacity: c.Capacity, used: used, siblings: call.Siblings[c.ID]}
 	if short := Shortfall(call.Size, c.spare()); short > 0 {
 		return -float64(short) / float64(2*call.Size)

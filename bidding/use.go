@@ -45,8 +45,8 @@ func (b *Bidder) presumed() api.Bytes {
 	return api.Bytes(float64(b.spare()) * (1 - left))
 }
 
-// spareFor returns [Bid.Spare]. A task that replaces an instance on b overfills the node only until that has stopped. So it counts as
-// just not fitting: it goes to a node that has the memory, but to none that it would overfill for good.
+// spareFor returns [Bid.Spare]. A task that replaces an instance on b overfills the node only until the old instance stops. So b reports
+// at most one byte too little: it ranks below nodes with enough memory, but above nodes that would stay overfilled.
 func (b *Bidder) spareFor(call *Call) api.Bytes {
 	spare := b.spare()
 	if spare > 0 && len(b.OldInstances) > 0 {
@@ -86,6 +86,7 @@ func (b *Bidder) describeMemory(call *Call) string {
 	if b.Use.total()+b.presumed()+call.excess() == 0 {
 		return ""
 	}
+
 	note := fmt.Sprintf("%s of %s in use", b.Ledger.used.Memory+b.Use.total(), b.Ledger.capacity.Memory)
 	if b.Use.Other > 0 {
 		note += fmt.Sprintf(" (%s outside orch)", b.Use.Other)
@@ -93,6 +94,7 @@ func (b *Bidder) describeMemory(call *Call) string {
 	if presumed := b.presumed(); presumed > 0 {
 		note += fmt.Sprintf(", %s estimated for new tasks", presumed)
 	}
+
 	switch {
 	case call.Size > b.spare():
 		note += fmt.Sprintf(", not enough for a task of %s", call.Size)
@@ -109,8 +111,8 @@ func (a *Auction) awaitsBetterFit(placements []Placement) bool {
 	return slices.ContainsFunc(placements, overfills) && slices.ContainsFunc(a.order, mayFit)
 }
 
-// reliesOnSpare returns [AwardSlot.IfSpare] for p. Auctions that run at the same time are all offered the same spare memory, so the
-// winner has to check it again. That is of no use without a runner-up, and not worth a second award if a lost one freezes the slot.
+// reliesOnSpare returns [AwardSlot.IfSpare] for p. Concurrent auctions are all offered the same spare memory, so the winner must check
+// it again. The check is skipped if there is no runner-up, or if losing a second award would freeze the slot.
 func (a *Auction) reliesOnSpare(p Placement) api.Bytes {
 	fitsBeside := !p.Overfills && !p.StopFirst && p.Preemption == nil
 	if !fitsBeside || p.RunnerUp == "" || a.lot.Frozen {

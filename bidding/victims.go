@@ -49,7 +49,8 @@ func FalseFirst(a, b bool) int {
 	return 1
 }
 
-// ChooseVictims divides the candidates into those to stop so that lack is freed, and the rest. It reports false if all of them are too few.
+// ChooseVictims splits the candidates into the victims to stop in order to free lack, and the rest. It returns false if stopping all
+// candidates would not be enough.
 //
 // A task with data is chosen only for what those without cannot free. Likewise, a higher priority comes after the lower ones, a service's
 // last task after the others, and a task that was preempted lately after those that were not. Among equals it takes those that free most
@@ -58,6 +59,7 @@ func ChooseVictims(lack api.Resources, candidates []Victim) (chosen, rest []Vict
 	if !lack.Fits(RoomOf(candidates...)) {
 		return nil, candidates, false
 	}
+
 	left := slices.SortedStableFunc(slices.Values(candidates), compareLoss)
 	for len(left) > 0 {
 		at, _ := slices.BinarySearchFunc(left, left[len(left)-1], compareLoss)
@@ -71,7 +73,7 @@ func ChooseVictims(lack api.Resources, candidates []Victim) (chosen, rest []Vict
 	return chosen, rest, true
 }
 
-// fewest divides victims, which together free lack, into few that do so and the rest.
+// fewest greedily picks a small set of victims that frees lack, and also returns the rest. All victims together must free lack.
 func fewest(lack api.Resources, victims []Victim) (chosen, rest []Victim) {
 	rest = slices.Clone(victims)
 	for !lack.Fits(api.Resources{}) {
@@ -85,6 +87,7 @@ func fewest(lack api.Resources, victims []Victim) (chosen, rest []Victim) {
 		lack = lack.Sub(RoomOf(rest[best]))
 		rest = slices.Delete(rest, best, best+1)
 	}
+
 	for i := len(chosen) - 1; i >= 0; i-- { // with two resources, later choices can make an earlier one needless
 		if without := lack.Add(RoomOf(chosen[i])); without.Fits(api.Resources{}) {
 			lack = without

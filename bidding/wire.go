@@ -59,6 +59,7 @@ func (c Call) Check() error {
 	case len(c.Slots) == 0:
 		return errors.New("no slots in the call for bids")
 	}
+
 	last := -1
 	for _, slot := range c.Slots {
 		if slot <= last || !api.ValidIndex(slot) {
@@ -78,6 +79,7 @@ func (b Bid) Check() error {
 		}
 		last = s
 	}
+
 	seen := make(map[int]bool, len(b.StopFirst))
 	for _, slot := range b.StopFirst {
 		if !api.ValidIndex(slot) || seen[slot] {
@@ -85,6 +87,7 @@ func (b Bid) Check() error {
 		}
 		seen[slot] = true
 	}
+
 	switch {
 	case len(b.StopFirst) > len(b.Scores):
 		return fmt.Errorf("%d scores for %d slots", len(b.Scores), len(b.StopFirst))
@@ -116,6 +119,7 @@ func (a Award) Check() error {
 	case len(a.Slots) == 0 || len(a.Slots) > MaxAwardSlots:
 		return fmt.Errorf("%d slots (1 to %d are allowed)", len(a.Slots), MaxAwardSlots)
 	}
+
 	seen := make(map[int]bool, len(a.Slots))
 	for _, s := range a.Slots {
 		switch {

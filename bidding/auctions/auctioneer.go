@@ -74,13 +74,16 @@ func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result,
 	lot.Auctioneer = a.cfg.Self
 	lot.AuctioneerName = a.cfg.Name
 	lot.Boot = a.cfg.Boot
+
 	auction := bidding.NewAuction(lot, &a.seq)
 	a.run(ctx, auction)
+
 	result := auction.Result()
 	record := auction.Record(time.Now())
 	if !lot.Dry {
 		a.records.Add(record)
 	}
+
 	a.cfg.Log.WithFields(logrus.Fields{
 		"auction": lot.ID, "job": lot.Call.Job.Name, "slots": len(lot.Slots), "asked": len(record.Bids),
 		"placed": len(result.Placed), "left": len(result.Unplaced), "ms": record.TotalMS,
@@ -98,6 +101,7 @@ func (a *Auctioneer) run(ctx context.Context, auction *bidding.Auction) {
 	defer senders.Wait()
 	inner, cancel := context.WithCancelCause(ctx)
 	defer cancel(errEnded)
+
 	events := make(chan event)
 	send := func(effects []bidding.Effect) {
 		for _, e := range effects {
@@ -109,9 +113,11 @@ func (a *Auctioneer) run(ctx context.Context, auction *bidding.Auction) {
 			})
 		}
 	}
+
 	send(auction.Start(time.Now()))
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for !auction.Done() {
 		timer.Reset(min(aliveInterval, max(0, time.Until(auction.Next()))))
 		select {
@@ -140,6 +146,7 @@ func (a *Auctioneer) send(ctx context.Context, e bidding.Effect) event {
 			return auction.Bid(e.To, bid, err, now)
 		}
 	}
+
 	seq := e.Award.Seq
 	outcomes, err := a.award(ctx, e.To, *e.Award)
 	if err != nil {
@@ -165,6 +172,7 @@ func (a *Auctioneer) call(ctx context.Context, to api.NodeID, call bidding.Call)
 func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Award) ([]bidding.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, awardTimeout)
 	defer cancel()
+
 	if a.cfg.BeforeSend != nil {
 		var refusal *api.Refusal
 		award, refusal = a.cfg.BeforeSend(ctx, to, award)
@@ -172,6 +180,7 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 			return award.Refused(refusal), nil
 		}
 	}
+
 	award.Wire = a.wireFor(to)
 	var answer bidding.Answer
 	if to == a.cfg.Self {
@@ -183,6 +192,7 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 			return nil, err
 		}
 	}
+
 	if err := answer.Matches(award); err != nil {
 		return nil, err
 	}

@@ -114,6 +114,7 @@ func (h Handlers) handleAward(ctx context.Context, from api.NodeID, award biddin
 		answer.Wire = award.Wire
 		return answer
 	}
+
 	answer := bidding.Answer{Wire: wire.MaxVersion, Slots: []bidding.AnswerSlot{}}
 	for _, slot := range award.Slots {
 		answer.Slots = append(answer.Slots, bidding.AnswerSlot{Slot: slot.Slot, Refusal: refusal})
