@@ -36,6 +36,7 @@ func (bd *Bidder) Accept(
 			refusals[i] = &api.Refusal{Code: bidding.CodeMalformed, Retry: bidding.RetryNever, Reason: "no such slot"}
 			continue
 		}
+
 		st := bd.slotView(w, k, job)
 		st.DataElsewhere = bd.gateAward(w, k, lost)
 		st.LastSeq = bd.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot,
@@ -44,6 +45,7 @@ func (bd *Bidder) Accept(
 		if bd.faults.Standing != nil {
 			bd.faults.Standing(&st)
 		}
+
 		j := bd.table.jobFor(k)
 		if i == 0 {
 			kept = bd.keptFrom(w, &st.Job, k)
@@ -53,6 +55,7 @@ func (bd *Bidder) Accept(
 		if s.IfSpare > 0 && w.Bug != planted.TrustsOldBids {
 			b.Use = bd.usage.useInScores(now)
 		}
+
 		v := bidding.Consider(aw, s, st, b)
 		refusals[i] = v.Refusal
 
@@ -65,11 +68,13 @@ func (bd *Bidder) Accept(
 		if !v.Accept || v.Already {
 			continue
 		}
+
 		r, err := bd.acceptedRecord(w, j, k, from, aw, s, v)
 		if err != nil {
 			refusals[i] = malformed(err)
 			continue
 		}
+
 		bd.preempt(v.Victims, j, k, now)
 		alone := st.LabelEpoch == 0 && !(st.Known && st.Owner == bd.cfg.ID) // the ledger has no other attempt at the slot
 		bd.table.applyRecord(r, now)
@@ -127,15 +132,17 @@ func (bd *Bidder) acceptedRecord(
 	return a.Record(w.Now)
 }
 
-// replaces returns Assignment.Replaces for a new attempt at a slot of j: the template hash that last worked there, if the attempt has to
-// prove itself against that, or else "". Old is the record of the slot, or nil, and needsPorts says that it has to open some. After a
-// rollback, the earlier version has to prove itself again.
+// replaces returns Assignment.Replaces for a new attempt at a slot of j: the template hash that last worked in the slot, or "" if the
+// attempt needs no trial. Old is the slot's record, or nil. NeedsPorts reports whether the attempt must open ports. After a rollback,
+// the restored version is on trial again.
 func replaces(j *record.Job, old *record.Assignment, needsPorts bool) string {
 	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && !needsPorts {
 		return ""
 	}
+
 	last := old.LastGood()
-	if back := j.Rollback != nil && (old.Hash != j.Hash || old.State == api.Failed); last == j.Hash && !back {
+	rolledBack := j.Rollback != nil && (old.Hash != j.Hash || old.State == api.Failed)
+	if last == j.Hash && !rolledBack {
 		return ""
 	}
 	return last
@@ -188,6 +195,7 @@ func (bd *Bidder) viewContainers(st *bidding.SlotView, k record.SlotKey) {
 		if container.Key() != k {
 			continue
 		}
+
 		st.LabelEpoch = max(st.LabelEpoch, container.Labels.Epoch)
 		if container.State != runtime.Exited {
 			st.RunsOldInstance = true
@@ -310,8 +318,9 @@ func (bd *Bidder) noteCall(from api.NodeID, call bidding.Call, now time.Time) {
 func (bd *Bidder) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) api.NodeID {
 	first := auctioneer
 	for who, at := range bd.callers {
-		if who.job == k.Job && who.incarnation == k.Incarnation && now.Sub(at) < spreadTime &&
-			world.Rendezvous(k.Job, who.from) > world.Rendezvous(k.Job, first) {
+		sameJob := who.job == k.Job && who.incarnation == k.Incarnation
+		recent := now.Sub(at) < spreadTime
+		if sameJob && recent && world.Rendezvous(k.Job, who.from) > world.Rendezvous(k.Job, first) {
 			first = who.from
 		}
 	}
@@ -342,13 +351,13 @@ func (bd *Bidder) decline(k record.SlotKey, epoch uint64, why string, now time.T
 		return gossip.Record{}, false
 	}
 
-	no := *a
-	no.State = api.Stopped
-	no.Declined = true
-	no.FinishedAt = now
-	no.SetReason(reason.FromText(reason.Cut(why, 200)))
-	no.Stamp = bd.writer.Next(a.Stamp)
-	r, err := no.Record(now)
+	declined := *a
+	declined.State = api.Stopped
+	declined.Declined = true
+	declined.FinishedAt = now
+	declined.SetReason(reason.FromText(reason.Cut(why, 200)))
+	declined.Stamp = bd.writer.Next(a.Stamp)
+	r, err := declined.Record(now)
 	if err != nil {
 		return r, false
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// inheritPorts notes in a, a new attempt at a slot of j, where clients reach the old instance, and so have to reach the new one. Old is the
-// record of the slot, or nil.
+// inheritPorts records in the new attempt a which ports it must open, because clients use them on the old instance. Old is the slot's
+// record, or nil.
 func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	a.DomainPort = domains.KeptPort(w, j)
 	if old == nil {
@@ -37,8 +37,9 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	}
 }
 
-// settlePorts updates the required ports in a, the next version of the record old. An attempt that serves has none. One that begins to
-// stop for an update notes those of the next attempt, since its open ports are gone when that is accepted.
+// settlePorts updates the required ports in a, the next version of the record old. It clears them once the attempt serves. When an
+// attempt begins to stop for an update, it records the ports that its successor must open, because the list of open ports is gone by the
+// time the successor is accepted.
 func (t *Table) settlePorts(old, a *record.Assignment) {
 	j := t.index.Jobs[a.Key.Job]
 	switch {

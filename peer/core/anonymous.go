@@ -32,6 +32,7 @@ func (t *Tasks) mountAnonymous(s action.Start, run *runtime.Spec, now time.Time)
 	byName.Volumes = policy.MountsByName(&j.Spec, run.Anonymous)
 	run.Access = byName.Access().For(s.Key.Slot)
 
+	// A reused container keeps its mounts, so it would start on outdated data.
 	if old := t.machine.listedContainer(run.Again); old != nil && hasOutdatedMounts(old, run) {
 		run.Again = ""
 	}

@@ -107,8 +107,8 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 
 	for some := range slices.Chunk(able, bidding.ShortlistBest) { // all are asked, since no other node can take what one has
 		if len(holders) > 0 {
-			yes, no, _ := bidding.Shortlist(call, some, au.cfg.Random)
-			ask, notAsked = append(ask, yes...), append(notAsked, no...)
+			asked, skipped, _ := bidding.Shortlist(call, some, au.cfg.Random)
+			ask, notAsked = append(ask, asked...), append(notAsked, skipped...)
 		}
 	}
 
@@ -151,8 +151,8 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 	return s
 }
 
-// dryLot returns the lot of a dry auction, which awards nothing: it asks the nodes for which may is true whether they would take a slot
-// of j, wherever its data are. Some is false if there is no such node.
+// dryLot returns the lot of a dry auction, which awards nothing. It asks the nodes that pass the filter may whether they would take a
+// slot of j, regardless of where the data is. It returns false if no node passes.
 func (au *Auctioneer) dryLot(
 	j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool,
 ) (lot bidding.Lot, some bool) {
@@ -192,6 +192,7 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 		if n.Left {
 			continue
 		}
+
 		tooOld := ""
 		if !n.CanRead(format) {
 			tooOld = fmt.Sprintf("runs orch %s, which does not support this job's options: upgrade the node", n.Version)
@@ -267,6 +268,7 @@ func (au *Auctioneer) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.An
 			out = append(out, au.outcomeOnce(from, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
 			continue
 		}
+
 		o := bidding.Outcome{Slot: s.Slot, Refusal: bySlot[s.Slot].Refusal, Spare: bySlot[s.Slot].Spare, Headroom: bySlot[s.Slot].Headroom}
 		if _, a := answerRecord(bySlot[s.Slot]); a != nil {
 			n, j := nodes[a.Owner()], au.index.Jobs[a.Key.Job]

@@ -117,11 +117,11 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 
 	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
 	// can. It stops doing so when the deadline of its drain has passed.
-	only := !bd.phase.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(bd.index.Jobs[j.Name], slots), bd.cfg.ID)
-	b.NotAccepting = bd.whyClosed(only)
+	holdsData := !bd.phase.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(bd.index.Jobs[j.Name], slots), bd.cfg.ID)
+	b.NotAccepting = bd.whyClosed(holdsData)
 	b.MaxPerNode, b.Misfit = j.MaxPerNode, bd.misfit(j)
 	b.RecentFailures, b.Excluded = bd.failures.excluded(j.Name, hash, w.Now)
-	if only {
+	if holdsData {
 		b.Excluded = nil
 		b.Misfit = refuseMisplacedData(w, bd.index.Jobs[j.Name], slots)
 		b.MaxPerNode = 0
@@ -149,7 +149,9 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 	}
 
 	for _, container := range bd.machine.listing.Containers {
-		if l := container.Labels; l.Job == j.Name && l.Incarnation == incarnation && asked[l.Slot] && container.State != runtime.Exited {
+		l := container.Labels
+		inCall := l.Job == j.Name && l.Incarnation == incarnation && asked[l.Slot]
+		if inCall && container.State != runtime.Exited {
 			b.OldInstances[l.Slot] = l.Epoch
 		}
 	}
@@ -189,9 +191,9 @@ func refuseMisplacedData(w *world.World, j *record.Job, slots []int) *api.Refusa
 	return nil
 }
 
-// whyClosed returns why this node takes no tasks at all, or nil. Only says that no other node can take them, since their data are here: a
-// drain or cordon then does not count.
-func (bd *Bidder) whyClosed(only bool) *api.Refusal {
+// whyClosed returns why this node accepts no tasks at all, or nil. A node that holds a task's data ignores a drain or cordon, because no
+// other node could run the task.
+func (bd *Bidder) whyClosed(holdsData bool) *api.Refusal {
 	m, state := bd.index.Members[bd.cfg.ID], bd.phase.state()
 	switch {
 	case !bd.phase.acts():
@@ -200,7 +202,7 @@ func (bd *Bidder) whyClosed(only bool) *api.Refusal {
 		}
 	case bd.machine.DiskFull():
 		return bd.refuseIfFull()
-	case only:
+	case holdsData:
 		return nil
 	case state == world.StateDraining || state == world.StateLeaving:
 		return &api.Refusal{Code: codeDraining, Retry: bidding.RetryNever, Reason: "is " + state}
@@ -237,10 +239,10 @@ func (bd *Bidder) ingressTaken(spec api.Job) *api.Refusal {
 				Reason: reason.New(reason.PortOfDomains, p.Published, j.Spec.Name).String(),
 			}
 		}
+
 		j := ingress[p.Published]
-		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, func(q api.Port) bool {
-			return q.Ingress() && q.Collides(p)
-		}) {
+		collides := func(q api.Port) bool { return q.Ingress() && q.Collides(p) }
+		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, collides) {
 			return &api.Refusal{
 				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
 				Reason: reason.New(reason.PortLeads, p.Published, j.Spec.Name).String(),
@@ -274,8 +276,8 @@ func (bd *Bidder) endsAnyFirst(call bidding.Call) bool {
 	})
 }
 
-// endsFirst reports whether a container of j has to stop before the next attempt starts on the same node, since that inherits its
-// anonymous volumes, or listens on the same ports in a network that both share.
+// endsFirst reports whether a container of j must stop before the next attempt starts on the same node. It must if the new container
+// inherits its anonymous volumes, or would listen on the same ports in a shared network namespace.
 func endsFirst(j api.Job, container *action.Container) bool {
 	return len(container.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")
 }

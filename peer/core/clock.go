@@ -104,8 +104,8 @@ func (c *Clock) noteClock(w *world.World) {
 	}
 }
 
-// trustsDates reports whether this node may delete something because it is old. That can wait, so one other clock that differs is enough
-// to put it off.
+// trustsDates reports whether this node may delete things because of their age. Deletion can wait, so a disagreement between clocks
+// postpones it.
 func (c *Clock) trustsDates(w *world.World) bool {
 	return w.Clock.Usable() && c.Offset() <= record.ClockLimit
 }

@@ -91,6 +91,7 @@ func (c *CloneCheck) Begin(peers []string, now time.Time) {
 	s.Foreign = false
 	s.tied = time.Time{}
 	s.joins = len(peers) > 0
+
 	if at := c.recordedAddress(); at != "" && at != s.Address {
 		s.calls, s.moved = append(s.calls, at), true
 	}
@@ -101,7 +102,7 @@ func (c *CloneCheck) Begin(peers []string, now time.Time) {
 func (c *CloneCheck) standAs(s members.Standing) {
 	c.standing.is = s
 	if s.Excluded() {
-		c.phase.notReady = c.whyApart()
+		c.phase.notReady = c.whyCloneMustWait()
 	}
 }
 
@@ -189,17 +190,18 @@ func (c *CloneCheck) yieldsTo(t members.Member, now time.Time) bool {
 func (c *CloneCheck) losesAgainst(t members.Member, now time.Time) bool {
 	s := &c.standing
 	acts := t.Tags[world.TagState] != world.StateStarting
-	first := acts && !c.phase.acts() || acts == c.phase.acts() && c.startedAfter(t)
+	yieldsFirst := acts && !c.phase.acts() || acts == c.phase.acts() && c.startedAfter(t)
 	theirs := t.GossipAddr().String()
 	recorded := c.recordedAddress()
+
 	switch {
 	case theirs == s.Address:
 		// Neither agent knows the other's hardware. The waits are tieWait apart, so that the two never both yield.
 		tied := s.tiedFor(now)
 		if s.newHardware {
-			return first || tied >= tieWait
+			return yieldsFirst || tied >= tieWait
 		}
-		return first && tied >= 2*tieWait
+		return yieldsFirst && tied >= 2*tieWait
 	case recorded == theirs:
 		return true
 	case recorded == s.Address:
@@ -207,9 +209,9 @@ func (c *CloneCheck) losesAgainst(t members.Member, now time.Time) bool {
 		if s.moved && acts {
 			return tied >= tieWait
 		}
-		return first && tied >= 2*tieWait
+		return yieldsFirst && tied >= 2*tieWait
 	}
-	return first
+	return yieldsFirst
 }
 
 // tiedFor notes that the recorded address does not decide between this agent and a twin, and returns for how long that has been so.
@@ -225,9 +227,8 @@ func (c *CloneCheck) startedAfter(t members.Member) bool {
 	return cmp.Or(cmp.Compare(c.cfg.Started.UnixMilli(), t.Started), cmp.Compare(c.cfg.Boot, t.Boot)) > 0
 }
 
-// whyApart returns why this agent must not act as its node, which is that it is a clone or still checks whether it is. Otherwise it
-// returns nil.
-func (c *CloneCheck) whyApart() *reason.Reason {
+// whyCloneMustWait returns why this agent must not act as its node: it is a clone, or the check is still running. Otherwise it returns nil.
+func (c *CloneCheck) whyCloneMustWait() *reason.Reason {
 	s := c.standing
 	switch {
 	case s.is == members.Clone:
@@ -259,8 +260,7 @@ func (c *CloneCheck) twin() (members.Member, bool) {
 	return members.Member{}, false
 }
 
-// whyTwinned returns the reason that another live agent has this node's key, and that it is not decided yet which one is the original, or
-// nil.
+// whyTwinned returns a reason while another live agent has this node's key and the original is not yet known. Otherwise it returns nil.
 func (c *CloneCheck) whyTwinned() *reason.Reason {
 	if c.standing.sameAddress {
 		return reason.New(reason.HasTwin, c.standing.Address)
@@ -272,14 +272,15 @@ func (c *CloneCheck) whyTwinned() *reason.Reason {
 	return reason.New(reason.HasTwin, t.GossipAddr())
 }
 
-// addressToRecord returns the address to write to this node's member record, which has the address old now. Recording a new address makes
-// this agent the original. So it keeps old while another agent has the same key, and after a move until it has compared tables with
-// another member: a clone that is cut off would otherwise win once it is back.
+// addressToRecord returns the address for this node's member record, which currently has the address old. Recording a new address makes
+// this agent the original. So the old address stays while another agent has the same key, and after a move until the first sync.
+// Otherwise a disconnected clone would win when it reconnects.
 func (c *CloneCheck) addressToRecord(old string) string {
 	own := c.cfg.Cluster.Address()
 	if own == old {
 		return own
 	}
+
 	t, twinned := c.twin()
 	if twinned && (t.Standing != members.Unreported || c.standing.moved) {
 		return old
@@ -292,9 +293,12 @@ func (c *CloneCheck) addressToRecord(old string) string {
 
 // MustStop lists the containers that have to be stopped because this agent is a clone, or is on other hardware and may be one.
 func (c *CloneCheck) MustStop() (out []action.Container) {
-	if s := c.standing; s.is != members.Clone && (s.is != members.Checking || !s.Foreign) {
+	s := c.standing
+	suspected := s.is == members.Checking && s.Foreign
+	if s.is != members.Clone && !suspected {
 		return nil
 	}
+
 	for _, container := range c.machine.listing.Containers {
 		if container.State != runtime.Exited {
 			out = append(out, container)

@@ -218,7 +218,7 @@ func (c *Core) makeSchedulingParts() {
 		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{},
 	}
 
-	c.runTimer = &runTimer{basis: c.basis, table: c.Table, phase: c.Phase, clock: c.Clock, due: map[record.SlotKey]dueFor{}}
+	c.runTimer = &runTimer{basis: c.basis, table: c.Table, phase: c.Phase, clock: c.Clock, due: map[record.SlotKey]dueRun{}}
 	c.housekeeper = &housekeeper{basis: c.basis, table: c.Table, clock: c.Clock, volumes: c.Volumes, pinsCheckedAt: c.cfg.Started}
 }
 

@@ -88,8 +88,8 @@ type Freshness struct {
 	offChanged bool                // off has to be stored
 }
 
-// catchUpAt returns the node's catchUp, or nil. That includes one for a stall that has ended just now: other goroutines can ask for a World
-// before the next tick. Short stalls in a row begin only one, or a slow node would never act.
+// catchUpAt returns the node's catchUp, or nil. It also detects a stall that has only just ended, because other goroutines can ask for a
+// World before the next tick. Consecutive short stalls start only one catchUp; otherwise a slow node would never act.
 func (f *Freshness) catchUpAt(now time.Time) *catchUp {
 	stall := f.stallBefore(now)
 	switch {
@@ -118,6 +118,7 @@ func (f *Freshness) noteSyncs(now time.Time) {
 		if id == f.cfg.ID || !f.hasMet(u, n, now) {
 			continue
 		}
+
 		if !u.met[id] {
 			u.met[id] = true
 			u.until = now.Add(min(u.patience, catchUpLimit-now.Sub(u.since)))

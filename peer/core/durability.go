@@ -51,8 +51,8 @@ func (p *Peers) AwardDisks(now time.Time) int {
 // them.
 const forgetAfter = 7 * 24 * time.Hour
 
-// returnShare is the divisor of Config.Forget for which this node has to miss a member itself before it stops waiting for it: an hour of
-// a week. After a power cut of a month, the members come back one by one.
+// returnShare divides Config.Forget to give the time for which this node must itself have missed a member before it stops waiting: one
+// hour by default. After a long power cut, the members need that time to come back one by one.
 const returnShare = 168
 
 // TombstoneWitnesses lists the members that must have seen a tombstone before the table drops it: all that are not removed, except
@@ -77,7 +77,8 @@ func (p *Peers) TombstoneWitnesses(heard map[string]int64, now time.Time) []goss
 			continue
 		}
 		witness := gossip.Member{ID: string(id), Joined: int64(m.Stamp.Major)}
-		if now.UnixMilli()-max(heard[witness.ID], witness.Joined) > p.cfg.Forget.Milliseconds() && longAbsent(id) {
+		unheardFor := now.UnixMilli() - max(heard[witness.ID], witness.Joined)
+		if unheardFor > p.cfg.Forget.Milliseconds() && longAbsent(id) {
 			continue
 		}
 		out = append(out, witness)

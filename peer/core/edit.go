@@ -72,6 +72,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 		if s.Action != "create" && s.Action != "move" {
 			continue
 		}
+
 		id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the id
 		if why := status.WhyDataApart(w, next, next.Slot(id.Index)); why != nil {
 			plan.Slots[i].Reason = why.String()
@@ -99,10 +100,12 @@ func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
 		if project == "" || old == nil || old.Project == project || strings.Count(f.Secret, "_") < 2 {
 			continue
 		}
+
 		ofOtherProject := func(job string) bool { return c.index.Jobs[job].Spec.Project() != project }
 		if slices.ContainsFunc(c.index.JobsWithSecret(f.Secret), ofOtherProject) {
 			continue
 		}
+
 		next := *old
 		next.Project, next.Stamp = project, c.writer.Next(old.Stamp)
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer

@@ -195,33 +195,39 @@ func (e *EngineCheck) SplitEngine(done *Comparison, id string, now time.Time) (s
 		if !slices.Contains(done.Volumes, v.Key.Name) {
 			return s, api.Errorf(api.Stale, "volume %s was created during the engine check", v.Key.Name)
 		}
-		made, here := done.Here[v.Key.Name]
+
+		incarnation, here := done.Here[v.Key.Name]
 		there := done.holder(v.Key.Name)
 		own := *v
 		own.Node = e.cfg.ID
 		own.NodeName = e.cfg.Name
 		own.Key.Engine = id
 		own.Stamp = e.writer.First(uint64(e.index.NextVolumeIncarnation(own.Key, now)))
-		if !e.goesAlong(done, v) {
+
+		if !e.belongsToThisEngine(done, v) {
+			// The volume here may have data of its own, so it stays listed although no task uses it.
 			if here && !v.Replica {
-				own.Incarnation = made
+				own.Incarnation = incarnation
 				before = append(before, spare(own, now))
 			}
 			continue
 		}
+
 		if v == record.PrimaryOf(e.index.Volumes[v.Key.Name]) {
 			own.Outrank(v) // it comes first while both records are there
 		}
 		if here {
-			own.Incarnation = made
+			own.Incarnation = incarnation
 		}
-		left := e.writer.Deleted(v) // its engine is to delete nothing
+
+		left := e.writer.Deleted(v) // marked as already deleted, so that the other engine deletes nothing
 		if there != "" && !v.Replica {
 			left = spare(*v, now)
 			left.Node = there
 			left.NodeName = e.view(now).NameOf(there)
 			left.Stamp = e.writer.Next(v.Stamp)
 		}
+
 		before = append(before, &own)
 		after = append(after, left)
 		s.Names = append(s.Names, v.Key.Name)
@@ -257,10 +263,10 @@ func (done *Comparison) holder(volume string) api.NodeID {
 	return ""
 }
 
-// goesAlong reports whether the record of a volume is about this node's engine, and not about another one with the same id.
-func (e *EngineCheck) goesAlong(done *Comparison, v *record.Volume) bool {
+// belongsToThisEngine reports whether the record of a volume is about this node's engine, and not about another one with the same id.
+func (e *EngineCheck) belongsToThisEngine(done *Comparison, v *record.Volume) bool {
 	ours := func(id api.NodeID) bool { return id == e.cfg.ID || done.Answers[id].Same }
-	made, here := done.Here[v.Key.Name]
+	incarnation, here := done.Here[v.Key.Name]
 	there := done.holder(v.Key.Name) != ""
 	switch {
 	case here && there:
@@ -275,6 +281,6 @@ func (e *EngineCheck) goesAlong(done *Comparison, v *record.Volume) bool {
 	case there:
 		return false
 	default: // its node may be an earlier one on this machine, or a third machine that is away
-		return ours(v.Node) || here && made == v.Incarnation && !slices.Contains(done.With, v.Node)
+		return ours(v.Node) || here && incarnation == v.Incarnation && !slices.Contains(done.With, v.Node)
 	}
 }

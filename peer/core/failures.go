@@ -28,10 +28,10 @@ type recentFailures struct {
 	task  string    // the task that failed last
 }
 
-// blame remembers that a task failed here, and keeps this node out of the job's auctions for a while: a node where every task fails at
-// once always looks the emptiest. The node sits out for longer than the slot itself waits, so that other nodes come first, and for at
-// least as long as the failed start took, since others may hear of the failure late. If another task fails meanwhile, it was started
-// before, and counts as the same failure.
+// blame records that a task failed here, and excludes this node from the job's auctions for a while. Otherwise a node where every task
+// fails at once would always look the emptiest. The exclusion outlasts the slot's own backoff, so that other nodes come first. It also
+// lasts at least as long as the failed start, since other nodes may learn of the failure late. Further failures during the exclusion
+// count as the same failure.
 func (m *failureMemory) blame(a *record.Assignment, now time.Time) {
 	for job, f := range m.failures {
 		if now.Sub(f.at) > record.SteadyAfter {
@@ -68,6 +68,7 @@ func (m *failureMemory) excluded(job, hash string, now time.Time) (failures int,
 	if f == nil || f.hash != hash || now.Sub(f.at) >= record.SteadyAfter {
 		return 0, nil
 	}
+
 	if left := f.until.Sub(now); left > 0 {
 		refusal = &api.Refusal{
 			Code: bidding.CodeExcluded, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Millisecond)),

@@ -50,10 +50,12 @@ func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lost []string) *ap
 	if bd.mounts.missingDisk(k) != "" { // its data do not count as lost: the attempt waits, and names the disk
 		lost = nil
 	}
+
 	verdicts := policy.Gate(w, j, k, bd.cfg.ID, policy.Seen{Lost: lost})
 	if held := cmp.Or(verdicts.In(policy.DataLost), verdicts.Held()); held != nil {
 		return refusalFor(held)
 	}
+
 	if h := w.Holders(j, k); h != nil && !slices.Contains(h.Nodes, bd.cfg.ID) {
 		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: h.Why.String()}
 	}
@@ -97,6 +99,7 @@ func (bd *Bidder) unsureOfVolumes() bool {
 	if bd.table.loss == nil {
 		return false
 	}
+
 	for id, m := range bd.index.Members {
 		if id != bd.cfg.ID && !m.Removed && m.Engine != bd.machine.engine {
 			return true

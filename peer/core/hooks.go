@@ -31,9 +31,11 @@ func (t *Tasks) runHooks(f *flow.Flow, e effect.RunHooks) error {
 	if !t.mayRunHooks(run.key, f.Now) {
 		return runtime.ErrNoLease
 	}
+
 	t.hookRuns = append(t.hookRuns, run)
 	err := f.Do(e)
 	t.hookRuns = slices.DeleteFunc(t.hookRuns, func(other *hookRun) bool { return other == run })
+
 	if run.cancelled {
 		return runtime.ErrNoLease
 	}
@@ -63,6 +65,7 @@ func (t *Tasks) hooksOf(l runtime.Labels) (postStart, preStop []api.Hook) {
 			return spec.PostStart, spec.PreStop
 		}
 	}
+
 	for _, v := range slices.Backward(t.index.Versions.Of[l.Job]) {
 		if spec := v.SpecOf(l.TemplateHash); spec != nil && v.Incarnation() == l.Incarnation {
 			return spec.PostStart, spec.PreStop
@@ -105,8 +108,8 @@ func (f *taskFlow) postStart(h action.Container, hooks []api.Hook) error {
 	return errors.New(reason.New(reason.PostStartFailed, failure).String())
 }
 
-// endContainer runs the pre_stop hooks of the container h in the flow f, and then stops it. The hooks have the time grace, and then the
-// program has it. A hook that fails is only logged: updates, drains and moves rely on the end of the task.
+// endContainer runs the pre_stop hooks of the container h, and then stops it. The hooks and the container each get the full grace
+// period. A failed hook is only logged, because updates, drains and moves depend on the task stopping.
 func (t *Tasks) endContainer(f *flow.Flow, h action.Container, grace time.Duration) error {
 	_, hooks := t.hooksOf(h.Labels)
 	canRun := h.State == runtime.Running && h.Reason != runtime.Paused

@@ -31,9 +31,8 @@ type housekeeper struct {
 	unnamed       unnamedValues // see collectValues
 }
 
-// expirePins notes in the pins of removed jobs since when these are removed, and removes the pins after Config.Forget. It also removes
-// the records of anonymous volumes that are gone. Only the node that ranks first for a job does so, and only if it trusts its table and its
-// clock.
+// expirePins marks the pins of removed jobs, and deletes them Config.Forget later. It also deletes the records of anonymous volumes that
+// no longer exist. Only the job's first-ranked node expires a pin, and only while it trusts its table and clock.
 func (h *housekeeper) expirePins(w *world.World) {
 	// With a partial table or a wrong clock, the pin of a job that still needs its data could look expired.
 	if w.Now.Sub(h.pinsCheckedAt) < h.cfg.Forget/pinChecks || !h.table.incarnationsKnown(w) || !h.clock.trustsDates(w) {
@@ -69,6 +68,7 @@ func (h *housekeeper) tendProjects(w *world.World) {
 	if len(h.index.ProjectReleases) == 0 || w.Now.Sub(h.tendedAt).Abs() < tendEvery {
 		return
 	}
+
 	h.tendedAt = w.Now
 	wholeTable := h.table.incarnationsKnown(w)
 	for _, p := range deploys.All(w) {
@@ -86,6 +86,7 @@ func (h *housekeeper) forgetRuns(w *world.World) {
 		if r.Removed || !h.index.CanRead(name) {
 			continue
 		}
+
 		j := h.index.Jobs[name]
 		jobMayArrive := j == nil && !h.table.incarnationsKnown(w)
 		jobRemains := j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major)
@@ -111,6 +112,7 @@ func (h *housekeeper) forgetDismissals(w *world.World) {
 			gone = append(gone, d)
 		}
 	}
+
 	slices.SortFunc(gone, func(a, b *record.Dismissal) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
 	for _, d := range gone {
 		// A node of an earlier release may rank first and do nothing, so each node writes the tombstone if none has arrived yet.

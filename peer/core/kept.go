@@ -16,7 +16,8 @@ import (
 // keptFrom returns the capacity that this node withholds from slot k of a job with that spec, and from the other slots of its auction. The
 // table need not have the job.
 func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.KeptRoom) {
-	if !slices.ContainsFunc(bd.waitingJobs(), func(name string) bool { return name != k.Job }) || w.Bug == planted.KeepsNoRoom {
+	isOtherJob := func(name string) bool { return name != k.Job }
+	if !slices.ContainsFunc(bd.waitingJobs(), isOtherJob) || w.Bug == planted.KeepsNoRoom {
 		return nil
 	}
 

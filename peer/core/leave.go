@@ -70,8 +70,8 @@ func (d *Departure) abandonsTasks(now time.Time) bool {
 	return d.forced || d.phase.drainExpired(now) && !d.phase.leaving
 }
 
-// noteLeaving notes whether a node that leaves has to stay for data that a job needs, or that are migrating to it.
-// They would leave the cluster with it.
+// noteLeaving records whether a leaving node must wait, because it holds or is receiving data that a job needs. That data would
+// otherwise leave the cluster with the node.
 func (d *Departure) noteLeaving(w *world.World) {
 	if !d.phase.leaving {
 		d.leftAt, d.awaitsVolumes = time.Time{}, false
@@ -80,6 +80,7 @@ func (d *Departure) noteLeaving(w *world.World) {
 	if d.leftAt.IsZero() {
 		d.leftAt = w.Now
 	}
+
 	expects := w.Now.Sub(d.leftAt) < senderWait && d.expectsVolume(w)
 	needed := len(policy.Moves(w).NeededOn(d.cfg.ID)) > 0 || len(policy.Anonymous(w).ToSend(w.Node(d.cfg.ID))) > 0
 	d.awaitsVolumes = (expects || needed) && d.faults.Bug != planted.LeavesEarly
@@ -115,12 +116,14 @@ func (d *Departure) Depart() *flow.Flow {
 			d.log.WithError(err).Error("failed to stop containers, leaving them behind")
 		}
 		_ = f.Do(effect.List{})
+
 		if err := d.storeRemoval(f); err != nil {
 			d.log.WithError(err).Warn(reason.New(reason.StillMember).String())
 		}
 		if err := f.Do(effect.Withdraw{}); err != nil {
 			d.log.WithError(err).Warn("failed to leave the cluster cleanly")
 		}
+
 		for _, a := range d.volumes.Undeleted() { // no task has them any more
 			if err := f.Do(effect.DeleteOf(a)); err != nil {
 				d.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())

@@ -70,10 +70,12 @@ func (l *Ledger) countLedger() *ledgerCache {
 		if a.State.Live() && a.State != api.Running && !a.RestartPending() {
 			starting++
 		}
+
 		j := l.index.Jobs[k.Job]
 		if j == nil || j.Incarnation() != k.Incarnation {
 			continue
 		}
+
 		claim := l.claimOf(j, a)
 		if container := action.ContainerOf(a, bySlot[k]); container != nil {
 			counted[k] = container.Labels.Epoch

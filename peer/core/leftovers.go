@@ -23,6 +23,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 	if !c.Phase.acts() || !c.Peers.longDead(l.Node, now) || !c.index.CanRead(l.Job) { // a node that can read the job may want it
 		return nil
 	}
+
 	o := reconcile.Leftover{
 		Container: h, Job: c.index.Jobs[l.Job], Slot: c.index.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}),
 		IncarnationsKnown: c.Table.incarnationsKnown(c.view(now)), Now: now,

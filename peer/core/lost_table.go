@@ -11,8 +11,8 @@ import (
 // was damaged or lost. Such a node keeps its containers until it has the table of a member that was there before, or until a user says
 // that it need not. It gossips that meanwhile, so that nodes with empty tables do not reassure each other.
 
-// TableIsBack reports whether this node, whose table was lost, has since compared tables with a node that knows what became of its jobs.
-// That is a node that has not lost its own table, and that was a member before the loss and before each container of an unknown job.
+// TableIsBack reports whether this node, after losing its table, has synced with a node that knows what became of its jobs. Such a node
+// has an intact table, and joined before the loss and before any container of an unknown job started.
 func (c *Core) TableIsBack(now time.Time) bool {
 	if c.Table.loss == nil || !c.Machine.listing.Complete() {
 		return false

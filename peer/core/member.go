@@ -66,6 +66,7 @@ func Label(change api.LabelChange) Amendment {
 		if err := change.Validate(); err != nil {
 			return err
 		}
+
 		given := maps.Clone(m.Given)
 		if given == nil {
 			given = map[string]string{}
@@ -77,6 +78,7 @@ func Label(change api.LabelChange) Amendment {
 				given[key] = *value
 			}
 		}
+
 		if len(given) > api.MaxGivenLabels {
 			return api.Errorf(api.Invalid, "node %s would have %d labels (at most %d)", ms.cfg.Name, len(given), api.MaxGivenLabels)
 		}

@@ -43,6 +43,7 @@ func (m *Mounts) dataOf(k record.SlotKey) []string {
 	if a == nil || j == nil || j.Incarnation() != k.Incarnation {
 		return nil
 	}
+
 	spec := j.SpecFor(a)
 	dirs := spec.Data()
 	for _, v := range spec.NamedVolumes(k.Slot) {
@@ -53,8 +54,7 @@ func (m *Mounts) dataOf(k record.SlotKey) []string {
 	return dirs
 }
 
-// noteMounted remembers on which file systems the data of slot k are: at has the mount point of each directory. It reports whether that
-// is news, which has to be saved to disk.
+// noteMounted records the mount point of each data directory of slot k. It reports whether anything changed and must be saved to disk.
 func (m *Mounts) noteMounted(k record.SlotKey, at map[string]string) bool {
 	m.recorded[k] = true
 
@@ -117,6 +117,7 @@ func (m *Mounts) awaitedDisk(k record.SlotKey) string {
 	if point == "" {
 		return ""
 	}
+
 	for _, name := range m.index.Jobs[k.Job].SpecFor(m.index.Slot(k)).BindingVolumes(k.Slot) {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		if primary != nil && m.machine.engine != "" && primary.Key.Engine != m.machine.engine {
@@ -126,8 +127,8 @@ func (m *Mounts) awaitedDisk(k record.SlotKey) string {
 	return point
 }
 
-// whyNoDisk returns the reason that this node has had a volume of j on a disk that is not mounted, or nil. Data that it received now
-// would lie below the mount point, and vanish when the disk is back.
+// whyNoDisk returns a reason if this node had a volume of j on a disk that is not mounted now, or nil. Data received now would be
+// written under the bare mount point, and hidden when the disk is mounted again.
 func (m *Mounts) whyNoDisk(j *record.Job) *reason.Reason {
 	for i := range j.Spec.Replicas {
 		for _, v := range j.Spec.NamedVolumes(i) {
@@ -141,8 +142,8 @@ func (m *Mounts) whyNoDisk(j *record.Job) *reason.Reason {
 	return nil
 }
 
-// newDisks reports whether this boot has yet to note on which file systems the data of slot k are.
-func (m *Mounts) newDisks(k record.SlotKey) bool {
+// hasUnrecordedDisks reports whether this boot has yet to note on which file systems the data of slot k are.
+func (m *Mounts) hasUnrecordedDisks(k record.SlotKey) bool {
 	return m.cfg.ChecksMounts && !m.recorded[k] && len(m.dataOf(k)) > 0
 }
 

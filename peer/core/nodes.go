@@ -107,14 +107,14 @@ func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 
 	p.awaitRelays(out, now)
 	if self := out[p.cfg.ID]; self != nil && !self.New && now.Sub(p.phase.actsSince) < 2*NewFor {
-		self.New = othersBegin(p.cfg.ID, out)
+		self.New = othersAreStarting(p.cfg.ID, out)
 	}
 	return out
 }
 
-// othersBegin reports whether another node began to act a moment ago, or is about to. When many nodes start at once they hear of each
-// other late, and two could coordinate the same job.
-func othersBegin(self api.NodeID, nodes map[api.NodeID]*world.Node) bool {
+// othersAreStarting reports whether another node has just become ready, or is about to. Nodes that start together learn of each other
+// late, so two of them could coordinate the same job.
+func othersAreStarting(self api.NodeID, nodes map[api.NodeID]*world.Node) bool {
 	for id, n := range nodes {
 		if id != self && n.Alive && n.JustReturned {
 			return true
@@ -161,6 +161,7 @@ func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time
 	n.Via = api.NodeID(route.Via)
 	n.LinkBroken = route.Broken
 	n.PathNarrow = route.Narrow
+
 	if n.Alive {
 		if dead, why, since := p.cfg.Cluster.Dead(string(id)); dead {
 			n.Alive = false
@@ -222,10 +223,13 @@ func (p *Peers) completeAbsent(n *world.Node, now time.Time) {
 	known.AbsentSince = n.AbsentSince
 
 	// A member behind NAT has to call this node. Until it has, gossip about it is only what others remember.
-	if (!known.Seen || n.Undialable && known.MetAt.IsZero()) && !n.Left {
+	notMet := !known.Seen || n.Undialable && known.MetAt.IsZero()
+	if notMet && !n.Left {
 		n.UnknownUntil = p.cfg.Started.Add(bootGrace)
 	}
-	if known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(n.UnknownUntil) && known.GoodbyeUntil.After(now) {
+
+	expectedBack := known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(now)
+	if expectedBack && known.GoodbyeUntil.After(n.UnknownUntil) {
 		n.UnknownUntil = known.GoodbyeUntil
 		n.Restarting = true
 		n.Reason = "restarting"
@@ -239,6 +243,7 @@ func (p *Peers) NoteGoodbye(from api.NodeID, boot string, within time.Duration, 
 	if p.contacts[from] == nil && len(p.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
 		return
 	}
+
 	known := p.contact(from)
 	known.GoodbyeBoot = boot
 	known.Lingers = false

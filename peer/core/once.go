@@ -65,6 +65,7 @@ func (au *Auctioneer) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) 
 				Reason: "the award was already decided",
 			}
 		}
+
 		if a == nil || a.Epoch() < s.Epoch {
 			note := &record.Assignment{
 				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: au.cfg.ID, WinReason: reason.Cut(s.Won, 100), Key: k,
@@ -73,6 +74,7 @@ func (au *Auctioneer) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) 
 			note.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
 			au.table.put(note.Record, now)
 		}
+
 		r, err := au.index.Slot(k).Record(now)
 		if err != nil {
 			return aw, nil, malformed(err)

@@ -67,9 +67,11 @@ func (f *taskFlow) secureData(job *api.Job, spec *runtime.Spec) error {
 	if err := cmp.Or(err, fault); err != nil || len(paths)+len(volumes) == 0 {
 		return err
 	}
+
 	if err := f.Do(effect.Fetch{Driver: job.Driver, Job: job.Name, Spec: *spec}); err != nil {
 		return err
 	}
+
 	spec.Pull = PullAfterFetch(spec.Pull)
 	return f.recordData(job.Driver, k, epoch)
 }
@@ -80,6 +82,7 @@ func (f *taskFlow) recordRunning(a action.RecordPin) {
 	if !f.tasks.machine.hasDriver(driver) {
 		return
 	}
+
 	err := f.recordData(driver, a.Key, a.Epoch)
 	f.noteMounts(driver, a.Key)
 	if err != nil && !errors.As(err, new(action.ElsewhereError)) {
@@ -103,11 +106,13 @@ func (f *taskFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error
 		if err != nil || len(paths) == 0 {
 			return err
 		}
+
 		dirs := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !filepath.IsAbs(path) }) // the others are volumes
 		found := &effect.Locate{Driver: driver, Paths: dirs}
 		if err := f.Do(found); err != nil {
 			return err
 		}
+
 		local := slices.DeleteFunc(paths, func(path string) bool { return slices.Contains(found.Shared, path) })
 		r, err := f.tasks.pinRecord(k, epoch, local, found.Shared, f.Now)
 		if err != nil {
@@ -129,11 +134,13 @@ func (t *Tasks) liftFences(l *reconcile.State, now time.Time) {
 
 	for k, pin := range t.index.Pins {
 		// Only the node of a pin can know that its last writer has ended.
-		if pin.Node != t.cfg.ID || !slices.ContainsFunc(pin.Sources, func(s string) bool { return !record.IsPath(s) }) || t.runsAt(k, pin) {
+		isVolume := func(source string) bool { return !record.IsPath(source) }
+		if pin.Node != t.cfg.ID || !slices.ContainsFunc(pin.Sources, isVolume) || t.mayWriteUnderPin(k, pin) {
 			continue
 		}
+
 		next := *pin
-		next.Sources = slices.DeleteFunc(slices.Clone(pin.Sources), func(s string) bool { return !record.IsPath(s) })
+		next.Sources = slices.DeleteFunc(slices.Clone(pin.Sources), isVolume)
 		if len(next.Sources) == 0 {
 			next.Node, next.NodeName = "", ""
 		}
@@ -142,13 +149,16 @@ func (t *Tasks) liftFences(l *reconcile.State, now time.Time) {
 	}
 }
 
-// runsAt reports whether a task may still write under a pin of this node: its job incarnation goes on, or a container of the slot is left
-// here or is being started.
-func (t *Tasks) runsAt(k record.PinKey, pin *record.Pin) bool {
+// mayWriteUnderPin reports whether a task may still write under a pin of this node: its job incarnation goes on, or a container of the
+// slot is left here or is being started.
+func (t *Tasks) mayWriteUnderPin(k record.PinKey, pin *record.Pin) bool {
 	j := t.index.Jobs[k.Job]
+
+	// A job that this version cannot read may still be running, so its fence stays.
 	if !t.index.CanRead(k.Job) || j != nil && !j.Removed && pin.OfIncarnation(j.Slot(k.Slot)) {
 		return true
 	}
+
 	for slot := range t.ledger.busySlots() {
 		if slot.Pin() == k {
 			return true

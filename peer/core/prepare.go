@@ -76,11 +76,13 @@ func (pf *Prefetcher) Prepare(aw bidding.Award, job gossip.Record, now time.Time
 		if !valid || j == nil || j.Incarnation() != k.Incarnation {
 			continue
 		}
+
 		canFetch := j.Spec.Image != "" && pf.machine.hasDriver(j.Spec.Driver)
 		stops := s.MayPreempt || pf.stopsFor(w, j, k, s.StopFirst)
 		if !canFetch || !stops {
 			continue
 		}
+
 		p := pf.preparing[preparationOf(j)]
 		switch {
 		case p == nil || p.hash != j.Hash:
@@ -89,9 +91,11 @@ func (pf *Prefetcher) Prepare(aw bidding.Award, job gossip.Record, now time.Time
 		case p.ended.IsZero(), p.ready && now.Sub(p.ended) < preparedFor, !p.ready && now.Sub(p.ended) < prepareAgain:
 			return nil
 		}
+
 		p.begun = now
 		p.ended = time.Time{}
 		p.ready = false
+
 		return pf.flows.add(func(f *flow.Flow) {
 			f.OnProgress = func(_ api.TaskState, detail string) {
 				p.progress, f.ProgressAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
@@ -145,6 +149,7 @@ func (pf *Prefetcher) stopsFor(w *world.World, j *record.Job, k record.SlotKey, 
 	if j.Spec.StopFirst() && runsElsewhere && w.Node(a.Owner()).Up() {
 		return true
 	}
+
 	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(pf.machine.listing.Containers, func(container action.Container) bool {
 		kept := container.State == runtime.Running && container.Labels.TemplateHash == j.Hash
 		return container.Key() == k && container.State != runtime.Exited && !kept

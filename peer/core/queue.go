@@ -159,6 +159,7 @@ func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []
 			others = append(others, a)
 			continue
 		}
+
 		why := whyQueued(w, q, a.Job).String()
 		au.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) {
 			v.RetryAt = until

@@ -10,19 +10,19 @@ import (
 
 // whyNotReady returns why this node must not act yet, or nil.
 func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
-	why := cmp.Or(ms.cloneCheck.whyApart(), ms.cloneCheck.whyTwinned(), ms.outdated(now), ms.engineCheck.whyUncompared(now))
+	why := cmp.Or(ms.cloneCheck.whyCloneMustWait(), ms.cloneCheck.whyTwinned(), ms.outdated(now), ms.engineCheck.whyUncompared(now))
 	if why != nil {
 		return why
 	}
 
-	tooFar := ms.tooFar()
+	versionConflict := ms.versionConflict()
 	switch {
 	case ms.cfg.Probation && !ms.joined:
 		return reason.New(reason.Unreachable)
 	case ms.cfg.Fresh || ms.cfg.Cluster.EverSynced():
 		return nil
-	case tooFar != nil: // alone it would take nodes for dead that only speak another version
-		return tooFar
+	case versionConflict != nil: // alone it would take nodes for dead that only speak another version
+		return versionConflict
 	case len(ms.index.Members) == 0 && ms.table.loss != nil:
 		return reason.New(reason.TableAwaited, ms.table.loss.Dir)
 	case len(ms.index.Members) == 0:
@@ -55,8 +55,8 @@ func (ms *Membership) outdated(now time.Time) *reason.Reason {
 	return nil
 }
 
-// tooFar returns the reason that this node cannot talk to another one, since their releases are too far apart, or nil.
-func (ms *Membership) tooFar() *reason.Reason {
+// versionConflict returns the reason that this node cannot talk to another one, since their releases are too far apart, or nil.
+func (ms *Membership) versionConflict() *reason.Reason {
 	for _, a := range ms.cfg.Cluster.Apart() {
 		if a.Involves(string(ms.cfg.ID)) && !a.Outdated() {
 			return reason.FromText(a.String())

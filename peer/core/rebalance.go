@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// RebalanceWait is how long a coordinator remembers a request to move a task. That is time enough for the records to arrive by which the
-// request was made, and so short that nothing moves long after the user has gone.
+// RebalanceWait is how long a coordinator remembers a request to move a task. It is long enough for the records behind the request to
+// arrive, and short enough that nothing moves long after the command has exited.
 const RebalanceWait = spreadTime
 
 // AskToMove notes that a user wants the attempt with that epoch at slot k moved to the node to. If this node coordinates the job, the
@@ -68,8 +68,8 @@ func onlyChosen(w *world.World, a action.Auction, all []bidding.Candidate) {
 	}
 }
 
-// endRebalancing notes the result of the auction a, which a rebalance has asked for. The task is well where it is, so the auction is held
-// again only if the node has refused for a moment, and the request lasts until then.
+// endRebalancing records the result of a rebalance auction. The task runs fine where it is, so the auction is retried only if the
+// refusal is temporary and ends before the request expires.
 func (au *Auctioneer) endRebalancing(a action.Auction, result bidding.Result, now time.Time) {
 	m := au.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: a.Slots[0]})
 	until := m.Rebalancing.Until

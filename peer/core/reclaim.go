@@ -79,15 +79,23 @@ func (t *Tasks) reclaim(w *world.World, l *reconcile.State) {
 		return 0
 	}
 
-	for _, k := range slices.SortedFunc(maps.Keys(l.Displaced), func(a, b record.SlotKey) int {
+	ownersFirst := func(a, b record.SlotKey) int {
 		return cmp.Or(sidecar(a)-sidecar(b), cmp.Compare(a.Record(), b.Record()))
-	}) {
+	}
+
+	for _, k := range slices.SortedFunc(maps.Keys(l.Displaced), ownersFirst) {
 		if l.Busy[k] {
 			continue // and nothing is stopped meanwhile
 		}
+
 		mine, other := l.Displaced[k], l.Slots[k]
 		delete(t.index.Displaced, k)
-		if other == nil || !l.Outlasts(mine, other) || t.faults.Bug != planted.ReclaimsAnySlot && !w.MayReclaim(l.Jobs[k.Job], mine) {
+		if other == nil || !l.Outlasts(mine, other) {
+			continue
+		}
+
+		// Reclaiming must not undo a failover or a move: the task would continue on outdated data.
+		if t.faults.Bug != planted.ReclaimsAnySlot && !w.MayReclaim(l.Jobs[k.Job], mine) {
 			continue
 		}
 		if !t.countReclaim(w, other) {
@@ -109,8 +117,8 @@ func (t *Tasks) reclaim(w *world.World, l *reconcile.State) {
 	}
 }
 
-// countReclaim reports whether this node may reclaim a slot once more from the attempt other, and counts that. Spares do not count: each
-// takes a new silence, and those are damped.
+// countReclaim reports whether this node may reclaim the slot from the attempt other, and counts the reclaim if so. Reclaims from spares
+// are not limited, because each spare requires a new period of silence, which is damped already.
 func (t *Tasks) countReclaim(w *world.World, other *record.Assignment) bool {
 	if other.AuctionKind == reason.KindSpare {
 		return w.Bug != planted.YieldsToSpares

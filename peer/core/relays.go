@@ -30,6 +30,7 @@ func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
 		if n.Left || relay == nil || relay.Left {
 			continue
 		}
+
 		until := awaitedUntil(n, relay)
 		if !until.After(now) {
 			continue

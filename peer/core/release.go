@@ -50,6 +50,7 @@ func (au *Auctioneer) relays(to api.NodeID) (out []api.NodeID) {
 			out = append(out, id)
 		}
 	}
+
 	for i := range out {
 		j := i + int(au.cfg.Random()*float64(len(out)-i))
 		out[i], out[j] = out[j], out[i]

@@ -16,7 +16,8 @@ import (
 func (t *Tasks) noteStarting(s action.Start, now time.Time) {
 	delete(t.stopAsked, t.machine.containerIn(s.Key, s.Epoch))
 	t.table.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
-		if s.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != s.Restarts) { // else it was counted before
+		isNewCrash := s.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != s.Restarts)
+		if isNewCrash {
 			a.NoteCrash(now, t.machine.listedContainer(a.ContainerID))
 		}
 		if s.Restarts > a.Restarts && t.cfg.Restarted != nil {
@@ -61,6 +62,7 @@ func (t *Tasks) report(r action.Report, now time.Time) {
 			t.noteContainer(a, r.Container, now)
 			t.volumes.RecordAnonymous(a, r.Container, now)
 		}
+
 		noteEnd(a, r, crashed, now)
 		a.Declined = a.Declined || r.Declined
 		a.Over = a.Over || r.Over
@@ -68,6 +70,7 @@ func (t *Tasks) report(r action.Report, now time.Time) {
 			a.Replaces = ""
 			a.Earlier = nil
 		}
+
 		switch {
 		case r.NoPlatform:
 			t.noteNoPlatform(a, now)
@@ -143,6 +146,7 @@ func (t *Tasks) noteNoPlatform(a *record.Assignment, now time.Time) {
 	if j == nil {
 		return
 	}
+
 	t.failures.noteAbsent(j.SpecFor(a).PinnedImage(), now)
 	if j.Lifecycle().Global && a.Replaces == "" {
 		a.State = api.Stopped

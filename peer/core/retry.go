@@ -30,6 +30,7 @@ func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Res
 	delete(index.Own(au.index.Owned, &au.auctions), a.Job)
 	j := au.index.Jobs[a.Job]
 	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
+
 	silent := map[int]bool{}
 	for _, u := range result.Unanswered {
 		m := au.memoryOf(slot(u.Slot))
@@ -56,12 +57,13 @@ func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Res
 		if j.Lifecycle().Global {
 			left = ofOwnNode(left)
 		}
+
 		m := au.memoryOf(slot(left.Slot))
 		if a.Move {
 			au.noteStay(slot(left.Slot), m, left, now)
 		} else if m.Vacancy != nil { // nil if the slot is served by now
-			mayHave := silent[left.Slot] && j != nil && j.Spec.Frozen() || left.Refused(bidding.CodeRival)
-			scheduleRetry(m.Vacancy, left, id, mayHave, au.cfg.Random(), now)
+			mayBeTaken := silent[left.Slot] && j != nil && j.Spec.Frozen() || left.Refused(bidding.CodeRival)
+			scheduleRetry(m.Vacancy, left, id, mayBeTaken, au.cfg.Random(), now)
 			if au.cfg.Retried != nil {
 				au.cfg.Retried(a.Job)
 			}
@@ -91,16 +93,16 @@ func (au *Auctioneer) pauseSpares(a action.Auction, now time.Time) {
 	}
 }
 
-// scheduleRetry notes in v that an auction has found no node for a slot, and sets when to hold the next one. MayHave says that another
+// scheduleRetry notes in v that an auction has found no node for a slot, and sets when to hold the next one. MayBeTaken says that another
 // node may have the slot, and that its record may be on its way. Random is in [0,1).
-func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, mayHave bool, random float64, now time.Time) {
+func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, mayBeTaken bool, random float64, now time.Time) {
 	v.Tries++
 	v.RetryAt = now.Add(bidding.Backoff(v.Tries, random))
 	v.Why = left.Why
 	v.RoomComes = false
 	v.AuctionID = auction
 	v.StepIn = false
-	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
+	if back, some := shortestTemporaryRefusal(left); some && now.Add(back).Before(v.RetryAt) {
 		v.RetryAt = now.Add(back)
 	}
 
@@ -117,15 +119,15 @@ func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, 
 	if lacksRoom(left) || left.Refused(bidding.CodeRoomKept) { // no gossip says when a node ceases to keep room
 		v.RoomAt = now.Add(roomPause)
 	}
-	if mayHave {
+	if mayBeTaken {
 		v.HeardAt = now.Add(spreadTime)
 	}
 	v.Since = now // a node that has stepped in now leaves the slot to the coordinator for a while
 }
 
-// sitsOut reports whether some node has refused a slot only for a while, since tasks of the job have failed there, it fetches the image,
-// or it has just joined, and returns the shortest such while.
-func sitsOut(left bidding.UnplacedSlot) (least time.Duration, some bool) {
+// shortestTemporaryRefusal returns the shortest wait among the temporary refusals of a slot: the node is backing off after a failure, is
+// pulling the image, or has just joined. It returns false if there is no such refusal.
+func shortestTemporaryRefusal(left bidding.UnplacedSlot) (least time.Duration, some bool) {
 	for _, r := range left.Refusals {
 		after := time.Duration(r.Refusal.After)
 		passes := slices.Contains([]string{bidding.CodeExcluded, bidding.CodePreparing, codeNotSynced}, r.Refusal.Code)
@@ -180,7 +182,8 @@ func (au *Auctioneer) noteStay(k record.SlotKey, m *world.Memory, left bidding.U
 	}
 
 	s := world.Stay{Epoch: a.Epoch(), Hash: j.Hash}
-	if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }); i >= 0 {
+	isPreparing := func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }
+	if i := slices.IndexFunc(left.Refusals, isPreparing); i >= 0 {
 		r := left.Refusals[i]
 		m.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
 		s.Soon = au.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
@@ -224,14 +227,14 @@ func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
 			continue
 		}
 
-		of := k.Job
+		cacheKey := k.Job
 		if j.Lifecycle().Global {
-			of = k.String() // only its own node can take the slot
+			cacheKey = k.String() // only its own node can take the slot
 		}
-		if _, known := fits[of]; !known {
-			fits[of] = capacity.Preemption(w).AnyHasRoom(j, k)
+		if _, known := fits[cacheKey]; !known {
+			fits[cacheKey] = capacity.Preemption(w).AnyHasRoom(j, k)
 		}
-		if fits[of] {
+		if fits[cacheKey] {
 			au.memoryOf(k).Vacancy.RetryAt = w.Now
 		}
 	}

@@ -35,11 +35,11 @@ type runTimer struct {
 	phase *Phase
 	clock *Clock
 
-	due map[record.SlotKey]dueFor // by the first slot of a job
+	due map[record.SlotKey]dueRun // by the first slot of a job
 }
 
-// dueFor says since when this node has seen that a scheduled run is due, and for which version of the job.
-type dueFor struct {
+// dueRun says since when this node has seen that a scheduled run is due, and for which version of the job.
+type dueRun struct {
 	etag  string
 	since time.Time
 }
@@ -51,16 +51,18 @@ func (r *runTimer) dueRuns(w *world.World) (out []action.Action) {
 		if !w.IsDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.Usable() {
 			continue
 		}
-		goes, known := w.StillRuns(j)
+
+		stillRuns, known := w.StillRuns(j)
 		if !known || !r.beginsRuns(w, j) {
 			continue
 		}
+
 		if record.InFuture(j.LastRun(), w.Now) {
 			out = append(out, action.ResetTimer{Job: j.Spec.Name, ETag: j.ETag, From: w.Now.UTC()})
 		} else if due := j.Schedule.Last(j.Due, w.Now); j.HasRun(due, w.Now) {
 			out = append(out, action.ResetTimer{Job: j.Spec.Name, ETag: j.ETag, From: due})
 		} else {
-			out = append(out, action.BeginRun{Job: j.Spec.Name, ETag: j.ETag, Due: due, Skip: goes})
+			out = append(out, action.BeginRun{Job: j.Spec.Name, ETag: j.ETag, Due: due, Skip: stillRuns})
 		}
 	}
 	return out
@@ -77,12 +79,12 @@ func (r *runTimer) beginsRuns(w *world.World, j *record.Job) bool {
 
 	first := j.Slot(0)
 	if r.due[first].etag != j.ETag || r.due[first].since.Before(r.phase.actsSince) {
-		r.due[first] = dueFor{j.ETag, w.Now}
+		r.due[first] = dueRun{j.ETag, w.Now}
 	}
 	return w.Now.Sub(r.due[first].since) >= time.Duration(min(rank, stepInRanks))*stepInAfter+r.clock.Offset()
 }
 
-// repeatWrites writes again each change of a user to a scheduled job that has lost against a run which began without knowing of it.
+// repeatWrites reapplies each user's change to a scheduled job that was overwritten by a run that started concurrently.
 func (r *runTimer) repeatWrites(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(r.index.Overruled)) {
 		lost, run := r.index.Overruled[name], r.index.Jobs[name]
@@ -90,6 +92,7 @@ func (r *runTimer) repeatWrites(now time.Time) {
 		if run == nil || !run.Overrules(lost) {
 			continue // another node was faster, or the user has written again
 		}
+
 		next := *lost
 		next.Stamp = gossip.Stamp{
 			Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1,
@@ -100,6 +103,7 @@ func (r *runTimer) repeatWrites(now time.Time) {
 		if !run.Timer.Last.IsZero() && lost.Timer.Set.After(run.Timer.Last) {
 			next.Timer.Last = lost.Timer.Set
 		}
+
 		if !lost.Removed && !run.KeepsRun(&lost.Spec) {
 			next.Stamp.Major++ // it is another job, which must not take over the tasks of the run
 		} else {
@@ -108,6 +112,7 @@ func (r *runTimer) repeatWrites(now time.Time) {
 				next.Awarder = run.Awarder // it may have awarded tasks of the run
 			}
 		}
+
 		next.Rehash(run)
 		r.table.put(next.Record, now)
 	}

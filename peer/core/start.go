@@ -91,6 +91,8 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := mayJoin(f.tasks.index, f.job); err != nil {
 		return err
 	}
+
+	// Check the data before creating volumes: a new, empty volume must not stand in for data on another node.
 	if err := f.tasks.gateStart(f.start, f.Now); err != nil {
 		return err
 	}
@@ -165,7 +167,7 @@ func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
 		}
 	}
 
-	// If some are missing still, the job has missed a change, and gets the present values.
+	// If a version is still missing, the job has missed a change and gets the current value. Without any value, the start fails.
 	for i, s := range sealed {
 		if s.Sealed == nil {
 			return nil, errors.New("secret " + files[i].Secret + " does not exist, or no longer has the version that the job requires")
@@ -177,8 +179,8 @@ func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
 	return u.Opened, err
 }
 
-// mayJoin returns an error if j is a sidecar, and the job whose network it joins uses something, in any version that is known, which the
-// token that created j does not permit.
+// mayJoin checks that the sidecar j may share its owner's network. It fails if any known version of the owner uses a privilege that the
+// token which created j does not have.
 func mayJoin(x *index.Index, j *record.Job) (err error) {
 	who, owner := j.Creator(), x.Jobs[j.Spec.NetworkOf()]
 	if who == nil || owner == nil {
@@ -246,8 +248,8 @@ func (t *Tasks) notRestarted(s action.Start, why error, now time.Time) {
 	})
 }
 
-// gateStart returns an [action.ElsewhereError] if s must not start on the data that this node has. Much may have happened since
-// the award, above all before a restart in place.
+// gateStart returns an [action.ElsewhereError] if s must not start on this node's data. The check at the award is not enough: the data
+// may have moved since then, especially before a restart in place.
 func (t *Tasks) gateStart(s action.Start, now time.Time) error {
 	j := t.versionToStart(s)
 	if j == nil || len(j.Spec.Volumes) == 0 && !t.mayHaveAnonymous(j, s.Key) {
@@ -283,6 +285,7 @@ func (t *Tasks) watchStart(f *taskFlow, l *reconcile.State) {
 		f.unwanted = true
 		f.Cancel()
 	}
+
 	if !f.slowAt.IsZero() && !l.Now.Before(f.slowAt) {
 		f.slowAt = time.Time{}
 		t.noteStarting(f.start, l.Now)

@@ -46,7 +46,7 @@ func (au *Auctioneer) steppingIn(j *record.Job) bool {
 // does, this node steps in, and auctions them.
 func (au *Auctioneer) askHigher(f *flow.Flow, a action.AskHigher) {
 	until := f.Now.Add(askTime)
-	cared := false
+	coordinated := false
 	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return au.vacancyOf(a, i) == nil })
 	for _, i := range slots {
 		v := au.vacancyOf(a, i)
@@ -55,19 +55,19 @@ func (au *Auctioneer) askHigher(f *flow.Flow, a action.AskHigher) {
 	}
 
 	for _, id := range a.Higher {
-		if left := until.Sub(f.Now); !cared && left > 0 {
+		if left := until.Sub(f.Now); !coordinated && left > 0 {
 			e := &effect.AskCoordinates{Node: id, Job: a.Job, Incarnation: a.Incarnation, Within: left}
-			cared = f.Do(e) == nil && e.Coordinates
+			coordinated = f.Do(e) == nil && e.Coordinates
 		}
 	}
 
 	for _, i := range slots {
 		if v := au.vacancyOf(a, i); v != nil {
 			v.Asked++
-			v.Asking, v.StepIn = false, !cared
+			v.Asking, v.StepIn = false, !coordinated
 		}
 	}
-	if !cared {
+	if !coordinated {
 		au.log.WithField("job", a.Job).Info("the job's coordinator is not responding, scheduling from this node")
 	}
 }

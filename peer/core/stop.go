@@ -46,12 +46,14 @@ func (t *Tasks) EndReaders(volumes []string, now time.Time) (ends []action.Conta
 		if container.State == runtime.Exited || j == nil {
 			continue
 		}
+
 		k := container.Key()
 		spec := cmp.Or(j.SpecOf(container.Labels.TemplateHash), &j.Spec)
 		read := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
 		if len(read) == 0 {
 			continue
 		}
+
 		ends = append(ends, container)
 		if a := t.index.Slot(k); a != nil && a.Ran() == container.Labels.Epoch {
 			t.report(action.Report{
@@ -68,13 +70,16 @@ func (t *Tasks) EndReaders(volumes []string, now time.Time) (ends []action.Conta
 // node's.
 func (t *Tasks) Release(r action.Release, now time.Time) {
 	a, j := t.index.Slot(r.Key), t.index.Jobs[r.Key.Job]
-	if t.table.ownsAttempt(a, r.Epoch) && a.State.Live() && j != nil && j.Stamp.Compare(r.Job) <= 0 {
-		t.table.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
-			if !j.Lifecycle().Batch {
-				a.Replaces = a.LastGood()
-			}
-			a.State = api.Stopping
-			a.SetReason(reason.FromText("stopped for rescheduling"))
-		})
+	isLiveAttempt := t.table.ownsAttempt(a, r.Epoch) && a.State.Live()
+	if !isLiveAttempt || j == nil || j.Stamp.Compare(r.Job) > 0 {
+		return
 	}
+
+	t.table.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
+		if !j.Lifecycle().Batch {
+			a.Replaces = a.LastGood()
+		}
+		a.State = api.Stopping
+		a.SetReason(reason.FromText("stopped for rescheduling"))
+	})
 }

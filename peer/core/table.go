@@ -86,6 +86,7 @@ func (t *Table) drop(key string, now time.Time) {
 	if _, still := t.cfg.Cluster.Get(key); still {
 		return
 	}
+
 	before := t.entry(key)
 	t.listener.recordDropped(before)
 	t.index.Drop(key)
@@ -126,6 +127,7 @@ func (t *Table) Correct(key string) {
 		changed = a.SeenAt
 		t.listener.recordDropped(Entry{Slot: a})
 	}
+
 	t.index.Drop(key)
 	if r, ok := t.cfg.Cluster.Get(key); ok {
 		t.index.Apply(r, changed)
@@ -182,10 +184,9 @@ func (t *Table) SetLoss(l *world.TableLoss) { t.loss = l }
 // Loss returns how this node's table was damaged or lost, or nil if it is intact.
 func (t *Table) Loss() *world.TableLoss { return t.loss }
 
-// incarnationsKnown reports whether this node's table is complete enough to conclude that a job incarnation which it lacks was removed.
-// That is so once the node has been up for bootGrace and has compared tables with every live node and, if it knows any others, with at
-// least one. Nodes that only gossip has reached for long do not count: what they know has come from other nodes. It is never so while the
-// table is lost.
+// incarnationsKnown reports whether the table is complete enough to conclude that a missing job incarnation was removed. The node must
+// have been up for bootGrace, and have synced with every live node, and with at least one node unless it is alone. Nodes that have long
+// been reachable only by gossip are ignored, since their records come through other nodes. A lost table is never complete.
 func (t *Table) incarnationsKnown(w *world.World) bool {
 	if w.Now.Sub(t.cfg.Started) < bootGrace || t.loss != nil && t.faults.Bug != planted.TrustsLostTable {
 		return false
@@ -201,6 +202,7 @@ func (t *Table) incarnationsKnown(w *world.World) bool {
 		case t.cfg.Cluster.Synced(id):
 			synced++
 		case n.Alive && !n.GossipOnly:
+			// The unsynced node may have jobs that the local table lacks, and their containers must not be removed.
 			return false
 		}
 	}

@@ -55,6 +55,7 @@ func (t *Table) LoadHistory(job string, b []byte) (needed bool, err error) {
 			err = errors.Join(err, fmt.Errorf("version %d: %w", line.Stamp.Minor, bad))
 			continue
 		}
+
 		if line.ETag == cur.ETag { // the table lost the write that followed
 			continue
 		}

@@ -49,6 +49,7 @@ func (t *Table) Alone() bool {
 	if own == nil && t.loss == nil || own != nil && own.Removed {
 		return false
 	}
+
 	for id, m := range t.index.Members {
 		if id != t.cfg.ID && !m.Removed {
 			return false
@@ -79,9 +80,9 @@ func (t *Table) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	return api.Token{}, false
 }
 
-// SecretsOf returns the encrypted value for each of a task's secret files, in the same order. If the version that a file names is not
-// known here, its item is the secret's present value, and all is false: a record may be on its way. The item of an unknown secret is
-// empty, as is that of an unknown value that was deployed for the task's job j, and all is false too.
+// SecretsOf returns the encrypted value of each secret file, in order. If a requested version is unknown, all is false, since its record
+// may still arrive. The secret's current value then takes its place. The entry is empty if the secret itself is unknown, or if the
+// missing value was deployed for j.
 func (t *Table) SecretsOf(j *record.Job, files []api.SecretFile) (values []record.SealedValue, all bool) {
 	all = true
 	for _, f := range files {

@@ -58,8 +58,8 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 	nodes := w.Nodes
 	ledger, _ := t.ledger.Committed()
 	local := &reconcile.State{
-		Self: t.cfg.ID, Name: t.cfg.Name, MissingDisk: t.mounts.awaitedDisk,
-		MayWrite: func(k record.SlotKey, runs bool) bool { return t.volumes.MayWrite(w, k, runs) }, DisksUnrecorded: t.mounts.newDisks,
+		Self: t.cfg.ID, Name: t.cfg.Name, MissingDisk: t.mounts.awaitedDisk, DisksUnrecorded: t.mounts.hasUnrecordedDisks,
+		MayWrite:          func(k record.SlotKey, runs bool) bool { return t.volumes.MayWrite(w, k, runs) },
 		DoubtsReplacement: func(a *record.Assignment) bool { return t.doubtsReplacement(w, a) },
 
 		Boot: t.cfg.Boot, Started: t.cfg.Started, Now: w.Now, Jobs: t.index.Jobs, Slots: maps.Clone(t.index.Mine),
@@ -110,6 +110,7 @@ func (t *Tasks) unwantedHere(w *world.World) map[string]bool {
 			runs[h.Labels.Job] = true
 		}
 	}
+
 	for name, j := range t.index.Jobs {
 		if j.Lifecycle().Global && !w.WantsOn(j, w.Node(t.cfg.ID), runs[name]) {
 			out[name] = true
@@ -121,13 +122,14 @@ func (t *Tasks) unwantedHere(w *world.World) map[string]bool {
 // headStart is how long before this node stops a task the other nodes hear of it, so that they send it no new connections.
 const headStart = time.Second
 
-// doubtsReplacement reports whether a, an attempt of this node, replaces a task that may still run. Agents that are killed together
-// accept each other's slots in their last moments. What they have not started by then is work for another node, so it waits for a
-// current view. Tasks with data have their own checks.
+// doubtsReplacement reports whether this node's attempt a replaces a task that may still be running. Agents that are killed together can
+// accept each other's slots just before they exit. After the restart, such an attempt waits for a current view before it starts. Tasks
+// with data have their own checks.
 func (t *Tasks) doubtsReplacement(w *world.World, a *record.Assignment) bool {
 	if !a.StartedAt.IsZero() || !a.AcceptedAt.Before(t.cfg.Started) || w.Holders(w.Job(a.Key.Job), a.Key) != nil {
 		return false
 	}
+
 	for id, n := range w.Nodes {
 		if id != w.Self && n.IsMember() && a.AuctionKind == reason.KindOwnerFailed(w.NameOf(id)) {
 			return !w.IsCurrent() || n.Up() && w.Now.Sub(n.Since) < reclaimTime

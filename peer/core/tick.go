@@ -106,8 +106,8 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 	return false
 }
 
-// Begin makes the node ready, after [Core.Wake] has returned true. Stored is the error of storing what has to be on disk first: unless it
-// is nil, the node stays unready, and gives that as the reason.
+// Begin makes the node ready after [Core.Wake] has returned true. Stored is the result of saving the state that must be on disk first.
+// If it is an error, the node stays unready and reports that error as the reason.
 func (c *Core) Begin(now time.Time, stored error) {
 	if stored != nil {
 		c.Phase.notReady = reason.FromText(stored.Error())

@@ -45,6 +45,7 @@ func (c *Core) hasPartIn(j *record.Job) bool {
 	if len(c.index.Sidecars[name]) > 0 || len(j.Spec.BindingVolumes(0)) > 0 {
 		return true
 	}
+
 	for k := range c.index.Mine {
 		if k.Job == name {
 			return true

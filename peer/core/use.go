@@ -88,6 +88,7 @@ func (u *Usage) NoteMemory(s world.MemorySample, now time.Time) {
 		if !ok || !a.Good() { // until then, deadlines count from the last change of the record
 			continue
 		}
+
 		hold := u.tasks[a.ContainerID]
 		figure := hold.follow(a.WorkingSet, measured, max(taskTolerance, a.WorkingSet/taskShare), now)
 		holds[a.ContainerID] = hold
@@ -125,6 +126,7 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 		if container.State == runtime.Exited {
 			continue
 		}
+
 		counted := container.Labels.Resources.Memory
 		if a := u.index.Mine[container.Key()]; a != nil && a.ContainerID == container.ID {
 			counted = max(counted, a.WorkingSet)
@@ -152,6 +154,7 @@ func (u *Usage) unsizedTasks(now time.Time) (count int) {
 		if j == nil || !a.State.Live() || a.WorkingSet > 0 {
 			continue
 		}
+
 		isNew := a.StartedAt.IsZero() || now.Sub(a.StartedAt) < smallAfter
 		spec := j.SpecFor(a)
 		isSmall := spec.Limits.Memory > 0 && spec.Limits.Memory <= nominalMemory

@@ -28,7 +28,7 @@ type valueUse struct {
 	good  bool // the value needs no further trial
 }
 
-// leads reports whether u says more than other about which value a secret should have.
+// leads reports whether u takes precedence over other in choosing a secret's current value.
 func (u valueUse) leads(other valueUse) bool {
 	switch {
 	case u.ended != other.ended:
@@ -101,8 +101,8 @@ type unnamedValues struct {
 	since    map[*record.Deployed]time.Time // a value that is sent again has another record, and so begins anew
 }
 
-// collectValues removes the deployed values that nothing has named for valueGrace, during which this node has seen all members. One that
-// is away may have a job that names them, and a deploy that is under way may be about to write one.
+// collectValues removes the deployed values that have been unreferenced for valueGrace, provided that all members were reachable
+// throughout. An unreachable member may have a job that uses a value, and a running deploy may be about to write such a job.
 func (h *housekeeper) collectValues(w *world.World) {
 	last := h.unnamed
 	pause := w.Now.Sub(last.searched).Abs()

@@ -37,6 +37,7 @@ func aboutAddresses(in Input) (out []api.Alert) {
 		if why == nil {
 			continue
 		}
+
 		ip := a.IP.String()
 		alert := api.Alert{ID: ID(kind, ip), Kind: kind, About: "address " + ip, Message: why.String(), Command: reason.ShowAddresses}
 		if a.Off {

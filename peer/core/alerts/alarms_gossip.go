@@ -19,9 +19,11 @@ func NodeAlarms(w *world.World, n *world.Node) (out []Alarm) {
 	add(CauseClone, cloneAlarm(w, n))
 	add(CauseTableLost, lossAlarm(w, n))
 	add(CauseDisk, diskAlarm(w, n))
+
 	if n.Alive && n.Snap {
 		add(CauseSnap, reason.FromText(status.SnapWarning(w.NameOf(n.ID))))
 	}
+
 	for name, since := range n.LostDrivers {
 		driver := reason.Cut(name, 64)
 		out = append(out, Alarm{
@@ -37,6 +39,7 @@ func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
 	if n.ID == w.Self && w.NotReady.Is(reason.IsClone) {
 		return w.NotReady
 	}
+
 	var all []string
 	for _, m := range w.Clones {
 		switch {
@@ -47,6 +50,7 @@ func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
 			all = append(all, reason.New(reason.HasClone, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
 		}
 	}
+
 	if len(all) == 0 {
 		return nil
 	}
@@ -73,6 +77,7 @@ func diskAlarm(w *world.World, n *world.Node) *reason.Reason {
 	if !n.Alive || n.Shortage == "" {
 		return nil
 	}
+
 	how := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
 	switch n.Shortage {
 	case world.NoInodes:

@@ -44,9 +44,11 @@ func (l Local) alarms(w *world.World) (out []Alarm) {
 		detail := fmt.Sprintf("node %s cannot reach any of the %d other nodes", name, l.View.Known-1)
 		out = append(out, Alarm{Cause: CauseIsolated, Detail: detail})
 	}
+
 	faults := slices.Concat(l.machineAlarms(w), l.membershipAlarms(w), serviceAlarms(w, l.Services))
 	slices.SortFunc(faults, func(a, b Alarm) int { return cmp.Compare(a.Cause.Names().Code+a.Detail, b.Cause.Names().Code+b.Detail) })
 	out = append(out, faults...)
+
 	if l.Quarantined > 0 {
 		jobs := fmt.Sprintf("%d jobs", l.Quarantined)
 		if l.Quarantined == 1 {
@@ -55,6 +57,7 @@ func (l Local) alarms(w *world.World) (out []Alarm) {
 		detail := reason.New(reason.QuarantineAlarm, name, jobs).String()
 		out = append(out, Alarm{Cause: CauseQuarantine, Detail: detail})
 	}
+
 	for i := range out {
 		out[i].Node = w.Self
 		out[i].Since = cmp.Or(out[i].Since, w.Now)
@@ -72,6 +75,7 @@ func (l Local) machineAlarms(w *world.World) (out []Alarm) {
 			Event:  fmt.Sprintf("the clock is off by %s, so the node cannot create jobs", off),
 		})
 	}
+
 	if !l.TableFullSince.IsZero() {
 		out = append(out, Alarm{
 			Cause: CauseTableFull, Since: l.TableFullSince, fact: FullTable{},
@@ -79,6 +83,7 @@ func (l Local) machineAlarms(w *world.World) (out []Alarm) {
 			Event:  reason.New(reason.TableFullEvent).String(),
 		})
 	}
+
 	for driver, why := range l.DriverFaults {
 		if why != "" {
 			detail := fmt.Sprintf("node %s cannot use driver %s: %s", w.NodeName, driver, why)
@@ -97,10 +102,12 @@ func (l Local) membershipAlarms(w *world.World) (out []Alarm) {
 	for _, c := range l.Conflicts {
 		out = append(out, Alarm{Cause: CauseVersions, Detail: c.String(), fact: VersionConflict{api.NodeID(c.Node.ID), c.String()}})
 	}
+
 	unreadable := UnreadableJobs{inWords(slices.Collect(maps.Keys(w.Index.Unreadable)))}
 	for _, why := range status.UnreadableJobs(w) {
 		out = append(out, Alarm{Cause: CauseUnreadable, Detail: node + " " + why, fact: unreadable})
 	}
+
 	if l.OtherSecret {
 		out = append(out, Alarm{
 			Cause: CauseOtherSecret, fact: OtherSecret{},

@@ -54,6 +54,7 @@ func arrange(in Input, all []api.Alert) []api.Alert {
 	for _, a := range in.Before {
 		began[a.ID] = a.Since
 	}
+
 	for i := range all {
 		a := &all[i]
 		if since, ok := began[a.ID]; ok {
@@ -64,6 +65,7 @@ func arrange(in Input, all []api.Alert) []api.Alert {
 		}
 		a.Since = a.Since.UTC().Truncate(time.Second)
 	}
+
 	slices.SortStableFunc(all, func(a, b api.Alert) int {
 		if a.Kind == api.AlertDataFound && b.Kind == a.Kind { // the newest data of a volume stay first
 			return cmp.Compare(a.About, b.About)

@@ -27,6 +27,7 @@ func aboutDomains(in Input) (out []api.Alert) {
 		default:
 			continue
 		}
+
 		a.ID, a.Job = ID(a.Kind, d.Name), d.Routes[0].Job
 		out = append(out, a)
 	}
@@ -38,9 +39,11 @@ func deadDomain(j *record.Job, a *record.Assignment) *api.Domain {
 	if len(j.Spec.Domains) == 0 || a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
 		return nil
 	}
+
 	if d := a.MissingDomain(&j.Spec); d.Port != 0 {
 		return &d
 	}
+
 	task := api.ServiceTask{Ready: true, Ports: record.ParsePorts(a.Listens)}
 	for i, d := range j.Spec.Domains {
 		if d.ReachesTasks() && domains.Target(d, task) == 0 {

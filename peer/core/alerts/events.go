@@ -31,14 +31,17 @@ func Events(in Input) []Event {
 	add := func(a api.Alert, name string, at time.Time) {
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, at.UnixMilli()})
 	}
+
 	for name, j := range w.Index.Jobs {
 		if !isActive(j) {
 			continue
 		}
+
 		if j.Rollback != nil && !deploys.Of(w, j.Spec.Project()).HasConfirmed(j) {
 			message := reason.New(reason.WentBack, name, j.Rollback.From)
 			add(ofJob(api.AlertRolledBack, j, j.UpdatedAt, message, reason.RunHistory), name, j.UpdatedAt)
 		}
+
 		if !isRun(j) {
 			continue
 		}
@@ -51,12 +54,14 @@ func Events(in Input) []Event {
 			add(a, name, at)
 		}
 	}
+
 	for name, records := range w.Index.Volumes {
 		if v := records[0]; v.Aside != nil && v.Aside.Filled && !isMounted(w, name) {
 			a := ofAside(w, v)
 			add(a, name, a.Since)
 		}
 	}
+
 	for i := range out {
 		out[i].Alert.Dismissible = true
 	}
@@ -84,6 +89,7 @@ func earlierRuns(w *world.World, j *record.Job) []record.EarlierRun {
 	if int64(r.Stamp.Major) != j.Incarnation() { // the job was created anew, or the record is on its way
 		return nil
 	}
+
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a == nil || a.State != api.Complete {
 			return r.Runs
@@ -104,6 +110,7 @@ func failedTask(w *world.World, j *record.Job) *record.Assignment {
 			return a
 		}
 	}
+
 	for _, run := range slices.Backward(earlierRuns(w, j)) {
 		if isGood(run) {
 			break
@@ -123,14 +130,17 @@ func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
 	if (a.Crashes.Ran || !a.StartedAt.IsZero()) && (a.State.Final() || a.Failures > 0) { // a lost node has no logs to give
 		command = reason.RunLogs
 	}
+
 	code := reason.RunFailed
 	if a.ReasonKind == reason.KindTimeLimit {
 		code = reason.RunTooLong
 	}
+
 	message := reason.New(code, j.Spec.Name, timestamp(time.UnixMilli(a.Key.Incarnation)))
 	if code == reason.RunFailed {
 		message = withExit(message, a.Crashes)
 	}
+
 	alert := ofJob(api.AlertRunFailed, j, cmp.Or(a.Crashes.First, a.FinishedAt), message, command)
 	alert.Task = a.Key.String()
 	return alert
@@ -145,6 +155,7 @@ func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
 	alert := func(code reason.Code, since, due time.Time, command string) (api.Alert, time.Time) {
 		return ofJob(api.AlertRunMissed, j, since, reason.New(code, j.Spec.Name, timestamp(due)), command), due
 	}
+
 	if late := w.Now.Add(-runGrace); !j.Due.IsZero() && j.Due.Before(late) && w.Clock.Usable() {
 		a, due = alert(reason.RunOverdue, j.Due, j.Schedule.Last(j.Due, late), reason.RunInspect)
 		if lacksAwarder(w, j) {
@@ -152,6 +163,7 @@ func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
 		}
 		return a, due
 	}
+
 	runs := earlierRuns(w, j)
 	if skipped := j.Timer.Skipped; !skipped.IsZero() {
 		return alert(reason.RunOverlaps, skipped, skipped, reason.RunTasks)

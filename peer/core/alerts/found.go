@@ -54,10 +54,12 @@ func findings(in Input) map[string][]finding {
 			if !isElsewhere(w, data.Volume, n.Engine()) || w.Index.OnEachNode(data.Volume) {
 				continue
 			}
+
 			f := finding{
 				Found: bidding.Found{Volume: data.Volume, Engine: n.Engine(), Replica: data.Replica, Changed: data.Changed},
 				node:  n, incarnation: data.Incarnation, since: since,
 			}
+
 			if slices.ContainsFunc(out[f.Volume], func(other finding) bool { return other.Engine == f.Engine }) { // nodes share the engine
 				continue
 			}
@@ -78,13 +80,14 @@ func foundData(in Input) (out []Event) {
 		slices.SortStableFunc(all, func(a, b finding) int { // a move keeps the times of files, but its target was made later
 			return cmp.Or(bidding.NewestFirst(a.Found, b.Found), cmp.Compare(b.incarnation, a.incarnation))
 		})
+
 		for i, f := range all {
 			a := ofFound(w, f.node, f.Found)
 			a.Since = f.since
 			if len(all) > 1 && w.PrimaryOf(name).Awaited() { // else the newest data may be those that tasks use
 				a.Message = ranked(w, all, i, a.Message)
 			}
-			if w.PrimaryOf(name).Awaited() && someStillLook(w, all) {
+			if w.PrimaryOf(name).Awaited() && someNodeStillSearches(w, all) {
 				a.Message = reason.New(reason.FoundSoFar, a.Message).String()
 			}
 			out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name, Engine: f.Engine}, f.incarnation})
@@ -93,14 +96,15 @@ func foundData(in Input) (out []Event) {
 	return out
 }
 
-// NewerFound returns the name of the node that has the newest data of an earlier cluster in the named volume, if these are newer than
-// those on engine. Otherwise it returns "".
+// NewerFound returns the name of the node with the newest data that a previous cluster left in the named volume. It returns "" unless
+// that data is newer than the data on engine.
 func NewerFound(in Input, name, engine string) string {
 	all := findings(in)[name]
 	i := slices.IndexFunc(all, func(f finding) bool { return f.Engine == engine })
 	if i < 0 || all[i].Changed.IsZero() {
 		return ""
 	}
+
 	newest := slices.MinFunc(all, func(a, b finding) int { return bidding.NewestFirst(a.Found, b.Found) })
 	if newest.Replica || !newest.Changed.After(all[i].Changed) {
 		return ""
@@ -108,8 +112,8 @@ func NewerFound(in Input, name, engine string) string {
 	return in.World.NameOf(newest.node.ID)
 }
 
-// someStillLook reports whether a node without a finding among all has come so lately that it may not have looked yet.
-func someStillLook(w *world.World, all []finding) bool {
+// someNodeStillSearches reports whether a node without a finding joined so recently that it may not have searched its volumes yet.
+func someNodeStillSearches(w *world.World, all []finding) bool {
 	for _, n := range w.Nodes {
 		reported := slices.ContainsFunc(all, func(f finding) bool { return f.Engine == n.Engine() })
 		if n.Up() && !reported && !hasLasted(w, n.Since, lookTime) {
@@ -125,6 +129,7 @@ func ranked(w *world.World, all []finding, i int, message string) string {
 	isLevel := func(f finding) bool { return bidding.NewestFirst(first.Found, f.Found) == 0 }
 	isLater := func(f finding) bool { return !f.Changed.Before(first.Changed) && f.Replica != first.Replica }
 	undated := slices.ContainsFunc(all, func(f finding) bool { return f.Changed.IsZero() })
+
 	switch {
 	case undated, isLevel(all[1]) && isLevel(all[i]):
 		return reason.New(reason.FoundUnranked, len(all), message).String()
@@ -133,6 +138,7 @@ func ranked(w *world.World, all []finding, i int, message string) string {
 	case i > 0:
 		return reason.New(reason.FoundOlder, w.NameOf(first.node.ID), message).String()
 	}
+
 	newest := reason.New(reason.FoundNewest, len(all), message)
 	if at := slices.IndexFunc(all, isLater); at >= 0 {
 		newest = reason.New(reason.FoundLater, newest, w.NameOf(all[at].node.ID))
@@ -145,6 +151,7 @@ func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 	name := found.Volume
 	node, primary := w.NameOf(n.ID), w.PrimaryOf(name)
 	a := api.Alert{ID: ID(api.AlertDataFound, name, n.ID.Short()), Kind: api.AlertDataFound, About: "volume " + name, Volume: name, Node: node}
+
 	has := reason.New(reason.FoundData, node, name, found.Age())
 	flag := ""
 	if found.Replica {
@@ -153,11 +160,13 @@ func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 	if found.Replica || w.Index.HasReplica(name, n.Engine()) { // a plain move would bring the data along
 		flag = " --without-data"
 	}
+
 	if primary.Awaited() {
 		a.Message = reason.New(reason.FoundAwaited, has, primary.NodeName).String()
 		a.Command = fmt.Sprintf(reason.RunTake, name, argument(w, n))
 		return a
 	}
+
 	task := "TASK"
 	if slots := w.Index.SlotsMounting(name); len(slots) > 0 {
 		task = slots[0].String()

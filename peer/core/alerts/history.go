@@ -52,12 +52,13 @@ func (h *History) List(in Input) []api.Alert {
 	return arrange(in, all)
 }
 
-// forgetUnsure forgets all after a gap between two looks. When the node is back from being cut off, it forgets all but that, since
-// what it has missed meanwhile may have been well.
+// forgetUnsure drops history that cannot be trusted. After a long gap between two calls, it drops everything. When this node reconnects
+// to the majority, it keeps only the cut-off alerts, because the other faults may have been artifacts of the partition.
 func (h *History) forgetUnsure(in Input) {
 	if in.World.Now.Sub(h.looked).Abs() > historyGap {
 		*h = History{alerts: map[string]*pastAlert{}, outages: map[string]*downtime{}}
 	}
+
 	minority := inMinority(in)
 	if h.minority && !minority {
 		maps.DeleteFunc(h.alerts, func(_ string, p *pastAlert) bool { return p.alert.Kind != api.AlertNodeCutOff })
@@ -66,34 +67,39 @@ func (h *History) forgetUnsure(in Input) {
 	h.minority = minority
 }
 
-// withFlapping notes the alerts that there are now, and returns them with those that come and go. These keep their ids, so that to
-// receivers and to Prometheus they are one alert that lasts.
+// withFlapping records the current alerts and adds the flapping alerts that are resolved at the moment. A flapping alert keeps its id,
+// so receivers and Prometheus see one continuous alert.
 func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) []api.Alert {
 	maps.DeleteFunc(h.alerts, func(_ string, p *pastAlert) bool {
 		p.expire(w.Now)
 		return len(p.spells) == 0 || p.isDealtWith(w)
 	})
+
 	there := map[string]bool{}
 	for i, a := range all {
 		if !canFlap(a.Kind) || isOfUnplacedRun(w, a) {
 			continue
 		}
+
 		p := cmp.Or(h.alerts[a.ID], &pastAlert{})
 		h.alerts[a.ID], there[a.ID] = p, true
 		p.alert = a
 		if j := w.Index.Jobs[a.Job]; j != nil {
 			p.hash = j.Hash
 		}
+
 		p.note(h.looked, w.Now)
 		if p.isFlapping(w.Now) {
 			all[i].Message = reason.New(reason.ComesAndGoes, a.Message, len(p.spells)).String()
 		}
 	}
+
 	for _, e := range events {
 		if p := h.alerts[e.Alert.ID]; p != nil {
 			p.event = e
 		}
 	}
+
 	for id, p := range h.alerts {
 		if !there[id] && p.isFlapping(w.Now) {
 			a := p.alert
@@ -138,6 +144,7 @@ func (p *pastAlert) isDealtWith(w *world.World) bool {
 		j := w.Index.Jobs[p.alert.Job]
 		return j == nil || !isActive(j) || j.Hash != p.hash
 	}
+
 	for id, n := range w.Nodes {
 		if n.IsMember() && w.NameOf(id) == p.alert.Node {
 			return false
@@ -146,10 +153,10 @@ func (p *pastAlert) isDealtWith(w *world.World) bool {
 	return true
 }
 
-// A spell is a row of looks that have all seen a fault.
+// A spell is a period during which every check saw a fault.
 type spell struct{ first, last time.Time }
 
-// spells has those of one fault, oldest first.
+// spells lists the periods of one fault, oldest first.
 type spells []spell
 
 // note adds that the look at the time now has seen the fault. The look before was at previous.

@@ -26,6 +26,7 @@ func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
 	if !self.HasDriver(driver) {
 		return nil
 	}
+
 	mayPull = map[string]bool{}
 	for _, j := range w.Index.Jobs {
 		if j.Spec.Driver == driver && needsImages(w, j) {
@@ -42,6 +43,7 @@ func needsImages(w *world.World, j *record.Job) bool {
 	if !isActive(j) {
 		return false
 	}
+
 	needs := j.Lifecycle().Scheduled
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
@@ -72,6 +74,7 @@ func aboutImages(in Input) (out []api.Alert) {
 	if len(missing) == 0 {
 		return nil
 	}
+
 	for _, j := range w.Index.Jobs {
 		if j.Spec.Image == "" {
 			continue
@@ -96,6 +99,7 @@ func ofImage(j *record.Job, image string, since time.Time) api.Alert {
 	} else if pinned {
 		message = reason.New(reason.PinnedNowhere, j.Spec.Name, name)
 	}
+
 	a := ofJob(api.AlertImageMissing, j, since, message, reason.RunTasks)
 	a.Command = command
 	return a

@@ -20,6 +20,7 @@ func aboutJobsAndData(in Input, events []Event) []api.Alert {
 	for _, e := range events {
 		out = append(out, e.Alert)
 	}
+
 	queue := &batchQueue{w: in.World}
 	for _, j := range in.World.Index.Jobs {
 		if isActive(j) {

@@ -48,12 +48,14 @@ func leftData(in Input) []Event {
 			if !current || f.Made.UnixMilli() <= byJob[f.Slot.Job].At {
 				continue
 			}
+
 			message := reason.New(reason.NewerLeft, f.Slot, w.NameOf(a.Owner()), f.Path, w.NameOf(id), f.Volume)
 			alert := ofJob(api.AlertDataLeft, j, since, message, reason.RunVolumes)
 			alert.Node, alert.Task = w.NameOf(id), f.Slot.String()
 			byJob[f.Slot.Job] = Event{alert, record.DismissalKey{Kind: alert.Kind, Name: f.Slot.Job}, f.Made.UnixMilli()}
 		}
 	}
+
 	leftInMoves(w, byJob)
 	return slices.Collect(maps.Values(byJob))
 }

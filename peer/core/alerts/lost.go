@@ -32,6 +32,7 @@ func IdleVolumes(w *world.World) []string {
 			}
 		}
 	}
+
 	maps.DeleteFunc(idle, func(_ string, is bool) bool { return !is })
 	return slices.Sorted(maps.Keys(idle))
 }
@@ -50,6 +51,7 @@ func ofLost(w *world.World, primary *record.Volume) api.Alert {
 	if slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica }) {
 		message = reason.New(reason.GoneButCopied, name, node)
 	}
+
 	var d demand
 	for _, j := range w.Index.Jobs {
 		mounts := !j.Removed && len(j.Spec.Volumes) > 0 && j.Spec.Mounts(name)
@@ -57,6 +59,7 @@ func ofLost(w *world.World, primary *record.Volume) api.Alert {
 			d.job = j
 		}
 	}
+
 	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, message)
 	a.Node = node
 	if d.job == nil {

@@ -62,6 +62,7 @@ func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 		out = append(out, a)
 		return &out[len(out)-1]
 	}
+
 	for _, alarm := range alarms {
 		kind := alarm.Cause.Names().Alert
 		switch alarm.Cause {
@@ -73,9 +74,11 @@ func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 			add(kind, reason.TableGone)
 		}
 	}
+
 	if !n.Alive {
 		return out
 	}
+
 	if lost := slices.Sorted(maps.Keys(n.LostDrivers)); n.Fault != "" || len(lost) > 0 {
 		fault := cmp.Or(n.Fault, strings.Join(lost, ", "))
 		a := add(api.AlertEngineDown, driverFaultCode(fault), strings.TrimPrefix(fault, "docker: "))
@@ -83,6 +86,7 @@ func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 			a.Since = n.LostDrivers[lost[0]]
 		}
 	}
+
 	if n.Up() && n.State == world.StateStarting && hasLasted(w, n.Since, startGrace) {
 		add(api.AlertNodeNotReady, reason.StaysUnready).Since = n.Since
 	}
@@ -99,12 +103,13 @@ func twinsOf(w *world.World, n *world.Node) (twins reason.List) {
 	return slices.Compact(twins)
 }
 
-// unconfirmed returns the earlier alerts that came from the gossip of a member which says nothing now, since it is away or starts. They
-// have not ended. Present has the alerts that need no such help.
+// unconfirmed carries over the gossip-based alerts of members that are down or starting, since such a member cannot report that the
+// fault is over. It skips the alerts that are already in present.
 func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
 	if len(in.Before) == 0 {
 		return nil
 	}
+
 	for _, n := range in.World.Nodes {
 		silent := !n.Alive || n.State == world.StateStarting
 		if !n.IsMember() || !silent {
@@ -130,7 +135,7 @@ func isGossipOf(n *world.Node, a api.Alert) bool {
 	return false
 }
 
-// ofConditions returns the alerts of those conditions of n that need to be compared with nothing else.
+// ofConditions returns the alerts that follow from the report of n alone.
 func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []api.Alert) {
 	for _, c := range conditions {
 		a := nodeAlert(w, n, c.kind())
@@ -184,6 +189,7 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 		default:
 			continue
 		}
+
 		a.Since, a.Message = c.Since, message.String()
 		out = append(out, a)
 	}

@@ -63,7 +63,7 @@ func awayNodes(in Input) absences {
 // fewJobs is how many jobs may have alerts of their own for tasks on one node that is away. More would bury their cause.
 const fewJobs = 3
 
-// covers reports whether a, an alert about a job, only repeats what that about an absent node says.
+// covers reports whether the job alert a only repeats the alert about an unreachable node.
 func (away absences) covers(w *world.World, a api.Alert) bool {
 	if (a.Kind == api.AlertTaskUnserved || a.Kind == api.AlertRunMissed) && away.holdsUpRun(w, a.Job) {
 		return true
@@ -71,6 +71,7 @@ func (away absences) covers(w *world.World, a api.Alert) bool {
 	if len(away) == 0 || a.Kind != api.AlertTaskUnserved {
 		return false
 	}
+
 	id, err := api.ParseTaskID(a.Task)
 	if err != nil { // it is about no single task
 		return false
@@ -119,9 +120,11 @@ func (away absences) alerts(w *world.World) (out []api.Alert) {
 			message = reason.New(reason.AwayBare, a.Node)
 			a.Command = reason.ShowNodes
 		}
+
 		if len(s.waiting) > 0 {
 			message = reason.New(reason.WithWaiting, message, inWords(s.waiting))
 		}
+
 		a.Since, a.Message = n.AbsentSince, message.String()
 		out = append(out, a)
 	}
@@ -142,10 +145,12 @@ func (away absences) count(w *world.World) {
 			if away[a.Owner()] == nil {
 				continue
 			}
+
 			s := away[a.Owner()]
 			if len(s.jobs) == 0 || s.jobs[len(s.jobs)-1] != j.Spec.Name {
 				s.jobs = append(s.jobs, j.Spec.Name)
 			}
+
 			bound := w.AbsentHolders(j, k) != nil
 			switch {
 			case bound && status.FailsOver(w, j, k):
@@ -191,9 +196,11 @@ func (s stranded) String() string {
 			parts = append(parts, fmt.Sprintf("%d will %s", count, future))
 		}
 	}
+
 	add(s.tied, reason.WillStay)
 	add(s.failOver, reason.WillFailOver)
 	add(s.free, reason.WillMove)
+
 	tasks := fmt.Sprintf("%d tasks", all)
 	if all == 1 {
 		tasks = "1 task"

@@ -28,6 +28,7 @@ func crashes(in Input) (out []Event) {
 		if c.At.IsZero() || !n.IsMember() {
 			continue
 		}
+
 		a := nodeAlert(in.World, n, api.AlertAgentCrashed)
 		a.Since = since
 		when := timestamp(c.At)
@@ -42,6 +43,7 @@ func crashes(in Input) (out []Event) {
 			a.Message = reason.New(code, a.Node, when, c.Trace).String()
 			a.Command = reason.ShowTrace + "'" + strings.ReplaceAll(c.Trace, "'", `'\''`) + "'"
 		}
+
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: string(n.ID)}, c.At.UnixMilli()})
 	}
 	return out

@@ -62,6 +62,7 @@ func diskAlerts(w *world.World, n *world.Node, alarms []Alarm, report []Conditio
 	if full && !hasLowDisk(report, DataDisk) {
 		report = append(slices.Clone(report), Condition{Fact: LowDisk{Dir: DataDisk}})
 	}
+
 	for d, since := range facts[LowDisk](report) {
 		a := nodeAlert(w, n, api.AlertDiskLow, DataDisk)
 		message := reason.New(reason.DataDiskLow, a.Node, room(d.Free, d.Size, d.Lacks))
@@ -71,6 +72,7 @@ func diskAlerts(w *world.World, n *world.Node, alarms []Alarm, report []Conditio
 		} else if full {
 			message = reason.New(reason.DataDiskFull, a.Node, room(n.DiskFree, n.DiskSize, n.Shortage))
 		}
+
 		a.Since = since
 		a.Message = message.String()
 		a.Command = reason.ShowVolumesOn + argument(w, n)

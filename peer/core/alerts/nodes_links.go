@@ -40,11 +40,13 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		case n.Alive:
 			link.lasted += min(w.Now.Sub(l.at), cutOffAfter/3) // more is a stall of this agent
 		}
+
 		broken[id] = link
 		if link.lasted >= cutOffAfter {
 			out = append(out, Condition{Fact: BrokenLink{id, n.Boot}, Since: w.Now.Add(-link.lasted)})
 		}
 	}
+
 	l.at, l.broken = w.Now, broken
 	return out
 }
@@ -67,15 +69,18 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 				}
 			}
 		}
+
 		if len(names) == 0 || id == w.Self && inMinority(in) {
 			continue
 		}
+
 		slices.Sort(names)
 		a := nodeAlert(w, w.Nodes[id], api.AlertNodeCutOff)
 		a.Message = reason.New(reason.LinksBroken, a.Node, reason.List(names)).String()
 		a.Since, a.Command = since, reason.ShowNodes
 		out = append(out, a)
 	}
+
 	if inMinority(in) {
 		alive, all := w.MembersAlive()
 		a := nodeAlert(w, w.Node(w.Self), api.AlertNodeCutOff)
@@ -114,6 +119,7 @@ func brokenLinks(in Input) map[api.NodeID]map[api.NodeID]time.Time {
 			links[from][to] = since
 		}
 	}
+
 	for id, conditions := range in.Reports {
 		for link, since := range facts[BrokenLink](conditions) {
 			other := link.To

@@ -34,18 +34,22 @@ func (m *MemoryWatch) Observe(s world.MemorySample, capacity api.Bytes, listing 
 	if s.Total > 0 && s.Total <= capacity { // the kernel knows best: working sets include caches that it can drop
 		free, capacity = s.Available, s.Total
 	}
+
 	limit := min(capacity/lowShare, lowMemory)
 	if !m.factAt.IsZero() {
 		limit += limit / 4
 	}
+
 	if free >= limit {
 		*m = MemoryWatch{}
 		return nil
 	}
+
 	m.since = cmp.Or(m.since, now)
 	if now.Sub(m.since) < lowMemoryGrace {
 		return nil
 	}
+
 	if now.Sub(m.factAt) >= lowMemoryAnew {
 		m.fact = LowMemory{Free: free, Size: capacity, Users: largestUsers(s, capacity, listing)}
 		m.factAt = now
@@ -64,6 +68,7 @@ func largestUsers(s world.MemorySample, capacity api.Bytes, listing action.Listi
 			uses[c.Labels.Job] += b
 		}
 	}
+
 	names := slices.SortedFunc(maps.Keys(uses), func(a, b string) int { return cmp.Or(cmp.Compare(uses[b], uses[a]), cmp.Compare(a, b)) })
 	var words []string
 	for _, name := range names[:min(len(names), namedUsers)] {

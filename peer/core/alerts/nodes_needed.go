@@ -26,6 +26,7 @@ func whyNeeded(in Input, n *world.Node) *reason.Reason {
 	if (hadClients || isLastPublic(w, n)) && takesClients(w) {
 		return reason.New(reason.AwayEntry, w.NameOf(n.ID))
 	}
+
 	var behind []string
 	for id, other := range w.Nodes {
 		if other.Via == n.ID && other.IsMember() && !other.Alive && !drained(other) {
@@ -73,6 +74,7 @@ func awaitedNode(w *world.World, j *record.Job, k record.SlotKey) (first *world.
 		}
 		return !drained(n) && !n.Cordoned() && w.WhyMisfit(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
 	}
+
 	for _, n := range w.Nodes {
 		switch {
 		case !n.IsMember() || !suits(n):

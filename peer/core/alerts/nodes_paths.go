@@ -21,6 +21,7 @@ func narrowPathsAlert(in Input) []api.Alert {
 	w := in.World
 	isMember := func(id api.NodeID) bool { return w.Nodes[id] != nil && w.Nodes[id].IsMember() }
 	a := api.Alert{ID: ID(api.AlertPathMTU), Kind: api.AlertPathMTU, About: "cluster", Command: reason.ShowNodes}
+
 	var pairs []string
 	for id, conditions := range in.Reports {
 		for path, since := range facts[NarrowPath](conditions) {
@@ -34,6 +35,7 @@ func narrowPathsAlert(in Input) []api.Alert {
 			}
 		}
 	}
+
 	if len(pairs) == 0 {
 		return nil
 	}

@@ -43,6 +43,7 @@ func Routes(w *world.World) (out []Condition) {
 	if len(lists[listRelayed]) == 0 {
 		return nil
 	}
+
 	for name, ids := range lists {
 		slices.Sort(ids)
 		for some := range slices.Chunk(slices.Compact(ids), idsPerCondition) {
@@ -97,6 +98,7 @@ func onlyRelays(in Input) (out []Event) {
 	add := func(relay *world.Node, a api.Alert) {
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: string(relay.ID)}, lastJoined(w)})
 	}
+
 	if !routesSettled(in) {
 		for _, a := range in.Before {
 			if a.Kind != api.AlertOnlyRelay {
@@ -110,6 +112,7 @@ func onlyRelays(in Input) (out []Event) {
 		}
 		return out
 	}
+
 	for relay, dependents := range dependentsOfRelays(in) {
 		a := nodeAlert(w, relay, api.AlertOnlyRelay)
 		a.Message = reason.New(reason.OnlyRelay, a.Node, namesOf(w, dependents)).String()
@@ -157,6 +160,7 @@ func dependentsOfRelays(in Input) map[*world.Node]map[*world.Node]bool {
 			}
 		}
 	}
+
 	out := map[*world.Node]map[*world.Node]bool{}
 	for a := range dialable {
 		for _, short := range listed(in.Reports[a.ID], listRelayed) {

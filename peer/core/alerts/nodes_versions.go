@@ -61,10 +61,12 @@ func versionsAlert(in Input) []api.Alert {
 	if a.Since.IsZero() {
 		return nil
 	}
+
 	all := versions(in.World)
 	if len(all) < 2 {
 		return nil
 	}
+
 	var parts []string
 	for _, version := range slices.Sorted(maps.Keys(all)) {
 		parts = append(parts, version+" on "+reason.List(slices.Sorted(slices.Values(all[version]))).String())

@@ -25,22 +25,25 @@ type downtime struct {
 
 // withOutages notes which services have no ready task, and returns all with the alerts about these.
 //
-// An outage is one alert. If that of a cause comes first, it stands for the outage. One that comes later lends its sentence, so that
-// causes which take turns do not keep ending each other's alerts.
+// An outage produces one alert. If the alert about its cause came first, that alert represents the outage. A later cause is appended to
+// the outage's message instead, so that alternating causes do not keep opening and closing alerts.
 func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Alert {
 	w := in.World
 	h.noteOutages(w, away)
+
 	causes := map[string]api.Alert{} // by job
 	for _, a := range all {
 		if explainsOutage(a) {
 			causes[a.Job] = a
 		}
 	}
+
 	replaced := map[string]bool{} // by id
 	for name, o := range h.outages {
 		j := w.Index.Jobs[name]
 		cause, explained := causes[name]
 		why := whyDown(w, j)
+
 		o.listed = o.isDue(w, j) && (o.listed || !explained)
 		if !o.listed {
 			if explained && why == nil && o.isDue(w, j) {
@@ -48,6 +51,7 @@ func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Al
 			}
 			continue
 		}
+
 		a := o.alert(j, why)
 		if explained {
 			a.Message, a.Command = reason.Join(a.Message, cause.Message), cause.Command
@@ -85,6 +89,7 @@ func (h *History) noteOutages(w *world.World, away absences) {
 		o.expire(w.Now)
 		return len(o.spells) == 0
 	})
+
 	for name, j := range w.Index.Jobs {
 		if whyDown(w, j) == nil {
 			continue
@@ -93,6 +98,7 @@ func (h *History) noteOutages(w *world.World, away absences) {
 		if !o.listed && away.names(name) {
 			continue
 		}
+
 		h.outages[name] = o
 		o.note(h.looked, w.Now)
 		if h.looked.IsZero() {
@@ -113,6 +119,7 @@ func whyDown(w *world.World, j *record.Job) (first *reason.Reason) {
 	if !isActive(j) || j.Lifecycle().Batch {
 		return nil
 	}
+
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
 		if a := w.Slots(k); a != nil && a.IsOver(j) && a.State != api.Failed {
@@ -134,6 +141,7 @@ func whyUnready(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason 
 	if e := w.Earlier(j, k); e != nil && w.Node(e.Node).Up() {
 		return nil
 	}
+
 	a := w.Slots(k)
 	switch {
 	case a == nil || !a.Accepted() || a.State.Final():

@@ -22,6 +22,7 @@ func aboutPreStart(w *world.World) (out []api.Alert) {
 			last[j] = step
 		}
 	}
+
 	for j, step := range last {
 		stopped, stops := lastActivity(w, j)
 		ran, runs := lastActivity(w, step)
@@ -30,6 +31,7 @@ func aboutPreStart(w *world.World) (out []api.Alert) {
 		if stops || runs {
 			grace = updateGrace
 		}
+
 		if hasLasted(w, latest(stopped, ran), grace) {
 			why := reason.New(reason.StoppedForPreStart, j.Spec.Name, step.Spec.Name)
 			a := ofJob(api.AlertTaskUnserved, j, j.UpdatedAt, why, reason.RunExplain)

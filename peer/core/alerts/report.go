@@ -38,8 +38,8 @@ func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) R
 	return r
 }
 
-// Continue returns the conditions that were found now, sorted and within the limits of a report. Each begins when it did in before, or
-// else when its finder says, or else now.
+// Continue returns the found conditions, sorted and cut to the limits of a report. A condition that is also in before keeps its start
+// time. A new condition without a start time starts now.
 func Continue(before, found []Condition, now time.Time) []Condition {
 	out := slices.Clone(found)
 	for i := range out {
@@ -48,6 +48,7 @@ func Continue(before, found []Condition, now time.Time) []Condition {
 		e.Detail = reason.Shorten(e.Detail, maxText)
 		out[i].Fact = e.decode() // so the finder makes the same alert of it as the others
 	}
+
 	out = share(sorted(out))
 	for i := range out {
 		if at, ok := slices.BinarySearchFunc(before, out[i], compareConditions); ok {
@@ -70,6 +71,7 @@ func share(all []Condition) []Condition {
 	if len(all) <= MaxConditions {
 		return all
 	}
+
 	taken := map[api.AlertKind]int{}
 	for _, c := range all {
 		taken[c.kind()] = 0
@@ -112,15 +114,18 @@ func (h Heard) With(r Report, now time.Time) Heard {
 	if r.Seq == 0 || r.Boot == h.Boot && r.Seq <= h.seq {
 		return h
 	}
+
 	before := h.Conditions(now)
 	if r.Boot != h.Boot {
 		h.earlier, h.restarted = before[:min(len(before), MaxConditions)], now
 	}
+
 	var found []Condition
 	for _, c := range r.Conditions {
 		age := time.Duration(min(max(c.Age, 0), int64(maxAge/time.Second))) * time.Second
 		found = append(found, Condition{c.Encoded, now.Add(-age)})
 	}
+
 	h.Boot, h.seq = r.Boot, r.Seq
 	h.latest = Continue(before, found, now)
 	return h

@@ -50,11 +50,13 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 		if j == nil || !isActive(j) && !servesWithoutTasks(j) {
 			continue
 		}
+
 		t := r.jobs[name]
 		if t == nil || total.All < t.total.All || total.Failed < t.total.Failed {
 			t = &traffic{total: total}
 		}
 		jobs[name] = t
+
 		if total.All > t.total.All {
 			r.servedAt = w.Now
 		}
@@ -62,6 +64,7 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 			t.current.All += total.All - t.total.All
 			t.current.Failed += total.Failed - t.total.Failed
 		}
+
 		t.total = total
 		if !w.Now.Before(t.current.end) {
 			t.endMinute(w.Now)
@@ -70,6 +73,7 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 			out = append(out, Condition{Fact: FailingRequests{name}})
 		}
 	}
+
 	r.jobs = jobs
 	if w.Now.Sub(r.servedAt) < historyKept {
 		out = append(out, Condition{Fact: HasClients{}})
@@ -97,6 +101,7 @@ func (t *traffic) endMinute(now time.Time) {
 		failures += m.Failed
 		lastBad = m.end
 	}
+
 	switch {
 	case bad == 0, lastGood.After(lastBad) && now.Sub(lastBad) >= failingCalm:
 		t.failing = false
@@ -118,6 +123,7 @@ func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 			}
 		}
 	}
+
 	for name := range nodes {
 		j := w.Index.Jobs[name]
 		if j == nil || len(servedDomains(j)) == 0 {
@@ -126,6 +132,7 @@ func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 		if !shouldAnswer(w, name) && slices.ContainsFunc(all, func(a api.Alert) bool { return a.Job == name && explainsOutage(a) }) {
 			continue
 		}
+
 		message := reason.New(reason.RequestsFail, name, inWords(servedDomains(j)), inWords(nodes[name]))
 		a := ofJob(api.AlertDomainFailing, j, slices.MinFunc(began[name], time.Time.Compare), message, reason.RunRequestLog)
 		a.Node = slices.Min(nodes[name]) // while that is away, the alert is only out of sight

@@ -25,10 +25,12 @@ func aboutSlowRun(w *world.World, j *record.Job) []api.Alert {
 	if !j.Lifecycle().Scheduled || j.Spec.TimeLimit > 0 || !j.Timer.Skipped.IsZero() {
 		return nil
 	}
+
 	usual := longestGoodRun(w, j)
 	if usual == 0 {
 		return nil
 	}
+
 	limit := max(slowFactor*usual, usual+slowMargin)
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))
@@ -55,8 +57,8 @@ func longestGoodRun(w *world.World, j *record.Job) (longest time.Duration) {
 	return longest
 }
 
-// unfinishedRun returns when the latest earlier run of j began, if it had a node, and neither it nor those before were good. Otherwise
-// it returns zero.
+// unfinishedRun returns the start time of the previous run of j, if that run was placed and none of the remembered runs succeeded.
+// Otherwise it returns zero.
 func unfinishedRun(w *world.World, j *record.Job) time.Time {
 	runs := earlierRuns(w, j)
 	if len(runs) < minUnfinished || slices.ContainsFunc(runs, isGood) || len(runs[len(runs)-1].Tasks) == 0 {

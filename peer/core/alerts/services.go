@@ -36,6 +36,7 @@ func serviceAlarms(w *world.World, services []Service) (out []Alarm) {
 		if why == "" {
 			continue
 		}
+
 		a.Event = reason.Cut("connections to "+s.Name+" are refused: "+why, 300)
 		if s.Inner || refuses && shouldAnswer(w, s.Name) {
 			a.fact = RefusedConnections{s.Name}
@@ -75,6 +76,7 @@ func aboutServices(in Input) (out []api.Alert) {
 			}
 		}
 	}
+
 	for name := range nodes {
 		a := api.Alert{
 			ID: ID(api.AlertConnectionsRefused, name), Kind: api.AlertConnectionsRefused, About: "service " + name,

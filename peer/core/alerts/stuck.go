@@ -25,6 +25,7 @@ func aboutStuckData(in Input) (out []api.Alert) {
 				out = append(out, a)
 			}
 		}
+
 		primary := w.PrimaryOf(name)
 		if primary == nil {
 			continue

@@ -39,6 +39,7 @@ func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
 		if kind == "" || kind == api.AlertTaskUnserved && queue.willServe(j, k) {
 			continue
 		}
+
 		at := slices.IndexFunc(out, func(a api.Alert) bool { return a.Kind == kind })
 		if at < 0 {
 			out = append(out, ofTask(in, j, k, kind, since))
@@ -50,11 +51,13 @@ func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
 			out[at].Since = since
 		}
 	}
+
 	for i, n := range counts {
 		if n > 1 {
 			out[i].Message = reason.New(reason.OthersToo, out[i].Message, n).String()
 		}
 	}
+
 	if wanted == 0 && j.Lifecycle().Global && hasLasted(w, j.UpdatedAt, placeGrace) {
 		return []api.Alert{ofJob(api.AlertTaskUnserved, j, j.UpdatedAt, reason.New(reason.JobNowhere, j.Spec.Name), reason.RunExplain)}
 	}
@@ -84,6 +87,7 @@ func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertK
 	case a.State == api.Running && !earlierVersionServes(w, j, k):
 		return troubleOfRunning(w, j, a)
 	}
+
 	if since, ok := unservedSince(w, j, k); ok && hasLasted(w, since, placeGrace) && !waitsInOrder(w, j, k) {
 		return api.AlertTaskUnserved, since
 	}
@@ -128,10 +132,12 @@ func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
 	if a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
 		return nil
 	}
+
 	owed := a.MissingPort(&j.Spec)
 	if i := slices.IndexFunc(j.Spec.Ports, func(p api.Port) bool { return p.Ingress() && record.TargetOf(p) == owed }); i >= 0 {
 		return &j.Spec.Ports[i]
 	}
+
 	for i, p := range j.Spec.Ports {
 		if !p.Ingress() || !record.IsTCP(p) {
 			continue
@@ -158,6 +164,7 @@ func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
 	case c.Count < minCrashes:
 		return false
 	}
+
 	calm := min(max(2*c.Last.Sub(c.First), minCalm), record.SteadyAfter)
 	down := a.State != api.Running && a.StartedAt.Before(c.Last) && (a.Failures > 0 || a.Restarts > 0) // not merely moved
 	return down || !hasLasted(w, c.Last, calm)
@@ -186,6 +193,7 @@ func unservedSince(w *world.World, j *record.Job, k record.SlotKey) (since time.
 	case a.State.Final():
 		return latest(a.FinishedAt, j.UpdatedAt), true
 	}
+
 	if n := w.Node(a.Owner()); !n.Up() { // the task of a global job belongs to its node, whose alert says enough
 		return n.AbsentSince, n.PresenceAt(w.Now, 0) == world.Gone && !j.Lifecycle().Global
 	}
@@ -209,6 +217,7 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 	if earlierVersionServes(w, j, k) {
 		message = reason.New(reason.EarlierServes, message)
 	}
+
 	alert := ofJob(kind, j, since, message, reason.RunTasks)
 	alert.Task = k.String()
 	if a != nil && !a.State.Final() {
@@ -314,6 +323,7 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k), whyLost(in, j, k), w.WhyDataMisplaced(j, k)); why != nil {
 		return why
 	}
+
 	held := policy.GateAtHome(w, j, k).Held()
 	switch {
 	case policy.Recovery(w).Awaited(j, k) != nil:
@@ -335,6 +345,7 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	case lacksRoom(w, j, k):
 		return reason.New(reason.NoRoom)
 	}
+
 	if n := awaitedNode(w, j, k); n != nil {
 		return reason.New(reason.AwaitsNode, w.NameOf(n.ID))
 	}

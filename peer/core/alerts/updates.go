@@ -34,6 +34,7 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 	if j.Lifecycle().Batch || j.Spec.Update.Paused || !hasLasted(w, j.UpdatedAt, updateGrace) {
 		return nil
 	}
+
 	var old *record.Assignment
 	progress := j.UpdatedAt
 	for i := range w.Wanted(j) {
@@ -48,6 +49,7 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 			old = a
 		}
 	}
+
 	grace := updateGrace
 	if monitor := j.Spec.Update.Monitor; monitor != nil {
 		grace += time.Duration(*monitor)
@@ -55,6 +57,7 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 	if old == nil || !hasLasted(w, progress, grace) {
 		return nil
 	}
+
 	a := ofJob(api.AlertUpdateStuck, j, progress, reason.New(reason.UpdateStands, j.Spec.Name, old.Key), reason.RunExplain)
 	a.Task = old.Key.String()
 	return []api.Alert{a}
@@ -67,10 +70,12 @@ func aboutProjects(w *world.World) (out []api.Alert) {
 		if split == nil {
 			continue
 		}
+
 		var parts []string
 		for _, number := range slices.Sorted(maps.Keys(split.Services)) {
 			parts = append(parts, reason.New(reason.ReleaseHas, number, strings.Join(split.Services[number], ", ")).String())
 		}
+
 		out = append(out, api.Alert{
 			ID: ID(api.AlertBetweenReleases, p.Name), Kind: api.AlertBetweenReleases, About: "project " + p.Name, Project: p.Name,
 			Since:   split.Since,

@@ -36,6 +36,7 @@ func demands(w *world.World) map[string]demand {
 		if wanted.Count == 0 {
 			continue
 		}
+
 		d := demand{ReplicaDemand: wanted, job: w.Index.Jobs[wanted.Job]}
 		for _, k := range w.Index.SlotsMounting(name) {
 			d.job = cmp.Or(d.job, w.Index.Jobs[k.Job])
@@ -66,6 +67,7 @@ func ReplicaConditions(w *world.World, replicas map[string]Replica) (out []Condi
 	if len(replicas) == 0 {
 		return nil
 	}
+
 	wanted := demands(w)
 	for name, r := range replicas {
 		if r.Writer != "" {
@@ -99,11 +101,13 @@ func aboutCopies(in Input) (out []api.Alert) {
 				out = append(out, a)
 			}
 		}
+
 		primary := w.PrimaryOf(name)
 		if primary != nil && isLost(in, primary) {
 			out = append(out, ofLost(w, primary))
 			continue
 		}
+
 		// While the primary is away nothing is written or copied, and the alert about its tasks says what follows.
 		if d.Count > 0 && primary != nil && !primary.Unused && w.IsReachable(primary) {
 			first := len(out) // too few copies must not hide that the others are old, so each kind has its alert
@@ -164,24 +168,27 @@ func primarySince(w *world.World, primary *record.Volume) time.Time {
 	return since
 }
 
-// fewCopies returns the alert that the table has fewer replicas of a primary than d asks for, or nil. It waits for the primary to place
-// them, unless that has said that it cannot. Once the alert is listed, a move or a change of the job does not begin that wait anew.
+// fewCopies returns an alert if the primary has fewer replicas than d requires, or nil. The primary gets copyGrace to place them, unless
+// it has reported a fault. Once the alert is listed, a move or a job update does not restart the grace period.
 func fewCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 	w, name := in.World, primary.Key.Name
 	since := primarySince(w, primary)
 	if d.job != nil && !d.job.Lifecycle().Scheduled { // each run is a change of the job
 		since = latest(since, d.job.UpdatedAt)
 	}
+
 	has := len(usableReplicas(w, name))
 	wants := d.Count
 	if has >= wants {
 		return nil
 	}
+
 	id := ID(api.AlertCopyMissing, name)
 	listed := slices.ContainsFunc(in.Before, func(a api.Alert) bool { return a.ID == id })
 	if !listed && d.fault == nil && !hasLasted(w, since, copyGrace) {
 		return nil
 	}
+
 	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.CopiesFew, name, has, wants, d.asker()))
 	return &a
 }
@@ -207,6 +214,7 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 	if !hasLasted(w, primarySince(w, primary), copyGrace) {
 		return nil
 	}
+
 	var first *api.Alert
 	current := 0
 	for _, v := range usableReplicas(w, name) {
@@ -218,6 +226,7 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 		if first != nil {
 			continue
 		}
+
 		node := w.NameOf(w.NodeOfVolume(v))
 		a := ofVolume(api.AlertCopyOld, name, d, since, reason.New(reason.CopyStale, name, node, timestamp(replica.Snapshot)))
 		if replica.Snapshot.IsZero() {
@@ -228,6 +237,7 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 		}
 		a.Node, first = node, &a
 	}
+
 	if current >= d.Count {
 		return nil
 	}

@@ -33,10 +33,12 @@ func due(w *world.World, notices []record.Notice) (items []Item) {
 			troubled[n.Alert.About] = true
 		}
 	}
+
 	for _, n := range notices {
 		if n.Times == 0 && n.Open == n.Told || w.Bug == planted.HidesRelapses && n.Open && !n.SaidAt.IsZero() {
 			continue
 		}
+
 		item := Item{Alert: n.Alert, Over: !n.Open, Times: n.Times, Again: !n.SaidAt.IsZero()}
 		if n.Open {
 			item.Times = max(n.Times, 1)
@@ -56,14 +58,15 @@ func isDoubtful(w *world.World, n record.Notice) bool { return n.CutOff && !n.To
 // week is the number of daily reminders, and of the days between the later ones.
 const week = 7
 
-// reminders returns the reminders that are due. With them go those that would be within half of Remind, so that many alerts do not
-// make many messages a day.
+// reminders returns the reminders that are due, along with any that will be due within half of Remind. Batching them keeps the number of
+// daily messages low.
 func (v *watch) reminders(notices []record.Notice) (items []Item) {
 	anyDue := false
 	for _, n := range notices {
 		if !n.Open || !n.Told || n.Times > 0 || v.present(n.Alert.ID) == nil {
 			continue
 		}
+
 		pause := v.times.Remind
 		if n.Reminders >= week {
 			pause *= week
@@ -73,14 +76,15 @@ func (v *watch) reminders(notices []record.Notice) (items []Item) {
 			anyDue = anyDue || left <= 0
 		}
 	}
+
 	if !anyDue {
 		return nil
 	}
 	return items
 }
 
-// confirmed returns the items without the lasting alerts that the node does not see. The others get their present sentence and command,
-// since a message may have waited for long.
+// confirmed drops the items about open alerts that this node no longer sees. It refreshes the message and command of the other items,
+// since a notification may have waited for a long time.
 func (v *watch) confirmed(items []Item) (out []Item) {
 	for _, item := range items {
 		s := v.present(item.Alert.ID)
@@ -133,6 +137,7 @@ func said(notices []record.Notice, items []Item, now time.Time) []record.Notice 
 		if i < 0 { // another sender has been at work meanwhile
 			i, notices = len(notices), append(notices, record.Notice{Alert: item.Alert})
 		}
+
 		n := &notices[i]
 		switch {
 		case item.Over:
@@ -142,6 +147,7 @@ func said(notices []record.Notice, items []Item, now time.Time) []record.Notice 
 		case item.Again && !n.Told:
 			n.Relapses++
 		}
+
 		n.Told = !item.Over
 		n.Unsure = false
 		n.Times = max(n.Times-item.Times, 0)

@@ -20,6 +20,7 @@ func merge(all []*record.Delivery) (out record.Delivery) {
 		}
 		out.SentAt = later(out.SentAt, d.SentAt)
 		out.PausedUntil = later(out.PausedUntil, d.PausedUntil)
+
 		for _, n := range d.Notices {
 			id := n.Alert.ID
 			if versions[id] == nil {
@@ -28,10 +29,12 @@ func merge(all []*record.Delivery) (out record.Delivery) {
 			versions[id] = append(versions[id], n)
 		}
 	}
+
 	if slices.ContainsFunc(all, func(d *record.Delivery) bool { return d.Error == "" }) { // the fault may be that of a sender's line
 		out.FailingSince = time.Time{}
 		out.Error = ""
 	}
+
 	for _, id := range ids {
 		out.Notices = append(out.Notices, mergeNotice(versions[id], len(all)))
 	}
@@ -45,6 +48,7 @@ func merge(all []*record.Delivery) (out record.Delivery) {
 func mergeNotice(versions []record.Notice, senders int) record.Notice {
 	versions = withoutOutdated(versions)
 	merged := slices.MaxFunc(versions, func(a, b record.Notice) int { return weight(a) - weight(b) })
+
 	var open, told int
 	for _, n := range versions {
 		if n.Open {
@@ -60,8 +64,10 @@ func mergeNotice(versions []record.Notice, senders int) record.Notice {
 		merged.Relapses = max(merged.Relapses, n.Relapses)
 		merged.Reminders = max(merged.Reminders, n.Reminders)
 	}
+
 	merged.Open = open > 0
 	merged.Told = told > 0
+
 	partlyOpen := merged.Open && open < len(versions)
 	partlyTold := merged.Told && told < senders
 	if partlyOpen || partlyTold {
@@ -70,7 +76,7 @@ func mergeNotice(versions []record.Notice, senders int) record.Notice {
 	return merged
 }
 
-// withoutOutdated leaves out the versions whose sender has added nothing since a message of which another sender has said the end.
+// withoutOutdated drops each version whose last notification another sender has already reported as resolved.
 func withoutOutdated(versions []record.Notice) []record.Notice {
 	return slices.DeleteFunc(slices.Clone(versions), func(n record.Notice) bool {
 		endsIt := func(o record.Notice) bool { return settled(o) && o.SaidAt.Equal(n.SaidAt) }

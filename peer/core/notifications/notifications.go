@@ -31,6 +31,7 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 		if n.SaidAt.Sub(w.Now) > record.ClockLimit { // by a clock that was ahead
 			n.SaidAt = wall(w.Now)
 		}
+
 		s := v.present(n.Alert.ID)
 		if s != nil && !n.Open && (n.Told || n.Times > 0) { // it is back before its end is known to be said
 			n.Open, n.Unsure = true, n.Told
@@ -45,6 +46,7 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 			n.Unsure, n.Times = false, max(n.Times, 1)
 		}
 	}
+
 	notices, overflows := v.begin(w, notices)
 	v.end(w, notices, overflows)
 	return slices.DeleteFunc(notices, func(n record.Notice) bool {
@@ -68,15 +70,18 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 	if len(alerts) == 0 {
 		return notices, false
 	}
+
 	used := size(notices)
 	if used > maxJobNotices-maxJobNotices/8 { // better to repeat what flaps than to miss what is new
 		notices = slices.DeleteFunc(notices, settled)
 		used = size(notices)
 	}
+
 	at := make(map[string]int, len(notices))
 	for i, n := range notices {
 		at[n.Alert.ID] = i
 	}
+
 	add := func(a api.Alert, room int) bool {
 		a.Message = reason.Cut(a.Message, maxSentence)
 		i, known := at[a.ID]
@@ -87,6 +92,7 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 			used += size(record.Notice{Alert: a, SeenBy: w.Self, Open: true, Told: true, Unsure: true, Times: 1, SaidAt: w.Now})
 			i, notices = len(notices), append(notices, record.Notice{})
 		}
+
 		n := &notices[i]
 		n.Alert = a
 		n.SeenBy = w.Self
@@ -95,6 +101,7 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 		n.Times++
 		return true
 	}
+
 	for _, a := range alerts {
 		room := maxNotices
 		if section(a) == aboutJobs {
@@ -102,6 +109,7 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 		}
 		overflows = !add(a, room) || overflows
 	}
+
 	if overflows && !covered[tooMany.ID] {
 		a := tooMany
 		a.Since = wall(w.Now)
@@ -120,6 +128,7 @@ func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 			unsaid[n.Alert.About] = true
 		}
 	}
+
 	for i, n := range notices {
 		if !n.Open || unsaid[n.Alert.About] || overflows && n.Alert.ID == tooMany.ID {
 			continue
@@ -130,9 +139,11 @@ func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 			anyOver = anyOver || missing >= needed
 		}
 	}
+
 	if !anyOver || w.Bug == planted.NeverEndsAlerts {
 		return
 	}
+
 	for i, at := range ending {
 		n := &notices[i]
 		n.Open = false

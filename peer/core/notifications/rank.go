@@ -44,9 +44,11 @@ func Route(w *world.World, send Send) []api.NodeID {
 		k := send.Failures % len(others)
 		others = slices.Concat(others[k:], others[:k])
 	}
+
 	if send.unanswered%2 == 1 {
 		return append(others, w.Self)
 	}
+
 	d := merge(inTable(w, send.Receiver))
 	if i := slices.IndexFunc(others, func(id api.NodeID) bool { return w.NameOf(id) == d.Sender }); i >= 0 && d.Error == "" {
 		return slices.Concat(others[i:i+1], []api.NodeID{w.Self}, others[:i], others[i+1:])

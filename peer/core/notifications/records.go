@@ -47,9 +47,11 @@ func (s *Sender) write(w *world.World, r *record.Receiver, all []*record.Deliver
 	if len(all) <= 1 && reflect.DeepEqual(d, merge(all)) {
 		return
 	}
+
 	for _, old := range all {
 		s.remove(w, old)
 	}
+
 	s.version += 2
 	d.Key, d.WrittenAt = record.DeliveryKey{Receiver: r.Name, Writer: s.writer}, w.Now
 	d.Stamp = s.writer.First(r.Stamp.Major)

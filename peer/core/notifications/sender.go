@@ -75,8 +75,8 @@ func (s *Sender) Look(w *world.World, alerts []api.Alert) {
 	s.watch.look(w, alerts)
 }
 
-// Readiness returns how fit this node is to send. One that has lately been cut off yields to those that have seen more, but says all
-// if it comes first nonetheless.
+// Readiness returns how fit this node is to send. A node that was recently cut off reports Cold, so that better-informed nodes come
+// first. If it is chosen anyway, it still sends every message.
 func (s *Sender) Readiness(now time.Time) Readiness {
 	r := s.watch.readiness(now)
 	if r == Warm && now.Sub(s.watch.cutTo) < s.times.DampedHold {
@@ -92,11 +92,13 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 	s.first = first
 	s.tidy(w)
 	s.noteReturns(w)
+
 	var opens []map[string]bool
 	for _, r := range w.Index.SortedReceivers() {
 		if r.Off {
 			continue
 		}
+
 		a := s.attempt(r)
 		send := Send{Receiver: r, Failures: a.failures, began: w.Now, unanswered: a.unanswered}
 		d := merge(s.deliveries(w, r))
@@ -110,11 +112,13 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 			opens = append(opens, s.watch.coveredIDs(d.Notices))
 			wanted = len(send.Items) > 0
 		}
+
 		if wanted && acts && !a.busy && !w.Now.Before(a.next) && !isPaused(d, w.Now) {
 			a.busy = true
 			sends = append(sends, send)
 		}
 	}
+
 	s.watch.noteOpen(opens)
 	return sends
 }
@@ -151,6 +155,7 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 	default:
 		return
 	}
+
 	s.write(w, r, s.deliveries(w, r), *d)
 
 	// A line that returns may reach the receiver before the members. They get time to show that they are well.
@@ -158,6 +163,7 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 		items = items[at : at+1]
 		send.rest = s.times.Clear
 	}
+
 	others := openIDs(slices.DeleteFunc(slices.Clone(d.Notices), func(n record.Notice) bool { return isDoubtful(w, n) }))
 	for _, item := range items {
 		delete(others, item.Alert.ID)
@@ -205,9 +211,11 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	if r == nil || r.Stamp.Major != send.Receiver.Stamp.Major {
 		return
 	}
+
 	a, all := s.attempt(r), s.deliveries(w, r)
 	d := merge(all)
 	a.busy = false
+
 	if result.Rejected && send.Items != nil && a.rejection.rejected(send.Items) { // the message is at fault, and not the receiver
 		if len(send.Items) == 1 {
 			d.Notices = said(d.Notices, send.Items, w.Now)
@@ -217,11 +225,13 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 		s.write(w, r, all, d)
 		return
 	}
+
 	d.Sender, d.Error = result.Node, result.Error
 	d.PausedUntil = time.Time{}
 	if result.Pause > 0 {
 		d.PausedUntil = w.Now.Add(min(result.Pause, maxPause)).UTC()
 	}
+
 	wait := send.rest
 	if result.Error != "" {
 		wait = timing.Backoff{Min: s.times.Poll, Max: s.times.Retry}.At(a.failures)
@@ -235,6 +245,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 		wait = s.times.Retry
 		a.unanswered++
 	}
+
 	switch {
 	case send.Items == nil && result.Error == "":
 		wait = s.times.Heartbeat
@@ -244,6 +255,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 		d.Notices, d.SentAt = said(d.Notices, send.Items, w.Now), wall(w.Now)
 		a.rejection.taken(send.Items)
 	}
+
 	a.next = send.began.Add(wait - s.times.Poll/2) // the step that is nearest to that time
 	s.write(w, r, all, d)
 }

@@ -23,10 +23,12 @@ func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	if n.Alert.Kind == api.AlertDomainFailing && v.looked.Sub(v.booted) < recount {
 		return 0
 	}
+
 	from := cmp.Or(v.openAt[n.Alert.ID], v.looked) // until then the other side of a partition may have seen it
 	if s := v.seen[n.Alert.ID]; s != nil && from.Sub(s.last) <= v.times.Hold+v.times.Clear {
 		from = s.last
 	}
+
 	missing := v.looked.Sub(later(from, v.stale))
 	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert) {
 		missing = min(missing, v.looked.Sub(at))
@@ -44,10 +46,12 @@ func isUnproven(w *world.World, a api.Alert) bool {
 	if a.Dismissible || err != nil {
 		return false
 	}
+
 	j := w.Job(id.Job)
 	if j == nil || j.Removed || !w.Wants(j, id.Index) {
 		return false
 	}
+
 	attempt := w.Slots(j.Slot(id.Index))
 	switch {
 	case attempt == nil, attempt.IsOver(j):

@@ -50,6 +50,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 	if !w.IsCurrent() {
 		v.stale = now
 	}
+
 	listed := make([]*sighting, 0, len(v.listed))
 	for _, a := range alerts {
 		s := v.seen[a.ID]
@@ -62,6 +63,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 		case !s.last.Equal(v.looked):
 			s.since = now
 		}
+
 		s.alert = a
 		s.last = now
 		listed = append(listed, s)
@@ -69,6 +71,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 			s.lasted = s.since
 		}
 	}
+
 	for _, s := range v.listed {
 		if now.Sub(s.last) > v.times.Hold+v.times.Clear { // by now this node would have taken over from a dead sender
 			s.lasted = time.Time{}
@@ -79,6 +82,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 			listed = append(listed, s)
 		}
 	}
+
 	v.looked, v.listed = now, listed
 	v.noteMembers(w, alerts)
 }
@@ -88,6 +92,7 @@ func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 	if v.cutOff == "" {
 		v.cutAt = w.Now
 	}
+
 	v.cutOff = ""
 	v.flaky = nil
 	for _, a := range alerts {
@@ -100,7 +105,9 @@ func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 			v.cutTo = w.Now
 		}
 	}
+
 	maps.DeleteFunc(v.awayAt, func(_ string, at time.Time) bool { return w.Now.Sub(at) > v.times.Memory })
+
 	before := v.boots
 	v.boots = map[api.NodeID]string{}
 	for id, n := range w.Nodes {
@@ -126,6 +133,7 @@ func (v *watch) noteOpen(opens []map[string]bool) {
 		}
 	}
 	v.openAt = openAt
+
 	for _, s := range v.listed {
 		if !slices.ContainsFunc(opens, func(open map[string]bool) bool { return !open[s.alert.ID] }) {
 			s.lasted = time.Time{}
@@ -172,8 +180,8 @@ func (v *watch) present(id string) *sighting {
 	return nil
 }
 
-// begun returns the alerts that have lasted and are not open. Unless one is urgent, it returns none while others that began with them
-// are too young.
+// begun returns the alerts that have lasted long enough and have no open notice. To batch notifications, it returns nothing while an
+// alert that began at about the same time is still too young, unless some alert is urgent.
 func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
 	var oldest time.Time
 	for _, s := range v.listed {
@@ -184,9 +192,11 @@ func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
 			}
 		}
 	}
+
 	if slices.ContainsFunc(alerts, isUrgent) {
 		return alerts
 	}
+
 	for _, s := range v.listed {
 		if s.last.Equal(v.looked) && !v.ripe(s) && !open[s.alert.ID] && s.since.Sub(oldest) <= v.times.Gather {
 			return nil

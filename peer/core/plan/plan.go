@@ -27,6 +27,7 @@ func Plan(w *world.World) []action.Action {
 			out = append(out, action.BecomeAwarder{Job: j.Spec.Name, Incarnation: j.Incarnation()})
 			continue
 		}
+
 		r := &rank{w: w, j: j}
 		if todo := planJob(w, j, r); len(todo) > 0 && r.mayAct() {
 			out = append(out, todo...)
@@ -42,19 +43,23 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	if w.WhyJobStale(j) != nil {
 		t = tally{open: t.open, ask: t.ask} // moves, updates and rollbacks wait
 	}
+
 	if back := rollBack(w, j, t); back != nil && len(r.higher()) == 0 {
 		return []action.Action{*back}
 	}
+
 	var out []action.Action
 	auction := func(slots []int, why string, move bool) {
 		slots = ofOneVersion(j, slots)
 		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
+
 	open := auctionedTogether(w, j, t.open)
 	move := auctionedTogether(w, j, t.move)
 	update := auctionedTogether(w, j, t.update)
 	budget := j.Spec.MaxParallel - t.inMotion
 	updateBudget := budget - max(0, t.broken-j.Spec.MayFail(t.wanted)) - t.unproven
+
 	if len(open) > 0 {
 		auction(open, whyUnserved(w, j, open), false)
 	} else if len(t.spare) > 0 {
@@ -66,6 +71,7 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	} else if a := rebalanced(w, j, dueMoves(w, j, t.rebalance, len(t.rebalance))); a != nil {
 		out = append(out, *a)
 	}
+
 	if len(t.ask) > 0 {
 		out = append(out, action.AskHigher{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: t.ask, Higher: r.higher()})
 	}
@@ -121,12 +127,14 @@ const maxBoundSlots = 64
 // share a volume, which only one node should create, or some engine may have it already. While a node is about to create
 // such a volume, they wait.
 func auctionedTogether(w *world.World, j *record.Job, slots []int) []int {
+	// If two nodes created the same volume, each would end up with different data.
 	if len(slots) > 0 && len(j.Spec.BindingVolumes(slots[0])) > 0 {
 		pending := pendingVolumes(w, j)
 		slots = slices.DeleteFunc(slices.Clone(slots), func(i int) bool {
 			return slices.ContainsFunc(j.Spec.BindingVolumes(i), func(name string) bool { return pending[name] })
 		})
 	}
+
 	tied := slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return w.PreferredNodes(j, j.Slot(i)) == nil })
 	switch {
 	case len(tied) > 0 && len(j.Spec.BindingVolumes(tied[0])) > 0 && w.BoundNodes(j, j.Slot(tied[0])) == nil:
@@ -149,6 +157,7 @@ func pendingVolumes(w *world.World, j *record.Job) map[string]bool {
 		if a == nil || a.State == api.Running || !a.IsCurrent(j) || w.Condition(j, a.Key) != world.Served {
 			continue
 		}
+
 		for _, name := range j.Spec.BindingVolumes(i) {
 			if w.Volumes == nil {
 				continue
@@ -161,8 +170,8 @@ func pendingVolumes(w *world.World, j *record.Job) map[string]bool {
 	return out
 }
 
-// rebalanced returns the auction that moves the first of the slots of j for which a user has asked so, or nil if none may move now.
-// The user's node has checked the same, but its table may be older.
+// rebalanced returns the auction for the first of the slots that may be rebalanced now, or nil. The node that took the request has made
+// the same checks, but its table may be older.
 func rebalanced(w *world.World, j *record.Job, slots []int) *action.Auction {
 	if len(slots) == 0 || w.WhyUnsettled(j) != nil && w.Bug != planted.RebalancesAtOnce {
 		return nil

@@ -97,6 +97,7 @@ func becomesAwarder(w *world.World, j *record.Job) bool {
 	if once := j.Lifecycle().AtMostOnce; !once && !j.Spec.Once() || once && w.AwarderRemains(j) {
 		return false
 	}
+
 	self := w.Node(w.Self)
 	for id, n := range w.Nodes {
 		older := cmp.Or(cmp.Compare(n.Joined, self.Joined), cmp.Compare(id, w.Self)) < 0
@@ -105,6 +106,7 @@ func becomesAwarder(w *world.World, j *record.Job) bool {
 			return false
 		}
 	}
+
 	for i := range w.Wanted(j) {
 		if w.Condition(j, j.Slot(i)) == world.Unserved {
 			return true

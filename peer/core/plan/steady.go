@@ -67,6 +67,7 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 	if s.jobs == nil || len(s.jobs) > 2*len(w.Jobs) { // most have been removed
 		s.jobs, s.nodes = map[string]steadyJob{}, map[api.NodeID]ownerState{}
 	}
+
 	changed := map[api.NodeID]bool{}
 	for id, before := range s.nodes {
 		if n := w.Nodes[id]; n == nil || ownerStateOf(n) != before {
@@ -74,11 +75,13 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 			delete(s.nodes, id)
 		}
 	}
+
 	if len(s.nodes) < len(w.Nodes) {
 		for id, n := range w.Nodes {
 			s.nodes[id] = ownerStateOf(n)
 		}
 	}
+
 	if len(changed) == 0 || w.Bug == planted.StaysSteady {
 		return
 	}

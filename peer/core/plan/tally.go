@@ -51,6 +51,7 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 			tallyServed(w, &t, j, a, r)
 		}
 	}
+
 	if j.Lifecycle().Global {
 		failed = withoutLoneNode(failed)
 	}
@@ -71,6 +72,7 @@ func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r 
 	if w.WhySlotStale(j, k) != nil || policy.Anonymous(w).AwaitsMove(j, k) {
 		return
 	}
+
 	higher := r.higher()
 	lost := a != nil && a.State.Live()
 	switch {
@@ -93,6 +95,7 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	if a.IsCurrent(j) && a.HoldsUpUpdate(j) {
 		t.unproven++
 	}
+
 	if isInMotion(w, j, a) {
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce || policy.Anonymous(w).AwaitsMove(j.ForSlot(a.Key.Slot), a.Key) {

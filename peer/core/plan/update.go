@@ -9,13 +9,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// rollBack returns the action that gives j its previous version again, or nil. A job is rolled back when more of its new
-// tasks have failed than it tolerates, and that previous version was good in one of their slots, or is in another. It is not while this
-// node may be on the smaller side of a partition, where tasks can fail for that reason alone.
+// rollBack returns the action that restores the previous version of j, or nil. A job is rolled back when more new tasks have failed than
+// it tolerates, provided that the previous version is known to work: it was good in a failed slot, or is good in another slot.
 func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
-	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.SeesHalf() && !w.SeesAllDataOf(j) {
+	withinTolerance := len(t.failed) <= j.Spec.MayFail(t.wanted)
+	if withinTolerance || !j.MayRollBack() {
 		return nil
 	}
+
+	// On the smaller side of a partition, tasks can fail because of the partition alone.
+	if !w.SeesHalf() && !w.SeesAllDataOf(j) {
+		return nil
+	}
+
 	works := previousStillWorks(w, j)
 	i := slices.IndexFunc(t.failed, func(a *record.Assignment) bool {
 		tried := !a.StartedAt.IsZero() || a.Failures >= 2 // one failed start may be the fault of one node
@@ -24,6 +30,7 @@ func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
 	if i < 0 {
 		return nil
 	}
+
 	failed := t.failed[i]
 	return &action.RollBack{Job: j.Spec.Name, ETag: j.ETag, Why: fmt.Sprintf("%s: %s", failed.Key, failed.Reason)}
 }
@@ -63,10 +70,12 @@ func hasStaleSecrets(w *world.World, j *record.Job) bool {
 	if j.Lifecycle().Batch {
 		return false
 	}
+
 	current := w.Index.CurrentSecrets(&j.Spec)
 	if slices.Equal(current, j.Spec.Secrets) {
 		return false
 	}
+
 	next := j.Spec
 	next.Secrets = current
 	return j.Rollback == nil || j.Previous == nil || next.TemplateHash(0) != j.Previous.TemplateHash(0)

@@ -25,6 +25,7 @@ func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Va
 			if w.Condition(j, k) != world.Unserved {
 				continue
 			}
+
 			vacant[k] = true
 			before := w.VacancyOf(k)
 			if before == nil {
@@ -39,6 +40,7 @@ func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Va
 			}
 		}
 	}
+
 	for k, m := range w.Memory {
 		if m.Vacancy != nil && !vacant[k] {
 			changed[k] = nil

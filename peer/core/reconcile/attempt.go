@@ -27,6 +27,7 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 	case s.isPastTimeLimit(a, c):
 		return []action.Action{s.stopAtTimeLimit(a)}
 	case c != nil && c.State != runtime.Exited && !s.mayWrite(k, true):
+		// Without the lease, another node may promote its replica while this task still writes.
 		return s.awaitQuorum(k, a, c)
 	case c != nil && c.State != runtime.Exited:
 		return append(s.containerRuns(k, a, c), s.recordData(k, a)...)
@@ -40,6 +41,7 @@ func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Co
 	if a.AwaitsRoom() && s.Overcommitted && s.Bug != planted.StartsBesideVictims {
 		return s.awaitRoom(k, a, containers)
 	}
+
 	out := s.noContainer(k, a)
 	if c != nil {
 		out = s.containerExited(k, a, c)
@@ -47,16 +49,19 @@ func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Co
 	if a.AwaitsQuorum() {
 		out = []action.Action{startAfterQuorum(k, a, c)}
 	}
+
 	start := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok })
 	needsDisk := start || c == nil && a.State != api.Running
 	switch {
 	case start && s.mustWait(k, a, containers):
+		// An old container may still be writing to the same data.
 		return nil
 	case start && !s.mayWrite(k, false):
 		return s.awaitQuorum(k, a, c)
 	case start && s.lacksNetwork(k, a):
 		return s.awaitNetwork(k, a, containers)
 	case needsDisk && s.MissingDisk != nil && s.MissingDisk(k) != "":
+		// On the bare mount point, the task would start with empty data.
 		return s.awaitDisk(k, a, s.MissingDisk(k))
 	case start && s.Jobs[k.Job].SpecOf(a.Hash) == nil:
 		const why = "the job has changed, and this node no longer has the task's original specification"
@@ -106,6 +111,7 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 	if c := action.ContainerOf(a, containers); c != nil && s.completedBeforeStop(k, a, c) {
 		return s.containerExited(k, a, c)
 	}
+
 	var out []action.Action
 	why := reason.New(reason.NotWanted)
 	switch {
@@ -117,11 +123,13 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 	default:
 		why = reason.New(reason.DrainOver)
 	}
+
 	for _, c := range containers {
 		if c.State != runtime.Exited {
 			out = append(out, action.Stop{Container: c, Grace: s.grace(&c), Why: why})
 		}
 	}
+
 	switch {
 	case len(out) > 0:
 	case s.Unlisted[s.Jobs[k.Job].Spec.Driver]:
@@ -131,6 +139,7 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 	default:
 		return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped}.Because(why)}
 	}
+
 	if a.State != api.Stopping {
 		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopping, Reason: why.String()})
 	}
@@ -143,11 +152,13 @@ func (s *State) completedBeforeStop(k record.SlotKey, a *record.Assignment, c *a
 	if !s.Wanted(k) || !s.Jobs[k.Job].Lifecycle().Batch {
 		return false
 	}
+
 	succeeded := c.State == runtime.Exited && c.ExitCode == 0 && !c.Interrupted
 	ofAttempt := !a.StartedAt.IsZero() && c.ID == a.ContainerID
 	if !succeeded || !ofAttempt || !s.sawStart(c) {
 		return false
 	}
+
 	at, asked := s.StopRequested[c.ID]
 	return !asked || c.FinishedAt.Before(at)
 }
@@ -159,32 +170,45 @@ func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.
 	if stop := s.stopHalfStarted(a, c); stop != nil {
 		return stop
 	}
+
 	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &c.Container}
 	if c.Reason == runtime.Paused {
 		r = r.Because(reason.New(reason.Paused))
 	}
 	r.Proven = s.hasProved(a, c, s.ListAge)
+
 	lost := s.whyNetworkLost(k, a, c)
 	switch {
-	case r.Proven, a.State != api.Running, a.ContainerID != c.ID, a.PID != c.PID, a.Paused() != (c.Reason == runtime.Paused),
-		a.HealthChanged(&c.Container), a.Listens != a.ListensOn(s.Jobs[k.Job], &c.Container),
-		a.AnonymousVolumes != a.AnonymousVolumesOf(&c.Container):
+	case r.Proven, s.isRecordOutdated(k, a, c):
 		return []action.Action{r}
 	case lost != nil:
 		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: lost}}
 	case c.Health == runtime.Unhealthy && a.TurnedUnhealthy() && c.Reason != runtime.Paused && !s.neverRestarts(k):
 		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
 	}
+
 	if why := s.whyNotInTime(a, c); why != nil {
 		r.State = api.Failed
 		r.Failed = true
 		r.Reason = why.String()
 		return []action.Action{r}
 	}
+
 	if s.hasProved(a, c, 0) { // good by now, unless it has exited since the last list: so list again
 		return []action.Action{action.Relist{Key: k}}
 	}
 	return nil
+}
+
+// isRecordOutdated reports whether the record a of slot k differs from what its running container c shows.
+func (s *State) isRecordOutdated(k record.SlotKey, a *record.Assignment, c *action.Container) bool {
+	sameProcess := a.State == api.Running && a.ContainerID == c.ID && a.PID == c.PID
+	paused := c.Reason == runtime.Paused
+	if !sameProcess || a.Paused() != paused || a.HealthChanged(&c.Container) {
+		return true
+	}
+
+	return a.Listens != a.ListensOn(s.Jobs[k.Job], &c.Container) || a.AnonymousVolumes != a.AnonymousVolumesOf(&c.Container)
 }
 
 // neverRestarts reports whether slot k belongs to a service with the restart policy "no". Such a task is not stopped for
@@ -234,7 +258,9 @@ func (s *State) awaitAward(k record.SlotKey, a *record.Assignment) []action.Acti
 	if s.Wanted(k) && s.Now.Sub(s.Changed(k)) < awardWait {
 		return nil
 	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: "the assignment did not reach the node", Declined: true}}
+
+	const why = "the assignment did not reach the node"
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why, Declined: true}}
 }
 
 // vanished returns the actions for a task that runs at most once, was about to start or ran, and has no container. It may
@@ -244,7 +270,9 @@ func (s *State) vanished(k record.SlotKey, a *record.Assignment) []action.Action
 	if s.Now.Sub(s.Changed(k)) < awardWait {
 		return nil
 	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: "its container is gone; the task may have run"}}
+
+	const why = "its container is gone; the task may have run"
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: why}}
 }
 
 // stopHalfStarted returns the action that stops c, the container of attempt a, if its start was not finished, as when the agent ended
@@ -256,6 +284,7 @@ func (s *State) stopHalfStarted(a *record.Assignment, c *action.Container) []act
 	if c.State != runtime.Created && !lacksHooks {
 		return nil
 	}
+
 	stop := action.Stop{Container: *c, Why: reason.New(reason.HalfStarted)}
 	if c.State == runtime.Running && !j.Lifecycle().Batch { // a batch task that obeyed with exit code 0 would count as complete
 		stop.Grace = s.grace(c)

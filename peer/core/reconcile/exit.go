@@ -22,17 +22,20 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 	code, spec := c.ExitCode, s.Jobs[k.Job].Spec
 	at, asked := s.StopRequested[c.ID]
 	stopped := asked && !c.FinishedAt.Before(at)
+
 	if stopped && spec.NetworkOf() != "" && !c.StartedAt.IsZero() && !s.endedUnhealthy(a, c) {
 		// This node stopped the sidecar so that it can join the new network of its owner.
 		slot, _ := NetworkOwners(&spec, k.Slot, s.Jobs, nil)
 		why = reason.New(reason.NewNetwork, slot).String()
 		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: why}}
 	}
+
 	endedItself := a.State == api.Running && !asked // nobody has stopped it
 	crashed := !asked                               // likewise, even if the record did not say yet that it runs
 	if code == 0 && !endedItself && !record.LifecycleOf(&spec).Batch {
 		code = -1
 	}
+
 	if c.StartedAt.IsZero() {
 		code = -1 // whatever code an engine gives such a container
 		endedItself = false
@@ -46,6 +49,7 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 	} else if c.Interrupted && (record.LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
 		return []action.Action{s.interrupted(k, a, c)}
 	}
+
 	out := s.applyRestartPolicy(k, a, code, c.FinishedAt, why)
 	for i := range out {
 		if r, ok := out[i].(action.Report); ok {
@@ -86,12 +90,14 @@ func (s *State) applyRestartPolicy(k record.SlotKey, a *record.Assignment, exitC
 	if a.SteadyAt(ended) {
 		restarts = 0
 	}
+
 	v := runtime.AfterExit(s.Jobs[k.Job].Spec, exitCode, restarts)
 	r := action.Report{Key: k, Epoch: a.Epoch(), State: v.State, Reason: why}
 	wait := ended.Add(v.Delay).Sub(s.Now)
 	if wait > 2*v.Delay {
 		wait = 0 // the clock was set back, and may take hours to reach that time again
 	}
+
 	switch {
 	case v.State == api.Running && wait > 0:
 		r.State, r.Ended = api.Starting, ended

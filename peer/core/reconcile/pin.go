@@ -21,11 +21,12 @@ func (s *State) recordData(k record.SlotKey, a *record.Assignment) []action.Acti
 	if err != nil {
 		return nil // if another node has the data, the coordinator moves the task
 	}
+
 	spec := s.Jobs[k.Job].SpecFor(a)
-	unrecorded := slices.ContainsFunc(spec.BindingVolumes(k.Slot), func(name string) bool { return len(s.Volumes(name)) == 0 }) ||
-		slices.ContainsFunc(spec.NamedVolumes(k.Slot), func(v api.Volume) bool {
-			return slices.ContainsFunc(s.Volumes(v.Source), s.lacksDriver)
-		})
+	hasNoRecord := func(name string) bool { return len(s.Volumes(name)) == 0 }
+	hasOldRecord := func(v api.Volume) bool { return slices.ContainsFunc(s.Volumes(v.Source), s.lacksDriver) }
+	unrecorded := slices.ContainsFunc(spec.BindingVolumes(k.Slot), hasNoRecord) ||
+		slices.ContainsFunc(spec.NamedVolumes(k.Slot), hasOldRecord)
 	if len(paths) == 0 && !unrecorded && (s.DisksUnrecorded == nil || !s.DisksUnrecorded(k)) {
 		return nil
 	}
@@ -50,11 +51,17 @@ func PathsToPin(j *record.Job, a *record.Assignment, pin *record.Pin, self api.N
 	case pin == nil || pin.Node == "":
 		return paths, nil
 	case pin.Node != self && len(pin.Holds(spec)) > 0:
+		// Taking over the pin would start the task without its data.
 		return nil, action.ElsewhereError{Why: pin.Describe(spec)}
-	case pin.Node != self || len(paths) > len(spec.Data()) && !pin.OfIncarnation(a.Key) ||
-		slices.ContainsFunc(paths, func(path string) bool {
-			return !slices.Contains(pin.Sources, path) && !slices.Contains(pin.Shared, path)
-		}):
+	case pin.Node != self:
+		return paths, nil
+	}
+
+	fencedByOtherIncarnation := len(paths) > len(spec.Data()) && !pin.OfIncarnation(a.Key)
+	isUnlisted := func(path string) bool {
+		return !slices.Contains(pin.Sources, path) && !slices.Contains(pin.Shared, path)
+	}
+	if fencedByOtherIncarnation || slices.ContainsFunc(paths, isUnlisted) {
 		return paths, nil
 	}
 	return nil, nil

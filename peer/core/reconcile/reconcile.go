@@ -78,10 +78,12 @@ func Reconcile(s *State) []action.Action {
 			out = append(out, s.strays(k, containers)...)
 		}
 	}
+
 	for k, a := range s.Slots {
 		if s.Busy[k] || !s.isCurrent(k) {
 			continue
 		}
+
 		var own []action.Action
 		if a.Owner() == s.Self {
 			own = s.ownAttempt(k, a, bySlot[k])
@@ -91,6 +93,7 @@ func Reconcile(s *State) []action.Action {
 		}
 		out = append(out, own...)
 	}
+
 	out = slices.DeleteFunc(out, s.tooSoonToStop)
 	slices.SortStableFunc(out, func(a, b action.Action) int { return strings.Compare(a.String(), b.String()) })
 	return out
@@ -124,10 +127,12 @@ func (s *State) grace(c *action.Container) time.Duration {
 	if j == nil {
 		return time.Duration(c.Labels.StopTimeout)
 	}
+
 	sameRun := j.Incarnation() == c.Labels.Incarnation
 	if j.Removed && j.Forced && sameRun {
 		return 0
 	}
+
 	isEnded := j.Stopped || !sameRun || j.Hash != c.Labels.TemplateHash
 	if j.StopTimeout != nil && isEnded {
 		return time.Duration(*j.StopTimeout)
@@ -150,15 +155,18 @@ func (s *State) tooSoonToStop(act action.Action) bool {
 		stop.Container.Reason == runtime.Paused || stop.Container.Health == runtime.Unhealthy {
 		return false
 	}
+
 	c, k := stop.Container, stop.Container.Key()
 	a := s.Slots[k]
 	if a == nil || !s.isCurrent(k) || !othersCouldServe(s.Jobs[k.Job], a, &c) {
 		return false
 	}
+
 	wait := min(s.HeadStart, stop.Grace)
 	if wait <= 0 {
 		return false
 	}
+
 	if a.Owner() == s.Self && a.ContainerID == c.ID && a.State.Live() {
 		return true // the record does not say yet that the task stops
 	}
@@ -175,6 +183,7 @@ func othersCouldServe(j *record.Job, a *record.Assignment, c *action.Container) 
 	if a.ListensOn(j, &c.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
 		return false
 	}
+
 	others := j.Spec.Replicas
 	if j.Lifecycle().Global {
 		others = 2 // the tasks of other nodes

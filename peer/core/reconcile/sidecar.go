@@ -24,6 +24,7 @@ func NetworkOwners(
 	if owner == nil {
 		return record.SlotKey{Job: spec.NetworkOf()}, nil
 	}
+
 	slot = owner.NetworkSlot(i)
 	for _, c := range containers {
 		if c.Key() == slot && c.State == runtime.Running {
@@ -57,6 +58,7 @@ func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers 
 		r.Declined = a.State == api.Accepted && s.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
 		return []action.Action{r}
 	}
+
 	r := action.Report{Key: k, Epoch: a.Epoch(), State: a.State}.Because(reason.New(reason.AwaitsNetworkOwner, slot))
 	if r.State == api.Running {
 		r.State = api.Starting

@@ -25,6 +25,7 @@ func (s *State) strays(k record.SlotKey, containers []action.Container) []action
 	if a != nil && a.Owner() == s.Self && s.isCurrent(k) {
 		own = action.ContainerOf(a, containers)
 	}
+
 	var out []action.Action
 	excess := surplusExited(containers)
 	for i := range containers {
@@ -32,6 +33,7 @@ func (s *State) strays(k record.SlotKey, containers []action.Container) []action
 		if c == own {
 			continue
 		}
+
 		why := s.whyStop(k, a, c)
 		switch {
 		case c.State == runtime.Exited && (excess[c.ID] || s.mayRemove(k, c)):
@@ -57,7 +59,7 @@ func (s *State) whyStop(k record.SlotKey, a *record.Assignment, c *action.Contai
 	case j == nil && s.IncarnationsKnown:
 		return reason.New(reason.UnknownJob)
 	case j == nil:
-		return nil
+		return nil // the job's record may not have arrived yet
 	case j.Incarnation() > k.Incarnation || j.Removed && j.Incarnation() == k.Incarnation:
 		return reason.New(reason.JobRemoved)
 	case j.Incarnation() < k.Incarnation && s.IncarnationsKnown:
@@ -81,6 +83,7 @@ func (s *State) whyGiveWay(j *record.Job, a *record.Assignment, c *action.Contai
 	case j.Spec.StopFirst():
 		return reason.New(reason.Superseded)
 	case a.Owner() == s.Self && (a.StopFirst || len(c.Kept) > 0):
+		// The new attempt needs this container's resources or anonymous volumes.
 		return reason.New(reason.MakesRoom)
 	case a.Good() && (s.Trusted(a.Owner()) || j.Spec.Frozen()):
 		return reason.New(reason.Followed) // a frozen task counts even while its node is out of reach
@@ -108,9 +111,11 @@ func surplusExited(containers []action.Container) map[string]bool {
 	if len(exited) <= record.ExitedKept {
 		return nil
 	}
+
 	slices.SortFunc(exited, func(a, b action.Container) int {
 		return cmp.Or(cmp.Compare(b.Labels.Epoch, a.Labels.Epoch), b.FinishedAt.Compare(a.FinishedAt), strings.Compare(a.ID, b.ID))
 	})
+
 	out := map[string]bool{}
 	for _, c := range exited[record.ExitedKept:] {
 		out[c.ID] = true
@@ -141,9 +146,9 @@ func (s *State) logsExpired(c *action.Container) bool {
 	return !s.ClockInDoubt && s.Now.Sub(c.FinishedAt) > record.LogsKept
 }
 
-// Outlasts reports whether this node's attempt mine deserves to stay although other, an attempt on another node, has
-// replaced it during a partition. It does if it has had the slot for longer, and its task still runs, is healthy and is of
-// the job's current version. Nothing outlasts a task that has run to its end, or one that a user has rebalanced.
+// Outlasts reports whether this node's attempt mine should stay, although the attempt other replaced it during a partition. Mine must
+// have owned the slot for longer, and its task must be running, healthy and up to date. A replacement that has finished, or that a user
+// has rebalanced, always wins.
 func (s *State) Outlasts(mine, other *record.Assignment) bool {
 	k := mine.Key
 	irreplaceable := other.Unreadable || other.Over || other.Epoch() >= bidding.MaxEpoch-1
@@ -153,11 +158,13 @@ func (s *State) Outlasts(mine, other *record.Assignment) bool {
 	if other.AuctionKind == reason.KindRebalanced && other.Good() {
 		return false
 	}
+
 	j := s.Jobs[k.Job]
 	outdated := !mine.IsCurrent(j) || j.SpecOf(other.Hash) == nil // the job may have changed on the other side
 	if outdated || s.Unlisted[j.Spec.Driver] {
 		return false
 	}
+
 	_, asked := s.StopRequested[mine.ContainerID]
 	return !asked && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
 		return c.ID == mine.ContainerID && c.State == runtime.Running && c.Reason != runtime.Paused && c.Health != runtime.Unhealthy

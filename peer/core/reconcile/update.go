@@ -27,12 +27,14 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 	default:
 		return false
 	}
+
 	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
 	lacksPort := !a.PortsDeferred && a.MissingPort(spec) != 0
 	trial := time.Duration(0)
 	if a.Replaces != "" {
 		trial = spec.Monitor()
 	}
+
 	switch {
 	case lacksPort && a.Replaces != "":
 		return false
@@ -41,6 +43,7 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 	case a.MissesPorts():
 		trial = max(trial, record.ListenWait)
 	}
+
 	if since.After(s.Now) { // the clock was set back, and may take hours to reach that time again
 		since = s.Changed(a.Key)
 	}
@@ -53,10 +56,11 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.Reason {
 	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
 	onTrial := a.Replaces != "" && (a.Replaces != a.Hash || a.OnRebalanceTrial())
-	if !onTrial || spec.StopFirst() || c.Reason == runtime.Paused ||
-		s.Now.Sub(a.StartedAt) <= time.Duration(spec.StartTimeout) {
+	timedOut := s.Now.Sub(a.StartedAt) > time.Duration(spec.StartTimeout)
+	if !onTrial || spec.StopFirst() || c.Reason == runtime.Paused || !timedOut {
 		return nil
 	}
+
 	if c.Health != "" && a.HealthyAt.IsZero() {
 		return reason.New(reason.LateHealth, a.HealthReport)
 	}
@@ -83,10 +87,14 @@ func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, cont
 	if a.State == api.Complete || a.Good() || !s.Wanted(k) || s.Unlisted[s.Jobs[k.Job].Spec.Driver] {
 		return nil
 	}
+
 	e := a.Earlier
-	if e != nil && e.Node != s.Self || e == nil && !a.State.Final() {
+	onOtherNode := e != nil && e.Node != s.Self
+	leftToOwner := e == nil && !a.State.Final()
+	if onOtherNode || leftToOwner {
 		return nil
 	}
+
 	c := s.findEarlierInstance(k, a, containers)
 	switch {
 	case c == nil && e == nil:
@@ -149,6 +157,7 @@ func (s *State) restartEarlierInstance(k record.SlotKey, a *record.Assignment, c
 	if restarts.Epoch != e.Epoch {
 		restarts = Restarts{}
 	}
+
 	for _, c := range containers {
 		if c.Labels.Epoch != e.Epoch || c.State != runtime.Exited || c.FinishedAt.Before(ended) {
 			continue
@@ -161,19 +170,23 @@ func (s *State) restartEarlierInstance(k record.SlotKey, a *record.Assignment, c
 			restarts.Count = 0
 		}
 	}
+
 	if restarts.At.After(ended) {
 		ended = restarts.At
 	}
+
 	report := func(restart bool) []action.Action {
 		if !a.State.Final() {
 			return nil // only the owner of the attempt writes its record
 		}
 		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Restart: restart}}
 	}
+
 	spec := s.Jobs[k.Job].SpecOf(e.Hash)
 	if spec == nil || s.DrainExpired {
 		return report(false)
 	}
+
 	v := runtime.AfterExit(*spec, code, restarts.Count)
 	wait := ended.Add(v.Delay).Sub(s.Now)
 	switch {

@@ -15,18 +15,20 @@ import (
 func (s *State) mustWait(k record.SlotKey, a *record.Assignment, containers []action.Container) bool {
 	stopFirst := a.StopFirst || s.Jobs[k.Job].Spec.StopFirst()
 	return s.dataInUse(k) || slices.ContainsFunc(containers, func(c action.Container) bool {
-		return (stopFirst || len(c.Kept) > 0) && c.State != runtime.Exited || s.outranks(&c, a)
+		mustExit := (stopFirst || len(c.Kept) > 0) && c.State != runtime.Exited
+		return mustExit || s.outranks(&c, a)
 	})
 }
 
-// awaitRoom returns nothing while tasks of this node are stopping, whose room the attempt a needs. If none is, the room will not come, and
-// it ends the attempt.
+// awaitRoom lets the attempt a wait while other tasks on this node are stopping to free capacity for it. If no task is stopping, the
+// capacity will never become free, so awaitRoom ends the attempt.
 func (s *State) awaitRoom(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	for key, other := range s.Slots {
 		if s.isEnding(key, other) {
 			return nil
 		}
 	}
+
 	r := giveBack(k, a, containers, reason.New(reason.RoomNotMade).String())
 	r.Declined = s.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
 	return []action.Action{r}
@@ -36,7 +38,8 @@ func (s *State) awaitRoom(k record.SlotKey, a *record.Assignment, containers []a
 // of slot k.
 func (s *State) dataInUse(k record.SlotKey) bool {
 	spec := &s.Jobs[k.Job].Spec
-	return (spec.Writes() || len(spec.AnonymousVolumes()) > 0) && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
+	usesData := spec.Writes() || len(spec.AnonymousVolumes()) > 0
+	return usesData && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
 		return c.Key().Pin() == k.Pin() && c.Labels.Incarnation != k.Incarnation && c.State != runtime.Exited
 	})
 }
@@ -58,6 +61,7 @@ func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Co
 		}
 		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: state}.Because(why))
 	}
+
 	if c != nil && c.State != runtime.Exited {
 		out = append(out, action.Stop{Container: *c, Grace: s.grace(c), Why: why})
 	}

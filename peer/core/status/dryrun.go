@@ -58,6 +58,7 @@ func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 			bySlot[s.Task] = s
 		}
 	}
+
 	name := func(slot int) string { return record.SlotKey{Job: job.Name, Slot: slot}.String() }
 	for _, placed := range result.Placed {
 		s := bySlot[name(placed.Slot)]
@@ -69,6 +70,7 @@ func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 			s.Reason = reason.Join(s.Reason, placed.Preemption.String())
 		}
 	}
+
 	for _, left := range result.Unplaced {
 		bySlot[name(left.Slot)].Reason = left.Why
 	}

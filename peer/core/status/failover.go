@@ -22,6 +22,7 @@ func whyAllRefuse(w *world.World, k record.SlotKey, name string) (why *reason.Re
 		if !v.IsReplica() || v.Damaged || !w.IsReachable(v) {
 			continue
 		}
+
 		n := w.Node(w.NodeOfVolume(v))
 		refusal := cmp.Or(w.WhyCannotRead(n, k), reason.FromText(v.Refusal))
 		if n.Moving() {

@@ -57,17 +57,20 @@ func FindNodeFunc(w *world.World, id string, meant func(*world.Node) bool) (*wor
 			begins = append(begins, n)
 		}
 	}
+
 	isMember := func(n *world.Node) bool { return !n.Left }
 	exact = prefer(prefer(exact, isMember), meant)
 	if len(exact) == 0 {
 		exact = prefer(begins, isMember)
 	}
+
 	switch len(exact) {
 	case 0:
 		return nil, api.Errorf(api.NodeNotFound, "node %.80q not found", id).WithHint("to list nodes, run: orch nodes")
 	case 1:
 		return exact[0], nil
 	}
+
 	ids := make([]string, len(exact))
 	for i, n := range exact {
 		ids[i] = n.ID.Short()

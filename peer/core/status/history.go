@@ -22,6 +22,7 @@ func History(w *world.World, j *record.Job) []api.Generation {
 			Image: spec.Image, Digest: spec.Digest, Replicas: spec.Replicas,
 			State: "replaced", Changed: []string{},
 		}
+
 		back := rollbackFrom(all[:i], v)
 		switch {
 		case v.Job == j:
@@ -33,11 +34,13 @@ func History(w *world.World, j *record.Job) []api.Generation {
 		case v.Spec.Update.Canary > 0:
 			g.State = "canary"
 		}
+
 		g.Writer = record.WriterID(v.Stamp)
 		g.WriterName, g.Token = w.NameOf(g.Writer), v.Token()
 		if v.Rollback != nil {
 			g.Reason = fmt.Sprintf("version %d failed: %s", v.Rollback.From, v.Rollback.Why)
 		}
+
 		if i+1 < len(all) {
 			g.Changed = changedFields(all[i+1].Job, v.Job)
 		}
@@ -47,7 +50,8 @@ func History(w *world.World, j *record.Job) []api.Generation {
 	return out
 }
 
-// isUnproven reports whether all[i], among the versions of j, came after the last one that worked, and has other tasks than that and j.
+// isUnproven reports whether all[i] is newer than the last working version of j, and its task template differs from both that version
+// and the current one.
 func isUnproven(j *record.Job, all []index.Version, i int) bool {
 	good := slices.IndexFunc(all, func(v index.Version) bool {
 		if j.Rollback != nil {
@@ -58,6 +62,7 @@ func isUnproven(j *record.Job, all []index.Version, i int) bool {
 	if good <= i {
 		return false
 	}
+
 	tasks := all[i].Spec.TemplateHash(0)
 	return tasks != all[good].Spec.TemplateHash(0) && tasks != j.Spec.TemplateHash(0)
 }
@@ -84,12 +89,14 @@ func versionsOf(w *world.World, cur *record.Job) []index.Version {
 			all = append(all, v)
 		}
 	}
+
 	if prev := cur.Previous; prev != nil && !slices.ContainsFunc(all, func(v index.Version) bool { return v.ETag == prev.ETag }) {
 		old := &record.Job{Spec: prev.Spec(), UpdatedAt: prev.UpdatedAt, ETag: prev.ETag, Hash: prev.Template}
 		old.Stamp.Major = uint64(prev.CreatedAt.UnixMilli())
 		old.Stamp.Minor = prev.Generation
 		all = append(all, index.Version{Job: old})
 	}
+
 	slices.SortStableFunc(all, func(a, b index.Version) int { return b.Stamp.Compare(a.Stamp) })
 	return all
 }

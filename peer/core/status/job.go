@@ -38,11 +38,13 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 		showSchedule(w, j, &s)
 		return &s
 	}
+
 	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
 	var failed, waits *reason.Reason
 	if j.Lifecycle().AtMostOnce { // in a job that version 0.1.0 stored, tasks are replaced despite the policy
 		job.Restart = j.Spec.Restart
 	}
+
 	s := job.StatusOf(func(yield func(api.Task) bool) {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
@@ -57,10 +59,12 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 			}
 		}
 	})
+
 	if j.HasCanaries() {
 		waits = cmp.Or(waits, reason.New(reason.CanariesWait, j.Spec.Name))
 	}
 	s.Reason = cmp.Or(failed, waits).String()
+
 	showSchedule(w, j, &s)
 	if s.State == api.JobRunning && s.Running > 1 {
 		s.OnlyNode = w.NeedlessOnlyNode(j)
@@ -113,6 +117,7 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 	default:
 		why = WhyWaits(w, j, k)
 	}
+
 	if why == nil {
 		return nil
 	}

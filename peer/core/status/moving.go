@@ -19,6 +19,7 @@ func showMigration(w *world.World, t *api.Task, j *record.Job, k record.SlotKey)
 		if v == nil || v.MigrateTo == "" || !w.IsReachable(v) || w.IsActiveOn(k, v.Key.Engine) {
 			continue
 		}
+
 		from, to := w.NameOf(w.NodeOfVolume(v)), w.NameOf(v.MigrateTo)
 		if v.MigrationError != "" {
 			t.Stays = reason.New(reason.NotMigratedYet, to, v.MigrationError, k, from).String()
@@ -40,8 +41,8 @@ func HomeAfterMove(w *world.World, t api.Task, to api.NodeID) api.NodeID {
 	return w.NodesWith(&record.Volume{Node: to, Key: record.VolumeKey{Engine: w.Node(to).Engine()}})[0]
 }
 
-// toGiveAway returns the volumes for which the drain or the leave of n waits. A drain waits for none after its deadline.
-func toGiveAway(w *world.World, n *world.Node) []*record.Volume {
+// volumesToEvacuate returns the volumes for which the drain or the leave of n waits. A drain waits for none after its deadline.
+func volumesToEvacuate(w *world.World, n *world.Node) []*record.Volume {
 	if !n.Alive || !n.Moving() || w.IsDrainOver(n) {
 		return nil
 	}
@@ -51,11 +52,12 @@ func toGiveAway(w *world.World, n *world.Node) []*record.Volume {
 // whyNotEmpty returns [api.Node.Stays] for n. Tasks say themselves why they stay.
 func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
 	active := func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }
-	for _, v := range toGiveAway(w, n) {
+	for _, v := range volumesToEvacuate(w, n) {
 		slots := policy.Moves(w).SlotsNeeding(v)
 		if slices.ContainsFunc(slots, active) {
 			continue
 		}
+
 		why := whyVolumeStays(w, n, v, slots[0])
 		if why == nil {
 			return nil
@@ -87,12 +89,14 @@ func WhyStuck(w *world.World, v *record.Volume) (k record.SlotKey, why *reason.R
 	if !n.Up() || v.MigrateTo == "" && !n.Moving() {
 		return k, nil
 	}
+
 	slots := policy.Moves(w).SlotsNeeding(v)
 	if len(slots) == 0 || slices.ContainsFunc(slots, func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }) {
 		return k, nil
 	}
+
 	why = whyVolumeStays(w, n, v, slots[0])
-	if why == nil || v.MigrateTo == "" && !slices.Contains(toGiveAway(w, n), v) {
+	if why == nil || v.MigrateTo == "" && !slices.Contains(volumesToEvacuate(w, n), v) {
 		return k, nil
 	}
 	return slots[0], why

@@ -24,12 +24,14 @@ func Node(w *world.World, n *world.Node) api.Node {
 		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(n)), Cordoned: n.Cordoned(),
 		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
+
 	out.Stays = whyNotEmpty(w, n)
 	out.Leaves = leftOn(w, n)
 	if n.IsSilent() {
 		out.Silent = true
 		out.Reason = reason.New(reason.MachineSilent).String()
 	}
+
 	out.Undialable = n.Undialable
 	if n.Alive {
 		out.OldAgents = n.OldAgents
@@ -37,12 +39,14 @@ func Node(w *world.World, n *world.Node) api.Node {
 	if n.Via != "" {
 		out.Via = w.NameOf(n.Via)
 	}
+
 	if n.Record != nil {
 		out.Labels = maps.Clone(n.Record.Labels)
 		out.OS = n.Record.OS
 		out.Arch = n.Record.Arch
 		out.GPUs = n.Record.GPUs
 	}
+
 	if !n.Alive && !n.Left {
 		out.SeenAt = n.Since.UTC()
 		out.Tasks = 0
@@ -59,7 +63,7 @@ func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
 		return api.NodeLeft
-	case n.Alive && n.Moving() && n.Tasks == 0 && len(toGiveAway(w, n))+len(policy.Anonymous(w).ToSend(n)) == 0:
+	case n.Alive && n.Moving() && n.Tasks == 0 && len(volumesToEvacuate(w, n))+len(policy.Anonymous(w).ToSend(n)) == 0:
 		return api.NodeDrained
 	case n.Alive && n.Moving():
 		return api.NodeDraining

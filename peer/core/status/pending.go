@@ -40,12 +40,14 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 	if j == nil || j.Incarnation() != incarnation {
 		return out
 	}
+
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
 		m := w.Memory[k]
 		if m == nil || len(out) >= maxPending {
 			continue
 		}
+
 		stale := w.WhySlotStale(j, k) != nil
 		if m.Vacancy != nil && (m.Vacancy.AuctionID != "" || m.Vacancy.Why != "" || stale) {
 			why := WhyWaits(w, j, k)

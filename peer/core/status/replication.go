@@ -31,11 +31,13 @@ func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 	if primary == nil {
 		return nil
 	}
+
 	failover := primary.Failover
 	from := w.NameOf(primary.Failover.Node)
 	if kept := divergedVolume(w, primary.Key.Name, failover); kept != "" {
 		return reason.New(reason.LaterKept, failover.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
 	}
+
 	for _, v := range w.Volumes(primary.Key.Name) {
 		if v.AwaitsDemotion && v.Key.Engine == failover.Engine && failover.Seen.After(failover.SnapshotTime) {
 			missing := failover.Seen.Sub(failover.SnapshotTime).Round(time.Second)
@@ -51,6 +53,7 @@ func divergedVolume(w *world.World, volume string, failover *record.Failover) st
 	if name := policy.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 { // as version 0.3.0 names it
 		return name
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
 		for _, v := range w.Index.Volumes[name] {
 			preserves := v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume
@@ -87,16 +90,21 @@ func whySpare(w *world.World, v *record.Volume, shown api.VolumeCopy, list []api
 	if !v.IsReplica() || w.LacksPrimary(v.Key.Name) {
 		return nil
 	}
+
+	// Without a healthy primary, or after a failover to an older snapshot, v may hold the newest data.
 	primary := w.PrimaryOf(v.Key.Name)
 	if primary == nil || primary.Lost || !w.IsReachable(primary) || isAheadOfFailover(shown.Shows, primary.Failover) {
 		return nil
 	}
+
+	// While replication fails, the other replicas cannot be trusted to replace v.
 	g := policy.Replicas(w).CopyGroupOf(v.Key.Name)
 	for _, k := range g.Slots {
 		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
 			return nil
 		}
 	}
+
 	switch wanted := policy.Replicas(w).Wanted(g.Volumes...); {
 	case wanted == 0:
 		return reason.New(reason.ReplicaUnwanted, v.Key.Name, shown.NodeName)
@@ -136,8 +144,9 @@ func isAheadOfFailover(snapshot *time.Time, f *record.Failover) bool {
 	return snapshot != nil && f != nil && snapshot.After(f.SnapshotTime) && !snapshot.After(f.At)
 }
 
-// dueTime returns the earliest snapshot time with which a replica can stand in for one with that time, which may be nil. It has to be as
-// new, current, and from the present primary: an earlier one may have been set back, so that its later snapshots have older data.
+// dueTime returns the oldest snapshot time that a replica may have in order to replace a replica with the given snapshot, which may be
+// nil. The substitute must be at least as new, up to date, and taken from the current primary: a former primary may have been rolled
+// back, so its later snapshots can hold older data.
 func dueTime(w *world.World, primary *record.Volume, snapshot *time.Time) time.Time {
 	demand, _ := policy.Replicas(w).DemandOf(primary.Key.Name)
 	times := []time.Time{w.Now.Add(-demand.Patience())}

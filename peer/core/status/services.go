@@ -17,20 +17,24 @@ import (
 func Services(w *world.World) []api.NamedService {
 	jobs := slices.DeleteFunc(w.Index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
 	ingress := record.IngressOwners(jobs)
+
 	type name struct{ project, job string }
 	taken := make(map[name]bool, len(jobs))
 	for _, j := range jobs {
 		taken[name{j.Spec.Project(), j.Spec.Name}] = true
 	}
+
 	out := make([]api.NamedService, 0, len(jobs))
 	for _, j := range jobs {
 		s := api.NamedService{
 			Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases,
 			Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Incarnation()).UTC(),
 		}
+
 		var whyFirst *reason.Reason
 		s.Tasks, whyFirst = serviceTasks(w, j)
 		avoidSilentNodes(w, j, s.Tasks)
+
 		host := j.Spec.Hostname
 		switch {
 		case strings.Contains(host, "."):
@@ -41,11 +45,13 @@ func Services(w *world.World) []api.NamedService {
 		if j.ShouldRun() {
 			s.Networks = j.Spec.Networks()
 		}
+
 		var reasons []string
 		if s.Name != s.Job && taken[name{s.Project, s.Name}] {
 			reasons = append(reasons, reason.New(reason.NameTaken, s.Name).String())
 			s.Name = s.Job
 		}
+
 		for _, t := range s.Tasks {
 			if t.Ready {
 				s.Ports = append(s.Ports, t.Ports...)
@@ -56,6 +62,7 @@ func Services(w *world.World) []api.NamedService {
 		}
 		slices.Sort(s.Ports)
 		s.Ports = slices.Compact(s.Ports)
+
 		for _, p := range j.Spec.Ports {
 			if owner := ingress[p.Published]; p.Ingress() && owner == j {
 				s.Ingress = append(s.Ingress, currentIngress(w, j, p, s.Ports))
@@ -63,12 +70,14 @@ func Services(w *world.World) []api.NamedService {
 				reasons = append(reasons, reason.New(reason.PortTaken, p.Published, owner.Spec.Name).String())
 			}
 		}
+
 		if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
 			reasons = append([]string{whyNoneReady(j, s.Tasks, whyFirst).String()}, reasons...)
 		}
 		s.Reason = strings.Join(reasons, "; ")
 		out = append(out, s)
 	}
+
 	slices.SortFunc(out, func(a, b api.NamedService) int {
 		return cmp.Or(strings.Compare(a.Project, b.Project), strings.Compare(a.Name, b.Name))
 	})
@@ -81,6 +90,7 @@ func currentIngress(w *world.World, j *record.Job, p api.Port, open []int) api.P
 	if slices.Contains(open, p.Target) || j.Previous == nil {
 		return p
 	}
+
 	earlier := slices.IndexFunc(j.Previous.Ports, func(q api.Port) bool {
 		return q.Ingress() && q.Published == p.Published && slices.Contains(open, q.Target)
 	})
@@ -109,14 +119,14 @@ func whyNoneReady(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) 
 	return reason.New(reason.NobodyAnswers, tasks[0].Task, first)
 }
 
-// serviceTasks lists the tasks of the service j that some node has, by slot number, and says why the first one takes no
-// connections. The old instance of a slot comes before the one that is to replace it, and alone takes connections until
-// that is good. If no task is ready, those take connections that were never healthy, since a health check may need the name
-// of its own service.
+// serviceTasks lists the placed tasks of the service j by slot number, and returns why the first task takes no connections. A slot's old
+// instance is listed before its replacement, and takes all connections until the replacement is good. If no task is ready, tasks that
+// have never been healthy take connections too, because a health check may use its own service's name.
 func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
 	ready, early := false, []int{}
 	out = []api.ServiceTask{}
 	named := j.Spec.UDPPorts()
+
 	add := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
 		udp := named
 		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // version 0.2.0 does not proxy UDP
@@ -133,6 +143,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 				why = reason.New(reason.NoPorts)
 			}
 		}
+
 		id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
 		out = append(out, api.ServiceTask{
 			Task: id.String(), Node: node, NodeName: w.NameOf(node),
@@ -143,11 +154,13 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 			whyFirst = why
 		}
 	}
+
 	for _, k := range SlotsToShow(w, j, false) {
 		a := w.Slots(k)
 		if a == nil {
 			continue
 		}
+
 		why := cmp.Or(whyClosed(j, a), a.WhyUnhealthy())
 		if e := w.Earlier(j, k); e != nil && !a.Good() {
 			add(k, e.Epoch, e.Node, e.Listens, nil)
@@ -155,6 +168,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 				why = cmp.Or(why, reason.New(reason.NotProved))
 			}
 		}
+
 		if a.Accepted() && !a.State.Final() {
 			if opensEarly(w, j, a) {
 				early = append(early, len(out))
@@ -162,6 +176,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 			add(k, a.Ran(), a.Owner(), a.Listens, why)
 		}
 	}
+
 	for _, i := range early {
 		out[i].Ready = !ready
 	}

@@ -29,6 +29,7 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && shouldReplace(w, j, a) {
 		return reason.New(reason.StaysOnce)
 	}
+
 	live := a != nil && a.State.Live()
 	outdated := live && !a.IsCurrent(j)
 	if live && !outdated && w.Wants(j, k.Slot) {
@@ -36,6 +37,7 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 			return why
 		}
 	}
+
 	if j.Spec.Update.Paused && outdated && w.Wants(j, k.Slot) {
 		return reason.New(reason.UpdatePaused, j.Spec.Name)
 	}
@@ -44,6 +46,7 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 			return reason.New(reason.NotReplaced, why)
 		}
 	}
+
 	if s.Why == "" || !stayHolds(w, j, a, s) {
 		return nil
 	}
@@ -85,6 +88,7 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 	if why := whyNotMigrated(w, j, a); why != nil {
 		return why
 	}
+
 	h := w.Holders(j, a.Key)
 	if h == nil || !w.Node(a.Owner()).Moving() || !slices.Contains(w.EligibleHolders(h), a.Owner()) {
 		return nil
@@ -92,6 +96,7 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 	if h.Sidecar {
 		return whySidecarStays(w, j, a)
 	}
+
 	of := cmp.Or(h.DataOf, a.Key)
 	why := cmp.Or(policy.Moves(w).WhyNotMigratable(jobOf(w, j, of), of), reason.Stored(a.MigrationError, a.MigrationKind))
 	if why == nil {

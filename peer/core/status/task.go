@@ -36,6 +36,7 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		Driver: due.Spec.Driver, Image: due.Spec.Image, Digest: due.Spec.Digest, Resources: due.Spec.Resources,
 		Ports: slices.Clone(due.Spec.Ports), Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: AuctionID(w, k),
 	}
+
 	if k.Incarnation != j.Incarnation() { // an earlier run
 		if a := w.Slots(k); a != nil {
 			t.Epoch, t.State = a.Ran(), a.State
@@ -44,6 +45,7 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		}
 		return t
 	}
+
 	if w.Wants(j, k.Slot) {
 		t.Desired = "running"
 		if j.Lifecycle().Batch {
@@ -53,12 +55,15 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	if h := w.BoundNodes(j, k); h != nil && len(h.Nodes) > 0 && !j.Lifecycle().Global {
 		t.Home = h.Nodes[0]
 	}
+
 	waits := WhyWaits(w, j, k)
 	setReason(&t, cmp.Or(whyAtMostOnce(w, j, k), waits))
+
 	a := w.Slots(k)
 	if a == nil {
 		return t
 	}
+
 	t.Epoch = a.Ran()
 	t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
 	t.Serving = showOldInstance(w, k, w.Earlier(j, k))
@@ -69,6 +74,7 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		}
 		return t
 	}
+
 	showAttempt(w, &t, j, a)
 	if t.State == api.Lost {
 		once := whyAtMostOnce(w, j, k)
@@ -78,6 +84,7 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		}
 		t.Auction = cmp.Or(AuctionID(w, k), t.Auction)
 	}
+
 	if skipped := j.Timer.Skipped; !skipped.IsZero() && t.State.Live() {
 		t.Reason = reason.Join(t.Reason, reason.New(reason.RunSkipped, skipped.UTC().Format(time.RFC3339)).String())
 	}
@@ -102,6 +109,7 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 		t.Resources = old.Resources
 		t.Ports = slices.Clone(old.Ports)
 	}
+
 	t.Ports = record.PortsOn(a.PublishedOn, t.Ports)
 	t.TemplateHash = a.Hash
 	t.Node = a.Owner()
@@ -118,6 +126,7 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if t.State == api.Running {
 		t.Health, t.HealthReport = string(a.Health), a.HealthReport
 	}
+
 	why := reason.Stored(t.Reason, reason.Kind(t.ReasonCode))
 	switch {
 	case a.RunsWell(&j.Spec, w.Now): // what happened before would look like a present fault
@@ -130,6 +139,7 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if a.Migration != "" {
 		why = reason.New(reason.Migrating, a.Migration)
 	}
+
 	setReason(t, cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(j, a), why))
 	t.Reason = reason.Join(t.Reason, whyNotRolledBack(w, j, a).String())
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStays(w, j, a.Key).String()
@@ -147,6 +157,7 @@ func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if t.Unknown != "" { // tables show it in place of the reason
 		t.Unknown = reason.Join(t.Unknown, failover)
 	}
+
 	if t.State == api.Running {
 		t.OlderData = whyDataOlder(w, j, a.Key).String()
 		t.Reason = reason.Join(t.Reason, t.OlderData)
@@ -161,6 +172,7 @@ func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if a.AwaitsDisk() {
 		t.Reason = reason.Join(t.Reason, policy.Recovery(w).AdviseReplica(a.Key).String())
 	}
+
 	n := w.Node(a.Owner())
 	switch {
 	case t.State == api.Running && !n.Up():
@@ -214,6 +226,7 @@ func SlotsToShow(w *world.World, j *record.Job, all bool) []record.SlotKey {
 	for i := range w.Wanted(j) {
 		out = append(out, j.Slot(i))
 	}
+
 	for k, a := range w.Index.Slots[j.Spec.Name] {
 		n := w.Nodes[a.Owner()]
 		mayRun := !a.State.Final() && n != nil && !n.Left
@@ -224,6 +237,7 @@ func SlotsToShow(w *world.World, j *record.Job, all bool) []record.SlotKey {
 	if all {
 		out = append(out, EarlierRuns(w, j, -1)...)
 	}
+
 	slices.SortFunc(out, func(a, b record.SlotKey) int { return cmp.Or(a.Slot-b.Slot, cmp.Compare(b.Incarnation, a.Incarnation)) })
 	return out
 }
@@ -298,11 +312,13 @@ func whyEngineSilent(w *world.World, j *record.Job, a *record.Assignment) *reaso
 	if len(n.LostDrivers) == 0 {
 		return nil
 	}
+
 	driver := specWithHash(w, j, a.Hash).Driver
 	since, lost := n.LostDrivers[driver]
 	if !lost {
 		return nil
 	}
+
 	code := reason.EngineSilent
 	if !j.Lifecycle().Global && w.Wants(j, a.Key.Slot) && w.BoundNodes(j, a.Key) != nil {
 		code = reason.DataSilent

@@ -23,11 +23,13 @@ func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 		if name != "" && named != name {
 			continue
 		}
+
 		jobs := append([]string{}, w.Index.JobsMounting(named)...)
 		for _, v := range w.Index.Volumes[named] {
 			out = append(out, showVolume(w, v, jobs))
 		}
 	}
+
 	if name != "" && len(out) == 0 {
 		return nil, world.VolumeNotFound(name)
 	}
@@ -41,6 +43,7 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
 		n = w.Node(nodes[i])
 	}
+
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
 		Used: policy.Replicas(w).IsUsed(v), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
@@ -177,6 +180,7 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 		if !v.Exists() {
 			continue
 		}
+
 		shown.LateWrites = policy.Replicas(w).HasLateWrites(v, shown.Shows)
 		advice := whyIrreplaceable(v, shown.Shows)
 		var upgrade *reason.Reason

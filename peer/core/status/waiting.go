@@ -82,6 +82,7 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k)); why != nil {
 		return why
 	}
+
 	h := w.AbsentHolders(j, k)
 	switch {
 	case h == nil && w.Holders(j, k) == nil:
@@ -93,6 +94,7 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	case h.DataOf != record.SlotKey{}:
 		j, k = w.Job(h.DataOf.Job), h.DataOf
 	}
+
 	if why := policy.Recovery(w).WhyAwaits(j, k); why != nil {
 		return why
 	}
@@ -109,6 +111,7 @@ func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Ho
 	if h.Why.Is(reason.OnlyReplicas) && advice != nil {
 		return reason.New(reason.OneAndOther, h.Why, advice)
 	}
+
 	warning := whyUnfenced(w, j, k)
 	if len(h.Nodes) == 0 && warning != nil {
 		return reason.New(reason.OneAndOther, reason.New(reason.DataApart, h.Why, k), warning)
@@ -116,6 +119,7 @@ func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Ho
 	if len(h.Nodes) == 0 {
 		return afterBackup(w, j, k, reason.New(reason.DataApart, h.Why, k))
 	}
+
 	if h.Fenced {
 		how = reason.New(reason.StartsIfSure, k)
 	} else if advice != nil {
@@ -126,6 +130,7 @@ func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Ho
 	if !h.Fenced && advice == nil && !j.Lifecycle().Global {
 		how = reason.New(reason.OneAndOther, adviseRestore(w, j, k, h.Nodes[0]), how)
 	}
+
 	how = afterBackup(w, j, k, how)
 	if warning != nil {
 		how = reason.New(reason.OneAndOther, warning, how)
@@ -133,6 +138,7 @@ func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Ho
 	if soon := WhyNoFailoverYet(w, j, k); soon != nil {
 		how = reason.New(reason.OneAndOther, soon, how)
 	}
+
 	last := lastSeen(w, h.Nodes)
 	if !last.IsMember() {
 		return reason.New(reason.DataLeft, h.Why, how)
@@ -177,6 +183,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		if !slices.ContainsFunc(w.Volumes(name), (*record.Volume).IsReplica) {
 			continue
 		}
+
 		primary := w.PrimaryOf(name)
 		if primary != nil && len(primary.Mounts) > 0 {
 			return reason.New(reason.MountsNotReplicated, reason.List(primary.Mounts))
@@ -187,6 +194,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		if primary.Quorum.OpensFailover() || len(primary.Quorum.Voters) == 1 {
 			return reason.New(reason.LostTooSoon)
 		}
+
 		up, left := 0, 0
 		for _, id := range primary.Quorum.Voters {
 			if n := w.Node(id); n.IsMember() {
@@ -196,6 +204,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 				}
 			}
 		}
+
 		if need := policy.QuorumSize(len(primary.Quorum.Voters), left, true); up < need {
 			return reason.New(reason.TooFewMembers, up, left, need)
 		}
