@@ -66,7 +66,7 @@ func (a *agent) checkAddress(ctx context.Context) error {
 		return a.settleAddress(ctx, now)
 	case a.known.next:
 		a.Log.WithFields(logrus.Fields{"from": a.known.at.Addr, "to": now.Addr, "why": now.Note}).
-			Warn("the address of this machine has changed: the node starts again at the new one, and its tasks go on")
+			Warn("the host's address changed; restarting the node at the new address (tasks keep running)")
 		a.node.DropAddress(ctx, a.known.at.Addr)
 		return a.restartNode(ctx)
 	}
@@ -122,7 +122,7 @@ func (a *agent) settleAddress(ctx context.Context, now presence.Choice) error {
 func (a *agent) moveTo(ctx context.Context, better presence.Choice) error {
 	a.store(a.toKeep(better.Advertised))
 	a.Log.WithFields(logrus.Fields{"from": a.known.at.Addr, "to": better.Addr, "why": better.Note}).
-		Warn("the other nodes do not reach this one at its address: it starts again at another one, and its tasks go on")
+		Warn("other nodes cannot reach this node; restarting at a different address (tasks keep running)")
 	return a.restartNode(ctx)
 }
 
@@ -160,7 +160,7 @@ func (a *agent) findBetterAddress(ctx context.Context, now presence.Choice) (bet
 	}
 	better, found = addressTowards(ctx, member.String(), now)
 	if !found && !harmless {
-		a.Log.WithError(err).Error("a member does not reach this node, and will take it for dead again and again")
+		a.Log.WithError(err).Error("another node cannot reach this node and will repeatedly mark it as failed")
 	}
 	return better, found
 }
@@ -185,6 +185,6 @@ func (a *agent) store(k identity.Settings) {
 	}
 	a.known.Settings = k
 	if err := a.dir.SetSettings(k); err != nil {
-		a.Log.WithError(err).Warn("after the next start this node may have another name or address")
+		a.Log.WithError(err).Warn("failed to save the node's name and address; they may change at the next start")
 	}
 }

@@ -128,10 +128,10 @@ func Run(ctx context.Context, cfg Config) error {
 	}
 	a.nice, err = raisePriority()
 	if err != nil {
-		a.Log.WithError(err).Debug("this agent has no higher priority than other processes")
+		a.Log.WithError(err).Debug("failed to raise the agent's process priority")
 	}
 	if err := crash.Abort(); err != nil { // after raisePriority, which writes to /proc/self
-		a.Log.WithError(err).Warn("a crash of this agent may dump a core with the secrets of the cluster")
+		a.Log.WithError(err).Warn("failed to disable core dumps; a crash may write the cluster's secrets to disk")
 	}
 	a.predecessor, err = reload.Succeed(ctx, a.DataDir)
 	if err != nil {
@@ -145,7 +145,7 @@ func Run(ctx context.Context, cfg Config) error {
 			return err
 		}
 		if err != nil {
-			a.Log.WithError(err).Warn("the node did not stop well")
+			a.Log.WithError(err).Warn("the node did not stop cleanly")
 		}
 		if a.handOver(ctx) || ctx.Err() != nil {
 			a.draining.Wait()
@@ -210,7 +210,7 @@ func (a *agent) checkPublishOn() error {
 			usable = append(usable, o.String())
 		}
 	}
-	return fmt.Errorf("--publish-on %s: this machine does not have that address (it has %s)", ip, strings.Join(usable, ", "))
+	return fmt.Errorf("--publish-on %s: not an address of this host (available: %s)", ip, strings.Join(usable, ", "))
 }
 
 // findCluster decides which cluster the node belongs to. A data directory that was used before keeps its cluster. With a blank one,
@@ -231,7 +231,7 @@ func (a *agent) findCluster(ctx context.Context) (membership, error) {
 		to.fresh = !joins && a.dir.Blank() // the first start ended early
 		return to, nil
 	case !joins && a.TokenGiven:
-		return to, exit.Usagef("a token was given, but nobody to join: add --join HOST, or leave the token out to start a new cluster")
+		return to, exit.Usagef("a token was given without a node to join; add --join HOST, or omit the token to create a new cluster")
 	case !joins:
 		to.secret, to.fresh = identity.NewSecret(), true
 		if err := a.dir.Forget(); err != nil { // what a failed join left belongs to another cluster
@@ -251,9 +251,9 @@ func (a *agent) findCluster(ctx context.Context) (membership, error) {
 		return to, a.dir.Forget()
 	}
 	if own.ClusterID() != to.secret.ClusterID() { // else the cluster may have got another secret while this node was away
-		return to, api.Errorf(api.Stale, "the data directory %s belongs to cluster %s, the token to cluster %s",
+		return to, api.Errorf(api.Stale, "data directory %s belongs to cluster %s, but the token is for cluster %s",
 			a.dir.Path, own.ClusterID(), to.secret.ClusterID()).
-			WithHint("if this node has never had a job, orch join lets it change clusters; otherwise choose another --data-dir, or move that one away")
+			WithHint("use a different --data-dir, or move the directory; if this node has never had a job, switch clusters with: orch join")
 	}
 	return to, nil
 }

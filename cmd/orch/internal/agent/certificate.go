@@ -46,7 +46,7 @@ func (a *agent) ownCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, 
 	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		now, err := tls.LoadX509KeyPair(a.TLSCert, a.TLSKey)
 		if err != nil {
-			a.Log.WithError(err).Warn("the certificate for the API cannot be read: the earlier one goes on")
+			a.Log.WithError(err).Warn("failed to reload the API certificate; using the previous certificate")
 			return last.Load(), nil
 		}
 		last.Store(&now)

@@ -83,12 +83,12 @@ func (a *agent) handleSwitch(ctx context.Context, r switchRequest) error {
 		return err
 	}
 	if err := a.replaceNode(ctx, r.to); err != nil {
-		a.Log.WithError(err).Warn("the other cluster was not joined: going back")
+		a.Log.WithError(err).Warn("failed to join the other cluster; returning to the previous cluster")
 		code := api.JoinFailed
 		if errors.Is(err, presence.ErrWrongToken) {
 			code = api.WrongToken
 		}
-		r.reply <- switched{err: api.Errorf(code, "%v", err).WithHint("this node goes back to its own cluster")}
+		r.reply <- switched{err: api.Errorf(code, "%v", err).WithHint("this node is returning to its previous cluster")}
 		return a.goBack(ctx, old.to, member)
 	}
 	a.Log.WithField("cluster", r.to.secret.ClusterID()).Info("joined")

@@ -16,7 +16,7 @@ func (a *agent) announce(ctx context.Context, p *peer.Peer) {
 		if err == nil {
 			return
 		}
-		a.Log.WithError(err).Warn("other machines cannot find this node by mDNS: trying again in a minute")
+		a.Log.WithError(err).Warn("failed to announce this node by mDNS; retrying in a minute")
 		timing.Sleep(ctx, time.Minute)
 	}
 }

@@ -28,7 +28,7 @@ func (a *agent) catchSignals(ctx context.Context) (_ context.Context, stop func(
 	go func() {
 		select {
 		case <-hangups:
-			a.Log.Info("got SIGHUP, and stops")
+			a.Log.Info("received SIGHUP; stopping")
 			cancel(errHangup)
 		case <-ctx.Done():
 		}
@@ -45,7 +45,7 @@ func (a *agent) watchForCrash() *crash.Watcher {
 		err = w.CountKill()
 	}
 	if err != nil {
-		a.Log.WithError(err).Warn("a crash of this agent would show only in this log")
+		a.Log.WithError(err).Warn("failed to set up crash reports; a crash will appear only in this log")
 	}
 	return w
 }
@@ -58,7 +58,8 @@ func (a *agent) stuck() {
 
 	all := make([]byte, 1<<20)
 	stacks := string(all[:goruntime.Stack(all, true)])
-	a.Log.WithField("goroutines", stacks).Error("this node does not look at its tasks any more: ending, so that the others take over")
+	a.Log.WithField("goroutines", stacks).
+		Error("the agent is stuck and no longer manages its tasks; exiting so that other nodes replace them")
 
 	if err := a.crashes.RecordStuck(stacks); err != nil {
 		a.Log.WithError(err).Warn("cannot save the trace")

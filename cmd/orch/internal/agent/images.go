@@ -42,7 +42,7 @@ func (a *agent) tidyImages(ctx context.Context, p *peer.Peer) {
 			told = ""
 		case ctx.Err() == nil && err.Error() != told:
 			told = err.Error()
-			a.Log.WithError(err).Warn("images that no job needs are not removed")
+			a.Log.WithError(err).Warn("failed to remove unused images")
 		}
 	}
 }
@@ -56,6 +56,6 @@ func (a *agent) removeFiles() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
 	if err := engine.RemoveFiles(ctx); err != nil {
-		a.Log.WithError(err).Warn("images named " + api.FilesImage + "… are left behind: docker image rm removes them")
+		a.Log.WithError(err).Warn("failed to remove the images named " + api.FilesImage + "…; remove them with docker image rm")
 	}
 }

@@ -15,7 +15,7 @@ func (a *agent) isolate(ctx context.Context, n *node) error {
 		return nil
 	}
 	if len(n.to.seeds) > 0 || n.Unbound() != nil {
-		a.Log.Warn("--isolate acts only on a new cluster: orch network ls says whether this one is open, and orch network isolate changes that")
+		a.Log.Warn("--isolate is ignored for an existing cluster; to check its isolation, run: orch network ls; to isolate it, run: orch network isolate")
 		return nil //nolint:nilerr // Unbound only says why the cluster is not new
 	}
 	err := n.AwaitReady(ctx, time.Minute)

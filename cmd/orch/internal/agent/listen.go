@@ -27,21 +27,21 @@ const socketMode = 0o660
 // must be an address of this machine.
 func ParseAddress(s string) (string, error) {
 	if strings.Contains(s, ",") {
-		return s, errors.New("an agent listens on one address, not on several")
+		return s, errors.New("an agent can listen on only one address")
 	}
 	if path, ok := strings.CutPrefix(s, unixScheme); ok {
 		if !filepath.IsAbs(path) {
-			return s, errors.New("the path of the socket must begin with / (unix:///run/orch.sock)")
+			return s, errors.New("the socket path must be absolute, such as unix:///run/orch.sock")
 		}
 		return unixScheme + filepath.Clean(path), nil
 	}
 	addr := strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(s, "https://"), "http://"), "/")
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil || strings.Contains(addr, "/") {
-		return s, errors.New("want HOST:PORT or unix:///PATH")
+		return s, errors.New("expected HOST:PORT or unix:///PATH")
 	}
 	if !isOwn(host) {
-		return s, fmt.Errorf("%s is not an address of this machine, and an agent listens on one that is", host)
+		return s, fmt.Errorf("cannot listen on %s: not an address of this host", host)
 	}
 	return addr, nil
 }
@@ -105,7 +105,7 @@ func listen(address string) (net.Listener, error) {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		host, port, _ := net.SplitHostPort(address)
-		return nil, fmt.Errorf("port %s/tcp on %s is in use by another program (maybe an orch agent): choose --api or --ports", port, host)
+		return nil, fmt.Errorf("port %s/tcp on %s is in use by another program (maybe an orch agent); set a different port with --api or --ports", port, host)
 	case err != nil:
 		return nil, fmt.Errorf("listen for the API on %s: %w", address, err)
 	}
@@ -141,16 +141,16 @@ func checkSocketDir(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("there is no directory %s: make it, or choose another socket with --api", dir)
+		return fmt.Errorf("directory %s does not exist; create it, or choose another socket with --api", dir)
 	case err != nil:
 		return err
 	case !info.IsDir():
 		return fmt.Errorf("%s is not a directory", dir)
 	case info.Mode().Perm()&0o002 != 0 && info.Mode()&os.ModeSticky == 0:
-		return fmt.Errorf("everybody may change the directory %s, and so replace the socket: choose another directory", dir)
+		return fmt.Errorf("directory %s is world-writable, so any user could replace the socket; choose another directory", dir)
 	}
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Uid != 0 && int(st.Uid) != os.Geteuid() {
-		return fmt.Errorf("the directory %s belongs to another user: choose one of yours or of root", dir)
+		return fmt.Errorf("directory %s belongs to another user; choose a directory owned by you or by root", dir)
 	}
 	return nil
 }
@@ -164,13 +164,13 @@ func removeDeadSocket(path string) error {
 	case err != nil:
 		return err
 	case info.Mode()&os.ModeSocket == 0:
-		return errors.New("a file of that name is there, and it is no socket: choose another with --api")
+		return errors.New("the file already exists and is not a socket; choose another path with --api")
 	}
 	c, err := net.DialTimeout("unix", path, time.Second)
 	switch {
 	case err == nil:
 		_ = c.Close()
-		return errors.New("another program (maybe an orch agent) listens there: choose another with --api")
+		return errors.New("the socket is in use by another program (maybe an orch agent); choose another path with --api")
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return os.Remove(path)
 	}
@@ -193,7 +193,8 @@ func (a *agent) listenLocal() net.Listener {
 	}
 	l, err := listenWithMode(path, localSocketMode)
 	if err != nil {
-		a.Log.WithError(err).WithField("file", path).Warn("the socket for commands on this machine cannot be opened: give them ORCH_API and ORCH_TOKEN, or choose another --data-dir")
+		a.Log.WithError(err).WithField("file", path).
+			Warn("failed to open the local API socket; set ORCH_API and ORCH_TOKEN for commands on this host, or choose another --data-dir")
 		return nil
 	}
 	return l

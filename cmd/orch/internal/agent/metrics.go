@@ -25,14 +25,14 @@ func newFreed() prometheus.Counter {
 // has node give them to other nodes too. The API server has to call observe for each request.
 func metrics(node *peer.Peer, freed prometheus.Collector, v api.Version) (export http.Handler,
 	observe func(route, method string, status int, took time.Duration)) {
-	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "orch_build_info", Help: "1; the labels say what runs."},
+	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "orch_build_info", Help: "Always 1, with the versions as labels."},
 		[]string{"version", "goversion"})
 	info.WithLabelValues(v.Version, v.Go).Set(1)
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "orch_api_requests_total", Help: "Requests to the API of this node, by route, method and status.",
 	}, []string{"route", "method", "code"})
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "orch_api_request_duration_seconds", Help: "How long answers took, by route; streams take as long as they are read.",
+		Name: "orch_api_request_duration_seconds", Help: "Duration of API requests, by route. A stream counts for as long as it is open.",
 		Buckets: []float64{.001, .005, .01, .05, .1, .5, 1, 5, 10},
 	}, []string{"route"})
 	all := prometheus.NewRegistry()

@@ -76,7 +76,7 @@ func (a *agent) startNode(ctx context.Context, to membership) error {
 	if err := a.join(ctx, n); err != nil {
 		a.front.Set(nil)
 		if ended := n.end(); ended != nil {
-			a.Log.WithError(ended).Warn("the node did not stop well after a failed join")
+			a.Log.WithError(ended).Warn("the node did not stop cleanly after a failed join")
 		}
 		return err
 	}
@@ -121,7 +121,7 @@ func (a *agent) openPeer(ctx context.Context, to membership, probation bool) (*p
 	if a.Capacity.CPUs == 0 || a.Capacity.Memory == 0 {
 		machine, err := machineResources()
 		if err != nil {
-			return nil, fmt.Errorf("find out what this machine has: %w (give --cpus and --memory)", err)
+			return nil, fmt.Errorf("failed to detect the host's resources: %w (set --cpus and --memory)", err)
 		}
 		a.Capacity.CPUs = cmp.Or(a.Capacity.CPUs, machine.CPUs)
 		a.Capacity.Memory = cmp.Or(a.Capacity.Memory, machine.Memory)
@@ -166,7 +166,7 @@ func (a *agent) gpus(ctx context.Context) int {
 	}
 	n, err := engine.GPUs(ctx)
 	if err != nil {
-		a.Log.WithError(err).Warn("the engine does not say which GPUs it has: orch start --gpus tells")
+		a.Log.WithError(err).Warn("failed to query Docker for GPUs; set their number with orch start --gpus")
 	}
 	return n
 }
@@ -185,7 +185,7 @@ func (a *agent) openDrivers(ctx context.Context, cluster string) error {
 		}
 		err = d.Check(ctx)
 		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
-			err = errors.New("no answer in the time that the join has: allow more with --join-timeout")
+			err = errors.New("timed out while joining; increase --join-timeout")
 		}
 		if err != nil {
 			return fmt.Errorf("driver %s: %w (or choose another with --drivers: docker, process)", name, err)

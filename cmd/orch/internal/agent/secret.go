@@ -23,10 +23,10 @@ func (a *agent) changeSecret(ctx context.Context, s identity.Secret) error {
 		return nil
 	}
 	if err := a.dir.SetSecret(s); err != nil {
-		a.Log.WithError(err).Error("this node cannot store the new secret of its cluster, and tries again when the others use it")
+		a.Log.WithError(err).Error("failed to save the new cluster secret; will retry when other nodes use it")
 		return nil
 	}
-	a.Log.Warn("the cluster has another secret: the node starts again with it, and its tasks go on")
+	a.Log.Warn("the cluster secret changed; restarting the node (tasks keep running)")
 	a.node.to.secret = s
 	return a.restartNode(ctx)
 }
@@ -54,14 +54,14 @@ func (a *agent) rejoinWithSecret(ctx context.Context, r switchRequest) error {
 		}
 		a.front.Set(nil)
 		if ended := a.node.end(); ended != nil {
-			a.Log.WithError(ended).Warn("the node did not stop well")
+			a.Log.WithError(ended).Warn("the node did not stop cleanly")
 		}
 	}
 	code := api.JoinFailed
 	if errors.Is(err, presence.ErrWrongToken) {
 		code = api.WrongToken
 	}
-	r.reply <- switched{err: api.Errorf(code, "%v", err).WithHint("this node keeps the secret that it had")}
+	r.reply <- switched{err: api.Errorf(code, "%v", err).WithHint("this node keeps its previous cluster secret")}
 	if err := a.dir.ShowTable(); err != nil {
 		return err
 	}
@@ -76,6 +76,6 @@ func (a *agent) quarantineFormerJobs() {
 		err = a.node.SetAside(recs)
 	}
 	if err != nil {
-		a.Log.WithError(err).Error("jobs that only this node knew are lost")
+		a.Log.WithError(err).Error("failed to set aside the jobs that existed only on this node; they are lost")
 	}
 }

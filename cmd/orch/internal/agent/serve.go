@@ -62,13 +62,13 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 	if errors.Is(err, peer.ErrLeft) {
 		a.handover = nil // a successor would start a new cluster
 		a.removeFiles()
-		a.Log.Info("left the cluster; this machine's key is kept")
+		a.Log.Info("left the cluster; the node's key is kept")
 		return errors.Join(crash.Forget(a.dir.Path), a.dir.Forget())
 	}
 	if err != nil || a.handover != nil {
 		return err
 	}
-	a.Log.Info("stopped; tasks go on running, and are adopted by the next agent or replaced by the other nodes in 60s")
+	a.Log.Info("stopped; tasks keep running until the next agent adopts them, or other nodes replace them in 60s")
 	if errors.Is(context.Cause(ctx), errHangup) {
 		return errHangup
 	}
@@ -95,7 +95,7 @@ func (a *agent) wait(ctx context.Context, served chan error, successors <-chan *
 			}
 			return fmt.Errorf("serve the API: %w", err)
 		case s := <-successors:
-			a.Log.WithField("pid", s.PID).Info("reloading: a new agent gets the node")
+			a.Log.WithField("pid", s.PID).Info("reloading: handing the node over to a new agent")
 			a.handover = &handover{to: s, old: a.node.Linger(ctx)}
 			return nil
 		case <-tick.C():
@@ -129,7 +129,7 @@ func (a *agent) serverConfig(n *node) rest.Config {
 	var err error
 	cfg.Key, _, err = identity.ReadProofKey(a.dir.Path)
 	if err != nil {
-		a.Log.WithError(err).Warn("this agent cannot prove to orch join which one it is")
+		a.Log.WithError(err).Warn("failed to read the key with which orch join authenticates this agent")
 	}
 	cfg.Metrics, cfg.Observe = metrics(n.Peer, a.freed, a.Version)
 	if a.Profiling {
@@ -138,7 +138,7 @@ func (a *agent) serverConfig(n *node) rest.Config {
 	cfg.SessionKey = n.to.secret.APIToken()
 	issuer, err := n.to.secret.Issuer()
 	if err != nil {
-		a.Log.WithError(err).Error("the API cannot answer TLS")
+		a.Log.WithError(err).Error("failed to set up TLS for the API")
 	}
 	a.issuer.Store(issuer)
 	cfg.TLS = issuer != nil

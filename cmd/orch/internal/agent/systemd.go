@@ -15,10 +15,10 @@ func (a *agent) tellSystemd() {
 		return
 	}
 	if err := reload.ForgetFailure(a.dir.Path); err != nil {
-		a.Log.WithError(err).Warn("the alert about a failed reload may stay")
+		a.Log.WithError(err).Warn("failed to clear the alert about a failed reload")
 	}
 	if err := reload.Notify("READY=1"); err != nil {
-		a.Log.WithError(err).Warn("cannot tell systemd that this agent has started, so systemd may end it")
+		a.Log.WithError(err).Warn("failed to notify systemd that the agent has started; systemd may stop the agent")
 	}
 }
 
@@ -90,7 +90,7 @@ func (a *agent) handOver(ctx context.Context) bool {
 		}
 		h.old.Drain(staying)
 		if staying.Err() != nil {
-			a.Log.WithField("why", context.Cause(staying)).Warn("an old agent has ended the connections that it still had")
+			a.Log.WithField("why", context.Cause(staying)).Warn("the old agent closed its remaining connections")
 		}
 	})
 	a.predecessor = own
@@ -101,10 +101,10 @@ func (a *agent) handOver(ctx context.Context) bool {
 		err = h.to.Appoint(listeners)
 	}
 	if err != nil {
-		a.Log.WithError(err).Error("the new agent has not taken over: this one goes on, with the settings that it had")
+		a.Log.WithError(err).Error("reload failed; the current agent keeps running with its previous settings")
 		return false
 	}
-	a.Log.WithField("pid", h.to.PID).Info("the new agent has taken over; this one stays for its open connections, for a day at most")
+	a.Log.WithField("pid", h.to.PID).Info("reload complete; the old agent serves its open connections for up to a day")
 	return true
 }
 
@@ -124,7 +124,7 @@ func (a *agent) detachDrivers() {
 func (a *agent) stopOldAgents() (wait func()) {
 	wait, err := reload.StopOld(a.dir.Path)
 	if err != nil {
-		a.Log.WithError(err).Warn("old agents may go on for their open connections")
+		a.Log.WithError(err).Warn("failed to stop old agents; they may keep serving their open connections")
 	}
 	return wait
 }

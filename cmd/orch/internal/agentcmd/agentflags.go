@@ -49,35 +49,37 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *console.Env) {
 	host, _ := os.Hostname() // without one, the node asks for --name
 	f.Hostname, _, _ = strings.Cut(host, ".")
 	flags.StringVar(&f.name, "name", f.Hostname, "name of this node, kept for later starts")
-	flags.StringVar(&f.DataDir, "data-dir", cli.DefaultDataDir(env), "directory for the node's key, its table and the files of its tasks")
+	flags.StringVar(&f.DataDir, "data-dir", cli.DefaultDataDir(env), "directory for the node's key, the cluster state and task files")
 	flags.StringVar(&f.Bind, "bind", "", "address to listen on for other nodes (default all)")
-	flags.StringVar(&f.Advertise, "advertise", "", "`IP|INTERFACE[:PORT]` at which other nodes reach this one (default: the --bind address, the one it had before, the one towards the peer, or that of the default route)")
+	flags.StringVar(&f.Advertise, "advertise", "", "`IP|INTERFACE[:PORT]` to advertise to other nodes (default: the --bind address, the previous address, the address that routes to the peer, or the default route's address)")
 	flags.BoolVar(&f.Discover, "discover", false,
-		"let machines that have the token find this node on the local network (mDNS), so that orch join needs no PEER there")
+		"announce this node by mDNS, so that hosts on the local network can join with only the token")
 	flags.IntVar(&f.GossipPort, "gossip-port", defaultGossipPort, "port for gossip, TCP and UDP")
-	flags.IntVar(&f.PeerPort, "peer-port", defaultPeerPort, "port for everything else between nodes, TCP")
+	flags.IntVar(&f.PeerPort, "peer-port", defaultPeerPort, "port for all other traffic between nodes, TCP")
 	flags.IntVar(&f.ports, "ports", 0, "`BASE` of all three ports: API on BASE, gossip on BASE+1, peers on BASE+2")
 	flags.StringSliceVar(&f.Drivers, "drivers", []string{"docker"},
-		"how this node runs tasks: docker, process (plain processes of this user), or both")
+		"task drivers to enable: docker, process (plain processes of this user), or both")
 	flags.StringSliceVar(&f.Allow, "allow", nil,
-		"what jobs may ask of this node beyond plain containers: "+strings.Join(api.Allowances(), ", ")+
-			" (each but "+api.AllowNetRaw+" is as good as root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
-	flags.StringVar(&f.publishOn, "publish-on", "", "`ADDRESS` of this machine on which containers publish ports, unless the job names another (default all); running containers keep theirs until orch restart JOB")
-	flags.BoolVar(&f.NoDomains, "no-domains", false, "serve no domains on this machine, and leave its ports 80 and 443 to other programs")
-	flags.StringVar(&f.profile, "profile", string(presence.ProfileLAN), "timing of gossip: lan, or fast for one machine and labs")
+		"extra privileges that jobs may use on this node: "+strings.Join(api.Allowances(), ", ")+
+			" (all except "+api.AllowNetRaw+" are equivalent to root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
+	flags.StringVar(&f.publishOn, "publish-on", "",
+		"default host `ADDRESS` for published ports (default all); applies to running containers after orch restart JOB")
+	flags.BoolVar(&f.NoDomains, "no-domains", false, "do not serve domains on this node, which leaves ports 80 and 443 free")
+	flags.StringVar(&f.profile, "profile", string(presence.ProfileLAN), "gossip timing: lan, or fast for a single host and labs")
 	flags.StringVar(&f.gpus, "gpus", "", "`NUMBER` of GPUs that containers can use (default all that the Docker engine finds)")
 	flags.StringVar(&f.cpus, "cpus", "", "cores that tasks may use (default all)")
-	flags.StringVar(&f.memory, "memory", "", "memory that tasks may use, as 4GiB (default all)")
-	flags.StringArrayVarP(&f.labels, "label", "l", nil, "`KEY=VALUE` label of this node; tasks are spread over the values of zone")
+	flags.StringVar(&f.memory, "memory", "", "memory that tasks may use, such as 4GiB (default all)")
+	flags.StringArrayVarP(&f.labels, "label", "l", nil,
+		"`KEY=VALUE` label for this node; tasks are spread across the values of the zone label")
 	flags.StringVar(&f.keepImages, "keep-images", "1d",
-		"`TIME` to keep images that orch has pulled and no job needs any more: 12h, 7d, or 0 for ever; they go sooner if the disk is short")
+		"`TIME` to keep unused images that orch pulled: 12h, 7d, or 0 for forever; they are removed earlier if disk space is low")
 	flags.StringVar(&f.tokenFile, "token-file", "", "file with the cluster's join token; - is standard input")
-	flags.StringVar(&f.token, "token", "", "the join token itself; ps and the shell's history show it, so prefer --token-file")
+	flags.StringVar(&f.token, "token", "", "join token; visible in ps and the shell history, so prefer --token-file")
 	flags.StringVar(&f.logLevel, "log-level", "info", "error, warning, info or debug")
 	flags.StringVar(&f.TLSCert, "tls-cert", "",
-		"`FILE` with your own certificate for the API, in PEM with the chain; without it, the API answers TLS with one of the cluster")
-	flags.StringVar(&f.TLSKey, "tls-key", "", "`FILE` with the key of that certificate")
-	flags.BoolVar(&f.Profiling, "pprof", false, "serve Go's profiles of this process at /debug/pprof/ of the API, on loopback only")
+		"PEM `FILE` with the TLS certificate chain for the API (default: a certificate issued by the cluster)")
+	flags.StringVar(&f.TLSKey, "tls-key", "", "`FILE` with the private key for --tls-cert")
+	flags.BoolVar(&f.Profiling, "pprof", false, "serve Go profiles at /debug/pprof/ on the API (loopback only)")
 	flags.StringVar(&f.logFormat, "log-format", "text", "text or json")
 }
 
@@ -143,7 +145,7 @@ func warnUnknown(env *console.Env) {
 	}
 	for _, v := range env.Environ() {
 		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "ORCH_") && !known[name] {
-			env.Report().Warnf("the environment variable %s means nothing to orch (orch start --help lists the flags; --data-dir is ORCH_DATA_DIR)", name)
+			env.Report().Warnf("unknown environment variable %s; variables are named after flags (ORCH_DATA_DIR for --data-dir), see: orch start --help", name)
 		}
 	}
 }
@@ -179,7 +181,7 @@ func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *console.Env) error 
 		return exit.Usagef("%s=%s: %v", from, f.API, err)
 	}
 	if f.Profiling && !agent.IsLocalOnly(f.API) {
-		return exit.Usagef("--pprof is for an API on loopback or a socket, and this one is at %s", f.API)
+		return exit.Usagef("--pprof requires an API on loopback or a Unix socket, but the API address is %s", f.API)
 	}
 	if _, _, err := presence.SplitAdvertise(f.Advertise); err != nil {
 		return exit.Usagef("%v", err)
@@ -191,19 +193,19 @@ func (f *agentFlags) parseResources() (err error) {
 	if f.cpus != "" {
 		f.Capacity.CPUs, err = api.ParseCPUs(f.cpus)
 		if err != nil || f.Capacity.CPUs == 0 {
-			return exit.Usagef("--cpus %q: want a number of cores above 0", f.cpus)
+			return exit.Usagef("--cpus %q: expected a number of cores above 0", f.cpus)
 		}
 	}
 	if f.memory != "" {
 		f.Capacity.Memory, err = api.ParseBytes(f.memory)
 		if err != nil || f.Capacity.Memory == 0 {
-			return exit.Usagef("--memory %q: want an amount such as 4GiB", f.memory)
+			return exit.Usagef("--memory %q: expected an amount such as 4GiB", f.memory)
 		}
 	}
 	if f.gpus != "" {
 		n, err := strconv.Atoi(f.gpus)
 		if err != nil || api.ValidGPUs(n) != nil {
-			return exit.Usagef("--gpus %q: want the number of GPUs that containers can use, as 1", f.gpus)
+			return exit.Usagef("--gpus %q: expected a number of GPUs, such as 1", f.gpus)
 		}
 		f.GPUs = &n
 	}
@@ -214,21 +216,21 @@ func (f *agentFlags) parseResources() (err error) {
 func (f *agentFlags) parseDrivers() (err error) {
 	f.Drivers, f.Allow = sortedWords(f.Drivers), sortedWords(f.Allow)
 	if len(f.Drivers) == 0 {
-		return exit.Usagef("--drivers: a node needs one (docker, process)")
+		return exit.Usagef("--drivers: at least one driver is required (docker, process)")
 	}
 	for _, name := range f.Drivers {
 		if !slices.Contains(agent.Drivers, name) {
-			return exit.Usagef("--drivers %s: there are docker and process", name)
+			return exit.Usagef("--drivers %s: expected docker or process", name)
 		}
 	}
 	for _, what := range f.Allow {
 		if all := append(api.Allowances(), api.NoNetworkVolumes); !slices.Contains(all, what) {
-			return exit.Usagef("--allow %.40q: there are %s", what, strings.Join(all, ", "))
+			return exit.Usagef("--allow %.40q: expected one of %s", what, strings.Join(all, ", "))
 		}
 	}
 	keep, err := api.ParseDuration(f.keepImages)
 	if err != nil || keep < 0 {
-		return exit.Usagef("--keep-images %q: want a time such as 12h or 7d, or 0 to keep them for ever", f.keepImages)
+		return exit.Usagef("--keep-images %q: expected a duration such as 12h or 7d, or 0 to keep images forever", f.keepImages)
 	}
 	f.KeepImages = time.Duration(keep)
 	if f.publishOn == "" {
@@ -239,7 +241,7 @@ func (f *agentFlags) parseDrivers() (err error) {
 		return exit.Usagef("--publish-on: %s", err)
 	}
 	if !slices.Contains(f.Drivers, "docker") {
-		return exit.Usagef("--publish-on is for containers, and this node runs none (--drivers %s): a process opens its ports itself",
+		return exit.Usagef("--publish-on requires the docker driver (got --drivers %s); plain processes open their own ports",
 			strings.Join(f.Drivers, ","))
 	}
 	return nil
@@ -272,7 +274,7 @@ func (f *agentFlags) parseLog() error {
 	f.Log = logrus.New()
 	level, err := logrus.ParseLevel(f.logLevel)
 	if err != nil {
-		return exit.Usagef("--log-level %q: want error, warning, info or debug", f.logLevel)
+		return exit.Usagef("--log-level %q: expected error, warning, info or debug", f.logLevel)
 	}
 	f.Log.SetLevel(level)
 	switch f.logFormat {
@@ -282,7 +284,7 @@ func (f *agentFlags) parseLog() error {
 	case "json":
 		f.Log.SetFormatter(&logrus.JSONFormatter{})
 	default:
-		return exit.Usagef("--log-format %q: want text or json", f.logFormat)
+		return exit.Usagef("--log-format %q: expected text or json", f.logFormat)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 func NewDialStdioCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    console.DialCommand,
-		Short:  "Serve the API of this machine's node on the standard streams",
+		Short:  "Serve the local node's API on standard input and output",
 		Hidden: true,
 		Args:   cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -30,14 +30,15 @@ func NewDialStdioCommand(env *console.Env) *cobra.Command {
 				}
 				node, err := console.As[console.APIDialer](c)
 				if err != nil || console.OverSSH(c) {
-					return nil, errors.New("ORCH_API on that machine names yet another one: ask that one")
+					return nil, errors.New("ORCH_API on the remote host points to another host; connect to that host directly")
 				}
 				conn, err := node.Dial(ctx)
 				if errors.Is(err, rest.ErrWithheld) {
-					return nil, fmt.Errorf("ssh works, but %w; if that is your agent, log in as its user", err)
+					return nil, fmt.Errorf("connected over SSH, but %w; if this is your agent, log in as the user that runs it", err)
 				}
 				if err != nil {
-					return nil, fmt.Errorf("ssh works, but no agent answers there (systemctl status orch): %w", err)
+					return nil, fmt.Errorf("connected over SSH, but the agent is not responding (check with systemctl status orch): %w",
+						err)
 				}
 				return conn, nil
 			})

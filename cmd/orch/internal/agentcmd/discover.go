@@ -26,11 +26,11 @@ func findPeers(ctx context.Context, env *console.Env, f *agentFlags) ([]string, 
 	f.Token, f.TokenGiven = func(context.Context) (string, error) { return token, nil }, true
 	nodes, err := discover.Find(ctx, secret.DiscoveryKey())
 	if errors.Is(err, discover.ErrNobody) {
-		return nil, fmt.Errorf("cluster %s: %w: does one there run with --discover, and do firewalls let port 5353/udp through? Or name a node: orch join HOST",
+		return nil, fmt.Errorf("cluster %s: %w; check that a node runs with --discover and that firewalls allow port 5353/udp, or specify a node: orch join HOST",
 			secret.ClusterID(), err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: name a node instead: orch join HOST", err)
+		return nil, fmt.Errorf("%w; specify a node instead: orch join HOST", err)
 	}
 	return tellFound(env.Report(), secret.ClusterID(), nodes), nil
 }
@@ -40,14 +40,14 @@ func findPeers(ctx context.Context, env *console.Env, f *agentFlags) ([]string, 
 func tellFound(report output.Reporter, cluster string, nodes []discover.Found) (peers []string) {
 	choice := ""
 	if len(nodes) > 1 {
-		choice = ", joining through whichever answers"
+		choice = ", joining through any node that responds"
 	}
 	report.Notef("found %s of cluster %s on the local network%s:", output.Count(len(nodes), "node"), cluster, choice)
 
 	for _, n := range nodes {
 		closed := ""
 		if !n.Reached {
-			closed = "  (accepts no connection from here)"
+			closed = "  (unreachable from this host)"
 		}
 		report.Notef("  %s  %s%s", n.Addr, n.Name, closed)
 		if len(peers) < api.MaxJoinPeers {

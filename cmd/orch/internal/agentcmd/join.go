@@ -24,29 +24,25 @@ func NewJoinCommand(env *console.Env) *cobra.Command {
 	var f agentFlags
 	cmd := &cobra.Command{
 		Use:   "join [PEER...]",
-		Short: "Make this machine a node of a cluster",
-		Long: `Make this machine a node of the cluster of PEER: the HOST or HOST:PORT of its gossip,
-with port 7071 by default. It may also be dns:NAME or dns:NAME:PORT, for the nodes that the
-A, AAAA and SRV records of NAME give.
+		Short: "Join this host to a cluster",
+		Long: `Join this host to the cluster that PEER belongs to. PEER is a node's gossip address, as HOST or
+HOST:PORT (default port 7071). Use dns:NAME or dns:NAME:PORT to find nodes in the A, AAAA and
+SRV records of NAME. Without PEER, the command searches the local network for nodes of the
+token's cluster that run with --discover.
 
-Without a PEER, this command looks for the cluster of the token on the local network. It
-finds the nodes that run with --discover.
+If an agent is running on this host, the command returns once that agent has joined. A single
+node that has never had a job switches clusters automatically. On any other node, run orch leave
+first. A node needs no token to reconnect to its own cluster, for example after all addresses
+have changed.
 
-If an agent runs here, this command asks it to join, and returns when it is a member. An
-agent that is alone and has never had a job leaves its own cluster for that; any other has
-to leave first (orch leave).
+If no agent is running, the command runs the agent in the foreground, like orch start. It exits
+with an error if the join times out.
 
-A member needs no token to find its own cluster again, as after all machines have got new
-addresses.
+A host behind NAT only needs to reach TCP ports 7071 and 7072 on one node.
 
-If no agent runs here, this command becomes the agent and runs in the foreground, like
-orch start. If it cannot join in time, it says why and exits.
-
-A machine behind NAT needs nothing more than to reach TCP 7071 and 7072 of one member.
-
-The token comes from --token-file, ORCH_TOKEN_FILE, ORCH_TOKEN, or the terminal. If a
-program of another user listens at --api, it does not get the token, unless it proves to
-be the agent of --data-dir.`,
+The token is read from --token-file, ORCH_TOKEN_FILE, ORCH_TOKEN or the terminal. If another
+user's program listens at --api, the token is sent only if that program proves to be the agent
+for --data-dir.`,
 		Example: `  orch join 203.0.113.7                                                    # asks for the token
   orch join                                                                # finds a node in this network
   ssh root@203.0.113.7 orch token | orch join 203.0.113.7 --token-file -`,
@@ -67,8 +63,8 @@ be the agent of --data-dir.`,
 				f.Seeds, err = findPeers(cmd.Context(), env, &f)
 			}
 			if err == nil && running == nil {
-				env.Report().Notef("no agent runs here (%s): this command becomes it, in the foreground", f.API)
-				env.Report().Notef("to have systemd run it: %s, then orch join again", enableCommand())
+				env.Report().Notef("no agent is running at %s; starting the agent in the foreground", f.API)
+				env.Report().Notef("to use systemd instead, run this before you join: %s", enableCommand())
 				return agent.Run(cmd.Context(), f.Config)
 			}
 			if err == nil {
@@ -82,7 +78,7 @@ be the agent of --data-dir.`,
 	}
 	f.register(cmd.Flags(), env)
 	cli.CompleteFlag(cmd, "profile", "lan", "fast")
-	cmd.Flags().DurationVar(&f.JoinTimeout, "join-timeout", 9*time.Second, "give up after that")
+	cmd.Flags().DurationVar(&f.JoinTimeout, "join-timeout", 9*time.Second, "maximum time to wait for the join")
 	return cmd
 }
 
@@ -91,7 +87,7 @@ be the agent of --data-dir.`,
 func askToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags, running console.Client) error {
 	for _, flag := range []string{"name", "bind", "advertise", "label", "cpus", "memory", "drivers", "allow", "discover"} {
 		if cmd.Flags().Changed(flag) {
-			env.Report().Warnf("--%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)", flag, flag)
+			env.Report().Warnf("--%s is ignored because the agent is already running; restart the agent with the flag (orch start --%s ...)", flag, flag)
 		}
 	}
 	joined, err := sendJoin(cmd.Context(), env, f, running)
@@ -195,8 +191,9 @@ func findAgent(ctx context.Context, env *console.Env, f *agentFlags, socket stri
 	// The token to join with may be another cluster's. The agent's is in its directory.
 	secret, ok, err := identity.ReadSecret(f.DataDir)
 	if err != nil || !ok {
-		return nil, api.Errorf(api.Forbidden, "the agent at %s asks for the token of its own cluster, and %s has none", f.API, f.DataDir).
-			WithHint("name the data directory of that agent with --data-dir, and run this command as a user who may read it")
+		return nil, api.Errorf(api.Forbidden,
+			"the agent at %s requires the token of its current cluster, which was not found in %s", f.API, f.DataDir).
+			WithHint("set --data-dir to the agent's data directory, and run this command as a user who can read it")
 	}
 	return localClient(env, f, secret.APIToken())
 }

@@ -20,18 +20,18 @@ func NewLeaveCommand(env *console.Env) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "leave",
-		Short: "Take this machine out of its cluster for good",
-		Long: `Take the machine whose agent is asked out of its cluster. Its tasks move to other nodes.
-Then the agent tells the others that it leaves, deletes the cluster's secret and table,
-and exits. It keeps the node's key.
+		Short: "Permanently remove this node from its cluster",
+		Long: `Remove the connected node from its cluster. Its tasks move to other nodes first. The agent then
+notifies the other nodes, deletes its cluster secret and cluster state, and exits. The node's
+key is kept.
 
-Tasks take their named volumes along. Those that write to directories of the machine stay
-with their data: leave names them, says how to move them, and ends with exit code 5. The same
-goes for the volumes of jobs that do not run. Volumes that no job mounts stay on the machine.
+Named volumes move with their tasks. Tasks that write to host directories do not move, nor do
+the volumes of jobs that are not running. The command lists them, explains how to move them, and
+exits with code 5. Volumes that no job mounts stay on the host.
 
-The only relay between machines behind NAT leaves only with --force.
+If the node is the only relay between nodes behind NAT, --force is required.
 
-If ORCH_API has several addresses, only the first is asked.`,
+If ORCH_API has several addresses, only the first is used.`,
 		Example: `  orch leave
   orch leave --force`,
 		Args: cli.NoArguments,
@@ -48,23 +48,23 @@ If ORCH_API has several addresses, only the first is asked.`,
 					return fmt.Errorf("cannot leave: %w", err)
 				}
 				if !force && node.Tasks > 0 && isLastNode(limited, c, node) {
-					env.Report().Notef("no other node is ready to take the tasks of %s: remove their jobs, or run orch leave --force. "+
-						"orch node resume %[1]s calls the leave off", node.Name)
+					env.Report().Notef("no other node is ready to run the tasks of %s; remove their jobs, or run: orch leave --force; "+
+						"to cancel, run: orch node resume %[1]s", node.Name)
 				}
 				if err := console.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil {
 					return err
 				}
-				env.Report().Notef("%s has left. It deletes its containers and their logs, the cluster's secret, and its copy of the jobs "+
-					"and secrets; orch join makes it a member again", node.Name)
+				env.Report().Notef("%s has left the cluster and is deleting its containers, their logs, the cluster secret, and its copy of the jobs "+
+					"and secrets. To rejoin: orch join", node.Name)
 				if len(stay) > 0 {
-					env.Report().Notef("on this machine stay the volumes %s, with their data", strings.Join(stay, ", "))
+					env.Report().Notef("These volumes and their data remain on the host: %s", strings.Join(stay, ", "))
 				}
 				return nil
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "stop waiting after that; 0 waits for ever")
-	cmd.Flags().BoolVar(&force, "force", false, "stop the tasks here without waiting until they run elsewhere")
+	cmd.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "maximum time to wait; 0 waits forever")
+	cmd.Flags().BoolVar(&force, "force", false, "stop the node's tasks without waiting for their replacements")
 	return cmd
 }
 

@@ -26,7 +26,8 @@ func NewReloadCommand(env *console.Env) *cobra.Command {
 			}
 			err := reload.Start(cmd.Context(), args[0], func(line []string) string { return dataDirIn(env, line) })
 			if errors.Is(err, reload.ErrOtherCommand) {
-				return api.Errorf(api.Stale, "%v", err).WithHint("run systemctl restart %s, which ends the open connections", args[0])
+				return api.Errorf(api.Stale, "%v", err).
+					WithHint("restart the agent, which closes open connections: systemctl restart %s", args[0])
 			}
 			return err
 		},

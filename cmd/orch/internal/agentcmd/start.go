@@ -14,28 +14,30 @@ func NewStartCommand(env *console.Env) *cobra.Command {
 	var f agentFlags
 	cmd := &cobra.Command{
 		Use:   "start",
-		Short: "Make this machine a node (runs in the foreground)",
-		Long: `Make this machine a node. The agent runs in the foreground until SIGTERM or Ctrl-C. Its
-tasks go on, and the next agent takes them over.
+		Short: "Start the agent on this host (runs in the foreground)",
+		Long: `Start the agent, which makes this host a node. The agent runs in the foreground until SIGTERM or
+Ctrl-C. Tasks keep running when it stops, and the next agent adopts them.
 
-If the data directory was used before, the node has the same cluster, name and address as
-before, unless you give others. If it is empty, the node starts a new cluster or, with
---join, joins the cluster of the given peers. Then it tries for ever, and never starts a
-cluster of its own. It becomes a member once a member has dialled it back. If that fails, as
-behind NAT or a firewall, it joins with a note; but while a member runs 0.3.0, it exits.
+With an existing data directory, the node keeps its cluster, name and address unless you
+override them. With an empty data directory, the node creates a new cluster.
 
-With --join dns:NAME, the node asks the DNS again and again, and calls all nodes that NAME
-stands for. So all nodes can have the same --join and the same token, and start in any order.
-SRV records give ports. Other addresses have the port 7071, or that of dns:NAME:PORT.
+With --join, a new node joins the given peers instead. It retries forever and never creates its
+own cluster. The join is complete once another node has connected back to it. If that connection
+fails, for example behind NAT or a firewall, the node joins anyway and logs a note. If any node
+runs 0.3.0, the agent exits instead.
 
-Every flag can also be given as an environment variable: ORCH_DATA_DIR for --data-dir.`,
+With --join dns:NAME, the node resolves NAME periodically and contacts every address. All nodes
+can therefore use the same --join and token, and start in any order. SRV records include a port.
+Other records use port 7071, or the port in dns:NAME:PORT.
+
+Every flag can also be set as an environment variable, such as ORCH_DATA_DIR for --data-dir.`,
 		Example: `  sudo orch start --isolate
   sudo orch start --advertise tailscale0 --label zone=eu
   orch start --join dns:nodes.example.org --token-file token
   orch start --data-dir ~/n2 --ports 7170 --drivers process --join 127.0.0.1`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return &exit.UsageError{Text: "start takes no argument: it makes this machine a node",
+				return &exit.UsageError{Text: "start takes no arguments: it starts the agent on this host",
 					Hint: "to start a stopped job: orch restart " + args[0]}
 			}
 			return nil
@@ -51,8 +53,9 @@ Every flag can also be given as an environment variable: ORCH_DATA_DIR for --dat
 	f.register(cmd.Flags(), env)
 	cli.CompleteFlag(cmd, "profile", "lan", "fast")
 	cmd.Flags().StringSliceVar(&f.Seeds, "join", nil,
-		"`HOST[:PORT]` of the gossip of a member, or several; or dns:NAME, for all nodes that the A, AAAA and SRV records of NAME give")
-	cmd.Flags().BoolVar(&f.Isolate, "isolate", false, "in a new cluster, let containers reach only services with which they share a network")
+		"gossip `HOST[:PORT]` of one or more nodes to join, or dns:NAME to use the A, AAAA and SRV records of NAME")
+	cmd.Flags().BoolVar(&f.Isolate, "isolate", false,
+		"isolate a new cluster, so that containers can reach only services on a shared network")
 	return cmd
 }
 
@@ -62,6 +65,6 @@ func warnOfStartInProject(env *console.Env, cmd *cobra.Command) {
 		return
 	}
 	if project := cli.LocalProject(cmd.Context(), env); project != "" {
-		env.Report().Warnf("this makes the machine a node. For the services of the project %s: orch compose start", project)
+		env.Report().Warnf("this command starts the agent. To start the services of project %s: orch compose start", project)
 	}
 }

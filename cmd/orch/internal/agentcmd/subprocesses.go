@@ -17,7 +17,7 @@ import (
 func NewFenceCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    fence.Command + " FOLDER",
-		Short:  "Hold containers for the agent, and end those that nobody looks after",
+		Short:  "Pause or kill containers whose lease has expired",
 		Hidden: true,
 		Args:   cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,7 +37,7 @@ func NewGatewayCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			addresses, err := netip.ParsePrefix(args[1])
 			if err != nil {
-				return exit.Usagef("%q: want addresses such as 172.18.8.0/21", args[1])
+				return exit.Usagef("%q: expected an address range such as 172.18.8.0/21", args[1])
 			}
 			return gateway.Serve(cmd.Context(), args[0], addresses)
 		},

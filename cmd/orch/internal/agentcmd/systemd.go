@@ -46,12 +46,12 @@ func NewSystemdCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "systemd",
 		Short: "Print a systemd unit for the agent",
-		Long: `Print a systemd unit that keeps the agent of this machine running. Put flags of orch
-start into /etc/orch/env (mode 0600) as variables: ORCH_ADVERTISE=100.64.0.3 for
---advertise 100.64.0.3.
+		Long: `Print a systemd unit that keeps the agent running on this host. To pass flags to orch start, set
+variables in /etc/orch/env (mode 0600), such as ORCH_ADVERTISE=100.64.0.3 for --advertise
+100.64.0.3.
 
-The .deb and .rpm packages have this unit already. A file /etc/systemd/system/orch.service
-would hide theirs.`,
+The .deb and .rpm packages already include this unit. Creating /etc/systemd/system/orch.service
+overrides the packaged unit.`,
 		Example: `  orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch`,
 		Args:    cli.NoArguments,
 		RunE: func(*cobra.Command, []string) error {
@@ -59,16 +59,16 @@ would hide theirs.`,
 				binary = path
 			}
 			if !filepath.IsAbs(binary) || strings.ContainsAny(binary, " \t\n\"'\\%$") {
-				return exit.Usagef("--binary %q: want the absolute path of the program, without spaces and quotes", binary)
+				return exit.Usagef("--binary %q: expected an absolute path without spaces or quotes", binary)
 			}
 			if isPackaged() {
-				env.Report().Notef("note: the package has this unit in %s, and /etc/systemd/system/orch.service would hide it. "+
+				env.Report().Notef("note: the package already provides %s, which /etc/systemd/system/orch.service would override. "+
 					"To change settings: systemctl edit orch", packageUnit)
 			}
 			_, err := fmt.Fprint(env.Stdout, strings.ReplaceAll(unit, packageBinary, binary))
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&binary, "binary", "", "`PATH` of the program that the unit runs (default this one)")
+	cmd.Flags().StringVar(&binary, "binary", "", "`PATH` of the orch binary that the unit runs (default this binary)")
 	return cmd
 }

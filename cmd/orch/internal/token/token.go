@@ -48,14 +48,14 @@ func (s Source) Join(ctx context.Context) (token string, err error) {
 	case file == "-":
 		token, err = find(text.Read(s.Stdin))
 		if err == nil && token == "" {
-			return "", errors.New("no token came on standard input")
+			return "", errors.New("no token found on standard input")
 		}
 		return token, readFrom("standard input", err)
 	case s.File != "":
 		token, err = readFile(file)
 		return token, readFrom("--token-file", err)
 	case s.Value != "":
-		output.ReportTo(s.Stderr).Warnf("a token on the command line is seen by ps and kept in the shell's history: prefer --token-file")
+		output.ReportTo(s.Stderr).Warnf("a token on the command line is visible in ps and the shell history; prefer --token-file")
 		token, err = find(text.Decode([]byte(s.Value)))
 		return token, readFrom("--token", err)
 	case file != "", s.Getenv("ORCH_TOKEN") != "":
@@ -64,7 +64,7 @@ func (s Source) Join(ctx context.Context) (token string, err error) {
 		token, err = s.prompt(ctx)
 	}
 	if err == nil && token == "" {
-		err = exit.Usagef("joining needs the cluster's token: run orch token on a member, and give it with --token-file, ORCH_TOKEN_FILE or ORCH_TOKEN")
+		err = exit.Usagef("a join token is required; run orch token on a node, and pass the token with --token-file, ORCH_TOKEN_FILE or ORCH_TOKEN")
 	}
 	return token, err
 }
@@ -85,7 +85,7 @@ func ReadForAPI(file string, stdin io.Reader) (token string, err error) {
 		token, err = readFile(file)
 	}
 	if err == nil && token == "" {
-		err = errors.New("there is none")
+		err = errors.New("no token found")
 	}
 	return derive("--token-file", token, readFrom("--token-file", err))
 }
@@ -97,7 +97,7 @@ func derive(source, token string, err error) (string, error) {
 	}
 	secret, err := identity.ParseToken(token)
 	if err != nil {
-		return "", fmt.Errorf("the token of %s: %w", source, err)
+		return "", fmt.Errorf("token from %s: %w", source, err)
 	}
 	return secret.APIToken(), nil
 }
@@ -114,7 +114,7 @@ func fromEnvironment(getenv func(string) string) (string, error) {
 // readFrom adds to err where the token was read from.
 func readFrom(source string, err error) error {
 	if err != nil {
-		return fmt.Errorf("read the token of %s: %w", source, err)
+		return fmt.Errorf("cannot read the token from %s: %w", source, err)
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func readFile(name string) (string, error) {
 	case err == nil:
 		return token, nil
 	case joinToken.MatchString(name): // which an error must not repeat
-		return "", errors.New("that is a token, and not the name of a file with one")
+		return "", errors.New("expected a file name, but got a token")
 	}
 	return "", fmt.Errorf("%s: %w", name, err)
 }
@@ -145,7 +145,7 @@ func find(saved string, err error) (string, error) {
 	case 1:
 		return found[0], nil
 	default:
-		return "", fmt.Errorf("there are %d join tokens: leave only that of the cluster", len(found))
+		return "", fmt.Errorf("found %d join tokens; keep only the token for this cluster", len(found))
 	}
 	if line := assignment.FindStringSubmatch(saved); line != nil {
 		saved = line[1]
