@@ -38,28 +38,27 @@ func NewInstallCommand(env *console.Env, version api.Version) *cobra.Command {
 	var isNew, dryRun, isolate bool
 	cmd := &cobra.Command{
 		Use:   "install [USER@]HOST[:PORT]...",
-		Short: "Make machines the nodes of a cluster, over ssh",
-		Long: `Install orch on Linux machines that have systemd and Docker, and make them the nodes of one
-cluster. It logs in with the ssh of this machine: as root, or as a user who may use sudo
-without a password.
+		Short: "Install orch on hosts over SSH and join them into a cluster",
+		Long: `Install orch on Linux hosts with systemd and Docker, and join them into one cluster. The command
+uses your ssh client, and must log in as root or as a user with passwordless sudo.
 
-The machines join the cluster of --api, ORCH_API or a context that you have chosen, or else
-that of this machine. Without any of these they join the first one, which starts a new
-cluster unless it is a member of one.
-Unless the address is ssh://USER@HOST, this machine or one that you name has to be a member.
-Machines behind NAT need a server with a public address: name one, new or a member.
+The hosts join the cluster selected by --api, ORCH_API or a context, or else the local host's
+cluster. If there is no such cluster, they join the first host, which creates a cluster unless
+it is already a node. If the cluster's address is not ssh://USER@HOST, the local host or one of
+the listed hosts must be a node of that cluster. If any hosts are behind NAT, also list a server
+with a public address, either new or already a node.
 
-First it checks processor, systemd, Docker, clock and ports of all machines, and changes
-nothing if a check fails. It refuses a machine that is a member of another cluster, or has
-jobs of its own. It returns when all nodes are ready, and can be run again.
+The command first checks the architecture, systemd, Docker, clock and ports of every host, and
+changes nothing if a check fails. Hosts that belong to another cluster or have their own jobs
+are rejected. The command returns when all nodes are ready, and is safe to run again.
 
-The machines get this program, or its archive for their processor from --from. Where the
-package orch is installed, its program and unit are used.
+Each host receives this binary, or the binary for its architecture from the archives in --from.
+Hosts with the orch package use the packaged binary and unit.
 
-The cluster gets a context with the addresses of the machines, named after the first one.
-If you have no other context, and this machine has no agent, commands ask it from then on.`,
+The addresses are saved as a context named after the first host. It becomes the default if you
+have no other context and no local agent.`,
 		Example: `  orch install --isolate root@first root@second root@third
-  orch install root@first admin@fourth                    # adds a machine to the cluster of first
+  orch install root@first admin@fourth                    # adds a host to the cluster of first
   orch install --from dist --env ORCH_ALLOW=host-mounts root@pi`,
 		Args: machine.SomeMachines,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -91,13 +90,13 @@ If you have no other context, and this machine has no agent, commands ask it fro
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "`DIR` with the archives of this version, for machines that cannot run this program")
+	cmd.Flags().StringVar(&from, "from", "", "`DIR` with the archives of this version, for hosts that cannot run this binary")
 	cmd.Flags().StringArrayVarP(&settings, "env", "e", nil,
-		"`ORCH_FLAG=VALUE` for "+machine.SettingsPath+" of the machines whose agents do not run yet: a flag of orch start")
+		"flag of orch start as `ORCH_FLAG=VALUE`, written to "+machine.SettingsPath+" on hosts whose agent is not running yet")
 	cmd.Flags().BoolVar(&isNew, "new", false,
-		"do not join the cluster of this machine, ORCH_API or a context, but that of the first machine")
-	cmd.Flags().BoolVar(&isolate, "isolate", false, "in a new cluster, let containers reach only services with which they share a network")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the machines, say what would be done, and change nothing")
+		"use the first host's cluster, ignoring the local cluster, ORCH_API and contexts")
+	cmd.Flags().BoolVar(&isolate, "isolate", false, "isolate a new cluster, so that containers can reach only services on a shared network")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the hosts and print the plan without changing anything")
 	return cmd
 }
 
@@ -114,15 +113,15 @@ func parseSettings(cmd *cobra.Command, list []string, machines int) (machine.Set
 		_, notAddress := netip.ParseAddr(value)
 		switch {
 		case !found || key != cli.FlagVariable(flag) || start.Flag(flag) == nil: // the text may be a token, and is not repeated
-			return nil, exit.Usagef("--env: want a flag of orch start as a variable, such as ORCH_ALLOW=host-mounts for --allow")
+			return nil, exit.Usagef("--env: expected a flag of orch start as a variable, such as ORCH_ALLOW=host-mounts for --allow")
 		case slices.Contains([]string{"token", "token-file", "join", "data-dir"}, flag):
-			return nil, exit.Usagef("--env %s: orch install takes care of that itself", key)
+			return nil, exit.Usagef("--env %s: this setting is managed by orch install", key)
 		case flag == "isolate":
-			return nil, exit.Usagef("--env %s: that is a setting of the whole cluster, so write --isolate", key)
+			return nil, exit.Usagef("--env %s: this setting applies to the whole cluster; use --isolate", key)
 		case !plainValue.MatchString(value):
-			return nil, exit.Usagef("--env %s: the value cannot have spaces, quotes or the like", key)
+			return nil, exit.Usagef("--env %s: the value must not contain spaces, quotes or special characters", key)
 		case machines > 1 && (flag == "name" || flag == "advertise" && notAddress == nil):
-			return nil, exit.Usagef("--env %s: each machine needs its own, so install them one at a time", one)
+			return nil, exit.Usagef("--env %s: the value must be unique to each host; install one host at a time", one)
 		}
 		settings[key] = value
 	}
@@ -157,10 +156,11 @@ func (c *installCommand) printResult() error {
 	for _, m := range c.machines {
 		self := m.Agent.Self
 		if v := m.Agent.Version; v.Version != c.source.Version.Version {
-			m.Warnf("it runs orch %s, and this is %s: see orch upgrade", machine.Describe(v), machine.Describe(c.source.Version))
+			m.Warnf("the node runs orch %s, but this client is %s; see orch upgrade",
+				machine.Describe(v), machine.Describe(c.source.Version))
 		}
 		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == self.Name && n.ID != self.ID }) {
-			m.Warnf("another node is called %s too: to rename one, set ORCH_NAME in %s there, and run %s",
+			m.Warnf("another node is also named %s; to rename a node, set ORCH_NAME in %s on its host and run: %s",
 				self.Name, machine.SettingsPath, console.ReloadCommand(self.Version))
 		}
 	}

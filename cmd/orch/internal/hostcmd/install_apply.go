@@ -38,7 +38,7 @@ func (c *installCommand) install(ctx context.Context) error {
 	}
 	err := machine.Each(c.machines, func(m *machine.Machine) error {
 		if err := m.AwaitUp(ctx, readyTimeout, ids...); err != nil {
-			return m.Fail(err, "orch nodes and journalctl -u orch, there, say more. Then run orch install again")
+			return m.Fail(err, "check orch nodes and journalctl -u orch on the host, then run orch install again")
 		}
 		m.Notef("node %s is %s", m.Agent.Self.Name, m.Agent.Self.Status)
 		return nil
@@ -79,7 +79,7 @@ timeout 90 systemctl start orch
 
 // start makes the agent of m run, also after a reboot, and returns when it is up.
 func (c *installCommand) start(ctx context.Context, m *machine.Machine) error {
-	const again = "mend that, and run orch install again"
+	const again = "fix the problem, then run orch install again"
 	p := c.plans[m]
 	if p.Send {
 		if err := m.Send(ctx, c.programs[m], machine.ProgramPath); err != nil {
@@ -96,7 +96,7 @@ func (c *installCommand) start(ctx context.Context, m *machine.Machine) error {
 		if p.Start {
 			keys, lines = append(keys, key), lines+key+"="+c.settings[key]+"\n"
 		} else if m.Settings[key] != c.settings[key] {
-			m.Warnf("its agent runs already, and does not get %s: write it into %s there, and run %s",
+			m.Warnf("%s was not applied because the agent is already running; set it in %s on the host and run: %s",
 				key, machine.SettingsPath, m.ReloadCommand())
 		}
 	}
@@ -111,7 +111,7 @@ func (c *installCommand) start(ctx context.Context, m *machine.Machine) error {
 		err = m.AwaitUp(ctx, readyTimeout)
 	}
 	if err != nil {
-		return m.Fail(fmt.Errorf("the agent does not come up: %w%s", err, m.LastWords(ctx)), again)
+		return m.Fail(fmt.Errorf("the agent failed to start: %w%s", err, m.LastWords(ctx)), again)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (c *installCommand) joinEntry(ctx context.Context) error {
 		return err
 	}
 	if err := c.entry.AwaitUp(ctx, readyTimeout); err != nil {
-		return c.entry.Fail(err, "journalctl -u orch, there, says more. Then run orch install again")
+		return c.entry.Fail(err, "check journalctl -u orch on the host, then run orch install again")
 	}
 	return nil
 }
@@ -155,5 +155,5 @@ func (c *installCommand) join(ctx context.Context, m, through *machine.Machine) 
 		}
 		_ = m.AwaitUp(ctx, readyTimeout) // it goes back to its own cluster; if not, the next join says so
 	}
-	return m.Fail(errors.Join(failures...), "mend that, and run orch install again")
+	return m.Fail(errors.Join(failures...), "fix the problem, then run orch install again")
 }

@@ -32,7 +32,8 @@ func (c *installCommand) check(ctx context.Context, named *machine.NamedAPI, isN
 	for _, m := range c.machines {
 		cand, err := c.count(ctx, m)
 		if err != nil {
-			return m.Fail(fmt.Errorf("cannot find out what its cluster has: %w", err), "journalctl -u orch, there, says more")
+			return m.Fail(fmt.Errorf("cannot inspect the host's current cluster: %w", err),
+				"for details, run on the host: journalctl -u orch")
 		}
 		for _, warning := range warnings(m.Facts, c.settings) {
 			m.Warnf("%s", warning)
@@ -92,7 +93,7 @@ func (c *installCommand) findSeed(ctx context.Context, named *machine.NamedAPI) 
 		}
 	}
 	return nil, machine.Refuse(named.From, machine.HintForSSH(cluster.Address),
-		"the machines are to join the cluster of %s, but its API never passes the token for that", cluster.Address)
+		"cannot join the cluster at %s: the join token is not available through the API", cluster.Address)
 }
 
 // isNodeHere reports whether the machine on which this program runs is a node.

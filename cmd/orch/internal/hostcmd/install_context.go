@@ -17,26 +17,26 @@ import (
 func (c *installCommand) keepContext(cmd *cobra.Command) {
 	name, err := c.storeContext(cmd.Context())
 	if err != nil {
-		c.log.Warnf("the cluster gets no context: %v", err)
-		c.log.Notef("to use it from here: export ORCH_API=%s%s", ssh.Scheme, c.machines[0].Name)
+		c.log.Warnf("failed to save a context for the cluster: %v", err)
+		c.log.Notef("To use the cluster: export ORCH_API=%s%s", ssh.Scheme, c.machines[0].Name)
 		return
 	}
 	next, _ := cli.FindTarget(c.env, &cobra.Command{}) // of a later command, which lacks the flags of this one
 	switch {
 	case next.Context != nil && next.Context.Name == name:
-		c.log.Notef("context %s has the cluster, and commands here ask it: try orch nodes", name)
+		c.log.Notef("Saved as context %q, now the default. To list the nodes: orch nodes", name)
 	case next.From == "ORCH_API":
-		c.log.Notef("context %s has the cluster; to use it from here: unset ORCH_API; orch context use %[1]s", name)
+		c.log.Notef("Saved as context %q. To use it: unset ORCH_API; orch context use %[1]s", name)
 	case c.env.Getenv("ORCH_CONTEXT") != "":
-		c.log.Notef("context %s has the cluster; to use it from here: export ORCH_CONTEXT=%[1]s", name)
+		c.log.Notef("Saved as context %q. To use it: export ORCH_CONTEXT=%[1]s", name)
 	case next.Context != nil:
-		c.log.Notef("context %s has the cluster; to use it from here: orch context use %[1]s", name)
-		c.log.Notef("until then, commands ask another cluster: that of %s", next.From)
+		c.log.Notef("Saved as context %q. To use it: orch context use %[1]s", name)
+		c.log.Notef("Commands still use a different cluster, selected by %s", next.From)
 		if m := c.machines[0]; len(m.Agent.Others()) == 0 {
-			c.log.Notef("if the machine was meant for that one: orch --context %s install %s", next.Context.Name, m.Name)
+			c.log.Notef("To add the host to that cluster instead: orch --context %s install %s", next.Context.Name, m.Name)
 		}
 	case c.seed.Name != machine.Here:
-		c.log.Notef("context %s has the cluster; to use it from here: orch context use %[1]s", name)
+		c.log.Notef("Saved as context %q. To use it: orch context use %[1]s", name)
 	}
 }
 
@@ -66,7 +66,7 @@ func (c *installCommand) storeContext(ctx context.Context) (name string, err err
 		return "", err
 	}
 	for _, other := range slices.DeleteFunc(removed, func(other string) bool { return other == name }) {
-		c.log.Notef("context %s is removed: its machines are in this cluster now", other)
+		c.log.Notef("Removed context %q, because its hosts now belong to this cluster", other)
 	}
 	return name, nil
 }

@@ -22,11 +22,13 @@ func (c *installCommand) checkIsolate(ctx context.Context) error {
 	}
 	list, err := c.readNetworks(ctx)
 	if err != nil {
-		return machine.Refuse(c.seed.Name, "--isolate needs orch 0.5.0 there: see orch upgrade", "cannot list its networks: %v", err)
+		return machine.Refuse(c.seed.Name,
+			"--isolate requires orch 0.5.0 or later on the host; see orch upgrade", "cannot list networks: %v", err)
 	}
 	if !list.Isolated && len(list.Jobs) > 0 {
-		return machine.Refuse(c.seed.Name, "leave out --isolate. Then run orch network isolate, which first reports what it would cut",
-			"its cluster is open, and has jobs")
+		return machine.Refuse(c.seed.Name,
+			"install without --isolate, then review the affected connections and confirm with: orch network isolate",
+			"cannot use --isolate on an open cluster that already has jobs")
 	}
 	return nil
 }
@@ -37,14 +39,15 @@ func (c *installCommand) finishIsolation(ctx context.Context) error {
 	switch {
 	case list.Isolated:
 		if _, err := c.seed.Run(ctx, c.seed.Shell()+`"$orch" network isolate --dry-run`, nil); err != nil {
-			c.log.Warnf("a node runs containers only if it can enforce their networks: %v", err)
+			c.log.Warnf("nodes that cannot enforce network isolation will not run containers: %v", err)
 		}
 	case c.isolate:
 		if err := c.checkIsolate(ctx); err != nil {
 			return err
 		}
 		if _, err := c.seed.Run(ctx, c.seed.Shell()+`"$orch" network isolate --yes`, nil); err != nil {
-			return c.seed.Fail(fmt.Errorf("the cluster runs, but is not isolated: %w", err), "mend that, and run orch install again")
+			return c.seed.Fail(fmt.Errorf("the cluster is running, but could not be isolated: %w", err),
+				"fix the problem, then run orch install again")
 		}
 	default:
 		if err == nil { // an earlier release has no such command

@@ -37,7 +37,7 @@ type plan struct {
 func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, console.ErrorList) {
 	if c.OS != "linux" || c.Arch != "amd64" && c.Arch != "arm64" {
 		return plan{}, console.ErrorList{
-			machine.Refuse(c.Name, "leave it out", "it is %s/%s, and a node needs Linux on amd64 or arm64", c.OS, c.Arch),
+			machine.Refuse(c.Name, "omit this host", "unsupported platform %s/%s: a node requires Linux on amd64 or arm64", c.OS, c.Arch),
 		}
 	}
 	p := plan{
@@ -54,12 +54,12 @@ func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, c
 		if skew < 0 {
 			way = "behind"
 		}
-		problems = append(problems, machine.Refuse(c.Name, "set the clocks of both: timedatectl set-ntp true",
-			"its clock is %s %s that of %s", output.Span(skew.Abs()), way, seed.Name))
+		problems = append(problems, machine.Refuse(c.Name, "to sync the clocks, run on both hosts: timedatectl set-ntp true",
+			"the clock is %s %s %s", output.Span(skew.Abs()), way, seed.Name))
 	}
 	for _, port := range settings.Ports() {
 		if p.Start && slices.Contains(c.Listens, port) {
-			const hint = "ss -lntup 'sport = %d' there names the program: end it, or choose other ports with --env ORCH_PORTS=BASE"
+			const hint = "choose other ports with --env ORCH_PORTS=BASE, or stop the program that uses the port; to find it, run on the host: ss -lntup 'sport = %d'"
 			problems = append(problems, machine.Refuse(c.Name, fmt.Sprintf(hint, port.Number), "port %s is in use", port))
 		}
 	}
@@ -84,23 +84,24 @@ func checkSystem(f machine.Facts) (problems console.ErrorList) {
 		problems = append(problems, machine.Refuse(f.Name, hint, format, args...))
 	}
 	if len(f.Lacks) > 0 {
-		refuse("install gzip and coreutils there", "it lacks %s", strings.Join(f.Lacks, ", "))
+		refuse("install gzip and coreutils on the host", "required tools not found: %s", strings.Join(f.Lacks, ", "))
 	}
 	switch {
 	case !f.Systemd:
-		refuse("copy orch there, and have its init system run orch start", "systemd does not run there")
+		refuse("copy the binary to the host and configure its init system to run orch start", "systemd is not running")
 	case f.Masked:
-		refuse("systemctl unmask orch, there", "the unit orch is masked")
+		refuse("run on the host: systemctl unmask orch", "the unit orch is masked")
 	case f.Unit != "" && f.Program == "" && !strings.HasPrefix(f.Command, machine.ProgramPath+" "):
 		program, _, _ := strings.Cut(f.Command, " ")
-		refuse("copy orch to "+cmp.Or(program, "the path in its ExecStart")+" there. The unit may have settings that the node needs",
-			"%s runs a program that does not exist", f.Unit)
+		refuse("copy orch to "+cmp.Or(program,
+			"the unit's ExecStart path")+" on the host; keep the unit, since it may have settings that the node needs",
+			"%s refers to a binary that does not exist", f.Unit)
 	}
 	return problems
 }
 
 func checkDocker(f machine.Facts, settings machine.Settings) console.ErrorList {
-	const get = "install Docker 20.10 or later there, from its own packages or those of the system"
+	const get = "install Docker 20.10 or later on the host, from Docker's or the distribution's packages"
 	refuse := func(hint, format string, args ...any) console.ErrorList {
 		return console.ErrorList{machine.Refuse(f.Name, hint, format, args...)}
 	}
@@ -110,14 +111,14 @@ func checkDocker(f machine.Facts, settings machine.Settings) console.ErrorList {
 	case f.Docker == nil:
 		return refuse(get, "Docker is not installed")
 	case f.Docker.Version == "":
-		return refuse("systemctl enable --now docker, there", "Docker does not answer")
+		return refuse("run on the host: systemctl enable --now docker", "Docker is not responding")
 	case f.Docker.Snap:
-		return refuse(get, "Docker is from snap, in which tasks do not start")
+		return refuse(get, "Docker was installed from snap, which cannot run orch tasks")
 	case console.CompareVersions(f.Docker.Version, "20.10") < 0:
 		return refuse(get, "Docker %s is too old", f.Docker.Version)
 	case f.Docker.Arch != "" && f.Docker.Arch != f.Arch:
-		return refuse("install a 64-bit system there, with Docker for "+f.Arch+": a 64-bit kernel is not enough",
-			"its kernel is for %s, but its Docker is for %s, and cannot run the containers of orch itself", f.Arch, f.Docker.Arch)
+		return refuse("install a 64-bit operating system with Docker for "+f.Arch+": a 64-bit kernel is not enough",
+			"the kernel is %s, but Docker is built for %s and cannot run orch's own containers", f.Arch, f.Docker.Arch)
 	}
 	return nil
 }
@@ -131,11 +132,11 @@ func warnings(f machine.Facts, given machine.Settings) (all []string) {
 		return all
 	}
 	if f.Docker.NoMemoryLimit {
-		all = append(all, "its kernel has no memory cgroup, so Docker ignores --memory there. Add cgroup_enable=memory "+
+		all = append(all, "the kernel has no memory cgroup, so Docker ignores --memory. Add cgroup_enable=memory "+
 			"to the kernel's command line (on Raspberry Pi OS, in /boot/firmware/cmdline.txt), and reboot")
 	}
 	if f.Docker.NoCPULimit {
-		all = append(all, "Docker cannot limit the CPU of tasks there: its kernel needs the cpu cgroup, with CONFIG_CFS_BANDWIDTH")
+		all = append(all, "Docker cannot enforce CPU limits: the kernel requires the cpu cgroup with CONFIG_CFS_BANDWIDTH")
 	}
 	return all
 }
@@ -145,21 +146,22 @@ func checkCluster(c candidate, seed machine.Facts, settings machine.Settings) co
 	refuse := func(hint, format string, args ...any) console.ErrorList {
 		return console.ErrorList{machine.Refuse(c.Name, hint, format, args...)}
 	}
-	either := "to add machines to its cluster, name it first; to take it out of that, orch uninstall " + c.Name
+	either := "to add hosts to this host's cluster, list it first; to remove it from its cluster, run: orch uninstall " + c.Name
 	switch {
 	case c.PID != 0 && c.Agent == nil:
-		return refuse("journalctl -u orch, there, says why", "its agent does not answer: %s", c.Silence)
+		return refuse("for details, run on the host: journalctl -u orch", "the agent is not responding: %s", c.Silence)
 	case c.Cluster == "" && settings["ORCH_JOIN"] != "":
-		return refuse("remove ORCH_JOIN from "+machine.SettingsPath+" there", "its agent is set to join %s", settings["ORCH_JOIN"])
+		return refuse("remove ORCH_JOIN from "+machine.SettingsPath+" on the host",
+			"the agent is configured to join %s", settings["ORCH_JOIN"])
 	case c.Name == seed.Name || c.Cluster == "" || isMember(c.Facts, seed):
 		return nil
 	case c.Agent == nil:
-		return refuse("systemctl start orch there, and run this again: an agent that is alone and has no jobs can join",
-			"%s has the data of another cluster, and no agent runs that could say what they are", c.DataDir)
+		return refuse("only a single node without jobs can switch clusters; start the agent on the host (systemctl start orch) and try again",
+			"%s contains data of another cluster, which cannot be checked while the agent is stopped", c.DataDir)
 	case len(c.Agent.Others()) > 0:
-		return refuse(either, "it is a member of another cluster, with %s", machine.Names(c.Agent.Others()))
+		return refuse(either, "already a member of another cluster, with %s", machine.Names(c.Agent.Others()))
 	case c.Jobs+c.Secrets+c.Volumes > 0:
-		return refuse(either, "it is a cluster of its own, with %s, %s and %s",
+		return refuse(either, "already runs its own cluster, with %s, %s and %s",
 			output.Count(c.Jobs, "job"), output.Count(c.Secrets, "secret"), output.Count(c.Volumes, "volume"))
 	}
 	return nil
@@ -233,8 +235,9 @@ func checkFirewall(from, to string, addresses []netip.Addr, ports []int, blocked
 	if len(closed) == 0 {
 		return nil
 	}
-	return machine.Refuse(to, fmt.Sprintf("open the ports %d/tcp, %[1]d/udp and %d/tcp between the machines, "+
-		"or name the network that they share: --env ORCH_ADVERTISE=INTERFACE. Machines behind NAT need a server that announces its public "+
-		"address: name it too, and if its provider hides that address, first install it alone with --env ORCH_ADVERTISE=ADDRESS", ports[0], ports[1]),
-		"%s does not reach it at %s", from, strings.Join(closed, ", "))
+	return machine.Refuse(to, fmt.Sprintf("open ports %d/tcp, %[1]d/udp and %d/tcp between the hosts, "+
+		"or select a shared network with --env ORCH_ADVERTISE=INTERFACE. For hosts behind NAT, also list a server with a public "+
+		"address. If that address is not on the server's interface, first install the server alone with --env ORCH_ADVERTISE=ADDRESS",
+		ports[0], ports[1]),
+		"unreachable from %s at %s", from, strings.Join(closed, ", "))
 }

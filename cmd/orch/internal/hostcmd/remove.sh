@@ -13,31 +13,31 @@ prune() {
 # An agent that has left deletes the secret last, a moment after its API has closed.
 tries=0
 while [ -e "$dir/secret" ]; do
-	[ $((tries += 1)) -le 300 ] || fail "it is still a member: $dir has the secret of a cluster"
+	[ $((tries += 1)) -le 300 ] || fail "the host is still in a cluster: $dir contains a cluster secret"
 	sleep 0.2
 done
 if [ -n "$unit" ]; then
 	systemctl stop orch.service
-	[ ! -e "$dir/secret" ] || fail "it has become a member again: $dir has the secret of a cluster"
+	[ ! -e "$dir/secret" ] || fail "the host has rejoined a cluster: $dir contains a cluster secret"
 	systemctl disable --quiet orch.service
 fi
 if [ -e "$dir/lock" ] && command -v flock >/dev/null; then
-	flock --nonblock "$dir/lock" true || fail "an agent that systemd does not run uses $dir: end it"
+	flock --nonblock "$dir/lock" true || fail "$dir is in use by an agent outside systemd; stop that agent"
 fi
 
 volumes=
 if [ -n "$docker" ]; then
 	export DOCKER_HOST="$docker"
-	docker version >/dev/null || fail "Docker does not answer, so the volumes cannot be listed: start it"
+	docker version >/dev/null || fail "cannot list volumes because Docker is not responding; start Docker"
 	for id in $(docker ps --all --quiet --filter "label=orch.network.folder=$dir/gateway"); do docker rm --force "$id" >/dev/null; done
 	# Tasks of a node that could not leave run elsewhere by now, and nothing here would end them.
 	for id in $(docker ps --quiet --filter "label=orch.lock=$dir/lock"); do docker stop "$id" >/dev/null; done
 	for name in $(docker ps --all --format '{{.Names}}' --filter "label=orch.lock=$dir/lock"); do
-		keep container "$name" "(docker rm removes it)"
+		keep container "$name" "(remove it with docker rm)"
 	done
 	for name in $(docker network ls --format '{{.Name}}' --filter "label=orch.network.folder=$dir/gateway"); do
 		"${program:-orch}" unfilter "$name" >/dev/null 2>&1 || true # releases that lack the command have written no nftables table
-		docker network rm "$name" >/dev/null 2>&1 || keep network "$name" "(containers use it)"
+		docker network rm "$name" >/dev/null 2>&1 || keep network "$name" "(in use by containers)"
 	done
 	volumes=$({
 		for label in orch.volume orch.path; do docker volume ls --quiet --filter "label=$label"; done
@@ -57,11 +57,11 @@ if [ -n "$docker" ]; then
 	if [ -z "$(docker network ls --quiet --filter label=orch.network.node)" ]; then
 		own='--filter reference=orch-gateway --filter reference=orch-files'
 		for image in $(docker image ls --format '{{.Repository}}:{{.Tag}}' $own); do
-			docker image rm "$image" >/dev/null 2>&1 || keep image "$image" "(containers use it)"
+			docker image rm "$image" >/dev/null 2>&1 || keep image "$image" "(in use by containers)"
 		done
 		if docker volume inspect orch-engine >/dev/null 2>&1; then
 			if [ -n "$volumes" ] || ! docker volume rm orch-engine >/dev/null 2>&1; then
-				keep marker orch-engine "(a volume with an id, by which the cluster knows the volumes here if the machine joins again)"
+				keep marker orch-engine "(a volume that lets the cluster recognize the kept volumes if this host rejoins)"
 			fi
 		fi
 	fi

@@ -37,19 +37,18 @@ func NewUninstallCommand(env *console.Env) *cobra.Command {
 	c := &uninstallCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "uninstall [[USER@]HOST[:PORT]...]",
-		Short: "Take machines out of their cluster, and orch off them",
-		Long: `Take orch off this machine, or off the given ones over ssh. Each first leaves its cluster as
-with orch leave: its tasks move to other nodes, with their named volumes. If that fails,
-the command stops, and removes nothing there. It refuses machines that are in another
-cluster than that of --api, ORCH_API or a context that you have chosen. The machines are
-taken out of your contexts.
+		Short: "Remove nodes from their cluster and uninstall orch",
+		Long: `Uninstall orch from this host, or from the given hosts over SSH. Each node first leaves its
+cluster, as with orch leave: its tasks and their named volumes move to other nodes. If that
+fails, the command stops and removes nothing from that host. Hosts outside the cluster selected
+by --api, ORCH_API or a context are rejected. Uninstalled hosts are removed from your contexts.
 
-With the last member, the jobs, secrets and tokens of the cluster are gone, so the command
-asks. orch cluster backup FILE keeps them.
+Uninstalling the last node deletes the cluster's jobs, secrets and tokens, so the command asks
+for confirmation. To save them first, run orch cluster backup FILE.
 
-Volumes, copies and their histories stay, and are listed. So do the images of tasks, and
-directories that tasks have mounted. All else of orch goes: agent, unit, program or package,
-settings, the node's key, and its network. The command can be run again.`,
+Volumes, copies and snapshots are kept and listed. Task images and mounted host directories are
+also kept. The agent, unit, binary or package, settings, node key and network are removed. The
+command is safe to run again.`,
 		Example: `  sudo orch uninstall
   orch uninstall root@third
   orch uninstall --yes root@first root@second    # the whole cluster`,
@@ -61,7 +60,7 @@ settings, the node's key, and its network. The command can be run again.`,
 				return err
 			}
 			if c.timeout < 0 {
-				return exit.Usagef("--timeout %s: want 0 or more", c.timeout)
+				return exit.Usagef("--timeout %s: must not be negative", c.timeout)
 			}
 			defer machine.CloseAll(machines)
 			named, err := machine.NewNamedAPI(env, cmd, c.log)
@@ -81,8 +80,8 @@ settings, the node's key, and its network. The command can be run again.`,
 			return c.uninstall(cmd.Context(), machines, end != nil)
 		},
 	}
-	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "do not ask before the last member goes")
-	cmd.Flags().DurationVar(&c.timeout, "timeout", 5*time.Minute, "how long the tasks of a machine may take to move; 0 waits for ever")
+	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "do not prompt before removing the last node")
+	cmd.Flags().DurationVar(&c.timeout, "timeout", 5*time.Minute, "maximum time to wait for a node's tasks to move; 0 waits forever")
 	return cmd
 }
 
@@ -120,14 +119,14 @@ func (c *uninstallCommand) check(ctx context.Context, machines []*machine.Machin
 // confirm returns nil if the user wants the cluster to end.
 func (c *uninstallCommand) confirm(ctx context.Context, end *ending) error {
 	if !c.yes && !c.env.IsTerminal(c.env.Stdin) {
-		return &exit.UsageError{Text: end.warning(), Hint: end.advice() + ". Then add --yes, since nobody can be asked here"}
+		return &exit.UsageError{Text: end.warning(), Hint: end.advice() + ". To confirm without a terminal, add --yes"}
 	}
 	c.log.Notef("%s.", end.warning())
 	if c.yes {
 		return nil
 	}
 	c.log.Hintf("%s", end.advice())
-	return console.Confirm(ctx, c.env, "End the cluster?")
+	return console.Confirm(ctx, c.env, "Delete the cluster?")
 }
 
 // uninstall takes orch off one machine after the other. If the cluster ends with them, all leave at once, so that their tasks and data
@@ -160,8 +159,8 @@ func (c *uninstallCommand) leaveAlone(ctx context.Context, m *machine.Machine, r
 			return m.Fail(err, "run orch uninstall again")
 		}
 		if end := endingOf(machine.FactsOf(remaining)); end != nil {
-			return machine.Refuse(m.Name, "orch nodes, there, says more. Then run orch uninstall again",
-				"the other members have gone meanwhile")
+			return machine.Refuse(m.Name, "check orch nodes on the host, then run orch uninstall again",
+				"the other nodes are no longer available")
 		}
 	}
 	return c.leave(ctx, m, "")
@@ -179,9 +178,9 @@ func (c *uninstallCommand) leave(ctx context.Context, m *machine.Machine, flag s
 	}
 	out, err := m.Run(ctx, m.Shell()+fmt.Sprintf(`"$orch" leave --timeout %s %s 2>&1`, c.timeout, flag), nil)
 	if err != nil {
-		return m.Fail(fmt.Errorf("it has not left its cluster, so orch stays there: %w%s", err, machine.Indent(string(out))),
-			"run orch uninstall again when its tasks and volumes can move. "+
-				"There, orch leave --force stops them, and orch node resume self calls the leave off")
+		return m.Fail(fmt.Errorf("failed to leave the cluster, so orch was not removed: %w%s", err, machine.Indent(string(out))),
+			"run orch uninstall again when the node's tasks and volumes can move. "+
+				"To stop the tasks instead, run on the host: orch leave --force; to cancel, run on the host: orch node resume self")
 	}
 	return nil
 }
@@ -202,10 +201,10 @@ func (c *uninstallCommand) remove(ctx context.Context, m *machine.Machine, ends 
 		"listed", strings.Join(output.Texts(c.listed[m], func(v api.VolumeCopy) string { return v.Name }), " "))
 	out, err := m.Run(ctx, variables+removeScript, nil)
 	if err != nil {
-		return m.Fail(fmt.Errorf("cannot remove orch: %w", err), "mend that, and run orch uninstall again")
+		return m.Fail(fmt.Errorf("cannot remove orch: %w", err), "fix the problem, then run orch uninstall again")
 	}
 	left := parseLeftovers(string(out))
-	text := m.Name + ": orch is removed\n"
+	text := m.Name + ": orch was removed\n"
 	if m.Program == "" && m.Unit == "" && m.Package == "" {
 		text = m.Name + ": orch is not installed\n"
 	}
@@ -214,19 +213,19 @@ func (c *uninstallCommand) remove(ctx context.Context, m *machine.Machine, ends 
 	}
 	_, err = fmt.Fprint(c.env.Stdout, text)
 	if slices.ContainsFunc(left, func(l leftover) bool { return l.Kind == "copy" }) {
-		m.Notef("to Docker a copy is an unused volume, so docker volume prune --all deletes it")
+		m.Notef("Docker treats copies as unused volumes, so they would be deleted by docker volume prune --all")
 	}
 	return err
 }
 
 // whichMachine returns the error for a command line that names no machine, while the user has named a cluster.
 func whichMachine(named *machine.NamedAPI) error {
-	const advice = "name the machine, as in orch uninstall root@HOST; for this one, run "
+	const advice = "specify a host (orch uninstall root@HOST); for the local host, run: "
 	if named.Context != nil {
-		return &exit.UsageError{Text: named.From + " is in use, so it is not clear which machine is meant",
+		return &exit.UsageError{Text: named.From + " is in use, so a host must be specified",
 			Hint: advice + "orch --context default uninstall"}
 	}
-	return &exit.UsageError{Text: "ORCH_API or --api names a node, so it is not clear which machine is meant",
+	return &exit.UsageError{Text: "ORCH_API or --api is set, so a host must be specified",
 		Hint: advice + "ORCH_API= orch uninstall"}
 }
 
@@ -244,10 +243,10 @@ func (c *uninstallCommand) dropFromContexts(m *machine.Machine) {
 		return nil
 	})
 	if err != nil {
-		m.Warnf("contexts keep its address: %v", err)
+		m.Warnf("failed to remove the host from your contexts: %v", err)
 		return
 	}
 	for _, name := range removed {
-		m.Notef("context %s is removed with its last machine", name)
+		m.Notef("removed context %q, which has no hosts left", name)
 	}
 }

@@ -19,28 +19,30 @@ func checkUninstall(all []machine.Facts) console.ErrorList {
 		refuse := func(hint, format string, args ...any) {
 			problems = append(problems, machine.Refuse(f.Name, hint, format, args...))
 		}
-		aside := fmt.Sprintf("If it cannot be mended: systemctl stop orch && docker ps -q -f label=orch.lock=%s/lock | xargs -r docker stop && "+
-			"mv -T %[1]s %[1]s.old, and a minute later orch node rm on a member", f.DataDir)
+		aside := fmt.Sprintf("If the agent cannot be repaired, run on the host: "+
+			"systemctl stop orch && docker ps -q -f label=orch.lock=%s/lock | xargs -r docker stop && "+
+			"mv -T %[1]s %[1]s.old; a minute later, remove the node from another node with orch node rm", f.DataDir)
 		switch {
 		case f.OS != "linux":
-			refuse("orch leave takes it out of its cluster; then delete the program", "it runs %s, and not Linux", f.OS)
+			refuse("run orch leave on the host, then delete the binary", "unsupported operating system %s: expected Linux", f.OS)
 		case slices.Contains(f.BrokenDirs, f.DataDir):
 			problems = append(problems, f.CheckDirs()...)
 		case f.Cluster == "" && f.PID != 0 && f.Agent == nil:
-			refuse("systemctl stop orch there, and run this again", "its agent does not answer: %s", f.Silence)
+			refuse("stop the agent on the host (systemctl stop orch) and try again", "the agent is not responding: %s", f.Silence)
 		case f.Cluster == "":
 		case f.Unit == "":
-			refuse("run orch leave there while its agent runs, and then this again",
-				"it is a member of a cluster, and systemd does not run its agent")
+			refuse("run orch leave on the host while the agent is running, then try again",
+				"the host is a member of a cluster, but its agent is not managed by systemd")
 		case f.PID == 0:
-			refuse("systemctl start orch there, and run this again. "+aside, "it cannot leave its cluster, since its agent does not run")
+			refuse("start the agent on the host (systemctl start orch) and try again. "+aside,
+				"cannot leave the cluster: the agent is not running")
 		case f.Agent == nil:
-			refuse("journalctl -u orch, there, says why. "+aside,
-				"it cannot leave its cluster, since its agent does not answer: %s", f.Silence)
+			refuse("check journalctl -u orch on the host. "+aside,
+				"cannot leave the cluster: the agent is not responding: %s", f.Silence)
 		case !machine.IsUp(f.Agent.Self):
-			refuse("orch nodes, there, says more. "+aside, "it cannot leave its cluster, since %v", f.Agent.CheckUp(f.Agent.Self.ID))
+			refuse("check orch nodes on the host. "+aside, "cannot leave the cluster: %v", f.Agent.CheckUp(f.Agent.Self.ID))
 		case f.Cluster != all[first].Cluster:
-			refuse("uninstall one cluster at a time", "it is not in the cluster of %s", all[first].Name)
+			refuse("uninstall one cluster at a time", "not in the same cluster as %s", all[first].Name)
 		}
 	}
 	return problems
@@ -75,19 +77,19 @@ func endingOf(all []machine.Facts) *ending {
 
 // warning says what is lost with the cluster.
 func (e *ending) warning() string {
-	who := machine.Names(e.Last) + " is the last member of its cluster"
+	who := machine.Names(e.Last) + " is the last node of its cluster"
 	if len(e.Last) > 1 {
-		who = machine.Names(e.Last) + " are the last members of their cluster"
+		who = machine.Names(e.Last) + " are the last nodes of their cluster"
 	}
 	if len(e.Away) > 0 {
 		who += ", apart from " + machine.Names(e.Away) + ", which cannot be reached"
 	}
-	return who + ": all tasks stop, and its jobs, secrets and tokens are deleted here. Volumes stay"
+	return who + ": all tasks will stop, and the cluster's jobs, secrets and tokens will be deleted from these hosts. Volumes are kept"
 }
 
 // advice says how to lose nothing.
 func (e *ending) advice() string {
-	return "to keep them, first run orch cluster backup FILE as root on " + e.Member
+	return "to save the cluster, first run orch cluster backup FILE as root on " + e.Member
 }
 
 // A leftover is something that stays on a machine.
@@ -125,11 +127,11 @@ func (l leftover) remark(listed []api.VolumeCopy, ends bool) string {
 	case l.Kind != "volume" || i < 0:
 		return ""
 	case legacy.CompleteVolume(listed[i : i+1])[0].SetAside:
-		return " (data that were set aside)"
+		return " (data that was set aside)"
 	case !listed[i].Used:
-		return " (not the one that tasks last used)"
+		return " (not the volume that tasks last used)"
 	case ends:
-		return " (the one that tasks last used)"
+		return " (the volume that tasks last used)"
 	}
 	return ""
 }

@@ -45,22 +45,21 @@ func NewUpgradeCommand(env *console.Env, version api.Version) *cobra.Command {
 	c := &upgradeCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "upgrade [USER@]HOST[:PORT]...",
-		Short: "Give nodes this version of orch, one after the other, over ssh",
-		Long: `Give the nodes of a cluster the version of this program, one after the other. Their tasks go
-on running. It logs in as orch install does, and names the members that were not given or
-are away. It refuses machines that are not in the cluster of --api, ORCH_API or a context
-that you have chosen.
+		Short: "Upgrade nodes to this version of orch over SSH, one at a time",
+		Long: `Upgrade nodes to the version of this binary, one at a time. Tasks keep running. The command logs
+in like orch install, and warns about nodes that are not listed or are unreachable. Hosts
+outside the cluster selected by --api, ORCH_API or a context are rejected.
 
-On each machine it tries the new program, keeps the old one as orch.old beside it, and
-reloads the agent. If that is not ready in time, the machine goes back to the old program
-by itself, within 30 seconds and also without a connection. The next machine follows only
-when the node is ready and its tasks run as before. The command can be run again.
+On each host, the command tests the new binary, saves the old binary as orch.old, and reloads
+the agent. If the new agent is not ready in time, the host rolls back automatically within 30
+seconds, even if the SSH connection is lost. The next host is upgraded only when the node is
+ready and its tasks are running as before. The command is safe to run again.
 
-Connections to tasks stay open. Only an agent of 0.4.0 or earlier is restarted, which ends
-them, and its unit gets a drop-in for the next reload.
+Connections to tasks stay open, except with agents of 0.4.0 or earlier. These agents are
+restarted, and their unit gets a drop-in that enables later reloads.
 
-A program that belongs to the package orch is not replaced. Upgrade the package first: then
-this command reloads the agents in turn. Settings stay as they are.`,
+A binary that belongs to the orch package is not replaced. Upgrade the package first, then run
+this command to reload the agents. Settings are not changed.`,
 		Example: `  orch upgrade root@first root@second root@third
   orch upgrade --from dist admin@pi`,
 		Args: machine.SomeMachines,
@@ -82,9 +81,9 @@ this command reloads the agents in turn. Settings stay as they are.`,
 			return c.upgradeAll(cmd.Context())
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "`DIR` with the archives of this version, for machines that cannot run this program")
-	cmd.Flags().BoolVar(&c.downgrade, "downgrade", false, "also replace a newer version")
-	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "check the machines, say what would be done, and change nothing")
+	cmd.Flags().StringVar(&from, "from", "", "`DIR` with the archives of this version, for hosts that cannot run this binary")
+	cmd.Flags().BoolVar(&c.downgrade, "downgrade", false, "allow replacing a newer version")
+	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "check the hosts and print the plan without changing anything")
 	return cmd
 }
 
@@ -129,16 +128,16 @@ func (c *upgradeCommand) upgradeAll(ctx context.Context) error {
 	}
 	alive, away := leftOut(machine.FactsOf(c.machines))
 	if len(alive) > 0 {
-		c.log.Warnf("these members were not given, and keep their version: %s", machine.Names(alive))
+		c.log.Warnf("these nodes were not listed and will not be upgraded: %s", machine.Names(alive))
 	}
 	if len(away) > 0 {
-		c.log.Warnf("these members are away, and keep their version: %s", machine.Names(away))
+		c.log.Warnf("these nodes are unreachable and will not be upgraded: %s", machine.Names(away))
 	}
 	for i, m := range c.machines {
 		result, err := c.upgrade(ctx, m, ids)
 		if err != nil {
 			if rest := len(c.machines) - i - 1; rest > 0 {
-				c.log.Notef("stopping at %s, with %s to go", m.Name, output.Count(rest, "machine"))
+				c.log.Notef("stopped at %s, with %s remaining", m.Name, output.Count(rest, "host"))
 			}
 			return err
 		}
@@ -151,18 +150,18 @@ func (c *upgradeCommand) upgradeAll(ctx context.Context) error {
 
 // upgrade upgrades m once it sees all nodes with these IDs as up, and says what has become of it, in words that follow its name.
 func (c *upgradeCommand) upgrade(ctx context.Context, m *machine.Machine, ids []api.NodeID) (string, error) {
-	const look = "orch nodes and journalctl -u orch, there, say more. Then run orch upgrade again"
+	const look = "check orch nodes and journalctl -u orch on the host, then run orch upgrade again"
 	old := m.Agent.Version
 	step, err := c.findStep(ctx, m)
 	switch {
 	case err != nil:
 		return "", m.Fail(err, look)
 	case step == none && m.Packaged:
-		return "runs orch " + machine.Describe(old) + ", that of its package, already", nil
+		return "already runs orch " + machine.Describe(old) + " from its package", nil
 	case step == none:
-		return "runs orch " + machine.Describe(old) + " already", nil
+		return "already runs orch " + machine.Describe(old), nil
 	case c.dryRun && step == restart:
-		return "would restart with the program of its package", nil
+		return "would restart with the packaged binary", nil
 	case c.dryRun:
 		return "would get orch " + machine.Describe(c.source.Version), nil
 	}
@@ -175,16 +174,16 @@ func (c *upgradeCommand) upgrade(ctx context.Context, m *machine.Machine, ids []
 		err = m.Ask(ctx, machine.Question{Command: "ps", Answer: &before})
 	}
 	if err != nil {
-		return "", m.Fail(fmt.Errorf("its agent was not restarted: %w", err), look)
+		return "", m.Fail(fmt.Errorf("the agent was not restarted: %w", err), look)
 	}
 	if err := swap(ctx, m, variables); err != nil {
 		return "", err
 	}
 	if err := watch(ctx, m, before); err != nil {
-		return "", m.Fail(fmt.Errorf("the new agent has come up, but %w", err),
-			"orch ps and journalctl -u orch, there, say more. If all is well, run orch upgrade again: it goes on with the next machine")
+		return "", m.Fail(fmt.Errorf("the new agent started, but %w", err),
+			"check orch ps and journalctl -u orch on the host; to continue with the next host, run orch upgrade again")
 	}
-	return fmt.Sprintf("runs orch %s, and ran %s", machine.Describe(m.Agent.Version), machine.Describe(old)), nil
+	return fmt.Sprintf("now runs orch %s (was %s)", machine.Describe(m.Agent.Version), machine.Describe(old)), nil
 }
 
 // agentFile is a word of shell for the program that the agent runs, also if that has been replaced since its start.
@@ -198,7 +197,7 @@ func (c *upgradeCommand) findStep(ctx context.Context, m *machine.Machine) (step
 		_, err = fmt.Sscanf(string(out), "%s -\n%s -", &file, &running)
 	}
 	if err != nil {
-		return none, fmt.Errorf("cannot read its program: %w", err)
+		return none, fmt.Errorf("cannot read the installed binary: %w", err)
 	}
 	if p := c.programs[m]; p != nil {
 		wanted = p.Digest
@@ -221,7 +220,7 @@ mv -f "$old.part" "$old"
 
 // prepare does all that can be done while the old agent runs, and returns the variables for swap.sh.
 func (c *upgradeCommand) prepare(ctx context.Context, m *machine.Machine, s step) (variables string, err error) {
-	const untouched = "its agent goes on as it was"
+	const untouched = "the running agent was not changed"
 	files := machine.Assign("new", "", "old", "")
 	candidate := m.Program
 	if s == replace {
@@ -242,17 +241,17 @@ func (c *upgradeCommand) prepare(ctx context.Context, m *machine.Machine, s step
 		err = json.Unmarshal(out, &tried)
 	}
 	if err == nil && tried.Server == nil {
-		err = errors.New("it does not reach the agent")
+		err = errors.New("cannot connect to the agent")
 	}
 	if err != nil {
-		return "", m.Fail(fmt.Errorf("the new program does not work there: %w", err), untouched)
+		return "", m.Fail(fmt.Errorf("the new binary does not work on the host: %w", err), untouched)
 	}
 	if err := checkVersions(m.Name, m.Agent.Version, tried.Client, c.downgrade); err != nil {
 		return "", err
 	}
 	if s == replace {
 		if _, err := m.Run(ctx, files+keepScript, nil); err != nil {
-			return "", m.Fail(fmt.Errorf("cannot keep the old program: %w", err), untouched)
+			return "", m.Fail(fmt.Errorf("cannot save the old binary: %w", err), untouched)
 		}
 	}
 	m.Notef("replacing the agent with orch %s", machine.Describe(tried.Client))
@@ -285,14 +284,14 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 	names := machine.Assign("work", workDir, "unit", unit, "size", fmt.Sprint(len(script))) + result
 	out, err := m.Run(ctx, names+beginScript+"set +e\n"+awaitScript, []byte(script))
 	if errors.Is(err, ssh.ErrConnection) {
-		m.Notef("the connection broke; the machine goes on by itself")
+		m.Notef("connection lost; the upgrade continues on the host")
 		err = machine.Retry(ctx, patience, func() (err error) {
 			out, err = m.Run(ctx, names+awaitScript, nil)
 			return err
 		})
 	}
 	if ctx.Err() != nil {
-		m.Notef("the machine goes on by itself, and orch upgrade can be run again")
+		m.Notef("the upgrade continues on the host; it is safe to run orch upgrade again")
 		return ctx.Err()
 	}
 	var o outcome
@@ -300,7 +299,7 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 		o, err = parseOutcome(string(out))
 	}
 	if err != nil {
-		return m.Fail(err, "run orch upgrade again. journalctl -u orch -u "+unit+", there, says what has happened")
+		return m.Fail(err, "run orch upgrade again; for details, run on the host: journalctl -u orch -u "+unit)
 	}
 	gap := o.Gap.Round(100 * time.Millisecond).Seconds()
 	log := machine.Indent(o.Log)
@@ -309,18 +308,18 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 		m.Notef("the agent was ready after %.1fs", gap)
 		return nil
 	case "ended", "late":
-		how := map[string]string{"ended": "has ended", "late": "was not ready in time"}[o.Word]
-		return m.Fail(fmt.Errorf("the new agent %s, and the old one was back after %.1fs%s", how, gap, log),
-			"journalctl -u orch, there, has all that the new agent has said")
+		how := map[string]string{"ended": "exited", "late": "was not ready in time"}[o.Word]
+		return m.Fail(fmt.Errorf("the new agent %s; rolled back to the old agent after %.1fs%s", how, gap, log),
+			"for the new agent's full log, run on the host: journalctl -u orch")
 	case "unchanged":
 		return m.Fail(fmt.Errorf("%s cannot be replaced", m.Program),
-			"its agent goes on as it was. journalctl -u "+unit+", there, says why")
+			"the running agent was not changed; for details, run on the host: journalctl -u "+unit)
 	}
-	hint := "journalctl -u orch, there, says why. The machine has its old program again"
+	hint := "the old binary was restored; for details, run on the host: journalctl -u orch"
 	if m.Packaged {
-		hint = "journalctl -u orch, there, says why. To go back, install the earlier package, and run systemctl restart orch"
+		hint = "check journalctl -u orch on the host; to roll back, install the previous package and run: systemctl restart orch"
 	}
-	return m.Fail(fmt.Errorf("no agent has come up, so the other nodes will replace its tasks%s", log), hint)
+	return m.Fail(fmt.Errorf("no agent could be started, so other nodes will replace this node's tasks%s", log), hint)
 }
 
 // watch returns nil when the new agent of m is up, and the tasks that it had before run as they did. It has looked at them by now,
@@ -333,17 +332,17 @@ func watch(ctx context.Context, m *machine.Machine, before []api.Task) error {
 		if err := m.AskAgent(ctx, machine.Question{Command: "ps", Answer: &after}); errors.Is(err, ssh.ErrConnection) {
 			return err
 		} else if err != nil {
-			failure = fmt.Errorf("does not answer any more: %w%s", err, m.LastWords(ctx))
+			failure = fmt.Errorf("is no longer responding: %w%s", err, m.LastWords(ctx))
 			return nil
 		}
 		stopped, unsure := compareTasks(node, before, after)
 		switch {
 		case m.Agent.Self.ID != node:
-			failure = fmt.Errorf("it is another node than before (%s)", m.Agent.Self.ID.Short())
+			failure = fmt.Errorf("the node's ID changed (now %s)", m.Agent.Self.ID.Short())
 		case len(stopped) > 0:
-			failure = fmt.Errorf("its tasks do not run as before:%s", machine.Indent(strings.Join(stopped, "\n")))
+			failure = fmt.Errorf("its tasks are not running as before:%s", machine.Indent(strings.Join(stopped, "\n")))
 		case len(unsure) > 0:
-			return fmt.Errorf("its tasks do not run as before:%s", machine.Indent(strings.Join(unsure, "\n")))
+			return fmt.Errorf("its tasks are not running as before:%s", machine.Indent(strings.Join(unsure, "\n")))
 		default:
 			return m.Agent.CheckUp(node)
 		}

@@ -19,21 +19,21 @@ func checkUpgrade(all []machine.Facts) console.ErrorList {
 		refuse := func(hint, format string, args ...any) {
 			problems = append(problems, machine.Refuse(f.Name, hint, format, args...))
 		}
-		const mend = "journalctl -u orch, there, says why. Mend that, or leave the machine out"
+		const mend = "fix the problem or omit this host; for details, run on the host: journalctl -u orch"
 		switch {
 		case f.Unit == "" || f.Program == "":
-			refuse("orch install adds a machine to a cluster; without systemd, replace the program and restart the agent yourself",
-				"it has no unit orch that runs a program")
+			refuse("to add a new host, use orch install; without systemd, replace the binary and restart the agent manually",
+				"orch.service or its binary was not found")
 		case f.PID == 0:
-			refuse("systemctl start orch there, or leave the machine out", "its agent does not run")
+			refuse("omit this host, or run on the host: systemctl start orch", "the agent is not running")
 		case f.Agent == nil:
-			refuse(mend, "its agent does not answer: %s", f.Silence)
+			refuse(mend, "the agent is not responding: %s", f.Silence)
 		case !machine.IsUp(f.Agent.Self):
 			refuse(mend, "%v", f.Agent.CheckUp(f.Agent.Self.ID))
 		case len(f.Lacks) > 0:
-			refuse("install gzip and coreutils there", "it lacks %s", strings.Join(f.Lacks, ", "))
+			refuse("install gzip and coreutils on the host", "required tools not found: %s", strings.Join(f.Lacks, ", "))
 		case f.Cluster != all[first].Cluster:
-			refuse("upgrade one cluster at a time", "it is not in the cluster of %s", all[first].Name)
+			refuse("upgrade one cluster at a time", "not in the same cluster as %s", all[first].Name)
 		}
 	}
 	return problems
@@ -78,12 +78,13 @@ func stepOf(packaged bool, file, running, wanted string) step {
 func checkVersions(name string, from, to api.Version, downgrade bool) error {
 	switch {
 	case to.Wire[0] > from.Wire[1] || to.Wire[1] < from.Wire[0]:
-		return machine.Refuse(name, "the changelog names the release to go to first", "orch %s cannot talk to nodes of %s, which it runs",
+		return machine.Refuse(name, "see the changelog for the version to install first",
+			"orch %s is not compatible with the running version %s",
 			machine.Describe(to), machine.Describe(from))
 	case !downgrade && console.CompareVersions(to.Version, from.Version) < 0:
 		return machine.Refuse(name,
-			"use the newer orch. --downgrade goes back, but an earlier release may not read what a later one has stored",
-			"it runs orch %s, which is newer than %s", machine.Describe(from), machine.Describe(to))
+			"use the newer version of orch, or add --downgrade; an older version may be unable to read data stored by a newer version",
+			"the node runs orch %s, which is newer than %s", machine.Describe(from), machine.Describe(to))
 	}
 	return nil
 }
@@ -100,7 +101,7 @@ func parseOutcome(text string) (o outcome, err error) {
 	line, log, _ := strings.Cut(text, "\n")
 	var hundredths uint32
 	if _, err := fmt.Sscan(line, &o.Word, &hundredths); err != nil {
-		return o, fmt.Errorf("the unit %s has ended without a result", unit)
+		return o, fmt.Errorf("unit %s exited without a result", unit)
 	}
 	o.Gap, o.Log = time.Duration(hundredths)*10*time.Millisecond, log
 	return o, nil
@@ -123,7 +124,7 @@ func compareTasks(node api.NodeID, before, after []api.Task) (stopped, unsure []
 		case now.State != api.Running:
 			stopped = append(stopped, strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", now.ID, now.State, now.Reason), ": "))
 		case now.Attempt != was.Attempt || now.ContainerID != was.ContainerID || now.Restarts != was.Restarts:
-			stopped = append(stopped, now.ID+" has started again")
+			stopped = append(stopped, now.ID+" was restarted")
 		case was.Health == "healthy" && now.Health != "healthy":
 			unsure = append(unsure, fmt.Sprintf("%s is not healthy", now.ID))
 		}

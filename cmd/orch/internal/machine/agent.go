@@ -39,7 +39,7 @@ func (a *Agent) CheckUp(ids ...api.NodeID) error {
 	for _, id := range ids {
 		i := slices.IndexFunc(a.Nodes, func(n api.Node) bool { return n.ID == id })
 		if i < 0 {
-			return fmt.Errorf("its agent does not know node %s", id.Short())
+			return fmt.Errorf("the agent does not list node %s", id.Short())
 		}
 		if n := a.Nodes[i]; !IsUp(n) {
 			return errors.New(strings.TrimSuffix(fmt.Sprintf("node %s is %s: %s", n.Name, n.Status, n.Reason), ": "))
@@ -100,7 +100,7 @@ func (m *Machine) Ask(ctx context.Context, questions ...Question) error {
 	answers := json.NewDecoder(bytes.NewReader(out))
 	for _, q := range questions {
 		if err := answers.Decode(q.Answer); err != nil {
-			return fmt.Errorf("read the answer of orch %s: %w", q.Command, err)
+			return fmt.Errorf("cannot parse the output of orch %s: %w", q.Command, err)
 		}
 	}
 	return nil
@@ -123,7 +123,7 @@ func (m *Machine) AskAgent(ctx context.Context, more ...Question) error {
 	err := m.Ask(ctx, append([]Question{{"version", &versions}, {"nodes", &nodes}}, more...)...)
 	self := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Self })
 	if err == nil && (versions.Server == nil || self < 0) {
-		err = errors.New("it does not say which node it is")
+		err = errors.New("the agent did not identify its node")
 	}
 	if err != nil {
 		m.Agent, m.Silence = nil, err.Error()
@@ -169,11 +169,12 @@ func (m *Machine) Backup(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	if m.Cluster == "" {
-		return nil, Refuse(m.Name, "name a node of the cluster", "it is no member of a cluster")
+		return nil, Refuse(m.Name, "specify a node of the cluster", "not a member of a cluster")
 	}
 	out, err := m.runAsUser(ctx, asRoot(m.Shell()+`"$orch" cluster backup --data-dir "$dir" -`), nil)
 	if err != nil {
-		return nil, m.Fail(err, "if its orch is too old for backups, run orch upgrade, or copy this program there and run it as root")
+		return nil, m.Fail(err,
+			"if the host's version of orch does not support backups, run orch upgrade, or copy this binary to the host and run it as root")
 	}
 	for line := range strings.Lines(string(out.Stderr)) {
 		if strings.HasPrefix(line, "warning: ") {

@@ -126,19 +126,20 @@ func (f Facts) HidesPackage() string {
 		return ""
 	}
 	program := cmp.Or(f.Program, ProgramPath)
-	warning := fmt.Sprintf("%s runs %s, and not the program of the package. ", f.Unit, program)
+	warning := fmt.Sprintf("%s runs %s instead of the packaged binary. ", f.Unit, program)
 	if path.Base(program) != "orch" { // it may be a wrapper, such as env
-		return warning + "To use that, have the unit run /usr/bin/orch with the same flags"
+		return warning + "To switch, change the unit to run /usr/bin/orch with the same flags"
 	}
-	return warning + fmt.Sprintf("To use that with the same settings, as root there: "+
+	return warning + fmt.Sprintf("To switch and keep the settings, run as root on the host: "+
 		"mv -n %s %[1]s.unpackaged && ln -s /usr/bin/orch %[1]s && %s", program, f.ReloadCommand())
 }
 
 // CheckDirs returns an error for each of f.BrokenDirs. Such a machine may be a member whose disk is not mounted.
 func (f Facts) CheckDirs() (problems console.ErrorList) {
 	for _, dir := range f.BrokenDirs {
-		problems = append(problems, Refuse(f.Name, "if it leads to a disk, mount that; otherwise make the directory, or move it away",
-			"%s is a file, or a symbolic link that leads to no directory", dir))
+		problems = append(problems, Refuse(f.Name,
+			"if the link points to a disk, mount the disk; otherwise create the target directory, or move the file or link",
+			"%s is not a directory or a symbolic link to a directory", dir))
 	}
 	return problems
 }
@@ -152,7 +153,7 @@ func (f Facts) IsSame(o Facts) bool {
 func CheckDistinct(all []Facts) (problems console.ErrorList) {
 	for i, f := range all {
 		if j := slices.IndexFunc(all[:i], f.IsSame); j >= 0 {
-			problems = append(problems, Refuse(f.Name, "name each machine once", "it is the same machine as %s", all[j].Name))
+			problems = append(problems, Refuse(f.Name, "list each host only once", "same host as %s", all[j].Name))
 		}
 	}
 	return problems
@@ -191,7 +192,7 @@ func (m *Machine) Inspect(ctx context.Context) error {
 	})
 	failed = cmp.Or(ctx.Err(), failed)
 	if failed != nil {
-		return m.Fail(failed, "orch needs root there: log in as root, or as a user who may use sudo without a password")
+		return m.Fail(failed, "root access is required; log in as root or as a user with passwordless sudo")
 	}
 	return nil
 }
@@ -224,7 +225,7 @@ func parseFacts(name, text string, now time.Time) (Facts, error) {
 	f.Arch = cmp.Or(map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[processor], processor)
 	clock, err := strconv.ParseInt(one("clock"), 10, 64)
 	if f.OS == "" || f.OS == "linux" && err != nil {
-		return f, errors.New("its shell has not run the script that orch has sent")
+		return f, errors.New("the host's shell did not run the inspection script")
 	}
 	f.Ahead = time.Unix(clock, 0).Sub(now.Truncate(time.Second))
 	f.Hostname = one("hostname")

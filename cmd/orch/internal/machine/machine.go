@@ -62,7 +62,7 @@ func Local(log *Log) *Machine { return &Machine{Facts: Facts{Name: Here}, log: l
 // SomeMachines is a [cobra.PositionalArgs] that requires at least one argument.
 func SomeMachines(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return exit.Usagef("a machine is missing: %s root@HOST...", cmd.CommandPath())
+		return exit.Usagef("at least one host is required: %s root@HOST...", cmd.CommandPath())
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (m *Machine) Fail(err error, hint string) error {
 		return err
 	case errors.Is(err, ssh.ErrConnection):
 		code = api.NotReady
-		hint = "when ssh " + m.login() + " works, run the command again: it goes on where it has stopped"
+		hint = "check that ssh " + m.login() + " works, then run the command again to resume"
 	}
 	return api.Errorf(code, "%s: %v", m.Name, err).WithHint("%s", hint)
 }

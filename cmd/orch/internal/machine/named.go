@@ -31,7 +31,7 @@ type NamedAPI struct {
 func NewNamedAPI(env *console.Env, cmd *cobra.Command, log *Log) (*NamedAPI, error) {
 	t, err := cli.ChosenTarget(env, cmd)
 	if errors.Is(err, cli.ErrContexts) {
-		log.Warnf("%v; going on without a context", err)
+		log.Warnf("%v; continuing without a context", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (n *NamedAPI) askAPI(ctx context.Context, address string) (*Cluster, error)
 		if exit.Code(err) == exit.Unreachable {
 			code = api.NotReady
 		}
-		return nil, api.Errorf(code, "%s names a cluster that cannot be asked: %v", n.From, err).WithHint("%s", HintForSSH(address))
+		return nil, api.Errorf(code, "cannot query the cluster selected by %s: %v", n.From, err).WithHint("%s", HintForSSH(address))
 	}
 	return &Cluster{Address: address, nodes: nodes}, nil
 }
@@ -152,7 +152,7 @@ func HintForSSH(address string) string {
 	if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, host) {
 		host = "HOST"
 	}
-	return fmt.Sprintf("to join that cluster, name a member that ssh reaches: add --api %sroot@%s. For another cluster, add --new",
+	return fmt.Sprintf("to join that cluster, specify one of its nodes over SSH: add --api %sroot@%s. For a different cluster, add --new",
 		ssh.Scheme, host)
 }
 
@@ -192,8 +192,8 @@ func (m *Machine) AsMember(ctx context.Context, given []*Machine) (*Machine, err
 		_ = m.AskAgent(ctx) // the facts have the error
 	}
 	if m.Agent == nil || m.Cluster == "" {
-		return nil, Refuse(m.Name, "start its agent, or add --new for the cluster of "+given[0].Name,
-			"its cluster is meant, but no agent answers there")
+		return nil, Refuse(m.Name, "start the agent, or add --new to use the cluster of "+given[0].Name,
+			"cannot use this host's cluster: the agent is not responding")
 	}
 	return m, nil
 }
@@ -210,7 +210,7 @@ func (n *NamedAPI) CheckMembers(ctx context.Context, machines []*Machine) error 
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		n.log.Warnf("cannot tell whether the machines are in the cluster of %s: %v", n.From, console.ErrorsIn(err)[0])
+		n.log.Warnf("cannot verify that the hosts are in the cluster selected by %s: %v", n.From, console.ErrorsIn(err)[0])
 		return nil
 	case c.Machine != nil && c.Machine.Cluster == "": // as after an uninstall that was interrupted
 		return nil
@@ -218,8 +218,8 @@ func (n *NamedAPI) CheckMembers(ctx context.Context, machines []*Machine) error 
 	var problems console.ErrorList
 	for _, m := range members {
 		if !c.Has(m) {
-			problems = append(problems, Refuse(m.Name, "if you mean its own cluster, add --api "+ssh.Scheme+m.Name,
-				"it is not in the cluster of %s, which %s names", c.Address, n.From))
+			problems = append(problems, Refuse(m.Name, "to use the host's own cluster, add --api "+ssh.Scheme+m.Name,
+				"not in the cluster at %s (selected by %s)", c.Address, n.From))
 		}
 	}
 	return problems.OrNil()

@@ -63,7 +63,7 @@ func (s *Source) For(arch string) (*Program, error) {
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // the level is valid
 	_, err = w.Write(file)
 	if err = errors.Join(err, w.Close()); err != nil {
-		return nil, fmt.Errorf("compress the program: %w", err)
+		return nil, fmt.Errorf("compress the binary: %w", err)
 	}
 	if s.found == nil {
 		s.found = map[string]*Program{}
@@ -77,7 +77,7 @@ func (s *Source) read(arch string) ([]byte, error) {
 	name := "orch_" + s.Version.Version + suffix
 	missing := func(format string, args ...any) error {
 		return api.Errorf(api.Stale, format, args...).
-			WithHint("put %s, of the release or of make dist, into a directory, and name that with --from DIR", name)
+			WithHint("download %s or build it with make dist, then specify its directory with --from DIR", name)
 	}
 	if s.Dir != "" {
 		files, err := os.ReadDir(s.Dir)
@@ -90,7 +90,7 @@ func (s *Source) read(arch string) ([]byte, error) {
 		for _, f := range files { // whoever names this directory does not expect that another version is sent
 			if strings.HasPrefix(f.Name(), "orch_") && strings.HasSuffix(f.Name(), suffix) {
 				return nil, api.Errorf(api.Stale, "%s has %s, but not %s", s.Dir, f.Name(), name).
-					WithHint("orch sends its own version: run the orch of the version that the machines are to get")
+					WithHint("orch installs only its own version; run the version of orch that you want on the hosts")
 			}
 		}
 	}
@@ -98,14 +98,14 @@ func (s *Source) read(arch string) ([]byte, error) {
 	if s.Version.OS == "linux" && s.Version.Arch == arch {
 		file, err := os.ReadFile(s.Self)
 		if err != nil {
-			return nil, fmt.Errorf("read this program: %w", err)
+			return nil, fmt.Errorf("read this binary: %w", err)
 		}
 		why = checkProgram(file, arch)
 		if why == nil {
 			return file, nil
 		}
 	}
-	return nil, missing("this program %v, so it needs %s", why, filepath.Join(s.Dir, name))
+	return nil, missing("this binary %v, so %s is required", why, filepath.Join(s.Dir, name))
 }
 
 // checkProgram returns an error unless file is a static program for a processor. Its text lacks a subject.
@@ -115,7 +115,7 @@ func checkProgram(file []byte, arch string) error {
 	case err != nil || program.Machine != map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch]:
 		return fmt.Errorf("is not for linux/%s", arch)
 	case slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }):
-		return errors.New("is not static (CGO_ENABLED=0 builds one that is)")
+		return errors.New("is not statically linked (build with CGO_ENABLED=0)")
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func readArchive(dir, name, arch string, files []fs.DirEntry) ([]byte, error) {
 			var list []byte
 			list, err = os.ReadFile(filepath.Join(dir, f.Name()))
 			if err == nil && !agrees(string(list), name, archive) {
-				err = fmt.Errorf("its checksum is not the one in %s", f.Name())
+				err = fmt.Errorf("checksum does not match %s", f.Name())
 			}
 		}
 	}
@@ -138,11 +138,11 @@ func readArchive(dir, name, arch string, files []fs.DirEntry) ([]byte, error) {
 	}
 	if err == nil {
 		if err = checkProgram(file, arch); err != nil {
-			err = fmt.Errorf("its orch %w", err)
+			err = fmt.Errorf("the binary in the archive %w", err)
 		}
 	}
 	if err != nil {
-		return nil, api.Errorf(api.Stale, "%s: %v", filepath.Join(dir, name), err).WithHint("download or build it again")
+		return nil, api.Errorf(api.Stale, "%s: %v", filepath.Join(dir, name), err).WithHint("download or build the archive again")
 	}
 	return file, nil
 }
@@ -167,12 +167,12 @@ func unpack(archive []byte) ([]byte, error) {
 		h, err := files.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return nil, errors.New("it has no file orch at its top")
+			return nil, errors.New("the archive has no top-level file named orch")
 		case err != nil:
 			return nil, err
 		case path.Clean(h.Name) != "orch" || h.Typeflag != tar.TypeReg:
 		case h.Size > maxProgram:
-			return nil, fmt.Errorf("its orch has more than %d MiB", maxProgram>>20)
+			return nil, fmt.Errorf("the binary in the archive is larger than %d MiB", maxProgram>>20)
 		default:
 			file, err := io.ReadAll(files)
 			if err == nil {
@@ -190,18 +190,18 @@ part=$(mktemp "$to.part-XXXXXX")
 trap 'rm -f "$part"' EXIT
 trap 'exit 1' HUP PIPE TERM
 gzip -d >"$part"
-[ "$(sha256sum <"$part")" = "$digest  -" ] || { echo "it was damaged on the way" >&2; exit 1; }
+[ "$(sha256sum <"$part")" = "$digest  -" ] || { echo "checksum mismatch after upload" >&2; exit 1; }
 chmod 755 "$part"
-timeout -s KILL 20 "$part" --help >/dev/null || { echo "it does not run there" >&2; exit 1; }
+timeout -s KILL 20 "$part" --help >/dev/null || { echo "the binary does not run on the host" >&2; exit 1; }
 sync "$part"
 mv -f "$part" "$to"
 `
 
 // Send stores p on m under the path to, and tries whether it runs there. The file is replaced in one step, or not at all.
 func (m *Machine) Send(ctx context.Context, p *Program, to string) error {
-	m.Notef("sending the program (%d MB)", (len(p.packed)+1e6-1)/1e6)
+	m.Notef("uploading the binary (%d MB)", (len(p.packed)+1e6-1)/1e6)
 	if _, err := m.Run(ctx, Assign("to", to, "digest", p.Digest)+sendScript, p.packed); err != nil {
-		return fmt.Errorf("cannot send the program: %w", err)
+		return fmt.Errorf("cannot upload the binary: %w", err)
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func (p *process) wait() error {
 // awaitGreeting reads r up to the end of the greeting.
 func awaitGreeting(r io.Reader) error {
 	if seen, err := readUntil(io.LimitReader(r, maxPreamble), greeting); err != nil {
-		return fmt.Errorf("the program there did not answer as orch does, but %.200q", seen)
+		return fmt.Errorf("unexpected response from the remote host: %.200q", seen)
 	}
 	return nil
 }

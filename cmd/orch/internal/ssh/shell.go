@@ -84,7 +84,7 @@ func (s *Shell) lose(ctx context.Context) error {
 	case errors.Is(err, ErrConnection):
 		return err
 	}
-	return fmt.Errorf("%w: the shell there has ended", ErrConnection)
+	return fmt.Errorf("%w: the remote shell exited", ErrConnection)
 }
 
 // Close ends the connection. It waits for a script that runs.

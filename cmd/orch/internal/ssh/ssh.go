@@ -29,16 +29,16 @@ type Target struct {
 func Parse(s string) (Target, error) {
 	var t Target
 	fail := func(why string) (Target, error) {
-		return Target{}, fmt.Errorf("%.200q is not a machine for ssh: %s (write USER@HOST or USER@HOST:PORT)", s, why)
+		return Target{}, fmt.Errorf("invalid SSH address %.200q: %s (expected USER@HOST or USER@HOST:PORT)", s, why)
 	}
 	rest := strings.TrimSuffix(strings.TrimPrefix(s, Scheme), "/")
 	if at := strings.LastIndex(rest, "@"); at >= 0 {
 		t.User, rest = rest[:at], rest[at+1:]
 		if strings.Contains(t.User, ":") { // the error must not repeat the password
-			return Target{}, errors.New("an address for ssh cannot have a password: use a key, or let ssh ask")
+			return Target{}, errors.New("an SSH address must not contain a password; use a key, or let ssh prompt for the password")
 		}
 		if !isName(t.User, "@\\") {
-			return fail("that is not the name of a user")
+			return fail("invalid user name")
 		}
 	}
 	t.Host = rest
@@ -46,7 +46,7 @@ func Parse(s string) (Target, error) {
 		if colon := strings.LastIndex(rest, ":"); colon >= 0 {
 			t.Host, t.Port = rest[:colon], rest[colon+1:]
 			if port, err := strconv.ParseUint(t.Port, 10, 16); err != nil || port == 0 {
-				return fail("the port is not from 1 to 65535")
+				return fail("the port must be from 1 to 65535")
 			}
 		}
 	}
@@ -54,7 +54,7 @@ func Parse(s string) (Target, error) {
 		t.Host = t.Host[1 : len(t.Host)-1]
 	}
 	if !isName(t.Host, ":%") {
-		return fail("that is not the name of a host")
+		return fail("invalid host name")
 	}
 	return t, nil
 }
@@ -111,7 +111,7 @@ func explain(err error, stderr string) error {
 	var exit *exec.ExitError
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return fmt.Errorf("%w: this machine has no ssh: install the client of OpenSSH", ErrConnection)
+		return fmt.Errorf("%w: ssh not found; install the OpenSSH client", ErrConnection)
 	case errors.As(err, &exit) && exit.ExitCode() == 255 && said != "":
 		return fmt.Errorf("%w: %s", ErrConnection, said)
 	case exit == nil || exit.ExitCode() == 255 || !exit.Exited():
