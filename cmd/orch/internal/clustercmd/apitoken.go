@@ -21,15 +21,15 @@ func NewAPITokenCommand(env *console.Env) *cobra.Command {
 		Use:     "api-token",
 		Aliases: []string{"api-tokens"},
 		Short:   "Manage tokens for the HTTP API, each with a role",
-		Long: `Manage tokens for the HTTP API, so that not everybody has to be an admin. Their holders
-put them into ORCH_TOKEN. The roles are:
+		Long: `Manage tokens that grant access to the HTTP API. To use a token, set ORCH_TOKEN. Each token has
+one of these roles:
 
-  read    sees everything but the values of variables and secrets, and changes nothing
-  deploy  also changes the jobs of its projects, and reads their logs and variables
-  admin   does everything, like the token that orch token --api prints
+  read    read-only access, without the values of variables and secrets
+  deploy  can also change the jobs of its projects, and read their logs and variables
+  admin   full access, like the token from orch token --api
 
-An API on loopback, as nodes have it by default, asks nobody for a token: whoever can use
-that machine is an admin there.`,
+By default the API listens on loopback and requires no token, so every user of that host has
+admin access.`,
 	}
 	return cli.Parent(cmd, newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
 }
@@ -40,12 +40,12 @@ func newAPITokenCreateCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a token, and print it",
-		Long: `Create a token, and print it. Nobody can print it again: the nodes keep only a hash.
+		Long: `Create a token and print it. The token cannot be shown again, because nodes store only its hash.
 
-A token with the role deploy is for the jobs of some projects, as orch deploy makes them.
-They can use volumes and secrets whose names begin with the project, as in shop_data, and
-those that a job of the project uses already. What could make them root on a node, such as
-a mount of one of its directories, needs --allow here as well as on the node.`,
+A deploy token is limited to the jobs of the given projects (see orch deploy). These jobs can
+use volumes and secrets that are prefixed with the project name, such as shop_data, or that the
+project already uses. Options that could grant root on a node, such as host mounts, require
+--allow on both the token and the node.`,
 		Example: `  orch api-token create ci --role deploy --project shop --expires 30d
   orch api-token create grafana --role read > token`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -53,7 +53,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 				return err
 			}
 			if len(args) != 1 {
-				return exit.Usagef("write: %s", cmd.UseLine())
+				return exit.Usagef("usage: %s", cmd.UseLine())
 			}
 			if role == "" {
 				return exit.Usagef("--role is missing: read, deploy or admin")
@@ -62,7 +62,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 			if expires != "" {
 				d, err := api.ParseDuration(expires)
 				if err != nil || d <= 0 {
-					return exit.Usagef("--expires %.40q is not a length of time: write 30d, 12h or 90m", expires)
+					return exit.Usagef("--expires %.40q: expected a duration such as 30d, 12h or 90m", expires)
 				}
 				r.Expires = d
 			}
@@ -85,11 +85,11 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 	f := cmd.Flags()
 	f.StringVar(&role, "role", "", "what the token may do: read, deploy or admin")
 	f.StringSliceVar(&r.Projects, "project", nil,
-		"for the role deploy: the `PROJECT` whose jobs it changes (repeatable); default has the jobs without one")
-	f.StringSliceVar(&r.Allow, "allow", nil, "for the role deploy: let its jobs use `WHAT` of the nodes that allow it: "+
+		"`PROJECT` that a deploy token may change (repeatable); use default for jobs without a project")
+	f.StringSliceVar(&r.Allow, "allow", nil, "`WHAT` a deploy token's jobs may use on nodes that also allow it: "+
 		strings.Join(append(api.Allowances(), api.AllowProcess), ", "))
-	f.StringSliceVar(&r.Domains, "domain", nil, "for the role deploy: let its jobs have the domain `NAME`, or all below it as '*.example.org'")
-	f.StringVar(&expires, "expires", "", "how long the token works, such as 30d; without it, until somebody removes it")
+	f.StringSliceVar(&r.Domains, "domain", nil, "domain `NAME` that a deploy token's jobs may use, or '*.example.org' for all subdomains")
+	f.StringVar(&expires, "expires", "", "lifetime of the token, such as 30d (default: no expiry)")
 	f.StringVarP(&format, "output", "o", "table", "print in a `FORMAT`: table (only the token), json")
 	cli.CompleteFlag(cmd, "role", "read", "deploy", "admin")
 	cli.CompleteFlag(cmd, "output", "table", "json")
@@ -141,9 +141,9 @@ func newAPITokenRemoveCommand(env *console.Env) *cobra.Command {
 		Use:     "rm TOKEN...",
 		Args:    cli.SomeNames,
 		Aliases: []string{"remove", "revoke"},
-		Short:   "Remove tokens, so that they stop working on all nodes",
-		Long: `Remove tokens. They stop working on all nodes within seconds, also for logs, events and
-commands that are open. A node that is cut off from the others hears of it when it is back.`,
+		Short:   "Revoke tokens on all nodes",
+		Long: `Revoke tokens. They stop working on all nodes within seconds, including for open log streams,
+event streams and commands. An unreachable node applies the change when it reconnects.`,
 		Example: "  orch api-token rm ci",
 	}, tokenPrinter(env), console.Client.RemoveToken)
 }

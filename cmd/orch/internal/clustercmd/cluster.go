@@ -22,7 +22,7 @@ import (
 
 // NewClusterCommand returns the command orch cluster.
 func NewClusterCommand(env *console.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "cluster", Short: "Back up the cluster, or make a new one from a backup"}
+	cmd := &cobra.Command{Use: "cluster", Short: "Back up the cluster, or create a new cluster from a backup"}
 	return cli.Parent(cmd, newBackupCommand(env), newRestoreCommand(env))
 }
 
@@ -39,9 +39,9 @@ func (f *backupFlags) register(env *console.Env, cmd *cobra.Command, passphrase 
 		case len(args) == 0 || args[0] == "":
 			return exit.Usagef("a file is missing: %s FILE", cmd.CommandPath())
 		case len(args) > 1:
-			return exit.Usagef("%.80q is one word too many: a backup is one file", args[1])
+			return exit.Usagef("unexpected argument %.80q: expected one file", args[1])
 		case f.passphraseFile == "" && cmd.Flags().Changed("passphrase-file"): // as from a variable that is not set
-			return exit.Usagef("--passphrase-file names no file")
+			return exit.Usagef("--passphrase-file requires a file name")
 		}
 		return nil
 	}
@@ -60,10 +60,10 @@ func (f *backupFlags) passphrase(env *console.Env) (saved string, err error) {
 	}
 	saved = strings.TrimSpace(saved)
 	if err == nil && saved == "" {
-		err = errors.New("it is empty")
+		err = errors.New("the file is empty")
 	}
 	if err != nil { // without the name, which may be the passphrase itself
-		return "", fmt.Errorf("read the file of --passphrase-file: %w", err)
+		return "", fmt.Errorf("cannot read --passphrase-file: %w", err)
 	}
 	return saved, nil
 }
@@ -74,22 +74,24 @@ func newBackupCommand(env *console.Env) *cobra.Command {
 	cmd := f.register(env, &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save the jobs, secrets and key of the cluster in one file",
-		Long: `Save the jobs, the secrets and the key of the cluster in one file that only you can read.
+		Long: `Save the cluster's jobs, secrets and key to a file that only you can read. Use - for standard
+output. Run the command as root on any node, even if its agent is stopped, or remotely with
+ORCH_API=ssh://HOST.
 
-Run it as root on any node, whether its agent runs or not, or anywhere with ORCH_API=ssh://HOST.
-It reads the file back, and names what is not in it: volumes, directories, and images without
-a registry. An earlier FILE is replaced only then, and only if it is a backup of this cluster
-without changes that the node has missed. - is standard output.
+The command verifies the backup and lists what it does not include: volumes, host directories,
+and images that are not in a registry. An existing FILE is replaced only after verification, and
+only if it is a backup of the same cluster with no changes that the node has missed.
 
-The addresses in ORCH_API, or those of a context, are tried in turn. One without ssh:// works
-only on a node of that cluster. --data-dir overrides both.
+The addresses in ORCH_API or the context are tried in order. An address without ssh:// works
+only when you run the command on a node of that cluster. The --data-dir flag overrides both
+ORCH_API and the context.
 
-Whoever has the file can read all secrets and join the cluster, unless it is encrypted.`,
+Anyone with an unencrypted backup can read all secrets and join the cluster.`,
 		Example: `  orch cluster backup /root/cluster.orch
   ORCH_API=ssh://root@first orch cluster backup --passphrase-file passphrase cluster.orch`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && env.IsTerminal(env.Stdout) {
-				return exit.Usagef("a backup has the key of the cluster, and is not shown on a terminal: name a file")
+				return exit.Usagef("refusing to write a backup to a terminal, because it contains the cluster key; specify a file")
 			}
 			passphrase, err := f.passphrase(env)
 			if err != nil {
@@ -101,14 +103,14 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 			}
 			if errors.As(err, new(*backup.NewerError)) {
 				err = api.Errorf(api.Stale, "%v", err).
-					WithHint("make the backup through another node, or choose another name; --force replaces the file")
+					WithHint("back up from another node, choose another file name, or overwrite the file with --force")
 			}
 			if err != nil {
 				return fmt.Errorf("cannot back up the cluster: %w", err)
 			}
 			_, report, err := backup.Rebuild(b, backup.Founder{Seal: identity.NewSecret().Seal, Now: env.Now()})
 			if err != nil {
-				return fmt.Errorf("the backup is saved, but this release could not restore it: %w", err)
+				return fmt.Errorf("the backup was saved, but this version of orch cannot restore it: %w", err)
 			}
 			printBackup(env.Report(), b.Cluster(), report, passphrase != "")
 			return nil
@@ -137,15 +139,20 @@ func newRestoreCommand(env *console.Env) *cobra.Command {
 	var f backupFlags
 	return f.register(env, cli.ForThisMachine(&cobra.Command{
 		Use:   "restore FILE",
-		Short: "Make a new cluster from a backup",
-		Long: `Make a new cluster from a backup, in an empty data directory. Start the agent afterwards.
+		Short: "Create a new cluster from a backup",
+		Long: `Create a new cluster from a backup, in an empty data directory. Use - for standard input. Start
+the agent afterwards.
 
-The cluster has a new secret and none of the old members, so it never meets the cluster of the
-backup, which may go on. All jobs are stopped, and notifications are off. API tokens have to be
-made again. A task with data waits for orch volume create NAME --node NODE, which takes the
-volume that lies there, or for orch move TASK NODE --without-data. - is standard input.
+The new cluster has a new secret and none of the old nodes, so it never connects to the original
+cluster, which can keep running. All jobs are stopped and notifications are off. API tokens must
+be created again.
 
-An old machine joins only after its old containers have stopped.`,
+A task with data waits until you run one of these commands:
+
+  orch volume create NAME --node NODE    # use the existing volume on NODE
+  orch move TASK NODE --without-data     # start without the data
+
+A host from the original cluster can join only after its old containers have stopped.`,
 		Example: `  orch cluster restore cluster.orch && systemctl enable --now orch`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, err := meantCluster(env, cmd)
@@ -153,11 +160,11 @@ An old machine joins only after its old containers have stopped.`,
 				return err
 			}
 			if named := t.Addresses; len(named) > 0 && !slices.ContainsFunc(named, isOnThisMachine) {
-				return &exit.UsageError{Text: "a restore works on the machine that runs the command, and not on " + output.Clean(named[0]),
-					Hint: "run it there, as in ssh HOST orch cluster restore - < FILE; or give --data-dir in place of the address"}
+				return &exit.UsageError{Text: "a restore runs only on the local host; cannot restore on " + output.Clean(named[0]),
+					Hint: "use --data-dir instead of the address, or run: ssh HOST orch cluster restore - < FILE"}
 			}
 			if args[0] == "-" && f.passphraseFile == "-" {
-				return exit.Usagef("only one of the backup and its passphrase can come on standard input")
+				return exit.Usagef("cannot read both the backup and the passphrase from standard input")
 			}
 			passphrase, err := f.passphrase(env)
 			if err != nil {
@@ -176,15 +183,15 @@ An old machine joins only after its old containers have stopped.`,
 			if err != nil {
 				return fmt.Errorf("cannot restore %s: %w", args[0], err)
 			}
-			start := []string{"systemctl enable --now orch (or orch start) starts the agent"}
+			start := []string{"To start the agent (without systemd, use orch start): systemctl enable --now orch"}
 			if f.dataDir != cli.DefaultDataDir(env) { // the usual ports may be those of the live cluster
 				start = []string{
-					"orch start --data-dir " + f.dataDir + " --name rehearsal --ports 7170 --api 127.0.0.1:7170 starts the agent",
-					"export ORCH_API=127.0.0.1:7170 in another shell, so that commands reach this cluster and no other",
+					"To start the agent: orch start --data-dir " + f.dataDir + " --name rehearsal --ports 7170 --api 127.0.0.1:7170",
+					"To use the restored cluster, in another shell: export ORCH_API=127.0.0.1:7170",
 				}
 			}
 			printRestore(env.Stdout, cluster, b, report, start)
-			printLeftOut(env.Report(), "is not restored, and stays in the file", report)
+			printLeftOut(env.Report(), "was not restored and remains in the backup", report)
 			return nil
 		},
 	}), "decrypt the backup")

@@ -68,12 +68,12 @@ func mayServe(env *console.Env, address, dataDir string) bool {
 	return strings.HasSuffix(listen, ":"+port) || strings.HasPrefix(listen, "unix://") || dataDir != cli.DefaultDataDir(env)
 }
 
-var errNoNode = errors.New("the key of a cluster never passes its API, and this machine is no node")
+var errNoNode = errors.New("the cluster key is not available through the API, and this host is not a node")
 
 // checkSameCluster returns an error unless the node at address is of the cluster in dataDir. The error has the advice, which says
 // how to do the same for the cluster at address.
 func checkSameCluster(ctx context.Context, env *console.Env, t console.Target, address, dataDir, advice string) error {
-	advice += ", or give --data-dir in place of the address"
+	advice += ", or use --data-dir instead of the address"
 	secret, isMember, err := readSecret(dataDir)
 	if err != nil {
 		return err
@@ -87,19 +87,19 @@ func checkSameCluster(ctx context.Context, env *console.Env, t console.Target, a
 	case err == nil && named.ID == secret.ClusterID():
 		return nil
 	case err == nil:
-		return api.Errorf(api.OtherCluster, "%s is a node of cluster %s, but this command reads %s, which has cluster %s",
+		return api.Errorf(api.OtherCluster, "%s belongs to cluster %s, but data directory %s belongs to cluster %s",
 			address, named.ID, dataDir, secret.ClusterID()).WithHint("%s", advice)
 	case isUnreachable && mayServe(env, address, dataDir) && isStopped(dataDir):
-		env.Report().Warnf("nothing answers at %s, which is taken for the stopped agent of %s",
+		env.Report().Warnf("%s is unreachable; assuming it is the stopped agent of %s",
 			address, dataDir)
 		return nil
 	case isUnreachable:
-		return fmt.Errorf("cannot tell whether %s is of the cluster in %s (to use that anyway, give --data-dir in its place): %w",
+		return fmt.Errorf("cannot verify that %s belongs to the cluster in %s (to skip this check, use --data-dir instead of the address): %w",
 			address, dataDir, err)
 	case hasKeyOf(ctx, address, secret):
 		return nil
 	}
-	return api.Errorf(api.OtherCluster, "%s does not show that it is of the cluster in %s, which this command reads: %v",
+	return api.Errorf(api.OtherCluster, "cannot verify that %s belongs to the cluster in data directory %s: %v",
 		address, dataDir, err).WithHint("%s", advice)
 }
 
@@ -107,7 +107,7 @@ func checkSameCluster(ctx context.Context, env *console.Env, t console.Target, a
 func readSecret(dataDir string) (identity.Secret, bool, error) {
 	secret, isMember, err := identity.ReadSecret(dataDir)
 	if errors.Is(err, fs.ErrPermission) {
-		err = fmt.Errorf("%w: only the user of the agent may read it, so try sudo", err)
+		err = fmt.Errorf("%w: only the agent's user can read the cluster secret; try sudo", err)
 	}
 	return secret, isMember, err
 }

@@ -13,10 +13,10 @@ import (
 
 // printBackup says what a backup of the cluster has, and what it lacks.
 func printBackup(report output.Reporter, cluster string, r *backup.Report, encrypted bool) {
-	report.Notef("Saved and read back: %s, %s and the key of cluster %s.",
+	report.Notef("Saved and verified: %s, %s and the key of cluster %s.",
 		output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"), cluster)
 	if !encrypted {
-		report.Notef("Whoever has the file can read the secrets and join the cluster; --passphrase-file encrypts it.")
+		report.Notef("Anyone with this file can read the secrets and join the cluster. To encrypt it, use --passphrase-file.")
 	}
 	var lacks []string
 	for _, v := range r.Volumes {
@@ -29,10 +29,10 @@ func printBackup(report output.Reporter, cluster string, r *backup.Report, encry
 		lacks = append(lacks, fmt.Sprintf("unnamed volume at %s of %s, on %s", d.Name, d.Task, d.Node))
 	}
 	for _, image := range r.Images {
-		lacks = append(lacks, "image "+image+", which no registry is known to have")
+		lacks = append(lacks, "image "+image+", not known to be in a registry")
 	}
 	printSection(report, "Not in the backup:", lacks)
-	printLeftOut(report, "is saved, but this release cannot restore it", r)
+	printLeftOut(report, "was saved, but this version of orch cannot restore it", r)
 }
 
 func describeVolume(v backup.Data) string {
@@ -45,24 +45,24 @@ func describeVolume(v backup.Data) string {
 
 // printRestore says what the new cluster has, and what is left to do. Start has the steps that start its agent.
 func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start []string) {
-	fmt.Fprintf(w, "Made the new cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
+	fmt.Fprintf(w, "Created cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
 		output.Timestamp(b.Time), output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"))
-	printSection(output.ReportTo(w), "Jobs that were bound to an old machine:", output.Texts(r.Bound, func(b backup.Binding) string {
+	printSection(output.ReportTo(w), "Jobs that were bound to an old node:", output.Texts(r.Bound, func(b backup.Binding) string {
 		return b.Job + ": " + b.What
 	}))
 	printSection(output.ReportTo(w), "Jobs that do not wait for their data, since they are global or use network storage:", r.Unheld)
-	printSection(output.ReportTo(w), "Images that no registry is known to have; orch deploy or orch image push brings them:", r.Images)
-	printSection(output.ReportTo(w), "API tokens work only with the old cluster. To make them again:", output.Texts(r.Tokens, tokenCommand))
+	printSection(output.ReportTo(w), "Images not known to be in a registry (upload them with orch deploy or orch image push):", r.Images)
+	printSection(output.ReportTo(w), "API tokens were not restored. To create them again:", output.Texts(r.Tokens, tokenCommand))
 	next := slices.Clone(start)
 	if len(r.Volumes) > 0 {
-		next = append(next, "orch volume create NAME --node NODE takes a volume that lies on a node; orch status says where they lie")
+		next = append(next, "To use an existing volume (for locations, see orch status): orch volume create NAME --node NODE")
 	}
-	next = append(next, "orch restart JOB starts a job, and orch ps says if it waits for data")
+	next = append(next, "To start a job (to check if it is waiting for data, see orch ps): orch restart JOB")
 	for _, name := range r.Receivers {
-		next = append(next, "orch notify on "+name+" switches these notifications on again")
+		next = append(next, "To turn notifications back on: orch notify on "+name)
 	}
 	for _, ip := range r.Addresses {
-		next = append(next, "orch address add "+ip+" switches this floating address on again")
+		next = append(next, "To enable a floating address again: orch address add "+ip)
 	}
 	printSection(output.ReportTo(w), "Next:", next)
 }

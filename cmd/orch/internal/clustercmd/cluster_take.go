@@ -29,7 +29,7 @@ func takeBackup(env *console.Env, cmd *cobra.Command, dataDir string) (*backup.B
 	var remote *backup.Backup
 	err := tryInTurn(env, cmd, func(t console.Target, address string) (err error) {
 		if !strings.HasPrefix(address, ssh.Scheme) || cmd.Flags().Changed("data-dir") {
-			return checkSameCluster(cmd.Context(), env, t, address, dataDir, "name a node with ORCH_API=ssh://USER@HOST")
+			return checkSameCluster(cmd.Context(), env, t, address, dataDir, "specify a node with ORCH_API=ssh://USER@HOST")
 		}
 		remote, err = takeOverSSH(cmd.Context(), env, address)
 		if err == nil && !t.IsCluster(remote.Cluster()) {
@@ -48,12 +48,12 @@ func takeBackup(env *console.Env, cmd *cobra.Command, dataDir string) (*backup.B
 		return nil, err
 	}
 	if age := env.Now().Sub(synced); !synced.IsZero() && age > staleAfter {
-		env.Report().Warnf("this node last synced with another member %s ago, and lacks what has changed since",
+		env.Report().Warnf("this node last synced with another node %s ago; later changes are missing from the backup",
 			output.Span(age))
 		return b, nil
 	}
 	if !synced.IsZero() && isStopped(dataDir) {
-		env.Report().Warnf("the agent of this node does not run, so it lacks what has changed on other members since")
+		env.Report().Warnf("this node's agent is stopped; later changes on other nodes are missing from the backup")
 		return b, nil
 	}
 	if address := agentAddress(env, cmd, dataDir); address != "" {
@@ -125,6 +125,6 @@ func countMembers(nodes []api.Node) (count api.NodeCount) {
 func isCutOff(nodes api.NodeCount) bool { return 2*nodes.Alive <= nodes.Known }
 
 func cutOffWarning(nodes api.NodeCount) string {
-	return fmt.Sprintf("this node is cut off from %d of the %d members, and lacks what has changed there",
+	return fmt.Sprintf("this node cannot reach %d of the %d nodes; changes made on them are missing from the backup",
 		nodes.Known-nodes.Alive, nodes.Known)
 }

@@ -38,16 +38,16 @@ func NewRecoverCommand(env *console.Env) *cobra.Command {
 	r := &recoverCommand{env: env, timeout: jobspec.Seconds(2 * time.Minute)}
 	cmd := &cobra.Command{
 		Use:   "recover [JOB|FILE...]",
-		Short: "List or restore jobs that nodes set aside after a long absence",
-		Long: `List the jobs that nodes have set aside or, with names of jobs or files, restore them.
+		Short: "List or restore jobs that were set aside after a long outage",
+		Long: `List the jobs that nodes have set aside. To restore jobs, specify job names or file names.
 
-When a job is removed, the nodes remember that for a day, and until every member knows
-it. If a node comes back later with a job that the others do not have, it cannot know
-whether the job was removed. So it moves the job from its table to a file.
+The cluster remembers the removal of a job for at least a day, and until every node has seen it.
+If a node returns later with a job that the other nodes do not have, it cannot tell whether the
+job was removed. It sets the job aside by moving it from the cluster state to a file.
 
-A restored job starts like a new one, with the same specification; a batch job starts
-from its beginning. If there is a job with that name, remove it first (orch rm). A job
-that nobody restores is deleted after 30 days, or when its node leaves the cluster.`,
+A restored job starts as a new job with the same specification. A batch job starts from the
+beginning. If the name is in use, first remove the existing job with orch rm. Jobs that are not
+restored are deleted after 30 days, or when their node leaves the cluster.`,
 		Example: `  orch recover
   orch recover web
   orch recover --node vps2 aside-1767355200000.json`,
@@ -62,9 +62,9 @@ that nobody restores is deleted after 30 days, or when its node leaves the clust
 	}
 	r.FormatFlags.Register(cmd, "table")
 	f := cmd.Flags()
-	f.StringVar(&r.node, "node", "", "only what this `NODE` has set aside")
+	f.StringVar(&r.node, "node", "", "only include jobs set aside on this `NODE`")
 	f.BoolVarP(&r.detach, "detach", "d", false, "do not wait until the tasks of restored jobs run")
-	f.Var(&r.timeout, "timeout", "how long to wait for each job; 0 waits for ever")
+	f.Var(&r.timeout, "timeout", "how long to wait for each job; 0 waits forever")
 	return cmd
 }
 
@@ -117,17 +117,17 @@ func readQuarantined(ctx context.Context, report output.Reporter, c console.Clie
 		nodes = []api.Node{n}
 	}
 	if err != nil {
-		return all, fmt.Errorf("cannot list what is set aside: %w", err)
+		return all, fmt.Errorf("cannot list the jobs that were set aside: %w", err)
 	}
 	var errs console.ErrorList
 	for _, n := range nodes {
 		if !check.IsAlive(n) {
-			report.Warnf("%s is %s: what it may have set aside is not known", n.Name, n.Status)
+			report.Warnf("%s is %s: cannot list the jobs set aside on this node", n.Name, n.Status)
 			continue
 		}
 		one, err := console.ReadList[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("cannot list what %s has set aside: %w", n.Name, err))
+			errs = append(errs, fmt.Errorf("cannot list the jobs set aside on %s: %w", n.Name, err))
 		}
 		all.Items = append(all.Items, one.Items...)
 	}
@@ -186,8 +186,8 @@ func chooseQuarantined(all output.List[api.Aside], names []string) (chosen map[s
 			}
 		}
 		if !found {
-			missing = append(missing, api.Errorf(api.JobNotFound, "nothing like %s is set aside", name).
-				WithHint("orch recover lists what is"))
+			missing = append(missing, api.Errorf(api.JobNotFound, "no job or file named %s was set aside", name).
+				WithHint("to list the jobs that were set aside, run: orch recover"))
 		}
 	}
 	return chosen, missing
@@ -197,13 +197,13 @@ func (r *recoverCommand) restoreJob(ctx context.Context, c console.Client, a api
 	asked := r.env.Now()
 	w, err := c.Restore(ctx, string(a.Node), api.Restoring{Job: a.Job, File: a.File}, api.WriteOptions{})
 	if err != nil {
-		return nil, jobview.NameTaken(err, r.env.Now(), fmt.Sprintf("orch inspect %s shows the job that is there; orch rm %s removes it",
+		return nil, jobview.NameTaken(err, r.env.Now(), fmt.Sprintf("to see the existing job, run: orch inspect %s; to remove it, run: orch rm %s",
 			a.Job, a.Job))
 	}
 	j := &progress.Job{Waiter: console.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: a.Job, ShowPlacement: true}
 	j.Stored(w, r.env.Now().Sub(asked))
 	if a.Stopped {
-		r.env.Report().Notef("%s was stopped, and stays so. orch restart %s starts it", a.Job, a.Job)
+		r.env.Report().Notef("%s was restored as a stopped job. To start it: orch restart %s", a.Job, a.Job)
 	}
 	return j, nil
 }

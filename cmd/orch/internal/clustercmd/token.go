@@ -19,10 +19,13 @@ func NewTokenCommand(env *console.Env) *cobra.Command {
 	var forAPI, ca bool
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Print the token that lets a machine join",
-		Long: `Print the token that lets a machine join. It comes from the data directory of this machine.
-If ORCH_API or a context names another cluster, the command refuses, unless you give
---data-dir. With --ca it asks that cluster, since the certificate is no secret.`,
+		Short: "Print the cluster's join token",
+		Long: `Print the token that a host needs to join the cluster. The token is read from the local data
+directory.
+
+If ORCH_API or a context points to another cluster, the command fails unless you specify
+--data-dir. With --ca, it fetches the certificate from that cluster, since the certificate is
+public.`,
 		Example: `  (umask 077; orch token > token)          # a file that only you can read
   orch token --ca > ca.pem; curl --cacert ca.pem -H "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
 		Args: cli.NoArguments,
@@ -54,7 +57,8 @@ If ORCH_API or a context names another cluster, the command refuses, unless you 
 				return err
 			}
 			if !ok {
-				return fmt.Errorf("there is no cluster in %s: orch start makes one; --data-dir names another directory", dataDir)
+				return fmt.Errorf("no cluster found in %s; choose another directory with --data-dir, or create a cluster with: orch start",
+					dataDir)
 			}
 			if ca {
 				issuer, err := secret.Issuer()
@@ -75,9 +79,9 @@ If ORCH_API or a context names another cluster, the command refuses, unless you 
 	cmd.AddCommand(newRotateCommand(env))
 	cmd.Flags().StringVar(&dataDir, "data-dir", cmp.Or(env.Getenv(cli.FlagVariable("data-dir")), cli.DefaultDataDir(env)),
 		"the node's data directory")
-	cmd.Flags().BoolVar(&forAPI, "api", false, "print the token of admins for the HTTP API instead")
+	cmd.Flags().BoolVar(&forAPI, "api", false, "print the admin token for the HTTP API instead")
 	cmd.Flags().BoolVar(&ca, "ca", false,
-		"print the certificate instead with which curl and browsers check the nodes (HTTPS); it is not secret")
+		"print the public CA certificate instead, for HTTPS clients such as curl and browsers")
 	cmd.MarkFlagsMutuallyExclusive("api", "ca")
 	return cmd
 }

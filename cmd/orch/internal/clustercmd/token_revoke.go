@@ -50,15 +50,15 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, err error) {
 	known := output.Texts(all, tokenName)
 	if !r.env.IsTerminal(r.env.Stdin) {
-		return nil, false, exit.Usagef("nobody can be asked here which tokens for the API stop working: add --revoke with some of %s, or all, or none",
+		return nil, false, exit.Usagef("cannot prompt for the API tokens to revoke without a terminal; add --revoke with all, none, or any of %s",
 			strings.Join(known, ","))
 	}
-	r.say("These tokens for the API go on working, unless you revoke them:")
+	r.say("These API tokens remain valid unless you revoke them:")
 	if err := tokenPrinter(r.env).PrintAll(r.env.Stderr, output.Options{Format: "table"}, all); err != nil {
 		return nil, false, err
 	}
 	for {
-		output.Prompt(r.env.Stderr, "Which of them may be in the wrong hands? Write their names, all or none: ")
+		output.Prompt(r.env.Stderr, "Which tokens may be compromised? Enter their names, all or none: ")
 		answer, end := r.answers.ReadString('\n')
 		names = strings.FieldsFunc(answer, func(c rune) bool { return strings.ContainsRune(", \t\r\n", c) })
 		unknown := slices.IndexFunc(names, func(name string) bool { return !slices.Contains(known, name) })
@@ -70,7 +70,7 @@ func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, er
 		case len(names) == 1 && (names[0] == revokeAll || names[0] == revokeNone), len(names) > 0 && unknown < 0:
 			return names, true, nil
 		case unknown >= 0:
-			r.say("There is no token %.80s.", names[unknown])
+			r.say("Token %.80s not found.", names[unknown])
 		}
 	}
 }
@@ -78,12 +78,12 @@ func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, er
 // recreateHint returns the advice after a rotation: HTTPS clients need the new certificate, and the unexpired tokens in kept have to
 // be created again, for which it lists the commands.
 func recreateHint(kept []api.Token, now time.Time) string {
-	out := "With https://, programs now need the new certificate (orch token --ca)."
+	out := "HTTPS clients need the new CA certificate (orch token --ca)."
 	kept = slices.DeleteFunc(slices.Clone(kept), func(t api.Token) bool { return t.Expired })
 	if len(kept) == 0 {
 		return out
 	}
-	out = "With https://, these tokens do not work any more, and programs need the new certificate (orch token --ca). To make them anew:"
+	out = "HTTPS clients need the new CA certificate (orch token --ca), and these tokens no longer work over https://. To create them again:"
 	for _, t := range kept {
 		out += fmt.Sprintf("\n  orch api-token rm %s && orch api-token create %s", t.Name, strings.Join(createArgs(t, now), " "))
 	}

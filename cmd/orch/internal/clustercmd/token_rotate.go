@@ -29,27 +29,28 @@ func newRotateCommand(env *console.Env) *cobra.Command {
 	r := &rotateCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "rotate",
-		Short: "Give the cluster another secret, and put stolen machines out",
-		Long: `Give the cluster another secret. The join token and the token for the API change, and
-a node that is put out with --without can neither reach the others any more nor use
-their API. All members that stay start again within seconds; tasks go on.
+		Short: "Rotate the cluster secret and exclude compromised nodes",
+		Long: `Replace the cluster secret, which changes the join token and the admin API token. A node
+excluded with --without can no longer connect to the other nodes or use their API. The remaining
+nodes restart within seconds, and their tasks keep running.
 
-A member that is away meanwhile needs the new token: run orch join on it, as for a new
-machine. Until then it works for itself, with the jobs that it knows.
+If a node is unreachable during the rotation, run orch join on it with the new token. Until then
+it runs on its own, with the jobs that it already has.
 
-Tokens of orch api-token go on working, unless you revoke them: rotate lists them, and asks.
-Those that are used with https:// have to be made anew, since they contain the fingerprint
-of the key that changes. Whoever has the old key could pose as a node to their holders.`,
+Tokens from orch api-token remain valid unless you revoke them. The command lists them and asks
+which to revoke. Tokens used with https:// must be created again, because they contain the
+fingerprint of the old key. Anyone with the old key could impersonate a node to clients that use
+them.`,
 		Example: `  orch token rotate --without vps2
-  orch token rotate --without vps2 --revoke ci --yes    # in a script, which knows all members`,
+  orch token rotate --without vps2 --revoke ci --yes    # without prompts`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.WithClient(env, cmd, r.run)
 		},
 	}
-	cmd.Flags().StringArrayVar(&r.without, "without", nil, "a node to put out, by its name or id")
-	cmd.Flags().StringSliceVar(&r.revoke, "revoke", nil, "a `TOKEN` for the API that stops working (repeatable); or all, or none")
-	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask whether all other members are known")
+	cmd.Flags().StringArrayVar(&r.without, "without", nil, "name or ID of a node to exclude")
+	cmd.Flags().StringSliceVar(&r.revoke, "revoke", nil, "API `TOKEN` to revoke (repeatable), or all, or none")
+	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not prompt to confirm the remaining nodes")
 	cli.CompleteFlagNames(env, cmd, "without", cli.NodeName)
 	cli.CompleteFlagNames(env, cmd, "revoke", cli.TokenName)
 	return cmd
@@ -99,12 +100,12 @@ func (r *rotateCommand) run(ctx context.Context, c console.Client) error {
 	}
 	done, err := c.Rotate(ctx, asked)
 	if err != nil {
-		return fmt.Errorf("the cluster keeps its secret: %w", err)
+		return fmt.Errorf("the cluster secret was not changed: %w", err)
 	}
 	err = r.await(ctx, c, done)
 	for _, n := range nodes {
 		if slices.Contains(done.Away, n.ID) {
-			r.say("%s is away. When it is back, run there: orch join PEER, with the new token (orch token prints it)", n.Name)
+			r.say("%s is unreachable. When it is back, get the new token (orch token) and run on that node: orch join PEER", n.Name)
 		}
 	}
 	r.say("%s", seen)
@@ -119,13 +120,13 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 		return true, nil
 	}
 	if !r.env.IsTerminal(r.env.Stdin) {
-		return false, exit.Usagef("nobody can be asked here: look at orch nodes, whether you know all of them, and add --yes")
+		return false, exit.Usagef("cannot prompt without a terminal; check that you recognize every node (orch nodes), then add --yes")
 	}
-	r.say("These members get the new secret:")
+	r.say("These nodes will receive the new secret:")
 	for _, n := range stay {
 		r.say("  %s  %s  %s  %s", n.Name, n.ID.Short(), n.Address, n.Status)
 	}
-	output.Prompt(r.env.Stderr, "Do you know all of them? Whoever took a machine may have added others. [y/N] ")
+	output.Prompt(r.env.Stderr, "An attacker may have added nodes. Do you recognize all of these nodes? [y/N] ")
 	answer, _ := r.answers.ReadString('\n') // without an answer, it is no
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes", nil
@@ -159,17 +160,17 @@ func (r *rotateCommand) await(ctx context.Context, c console.Client, done api.Ro
 	})
 	switch {
 	case errors.Is(err, progress.ErrTimeout):
-		r.say("Not all members have found each other after %s. orch nodes", output.Span(rotateWait))
+		r.say("Not all nodes have reconnected after %s. To check: orch nodes", output.Span(rotateWait))
 		return exit.Status(exit.Waiting)
 	case err != nil:
 		return err
 	}
-	r.say("Members with the new secret: %d. Give new machines the token that orch token prints now.", len(done.Stay))
+	r.say("Nodes with the new secret: %d. To print the new join token: orch token", len(done.Stay))
 	if shutOut {
-		r.say("The token of this command does not work any more: orch token --api prints one on a node.")
+		r.say("Your API token is no longer valid. To get the new token, run on a node: orch token --api")
 	}
 	if len(out) > 0 {
-		r.say("With that token, run: orch node rm %s", strings.Join(r.without, " "))
+		r.say("With the new token, run: orch node rm %s", strings.Join(r.without, " "))
 	}
 	return nil
 }
@@ -214,7 +215,7 @@ func (r *rotateCommand) exposedSecrets(ctx context.Context, c console.Client) (s
 	if out.Len() == 0 || len(r.without) == 0 {
 		return "", nil
 	}
-	return "Whoever has " + strings.Join(r.without, ", ") + " could read these. Change the passwords and keys among them:" +
+	return "Anyone with access to " + strings.Join(r.without, ", ") + " could read the following. Change any passwords and keys in them:" +
 		out.String(), nil
 }
 

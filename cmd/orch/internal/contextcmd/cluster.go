@@ -36,7 +36,7 @@ func store(ctx context.Context, env *console.Env, name string, hasNewAddresses b
 		return nil
 	})
 	if err == nil && id != "" && c.Cluster != "" && id != c.Cluster {
-		env.ReportOnce().Warnf("context %s now stands for another cluster than before", name)
+		env.ReportOnce().Warnf("context %s now points to a different cluster", name)
 	}
 	return err
 }
@@ -50,12 +50,12 @@ func commonCluster(ctx context.Context, env *console.Env, c contexts.Context) (c
 		case ctx.Err() != nil:
 			return "", ctx.Err()
 		case err != nil:
-			env.ReportOnce().Warnf("cannot ask %s now: %v", address, err)
+			env.ReportOnce().Warnf("cannot query %s: %v", address, err)
 		case first == "":
 			first, common = address, id
 		case id != common:
 			return "", &exit.Fault{Err: fmt.Errorf("%s and %s are in different clusters", first, address), Code: exit.Refused,
-				Hint: "nothing was stored: give the addresses of one cluster, and the other a context of its own"}
+				Hint: "the context was not saved; create a separate context for each cluster"}
 		}
 	}
 	return common, nil

@@ -20,24 +20,24 @@ func NewCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "context",
 		Aliases: []string{"contexts"},
-		Short:   "Remember clusters by name, and choose one",
-		Long: `A context is a cluster with a name: addresses of its nodes, which are tried in turn, and
-perhaps a token. The context default is the agent of this machine. A command asks the
-first of these:
+		Short:   "Manage contexts (named connections to clusters)",
+		Long: `A context is a named connection to a cluster. It holds node addresses, which are tried in order,
+and an optional token. The context named default is the local agent. Commands connect to the
+first of these that applies:
 
   1. --api, then ORCH_API
-  2. --context, then ORCH_CONTEXT, then the context of orch context use
-  3. the agent of this machine, if it has one, even one that is stopped
-  4. the first context that orch install has made
+  2. --context, then ORCH_CONTEXT, then the context selected with orch context use
+  3. the local agent, if this host has one, even if it is stopped
+  4. the first context created by orch install
 
-A command that writes says on stderr which cluster it changes, if a context decides that.
+Commands that change a cluster through a context print the context's name on stderr.
 
-orch start, join, systemd and lab are always about this machine. While you have chosen a
-context, orch leave, orch uninstall without a machine, and the node name self need
---context default.
+The start, join, systemd and lab commands always act on this host. While a context is selected,
+--context default is required for orch leave, for orch uninstall without a host, and for the
+node name self.
 
-Contexts are in ~/.config/orch/contexts.json, or below XDG_CONFIG_HOME. Each user has
-their own, so sudo mostly has others.`,
+Contexts are stored per user in ~/.config/orch/contexts.json, or under XDG_CONFIG_HOME. Commands
+run with sudo usually see root's contexts.`,
 	}
 	return cli.Parent(cmd, newCreateCommand(env), newUpdateCommand(env), newListCommand(env), newInspectCommand(env),
 		newShowCommand(env), newUseCommand(env), newRemoveCommand(env))
@@ -63,9 +63,9 @@ func completeNames(env *console.Env) cobra.CompletionFunc {
 func newUseCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "use CONTEXT",
-		Short: "Choose the cluster that commands ask, in all shells",
+		Short: "Set the current context for all shells",
 		Example: `  orch context use prod
-  orch context use default    # the agent of this machine`,
+  orch context use default    # the local agent`,
 		Args:              cli.OneName,
 		ValidArgsFunction: completeNames(env),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -83,7 +83,7 @@ func newUseCommand(env *console.Env) *cobra.Command {
 			env.Report().Notef("the current context is now %s", name)
 			for _, variable := range []string{"ORCH_API", "ORCH_CONTEXT"} {
 				if value := env.Getenv(variable); value != "" && value != name {
-					env.Report().Warnf("%s comes before it in this shell: run unset %[1]s", variable)
+					env.Report().Warnf("%s overrides the current context in this shell; run: unset %[1]s", variable)
 				}
 			}
 			_, err = fmt.Fprintln(env.Stdout, name)
@@ -97,7 +97,7 @@ func newRemoveCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "rm CONTEXT...",
 		Aliases:           []string{"remove"},
-		Short:             "Forget contexts; their clusters go on",
+		Short:             "Remove contexts without affecting their clusters",
 		Example:           `  orch context rm staging`,
 		Args:              cli.SomeNames,
 		ValidArgsFunction: completeNames(env),
@@ -113,7 +113,7 @@ func newRemoveCommand(env *console.Env) *cobra.Command {
 			return errs.OrNil()
 		},
 	}
-	cmd.Flags().BoolVarP(&force, "force", "f", false, "also remove the one of orch context use, and pass over those that do not exist")
+	cmd.Flags().BoolVarP(&force, "force", "f", false, "allow removing the current context, and ignore contexts that do not exist")
 	return cmd
 }
 
@@ -126,7 +126,7 @@ func remove(s *contexts.Set, name string, force bool) error {
 	}
 	if s.Chosen == name && !force {
 		return &exit.Fault{Err: fmt.Errorf("context %s is in use", name), Code: exit.Refused,
-			Hint: "choose another one with orch context use, or add --force"}
+			Hint: "add --force, or first switch to another context with orch context use"}
 	}
 	s.Remove(name)
 	return nil

@@ -29,9 +29,9 @@ type settings struct {
 }
 
 func (g *settings) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&g.description, "description", "", "a `TEXT` that orch context ls shows")
-	cmd.Flags().StringVar(&g.tokenFile, "token-file", "", "store the token that is in `FILE` now; - is stdin")
-	cmd.Flags().StringVar(&g.docker, "docker", "", "the address as docker context takes it: `host=ssh://USER@HOST`")
+	cmd.Flags().StringVar(&g.description, "description", "", "description `TEXT` to show in orch context ls")
+	cmd.Flags().StringVar(&g.tokenFile, "token-file", "", "read the token from `FILE` and store it in the context; - is stdin")
+	cmd.Flags().StringVar(&g.docker, "docker", "", "address in docker context syntax: `host=ssh://USER@HOST`")
 }
 
 // read checks the name and the addresses in args, adds those of flags, and reads the token.
@@ -44,7 +44,7 @@ func (g *settings) read(env *console.Env, cmd *cobra.Command, args []string) (er
 	if g.docker != "" {
 		host, ok := strings.CutPrefix(g.docker, "host=")
 		if !ok || !strings.HasPrefix(host, ssh.Scheme) || strings.Contains(host, ",") {
-			return exit.Usagef("--docker: only host=ssh://USER@HOST leads to orch too; give other addresses after the name")
+			return exit.Usagef("--docker: only host=ssh://USER@HOST is supported; specify other addresses after the context name")
 		}
 		lists = append(lists, host)
 	}
@@ -70,8 +70,8 @@ func checkAddress(address string) (err error) {
 	case strings.HasPrefix(address, ssh.Scheme):
 		_, err = ssh.Parse(address)
 	case !strings.Contains(address, "://") && (strings.Contains(address, "@") || !strings.Contains(address, ":")):
-		return &exit.UsageError{Text: "an address is ssh://USER@HOST, https://HOST:PORT, HOST:PORT or unix:///PATH",
-			Hint: "to reach a machine as ssh does, write ssh:// before it"} // the text may be a token, and is not repeated
+		return &exit.UsageError{Text: "invalid address: expected ssh://USER@HOST, https://HOST:PORT, HOST:PORT or unix:///PATH",
+			Hint: "to connect over SSH, prefix the address with ssh://"} // the text may be a token, and is not repeated
 	default:
 		_, err = rest.NewClient([]string{address}, "")
 	}
@@ -85,17 +85,17 @@ func newCreateCommand(env *console.Env) *cobra.Command {
 	var g settings
 	cmd := &cobra.Command{
 		Use:   "create CONTEXT ADDRESS...",
-		Short: "Remember a cluster by the addresses of some of its nodes",
-		Long: `Remember a cluster by the addresses of some of its nodes, as --api takes them. orch context use
-chooses the context.
+		Short: "Create a context from node addresses",
+		Long: `Create a context from the addresses of one or more nodes, in the same format as --api. To select
+the context, run orch context use.
 
-Each address is asked now, and those of different clusters are refused. If none answers, the
-context is for the first cluster that does later. From then on commands pass over addresses
-in other clusters, and begin with the one that has answered last.
+The command contacts each address and fails if they belong to different clusters. If no address
+responds, the context is bound to the first cluster that responds later. Commands then skip
+addresses in other clusters, and try the last working address first.
 
-With ssh:// you have the rights of the user who logs in. Other addresses mostly need a token,
-which is stored with the context, in a file that only you can read. ORCH_TOKEN and
-ORCH_TOKEN_FILE are never sent to the cluster of a context, since they may be of another.`,
+With ssh://, you have the permissions of the SSH user. Other addresses usually require a token,
+which is stored with the context in a file that only you can read. ORCH_TOKEN and
+ORCH_TOKEN_FILE are never used with a context, because they may belong to another cluster.`,
 		Example: `  orch context create prod ssh://root@first ssh://root@second
   orch context create shop https://first:7070 --token-file token`,
 		Args:              cli.SomeNames,
@@ -110,8 +110,8 @@ ORCH_TOKEN_FILE are never sent to the cluster of a context, since they may be of
 			}
 			err := store(cmd.Context(), env, name, true, func(s *contexts.Set) error {
 				if s.Has(name) {
-					return &exit.Fault{Err: fmt.Errorf("context %s exists already", name), Code: exit.Refused,
-						Hint: "orch context update changes it"}
+					return &exit.Fault{Err: fmt.Errorf("context %s already exists", name), Code: exit.Refused,
+						Hint: "to change it, use orch context update"}
 				}
 				s.Add(contexts.Context{Name: name, Description: g.description, Addresses: g.addresses, Token: g.token})
 				return nil
@@ -134,23 +134,26 @@ func newUpdateCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update CONTEXT [ADDRESS...]",
 		Short: "Change the addresses, the token or the description of a context",
-		Long: `Change what is given, and keep the rest. Addresses replace all earlier ones. If none of those
-stays, the token may be that of another cluster: give --token-file or --no-token then.
-The context is for the cluster that answers at these addresses, as with orch context create.`,
+		Long: `Update the given settings of a context. New addresses replace the existing list. If you replace
+every address of a context that has a token, you must also specify --token-file or --no-token,
+because the token may belong to another cluster.
+
+As with orch context create, the context is bound to the cluster that responds at the new
+addresses.`,
 		Example: `  orch context update prod ssh://root@second ssh://root@third
   orch context update shop --token-file token`,
 		Args:              cli.SomeNames,
 		ValidArgsFunction: completeNames(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if noToken && cmd.Flags().Changed("token-file") {
-				return exit.Usagef("--token-file and --no-token do not go together")
+				return exit.Usagef("--token-file and --no-token cannot be used together")
 			}
 			if err := g.read(env, cmd, args); err != nil {
 				return err
 			}
 			describes, setsToken := cmd.Flags().Changed("description"), noToken || g.token != ""
 			if len(g.addresses) == 0 && !describes && !setsToken {
-				return exit.Usagef("nothing is to be changed: give addresses, --token-file, --no-token or --description")
+				return exit.Usagef("nothing to update; specify addresses, --token-file, --no-token or --description")
 			}
 			err := store(cmd.Context(), env, args[0], len(g.addresses) > 0, func(s *contexts.Set) error {
 				c, err := s.Get(args[0])
@@ -172,7 +175,7 @@ The context is for the cluster that answers at these addresses, as with orch con
 		},
 	}
 	g.register(cmd)
-	cmd.Flags().BoolVar(&noToken, "no-token", false, "forget the token")
+	cmd.Flags().BoolVar(&noToken, "no-token", false, "remove the stored token")
 	return cmd
 }
 
@@ -184,8 +187,8 @@ func setAddresses(c *contexts.Context, addresses []string, isTokenNew bool) erro
 	stays := func(address string) bool { return slices.Contains(addresses, address) }
 	allNew := !slices.ContainsFunc(c.Addresses, stays)
 	if c.Token != "" && !isTokenNew && allNew {
-		return &exit.UsageError{Text: "context " + c.Name + " has a token, which would be sent to addresses that are all new",
-			Hint: "add --token-file FILE with the token for them, or --no-token"}
+		return &exit.UsageError{Text: "context " + c.Name + " has a token that may not belong to the new addresses",
+			Hint: "add --token-file FILE with a token for the new addresses, or --no-token"}
 	}
 	c.Addresses = addresses
 	if allNew {

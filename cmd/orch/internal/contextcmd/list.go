@@ -37,7 +37,7 @@ func current(env *console.Env, cmd *cobra.Command) (string, error) {
 		return t.Context.Name, nil
 	}
 	if t.From != "" {
-		env.ReportOnce().Warnf("%s comes before all contexts, so commands ask %s", t.From, strings.Join(t.Addresses, ","))
+		env.ReportOnce().Warnf("%s overrides all contexts, so commands connect to %s", t.From, strings.Join(t.Addresses, ","))
 	}
 	return contexts.Default, nil
 }
@@ -55,7 +55,7 @@ func readRows(env *console.Env, cmd *cobra.Command) ([]row, error) {
 	own := row{Name: contexts.Default, Current: name == contexts.Default, HasToken: console.HasTokenVariable(env)}
 	own.Addresses, own.Description = cli.NamedAPI(env, cmd)
 	if len(own.Addresses) == 0 {
-		own.Description = "the agent of this machine"
+		own.Description = "the local agent"
 		own.Addresses = []string{cmp.Or(cli.AgentSocket(env, env.Getenv(cli.FlagVariable("data-dir"))), console.DefaultAPI)}
 	}
 	rows := []row{own}
@@ -90,7 +90,7 @@ func newListCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
-		Short:   "List the contexts, with a * at the one that commands use",
+		Short:   "List contexts (* marks the current context)",
 		Example: `  orch context ls`,
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -113,7 +113,7 @@ func newInspectCommand(env *console.Env) *cobra.Command {
 	var f cli.FormatFlags
 	cmd := &cobra.Command{
 		Use:   "inspect [CONTEXT...]",
-		Short: "Print contexts, or the current one, without their tokens",
+		Short: "Show details of contexts (default: the current context), without tokens",
 		Example: `  orch context inspect prod
   orch context inspect --format '{{join .Addresses ","}}'`,
 		ValidArgsFunction: completeNames(env),
@@ -146,7 +146,7 @@ func newInspectCommand(env *console.Env) *cobra.Command {
 func newShowCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show",
-		Short:   "Print the name of the context that commands use",
+		Short:   "Print the name of the current context",
 		Example: `  orch context show`,
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

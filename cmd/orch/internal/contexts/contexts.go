@@ -54,10 +54,10 @@ type Set struct {
 func CheckName(name string) error {
 	switch {
 	case name == Default:
-		return &exit.UsageError{Text: "the context default is the agent of this machine, and cannot be changed",
+		return &exit.UsageError{Text: "the default context is reserved for the local agent and cannot be changed",
 			Hint: "choose another name"}
 	case len(name) > maxName || !validName.MatchString(name):
-		return exit.Usagef("%.80q is no name for a context: use up to %d letters, digits and _.+-, and begin with a letter or a digit",
+		return exit.Usagef("invalid context name %.80q: use up to %d letters, digits and _.+-, starting with a letter or a digit",
 			name, maxName)
 	}
 	return nil
@@ -73,7 +73,8 @@ func (s *Set) Get(name string) (*Context, error) {
 
 // NotFound returns the error for a name that no context has.
 func NotFound(name string) error {
-	return &exit.Fault{Err: fmt.Errorf("there is no context %.80q", name), Code: exit.NotFound, Hint: "orch context ls lists them"}
+	return &exit.Fault{Err: fmt.Errorf("context %.80q not found", name), Code: exit.NotFound,
+		Hint: "to list contexts, run: orch context ls"}
 }
 
 func (s *Set) find(wanted func(Context) bool) *Context {

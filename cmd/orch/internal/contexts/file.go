@@ -37,7 +37,7 @@ func (f File) Read() (Set, error) {
 	}
 	content, err := os.ReadFile(string(f))
 	if err != nil {
-		return s, fmt.Errorf("the contexts cannot be read: %w", err)
+		return s, fmt.Errorf("cannot read contexts: %w", err)
 	}
 	if err := s.decode(content); err != nil {
 		return Set{}, fmt.Errorf("%s is damaged: %w", f, err)
@@ -68,7 +68,7 @@ func (s *Set) decode(content []byte) error {
 // be read is left as it is.
 func (f File) Edit(edit func(*Set) error) error {
 	if f == "" {
-		return errors.New("contexts cannot be stored, since neither HOME nor XDG_CONFIG_HOME names a directory")
+		return errors.New("cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set to an absolute path")
 	}
 	path := string(f)
 	if target, err := filepath.EvalSymlinks(path); err == nil { // a link to the file stays one
@@ -76,7 +76,7 @@ func (f File) Edit(edit func(*Set) error) error {
 	}
 	dir, err := lockDir(filepath.Dir(path))
 	if err != nil {
-		return fmt.Errorf("contexts cannot be stored: %w", err)
+		return fmt.Errorf("cannot save contexts: %w", err)
 	}
 	defer dir.Close()
 	s, err := f.Read()
@@ -91,7 +91,7 @@ func (f File) Edit(edit func(*Set) error) error {
 		err = atomicfile.Save(path, append(content, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("contexts cannot be stored in %s: %w", f, err)
+		return fmt.Errorf("cannot save contexts to %s: %w", f, err)
 	}
 	return inheritOwner(path)
 }
