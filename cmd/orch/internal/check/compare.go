@@ -70,17 +70,18 @@ func Compare(s Snapshot) []Finding {
 	for _, n := range s.Nodes {
 		c.checkAnswer(n)
 		for _, a := range n.Alarms {
-			f := Finding{Kind: Violation, Rule: a.Code, Found: a.Detail, Expected: "that a person decides"}
+			f := Finding{Kind: Violation, Rule: a.Code, Found: a.Detail, Expected: "manual intervention"}
 			if a.Code == api.AlarmDiskFull {
-				f.Expected = "room on the disk"
+				f.Expected = "free disk space"
 			}
 			c.add(n.ID, f)
 		}
 	}
 	for _, t := range s.Tasks {
 		if t.Home != "" && t.Desired != "stopped" {
-			c.add(t.Home, Finding{Kind: Bound, Rule: "home", Job: t.Job, Task: t.ID, Found: "runs where its data are, which is no fault",
-				Expected: "orch move " + t.ID + " NODE, only if it is to run elsewhere"})
+			c.add(t.Home, Finding{Kind: Bound, Rule: "home", Job: t.Job, Task: t.ID,
+				Found:    "bound to the node that has its data (not a fault)",
+				Expected: "no action; to move the task: orch move " + t.ID + " NODE"})
 		}
 	}
 	c.checkTables()
@@ -117,12 +118,12 @@ func IsAlive(n api.Node) bool {
 
 // checkAnswer adds a finding if the member n is not alive, has not reported, or is still starting or draining.
 func (c *comparison) checkAnswer(n api.Node) {
-	f := Finding{Kind: Silent, Rule: "answer", Expected: "an answer"}
+	f := Finding{Kind: Silent, Rule: "answer", Expected: "a response"}
 	r := c.Reports[n.ID]
 	switch {
 	case !IsAlive(n):
 		f.Found = withReason(string(n.Status), n.Reason)
-		f.Expected = "an answer; orch node rm forgets a node that is gone for good"
+		f.Expected = "a response; if the node is permanently gone, remove it with orch node rm"
 	case r.Fault != "":
 		f.Found = r.Fault
 	case n.Status == api.NodeStarting:
@@ -134,7 +135,7 @@ func (c *comparison) checkAnswer(n api.Node) {
 		f.Kind = Unsettled
 		f.Rule = "drain"
 		f.Found = "draining, with " + output.Count(n.Tasks, "task")
-		f.Expected = "none"
+		f.Expected = "no tasks"
 	default:
 		return
 	}
@@ -177,8 +178,8 @@ func (c *comparison) checkTables() {
 		for _, id := range ids {
 			c.add(id, Finding{
 				Kind: Violation, Rule: "table", Subject: digest + " " + best, // tables that still change are a new finding each time
-				Found: fmt.Sprintf("a table of %s, digest %s", output.Count(c.Reports[id].Digest.Records, "record"), digest),
-				Expected: fmt.Sprintf("%s, digest %s, as %s",
+				Found: fmt.Sprintf("cluster state with %s, digest %s", output.Count(c.Reports[id].Digest.Records, "record"), digest),
+				Expected: fmt.Sprintf("%s, digest %s, as on %s",
 					output.Count(c.Reports[have[best][0]].Digest.Records, "record"), best, c.names(have[best])),
 			})
 		}
@@ -233,12 +234,12 @@ func (c *comparison) checkViews() {
 		reported := c.Reports[n.ID].Digest != nil
 		switch {
 		case reported:
-			f.Expected += ", since it answers"
+			f.Expected += ", since it responds"
 		case len(yes) >= len(no):
-			f.Expected += ", as " + c.names(yes) + " see it"
+			f.Expected += ", as " + c.names(yes) + " report"
 		default:
 			wrong = yes
-			f.Found, f.Expected = f.Expected, f.Found+", as "+c.names(no)+" see it"
+			f.Found, f.Expected = f.Expected, f.Found+", as "+c.names(no)+" report"
 		}
 		for _, id := range wrong {
 			c.add(id, f)
@@ -265,7 +266,7 @@ func (c *comparison) checkCapacity(n api.Node, r Report) {
 	if used.CPUs > n.Capacity.CPUs || used.Memory>>20 > n.Capacity.Memory>>20 {
 		c.add(n.ID, Finding{
 			Kind: Violation, Rule: "capacity",
-			Found:    fmt.Sprintf("tasks for %s cpus and %s", used.CPUs, used.Memory),
+			Found:    fmt.Sprintf("tasks reserve %s cpus and %s", used.CPUs, used.Memory),
 			Expected: fmt.Sprintf("at most %s cpus and %s", n.Capacity.CPUs, n.Capacity.Memory),
 		})
 	}

@@ -7,8 +7,8 @@ import "strings"
 func (c *comparison) checkImages() {
 	for _, m := range c.Missing {
 		name, _, _ := strings.Cut(m.Image, "@")
-		f := Finding{Kind: NotServed, Rule: "image", Job: m.Job, Subject: m.Image, Expected: "a node that has it"}
-		f.Found = "job " + m.Job + " needs image " + name + ", which no live node has and no registry gives: " + m.Hint
+		f := Finding{Kind: NotServed, Rule: "image", Job: m.Job, Subject: m.Image, Expected: "the image on at least one node"}
+		f.Found = "job " + m.Job + " needs image " + name + ", which was not found on any live node or in a registry: " + m.Hint
 		if c.jobs[m.Job].Schedule != "" {
 			f.Kind = Violation
 		}

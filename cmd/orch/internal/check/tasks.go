@@ -46,7 +46,7 @@ func (c *comparison) checkJob(j api.Job) {
 		}
 		id := api.TaskID{Job: j.Name, Index: i}
 		c.add("", Finding{Kind: Violation, Rule: "task", Job: j.Name, Task: id.String(), Found: "no task",
-			Expected: "a task, since the job wants " + output.Count(j.Replicas, "replica")})
+			Expected: "a task, since the job specifies " + output.Count(j.Replicas, "replica")})
 	}
 }
 
@@ -60,7 +60,7 @@ func (c *comparison) checkGlobal(j api.Job) {
 			j.Misfit(n.Traits()) == ""
 		switch {
 		case !known && may && !stopped(j):
-			f.Found, f.Expected = "no task", "a task, since the node may run the job"
+			f.Found, f.Expected = "no task", "a task, since the node is eligible for the job"
 			c.add(n.ID, f)
 		case known && t.Desired != "stopped":
 			c.checkTask(j, t)
@@ -107,19 +107,19 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 		}
 		if t.NotCopied != "" {
 			c.add(t.Node, Finding{Kind: Uncopied, Rule: "copied", Job: t.Job, Task: t.ID, Found: t.NotCopied,
-				Expected: fmt.Sprintf("copies: %d, brought up to date each %s", j.Copies, j.CopyEvery)})
+				Expected: fmt.Sprintf("copies: %d, updated every %s", j.Copies, j.CopyEvery)})
 		}
 		if t.TemplateHash != j.Template {
 			c.add(t.Node, Finding{
 				Kind: Unsettled, Rule: "template", Job: t.Job, Task: t.ID,
-				Found:    "made of an earlier specification (" + t.TemplateHash + ")",
-				Expected: "to be replaced by one of version " + fmt.Sprint(j.Generation) + " (" + j.Template + ")",
+				Found:    "created from an outdated specification (" + t.TemplateHash + ")",
+				Expected: "replacement by a task of version " + fmt.Sprint(j.Generation) + " (" + j.Template + ")",
 			})
 		}
 		return
 	case t.State == api.Pending && t.Reason == "":
 		f.Kind = Violation
-		f.Found = "pending, and nobody says why"
+		f.Found = "pending without a reason"
 		f.Expected = t.Desired + ", or a reason"
 		f.MayLast = explainLimit
 	default:
@@ -155,15 +155,15 @@ func (c *comparison) checkRunning(t api.Task) {
 		}
 		if h.Hash != t.TemplateHash {
 			f.Rule = "template"
-			f.Found = "container " + h.ID + " is made of " + h.Hash
-			f.Expected = "of " + t.TemplateHash + ", as its record says"
+			f.Found = "container " + h.ID + " has specification " + h.Hash
+			f.Expected = "specification " + t.TemplateHash + ", as recorded"
 			c.add(t.Node, f)
 		}
 		return
 	}
 	f.Rule = "engine"
-	f.Found = "recorded as running, and no engine of its node has it"
-	f.Expected = "a container that runs"
+	f.Found = "recorded as running, but not found on its node"
+	f.Expected = "a running container"
 	c.add(t.Node, f)
 }
 
@@ -196,17 +196,17 @@ func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
 	t, known := c.slots[slotOf(h)]
 	switch {
 	case h.Node != node:
-		add("node", "container "+h.ID+" is labelled as one of "+c.name(h.Node), "containers of its own", 0)
+		add("node", "container "+h.ID+" is labelled as belonging to "+c.name(h.Node), "only this node's containers", 0)
 	case here && h.Life > incarnationOf(j):
-		add("unwanted", "runs, of a later job of that name than the table has", "nothing of it", bootGrace+stop)
+		add("unwanted", "running, but belongs to a newer job of this name than the cluster state has", "no container", bootGrace+stop)
 	case !here && !known:
-		add("unwanted", "runs, and no job has that name", "nothing of it", bootGrace+stop)
+		add("unwanted", "running, but its job does not exist", "no container", bootGrace+stop)
 	case !here || h.Life < incarnationOf(j):
-		add("unwanted", "runs, and its job was removed", "nothing of it", stop)
+		add("unwanted", "running, but its job was removed", "no container", stop)
 	case !c.wants(j, h.Index):
-		add("unwanted", "runs, and the job does not want it", "nothing of it", stop)
+		add("unwanted", "running, but its job no longer needs it", "no container", stop)
 	case !known:
-		add("unwanted", "runs, and nobody has a record of it", "a record", bootGrace)
+		add("unwanted", "running, but not recorded in the cluster state", "a record", bootGrace)
 	default:
 		c.checkInstances(node, h, j, t)
 	}
@@ -220,29 +220,29 @@ func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job,
 	switch {
 	case belongs(h, t):
 		if c.hasTwin(h) {
-			f.Found = "another container of the same attempt runs"
-			f.Expected = "one"
+			f.Found = "duplicate container for the same attempt"
+			f.Expected = "one container"
 			f.MayLast = 0
 			c.add(node, f)
 		}
 		return
 	case t.State == api.Complete:
-		f.Found, f.Expected = "runs, and the task is complete", "nothing of it"
+		f.Found, f.Expected = "running, but the task is complete", "no container"
 	case h.Epoch > t.Epoch:
 		f.Rule = "epoch"
-		f.Found = "runs"
-		f.Expected = t.Attempt + " to be the last attempt, as the table says"
+		f.Found = "running"
+		f.Expected = t.Attempt + " to be the latest attempt, as in the cluster state"
 		f.MayLast = 0
 	case t.State == api.Lost && t.Node == h.Node:
 		return // the node has just come back
 	case h.Epoch == t.Epoch && (t.Node == "" || t.Node == h.Node):
-		f.Found, f.Expected = "runs, and its attempt has ended ("+string(t.State)+")", "nothing of it"
+		f.Found, f.Expected = "running, but its attempt has finished ("+string(t.State)+")", "no container"
 	case t.State == api.Running && t.Unproven && !j.StopFirst():
 		return // it serves until the new instance has proven itself
 	case t.State == api.Running && IsAlive(c.nodes[t.Node]):
-		f.Found, f.Expected = "runs beside "+t.Attempt+on, "only "+t.Attempt
+		f.Found, f.Expected = "running alongside "+t.Attempt+on, "only "+t.Attempt
 	case j.StopFirst() && t.State.Live():
-		f.Found, f.Expected = "runs while "+t.Attempt+on+" is "+string(t.State), "to end first"
+		f.Found, f.Expected = "running while "+t.Attempt+on+" is "+string(t.State), "the old container to stop first"
 	default:
 		return // it serves until the next one runs
 	}

@@ -33,10 +33,10 @@ const (
 func NewLabCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lab",
-		Short: "Try a cluster on this machine, and break it",
-		Long: `Make a cluster of real nodes on this machine, and break it by hand: to learn how orch heals,
-to teach it, or to see what your job does when a node dies.`,
-		Example: `  eval "$(sudo orch lab up -n 5)"                            # other commands now ask this cluster
+		Short: "Run a local test cluster and inject failures",
+		Long: `Run a cluster of real nodes on this host and inject failures by hand. Use it to learn or teach
+how orch recovers, or to see what your job does when a node fails.`,
+		Example: `  eval "$(sudo orch lab up -n 5)"                            # other commands now use this cluster
   orch run --name web --replicas 9 --driver process sleep 1d
   sudo orch lab unplug n3                                    # and see orch ps -w
   sudo orch lab cut n1,n2/n3,n4,n5
@@ -54,7 +54,7 @@ to teach it, or to see what your job does when a node dies.`,
 func labDir() (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("there is no place for a lab: %w", err)
+		return "", fmt.Errorf("cannot determine the lab directory: %w", err)
 	}
 	return filepath.Join(cache, "orch-lab"), nil
 }
@@ -82,7 +82,8 @@ func callDaemon(ctx context.Context, o daemon.Request) ([]daemon.Node, error) {
 	}
 	nodes, err := daemon.Call(ctx, dir, o)
 	if errors.Is(err, daemon.ErrNoLab) {
-		return nil, &exit.UsageError{Text: err.Error(), Hint: "orch lab up makes one; root has a lab of its own: sudo orch lab ls"}
+		return nil, &exit.UsageError{Text: err.Error(),
+			Hint: "to start a lab, run: orch lab up; root has a separate lab, see: sudo orch lab ls"}
 	}
 	return nodes, err
 }
@@ -94,25 +95,26 @@ func newLabUpCommand(env *console.Env) *cobra.Command {
 	nat := false
 	cmd := &cobra.Command{
 		Use:   "up",
-		Short: "Start a cluster on this machine",
-		Long: `Start a cluster of real nodes on this machine. It prints the ORCH_API that has other commands
-ask this cluster. The tasks are processes; with --driver docker they are containers.
+		Short: "Start a test cluster on this host",
+		Long: `Start a cluster of real nodes on this host, and print the ORCH_API setting that points other
+commands to it. Tasks run as processes, or as containers with --driver docker.
 
-Root gets nodes with networks of their own, which can be unplugged, cut and slowed down. Processes are
-in the network of their node. With Docker, each node serves its ingress ports and domains at the
-address that orch lab ls shows.
+When run as root, each node has its own network, which you can unplug, partition or slow down.
+Processes run in their node's network. With Docker, each node serves its ingress ports and
+domains at the address shown by orch lab ls.
 
-With --nat, two nodes are public servers, or one if there are fewer than four nodes. The others are in two
-homes behind NAT, and reach the other home through a relay. That needs root, and the tasks are processes.`,
+With --nat, two nodes are public servers (one if there are fewer than four nodes). The other
+nodes are in two private networks behind NAT, connected through a relay. This requires root and
+the process driver.`,
 		Example: `  eval "$(sudo orch lab up -n 5)"
-  eval "$(sudo orch lab up --nat)"     # two servers, and three machines in two homes`,
+  eval "$(sudo orch lab up --nat)"     # two servers, and three nodes behind NAT`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if nat && !cmd.Flags().Changed("nodes") {
 				count = natNodes
 			}
 			if count < 1 || count > labNodes {
-				return exit.Usagef("-n %d is not a number of nodes from 1 to %d", count, labNodes)
+				return exit.Usagef("-n %d: the number of nodes must be from 1 to %d", count, labNodes)
 			}
 			if err := cli.CheckChoice("--driver", driver, "process", "docker"); err != nil {
 				return err
@@ -138,10 +140,10 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 			if err != nil {
 				// An error of this cleanup matters less than why the lab did not come up.
 				_, _ = daemon.Call(context.WithoutCancel(cmd.Context()), dir, daemon.Request{Do: "down"})
-				return fmt.Errorf("the lab did not come up: %w", err)
+				return fmt.Errorf("the lab failed to start: %w", err)
 			}
 			apis := output.Texts(nodes, func(n daemon.Node) string { return n.API })
-			env.Report().Notef("a cluster of %d is up; orch lab down ends it", len(nodes))
+			env.Report().Notef("Started a %d-node cluster. To remove it: orch lab down", len(nodes))
 			if profile == "fast" {
 				env.Report().Notef("Profile fast detects failures sooner than real nodes do. For real timing: --profile lan")
 			}
@@ -152,9 +154,10 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 			return nil
 		},
 	}
-	cmd.Flags().IntVarP(&count, "nodes", "n", count, "how many `NODES`")
+	cmd.Flags().IntVarP(&count, "nodes", "n", count, "number of `NODES`")
 	cmd.Flags().StringVar(&driver, "driver", driver, "run tasks as `KIND`: process or docker")
-	cmd.Flags().BoolVar(&nat, "nat", false, "put nodes in two homes behind NAT, and the others on public addresses; 5 nodes by default")
+	cmd.Flags().BoolVar(&nat, "nat", false,
+		"place some nodes in two networks behind NAT, and the rest on public addresses; 5 nodes by default")
 	cmd.Flags().StringVar(&profile, "profile", profile, "`TIMING` of gossip: fast, or lan as on real nodes")
 	cli.CompleteFlag(cmd, "profile", "fast", "lan")
 	cli.CompleteFlag(cmd, "driver", "process", "docker")
@@ -165,9 +168,9 @@ homes behind NAT, and reach the other home through a relay. That needs root, and
 func checkNAT(driver string) error {
 	switch {
 	case driver == "docker":
-		return exit.Usagef("--nat does not go with --driver docker: containers use the network of this machine")
+		return exit.Usagef("--nat cannot be used with --driver docker: containers use the host's network")
 	case runtime.GOOS != "linux":
-		return exit.Usagef("--nat needs the network namespaces of Linux")
+		return exit.Usagef("--nat requires Linux network namespaces")
 	case os.Geteuid() != 0:
 		return &exit.UsageError{Text: "--nat needs root", Hint: "sudo orch lab up --nat"}
 	}
@@ -178,7 +181,7 @@ func checkNAT(driver string) error {
 // It returns when the daemon accepts requests, and fails if a lab is up already.
 func startDaemon(ctx context.Context, dir, driver string, args []string) error {
 	if _, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
-		return &exit.UsageError{Text: "a lab is up already", Hint: "orch lab ls shows it, and orch lab down ends it"}
+		return &exit.UsageError{Text: "a lab is already running", Hint: "to see it, run: orch lab ls; to remove it, run: orch lab down"}
 	}
 	if err := removeLab(ctx, dir); err != nil {
 		return err
@@ -210,11 +213,11 @@ func startDaemon(ctx context.Context, dir, driver string, args []string) error {
 		select {
 		case <-ended:
 			words, _ := os.ReadFile(log.Name())
-			cancel(fmt.Errorf("the lab has ended: %s", bytes.TrimSpace(words)))
+			cancel(fmt.Errorf("the lab exited: %s", bytes.TrimSpace(words)))
 		case <-ctx.Done():
 		}
 	}()
-	return lab.Eventually(ctx, "the lab takes orders", func() error {
+	return lab.Eventually(ctx, "wait for the lab to start", func() error {
 		_, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"})
 		return err
 	})
@@ -240,7 +243,7 @@ func newLabDaemonCommand() *cobra.Command {
 	var profile string
 	cmd := &cobra.Command{
 		Use:    "keep DIR DRIVER [PLACE...]",
-		Short:  "Keep a lab until it is ended",
+		Short:  "Run the lab daemon",
 		Hidden: true,
 		Args:   cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -305,7 +308,7 @@ func newLabListCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list", "ps"},
-		Short:   "List the nodes of the lab, and what is broken",
+		Short:   "List the lab's nodes and injected faults",
 		Example: "  orch lab ls -o json",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -334,11 +337,12 @@ func newLabFaultCommand(env *console.Env, do, short string) *cobra.Command {
 
 func newLabUnplugCommand(env *console.Env) *cobra.Command {
 	cmd := newLabFaultCommand(env, "unplug", "Cut the power of nodes, so that they go silent")
-	cmd.Long = `Cut the power of nodes: their agents and tasks die, and all their packets are dropped. Other
-nodes have to wait for a timeout. For the timeouts of real nodes, use orch lab up --profile lan.
+	cmd.Long = `Simulate a power failure: the nodes' agents and tasks are killed, and all their packets are
+dropped. Other nodes notice only after a timeout. For realistic timeouts, use orch lab up
+--profile lan.
 
-Without Linux and root, the nodes are frozen instead. The kernel still answers for them, so
-that measures only Serf's verdict (the gossip timeout).`
+Without Linux and root, the nodes are frozen instead. The kernel still responds for a frozen
+node, so the failure is detected only by the gossip timeout.`
 	return cmd
 }
 
@@ -346,10 +350,10 @@ func newLabCutCommand(env *console.Env) *cobra.Command {
 	oneWay := false
 	cmd := &cobra.Command{
 		Use:   "cut NODE,...[/NODE,...]",
-		Short: "Cut nodes off from others, or from all others",
+		Short: "Partition nodes from some or all other nodes",
 		Example: `  orch lab cut n1,n2/n3,n4,n5
   orch lab cut n3
-  orch lab cut --one-way n1/n2     # n2 hears nothing of n1, and n1 still hears n2`,
+  orch lab cut --one-way n1/n2     # drops packets from n1 to n2, but not from n2 to n1`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, to, both := strings.Cut(args[0], "/")
@@ -360,21 +364,21 @@ func newLabCutCommand(env *console.Env) *cobra.Command {
 			return sendAndPrint(env, cmd, o)
 		},
 	}
-	cmd.Flags().BoolVar(&oneWay, "one-way", false, "only what the first nodes send is lost")
+	cmd.Flags().BoolVar(&oneWay, "one-way", false, "drop only the packets sent by the first group")
 	return cmd
 }
 
 func newLabSlowCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "slow NODE... TIME",
-		Short:   "Have each round trip to nodes take longer",
+		Short:   "Add round-trip latency to nodes",
 		Example: "  orch lab slow n2 200ms",
 		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			last := len(args) - 1
 			by, err := time.ParseDuration(args[last])
 			if err != nil || by < 0 || by > time.Minute {
-				return exit.Usagef("%.80q is not a time of at most a minute, such as 200ms", args[last])
+				return exit.Usagef("invalid delay %.80q: expected a duration of at most a minute, such as 200ms", args[last])
 			}
 			return sendAndPrint(env, cmd, daemon.Request{Do: "slow", Nodes: args[:last], Delay: by})
 		},
@@ -384,7 +388,7 @@ func newLabSlowCommand(env *console.Env) *cobra.Command {
 func newLabHealCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "heal",
-		Short:   "Mend all links, and start all nodes that were killed, unplugged or frozen",
+		Short:   "Restore all links, and start all nodes that were killed, unplugged or frozen",
 		Example: "  orch lab heal",
 		Args:    cli.NoArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return sendAndPrint(env, cmd, daemon.Request{Do: "heal"}) },
@@ -394,7 +398,7 @@ func newLabHealCommand(env *console.Env) *cobra.Command {
 func newLabDownCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "down",
-		Short:   "End the cluster, with all that runs in it",
+		Short:   "Stop and remove the lab and all its tasks",
 		Example: "  orch lab down",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -408,9 +412,9 @@ func newLabDownCommand() *cobra.Command {
 				}
 				return removeLab(cmd.Context(), dir) // the daemon was killed, and has left its directory
 			}
-			return lab.Eventually(cmd.Context(), "the lab has ended", func() error {
+			return lab.Eventually(cmd.Context(), "wait for the lab to stop", func() error {
 				if exists(dir) {
-					return errors.New("it is still there: see " + dir)
+					return errors.New("the lab directory still exists: " + dir)
 				}
 				return nil
 			})

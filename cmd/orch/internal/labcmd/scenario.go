@@ -25,12 +25,12 @@ func NewScenarioCommand(env *console.Env, version api.Version) *cobra.Command {
 		Use:        "scenario",
 		SuggestFor: []string{"experiment", "chaos"},
 		Short:      "Measure what clusters do when nodes fail",
-		Long: `Run an experiment again and again, each time with fresh nodes on this machine, and get a
-folder with figures, tables and charts. An experiment is a short file:
+		Long: `Run an experiment repeatedly, each time with new nodes on this host, and write statistics,
+tables and charts to a directory. An experiment is defined in a short file:
 
 ` + exampleScenario() + `
 Without an image, a job runs processes that sleep, and no Docker is needed. The experiments
-do not touch the cluster that this machine belongs to.
+do not affect the cluster that this host belongs to.
 
 ` + scenarioReference(),
 	}
@@ -61,12 +61,12 @@ func scenarioReference() string {
 			steps.Add("  "+name, key.About)
 		}
 	}
-	list("Steps, with what they can say (kill: n2 is short for kill: {node: n2}, and so with each *)", steps)
+	list("Steps and their options (* marks the default option: kill: n2 is short for kill: {node: n2})", steps)
 	targets := &output.Table{}
 	for _, s := range experiment.TargetExamples {
 		targets.Add(s)
 	}
-	list("Ways to name nodes", targets)
+	list("Node selectors", targets)
 	measures := &output.Table{}
 	for _, m := range experiment.Measures {
 		measures.Add(m.Name, m.About)
@@ -74,10 +74,11 @@ func scenarioReference() string {
 	ofJob := experiment.MeasureNamed(experiment.TasksOf + "JOB")
 	measures.Add(ofJob.Name, ofJob.About)
 	list("Measures", measures)
-	b.WriteString(`Expectations are about a measure over all runs, such as expect: {repaired.p90: < 5s}. There are
+	b.WriteString(`An expectation tests a statistic over all runs, such as expect: {repaired.p90: < 5s}. The
+statistics are
 ` + strings.Join(experiment.Figures, ", ") + ". A setting with several values, such as nodes: [3, 5], is tried with each of them.\n\n" +
 		"The default profile, fast, detects failures sooner than real nodes do. For real timing, set profile: lan.\n\n" +
-		"With nat: true, the nodes are servers and machines behind NAT, as with orch lab up --nat. That needs Linux and root.")
+		"With nat: true, the nodes are public servers and hosts behind NAT, as with orch lab up --nat.\nThis requires Linux and root.")
 	return b.String()
 }
 
@@ -89,8 +90,8 @@ func readScenario(arg string) (f experiment.File, name string, err error) {
 		s, err = text.ReadFile(arg)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		wrong := exit.Usagef("there is no file %.200s, and no scenario of that name comes with orch", arg)
-		wrong.Hint = "orch scenario list names those that do: " + strings.Join(experiment.BuiltIn(), ", ")
+		wrong := exit.Usagef("no file or built-in scenario named %.200s", arg)
+		wrong.Hint = "built-in scenarios (orch scenario list): " + strings.Join(experiment.BuiltIn(), ", ")
 		return f, "", wrong
 	}
 	if err != nil {
@@ -98,7 +99,7 @@ func readScenario(arg string) (f experiment.File, name string, err error) {
 	}
 	f, err = experiment.Parse(arg, s)
 	if err != nil {
-		return f, "", &exit.UsageError{Text: err.Error(), Hint: "orch scenario --help lists all that a file can say"}
+		return f, "", &exit.UsageError{Text: err.Error(), Hint: "for the file format, run: orch scenario --help"}
 	}
 	return f, strings.TrimSuffix(filepath.Base(arg), filepath.Ext(arg)), nil
 }
@@ -119,7 +120,7 @@ func newScenarioListCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
-		Short:   "List the scenarios that come with orch",
+		Short:   "List the built-in scenarios",
 		Example: `  orch scenario list
   orch scenario list -o json`,
 		Args: cli.NoArguments,
@@ -146,7 +147,7 @@ func newScenarioListCommand(env *console.Env) *cobra.Command {
 func newScenarioShowCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show NAME",
-		Short:   "Print the file of a scenario that comes with orch, to change it",
+		Short:   "Print the file of a built-in scenario",
 		Example: "  orch scenario show one-dies > mine.yaml",
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return experiment.BuiltIn(), cobra.ShellCompDirectiveNoFileComp
@@ -155,7 +156,7 @@ func newScenarioShowCommand(env *console.Env) *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error {
 			s, known := experiment.Text(args[0])
 			if !known {
-				return exit.Usagef("there is no scenario %.80q, only %s", args[0], strings.Join(experiment.BuiltIn(), ", "))
+				return exit.Usagef("scenario %.80q not found; available: %s", args[0], strings.Join(experiment.BuiltIn(), ", "))
 			}
 			_, err := env.Stdout.Write([]byte(s))
 			return err
@@ -166,7 +167,7 @@ func newScenarioShowCommand(env *console.Env) *cobra.Command {
 // oneScenario is a [cobra.PositionalArgs] that requires exactly one argument, which is not empty.
 func oneScenario(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || args[0] == "" {
-		return exit.Usagef("%s takes one scenario, and there are %d", cmd.CommandPath(), len(args))
+		return exit.Usagef("%s requires exactly one scenario, got %d", cmd.CommandPath(), len(args))
 	}
 	return nil
 }

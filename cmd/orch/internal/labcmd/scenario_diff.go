@@ -24,8 +24,8 @@ func newScenarioSchemaCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print a JSON schema of scenario files, for editors",
-		Long: `Print a JSON schema of scenario files. It has all kinds of steps, all ways to name nodes, and
-all measures. Editors with the YAML language server complete and check a file that begins with
+		Long: `Print a JSON schema for scenario files, covering all steps, node selectors and measures. For
+completion and validation in editors with the YAML language server, start the file with:
 
   # yaml-language-server: $schema=scenario.schema.json`,
 		Example: "  orch scenario schema > scenario.schema.json",
@@ -41,14 +41,14 @@ func newScenarioDiffCommand(env *console.Env) *cobra.Command {
 	f := cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}
 	cmd := &cobra.Command{
 		Use:   "diff A B",
-		Short: "Say what differs between two results beyond the noise",
-		Long: `Compare two results, each a folder that orch scenario run has made. A scenario in place of
-a folder is run first. If no difference is found, there may still be one that is too small for
-so few runs. A warning is printed if the results have different faults or profiles.`,
+		Short: "Show significant differences between two results",
+		Long: `Compare two result directories created by orch scenario run. If an argument is a scenario
+instead of a directory, it is run first. Small differences may go undetected with few runs. A
+warning is printed if the results have different faults or profiles.`,
 		Example: "  orch scenario diff before after\n  orch scenario diff mine.yaml other.yaml",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return exit.Usagef("%s takes two results, and there are %d", cmd.CommandPath(), len(args))
+				return exit.Usagef("%s requires exactly two results, got %d", cmd.CommandPath(), len(args))
 			}
 			return nil
 		},
@@ -89,7 +89,7 @@ func resultOf(ctx context.Context, env *console.Env, arg, which string) (string,
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return "", fmt.Errorf("find the program to run the scenario: %w", err)
+		return "", fmt.Errorf("cannot locate the orch binary: %w", err)
 	}
 	dir := "diff-" + which + "-" + env.Now().Format("2006-01-02-150405")
 	run := exec.CommandContext(ctx, self, "scenario", "run", arg, "--dir", dir)
@@ -111,7 +111,7 @@ func resultOf(ctx context.Context, env *console.Env, arg, which string) (string,
 
 func printDifferences(env *console.Env, o output.Options, all []results.Difference) error {
 	if len(all) == 0 {
-		return exit.Usagef("the two results have no combination of settings with the same measure: run both with the same --nodes")
+		return exit.Usagef("the results have no settings and measure in common; run both scenarios with the same --nodes")
 	}
 	median := func(head, key string, get func(results.Difference) results.Number) output.Column[results.Difference] {
 		return output.Column[results.Difference]{Head: head, Key: key,

@@ -14,9 +14,9 @@ import (
 func newScenarioReportCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "report FOLDER",
-		Short: "Make the reports of a result again, without running anything",
-		Long: `Make the tables, charts and pages in the folder of a result again from its events. Use it
-after an upgrade of orch, or if you have deleted or changed them.`,
+		Short: "Regenerate the reports of a result without rerunning it",
+		Long: `Regenerate the tables, charts and pages in a result directory from its recorded events. Use this
+after upgrading orch, or if the reports were deleted or changed.`,
 		Example: "  orch scenario report one-dies-2026-01-31-120000",
 		Args:    oneScenario,
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -49,10 +49,10 @@ func newScenarioRunCommand(env *console.Env, version api.Version) *cobra.Command
 	cmd := &cobra.Command{
 		Use:   "run FILE|NAME",
 		Short: "Run a scenario and write a folder with the results",
-		Long: `Run a scenario: a file, or one that comes with orch. Each run starts new nodes on this
-machine and ends them. Ctrl-C ends the experiment and keeps the runs that are complete.
+		Long: `Run a scenario file or a built-in scenario. Each run starts new nodes on this host and stops
+them afterwards. Ctrl-C stops the experiment and keeps the completed runs.
 
-The exit code is 6 if something is not as the scenario expects.`,
+The exit code is 6 if an expectation is not met.`,
 		Example: `  orch scenario run one-dies --quick
   orch scenario run mine.yaml --repeat 20 --nodes 3,5,10`,
 		Args:              oneScenario,
@@ -60,12 +60,12 @@ The exit code is 6 if something is not as the scenario expects.`,
 		RunE:              s.run,
 	}
 	f := cmd.Flags()
-	f.BoolVar(&s.quick, "quick", false, fmt.Sprintf("a first answer: %d runs with the first number of nodes", quickRuns))
-	f.IntVar(&s.repeat, "repeat", 0, "make `N` runs of each combination, whatever the file says")
-	f.IntSliceVar(&s.nodes, "nodes", nil, "start `N,...` nodes, whatever the file says")
-	f.StringVar(&s.dir, "dir", "", "write the results to this new `FOLDER` (default the name of the scenario with the time, here)")
-	f.Uint64Var(&s.seed, "seed", 1, "draw the nodes of steps such as \"any two\" with this `NUMBER`")
-	f.BoolVarP(&s.verbose, "verbose", "v", false, "also say what is done to each node")
+	f.BoolVar(&s.quick, "quick", false, fmt.Sprintf("do only %d runs, with the first node count", quickRuns))
+	f.IntVar(&s.repeat, "repeat", 0, "run each combination `N` times, overriding the file")
+	f.IntSliceVar(&s.nodes, "nodes", nil, "start `N,...` nodes, overriding the file")
+	f.StringVar(&s.dir, "dir", "", "write the results to this new `FOLDER` (default: the scenario's name and a timestamp)")
+	f.Uint64Var(&s.seed, "seed", 1, "seed `NUMBER` for random node selectors such as \"any two\"")
+	f.BoolVarP(&s.verbose, "verbose", "v", false, "print each action on a node")
 	f.BoolVar(&s.enclosed, "enclosed", false, "")
 	_ = f.MarkHidden("enclosed") // the flag exists
 	return cli.WithFormat[results.Figure](env, cmd, &s.format, "table")
@@ -108,18 +108,18 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 	}
 
 	if err := r.Create(s.dir); err != nil {
-		return fmt.Errorf("make the folder for the results: %w", err)
+		return fmt.Errorf("cannot create the results directory: %w", err)
 	}
 	binary, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the program to start as nodes: %w", err)
+		return fmt.Errorf("cannot locate the orch binary: %w", err)
 	}
 	cfg := live.Config{Binary: binary}
 	if s.verbose {
 		cfg.Log = s.env.Stderr
 	}
 	s.env.Report().Notef("%s", r.File.Question)
-	s.env.Report().Notef("%s; the results go to %s", output.Count(r.Planned, "run"), s.dir)
+	s.env.Report().Notef("%s; writing results to %s", output.Count(r.Planned, "run"), s.dir)
 	if r.File.Has("unplug") && !live.UsesNetwork(cmd.Context(), r.File) {
 		s.env.Report().Warnf("%s", lab.FreezeWarning)
 	}
@@ -163,7 +163,7 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 		s.dir = name + "-" + now.Format("2006-01-02-150405")
 	}
 	if exists(s.dir) {
-		return nil, exit.Usagef("--dir: %s exists already: name a new folder", s.dir)
+		return nil, exit.Usagef("--dir: %s already exists; specify a new directory", s.dir)
 	}
 	r := &results.Result{File: f, About: results.About{
 		Name: name, Version: s.version.Version, Commit: s.version.Commit, Machine: live.Machine(), Began: now.Round(0), Seed: s.seed,
@@ -215,7 +215,7 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 		if !v.Held {
 			word, failed = "NOT as expected", true
 		}
-		s.env.Report().Notef("%s: %s, it is %s",
+		s.env.Report().Notef("%s: %s, measured %s",
 			strings.TrimSpace(word+" "+v.Case), v.Text, results.ShowMeasure(v.Got, v.Measure))
 	}
 	if abs, err := filepath.Abs(s.dir); err == nil {

@@ -38,9 +38,9 @@ func NewSimulateCommand(env *console.Env) *cobra.Command {
 	f := &cli.FormatFlags{Allowed: []string{"table", "json"}}
 	cmd := &cobra.Command{
 		Use:   "simulate --nodes FILE --tasks FILE",
-		Short: "Place the tasks of a trace, without running them",
-		Long: `Place the tasks of a trace on its nodes with the code by which orch bids, beside a rule that knows
-everything and one that knows nothing. The tasks repeat until none finds a node. GPUs do not count.
+		Short: "Simulate task placement for a workload trace",
+		Long: `Simulate how orch places the tasks of a trace on its nodes, and compare the result with best-fit
+and random placement. The tasks are repeated until no more fit. GPUs are ignored.
 
 The files are CSV: ` + trace.Columns + `.
 Each row of tasks is a service, and can have a column replicas. Other columns are ignored with a warning.
@@ -92,14 +92,14 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&nodes, "nodes", "", "the nodes are in `FILE`")
-	flags.StringVar(&tasks, "tasks", "", "the tasks are in `FILE`, in the order in which they come")
+	flags.StringVar(&nodes, "nodes", "", "read the nodes from `FILE`")
+	flags.StringVar(&tasks, "tasks", "", "read the tasks from `FILE`, in order of arrival")
 	flags.BoolVar(&cfg.Pack, "pack", false, "fill up one node after the other, as orch run --pack does")
-	flags.IntVar(&cfg.Rate, "rate", 100, "`TASKS` that come in a second")
-	flags.DurationVar(&cfg.Gossip, "gossip", time.Second, "`AGE` of what a node knows of the others")
-	flags.Uint64Var(&cfg.Seed, "seed", 1, "`NUMBER` from which chance begins: the same one gives the same result")
+	flags.IntVar(&cfg.Rate, "rate", 100, "number of `TASKS` that arrive per second")
+	flags.DurationVar(&cfg.Gossip, "gossip", time.Second, "`AGE` of each node's information about other nodes")
+	flags.Uint64Var(&cfg.Seed, "seed", 1, "random seed; the same `NUMBER` gives the same result")
 	flags.StringArrayVar(&compare.texts, "weights", nil, "also score the bids with these `TERM=WEIGHT,...`; can be repeated")
-	flags.IntVar(&compare.runs, "repeat", 0, fmt.Sprintf("make `N` runs of each rule (default %d with --weights)", defaultSimulations))
+	flags.IntVar(&compare.runs, "repeat", 0, fmt.Sprintf("run each rule `N` times (default %d with --weights)", defaultSimulations))
 	return cli.WithFormat[trace.Result](env, cmd, f, "table")
 }
 
@@ -107,12 +107,12 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 func readTrace[T any](report output.Reporter, name string, read func(io.Reader) ([]T, []string, error)) ([]T, error) {
 	file, err := os.Open(name)
 	if err != nil {
-		return nil, &exit.UsageError{Text: err.Error(), Hint: "name a CSV file"}
+		return nil, &exit.UsageError{Text: err.Error(), Hint: "specify a CSV file"}
 	}
 	defer file.Close()
 	all, ignored, err := read(file)
 	if err != nil {
-		return nil, &exit.UsageError{Text: fmt.Sprintf("%s: %v", name, err), Hint: "orch simulate --help says how the files look"}
+		return nil, &exit.UsageError{Text: fmt.Sprintf("%s: %v", name, err), Hint: "for the file format, run: orch simulate --help"}
 	}
 
 	if len(ignored) > 0 {
@@ -139,7 +139,7 @@ func (s simulation) print(w io.Writer, f *cli.FormatFlags) error {
 	for _, line := range t.Lines() {
 		fmt.Fprintln(w, line)
 	}
-	fmt.Fprintf(w, "\norch asked %.1f nodes for each task, and decided %.0f times a second", s.Calls, s.Speed)
+	fmt.Fprintf(w, "\norch queried %.1f nodes per task and made %.0f decisions per second", s.Calls, s.Speed)
 	for _, code := range slices.Sorted(maps.Keys(s.Refusals)) {
 		fmt.Fprintf(w, "; %d refusals: %s", s.Refusals[code], code)
 	}

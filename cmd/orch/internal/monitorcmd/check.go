@@ -35,31 +35,31 @@ func NewCheckCommand(env *console.Env) *cobra.Command {
 	wait := jobspec.Seconds(15 * time.Second)
 	cmd := &cobra.Command{
 		Use:   "check",
-		Short: "Compare what the nodes report, and list what is wrong",
-		Long: `Ask every node for its table, for the nodes that it sees, and for its containers. Then
-compare the answers and list what is wrong. In a healthy cluster
+		Short: "Check the cluster for inconsistencies",
+		Long: `Query every node for its cluster state, its view of the other nodes, and its containers, and
+list any inconsistencies. In a healthy cluster:
 
-  - all nodes have the same table, and agree on which nodes are alive;
-  - each wanted task runs once, on the node and with the specification of its record;
-  - nothing else runs, and no node has more tasks than fit;
+  - all nodes have the same cluster state, and agree on which nodes are alive;
+  - each desired task runs once, on the recorded node and with the recorded specification;
+  - nothing else runs, and no node exceeds its capacity;
   - no disk is full, and the image of each job is on a node or in a registry.
 
-A cluster changes while it is being asked. So if something seems wrong, check looks again
-until all is well, or for as long as --wait. It lists findings of these kinds:
+The cluster can change during a check, so the command repeats the check until the problems clear
+or --wait expires. Findings have these kinds:
 
-  violation   wrong, and was wrong in each look
-  unsettled   wrong, but it changed between the looks, is still under way, or may rightly
-              take longer than the wait
-  silent      a node does not say what it has, so nobody knows
-  not_served  a wanted task does not run, or a node cannot open an ingress port, and the
-              cluster says why
-  unhealthy   a task runs, and its health checks fail or cannot run
-  uncopied    the data of a task have fewer copies than its job wants, or older ones
-  alert       an alert, as orch status shows it
-  bound       not wrong, and not in the table: a task cannot move, since its node has its data
+  violation   a problem that was found in every round
+  unsettled   a problem that changed between rounds, is being resolved, or may normally
+              last longer than --wait
+  silent      a node did not report, so its state is unknown
+  not_served  a desired task is not running, or a node cannot open an ingress port, for a
+              known reason
+  unhealthy   a task is running, but its health checks fail or cannot run
+  uncopied    a task's volumes have too few copies, or outdated copies
+  alert       an alert, as shown by orch status
+  bound       a task is bound to the node with its data (not a problem; omitted from the table)
 
-The exit code is 6 if there is a violation, 5 if something is unsettled or silent, and
-0 otherwise. Alerts do not change it: orch status exits with 0 only if there is none.`,
+The exit code is 6 if there is a violation, 5 if a finding is unsettled or silent, and 0
+otherwise. Alerts do not affect the exit code; to test for alerts, use orch status.`,
 		Example: `  orch check
   orch check --wait 1m -o json`,
 		Args: cli.NoArguments,
@@ -85,7 +85,7 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 			})
 		},
 	}
-	cmd.Flags().Var(&wait, "wait", "how long to look again; 0 looks once, and reports no violation")
+	cmd.Flags().Var(&wait, "wait", "how long to repeat the check; 0 checks once and never reports a violation")
 	return cli.WithFormat[check.Finding](env, cmd, &f, "table")
 }
 
@@ -95,7 +95,7 @@ func checkAlerts(ctx context.Context, env *console.Env, c console.Client) []api.
 	defer cancel()
 	alerts, err := readAlerts(ctx, c)
 	if err != nil && !errors.Is(err, errNoAlerts) {
-		env.Report().Warnf("cannot tell what needs attention: %s", err.Error())
+		env.Report().Warnf("cannot read alerts: %s", err.Error())
 	}
 	return alerts
 }
@@ -135,7 +135,7 @@ func checkCluster(ctx context.Context, env *console.Env, c console.Client, wait 
 			return s, t.Verdict(now), nil
 		}
 		if t.Rounds == 1 {
-			env.Report().Notef("%s; looking again for up to %s", output.Count(len(t.Found), "finding"), wait)
+			env.Report().Notef("%s; checking again for up to %s", output.Count(len(t.Found), "finding"), wait)
 		}
 		if !timing.Sleep(ctx, checkPause) {
 			return s, nil, ctx.Err()
@@ -235,7 +235,7 @@ func summary(s check.Snapshot, found []check.Finding) string {
 	case len(found) > 0:
 		parts = append(parts, "no violation")
 	default:
-		parts = append(parts, "all is as it should be")
+		parts = append(parts, "no problems found")
 	}
 	for _, kind := range check.Kinds[1:] {
 		if n := number[kind]; n > 0 && kind == check.Alert {

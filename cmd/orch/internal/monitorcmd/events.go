@@ -32,16 +32,14 @@ func NewEventsCommand(env *console.Env) *cobra.Command {
 	e := &eventsCommand{env: env, list: []api.Event{}}
 	cmd := &cobra.Command{
 		Use:   "events",
-		Short: "Print what has happened in the cluster",
-		Long: `Print what has happened to jobs, tasks, nodes, volumes, secrets and tokens, as the node that
-is asked has seen it. An event names the token with which somebody has made a change, if it
-is one of orch api-token.
+		Short: "Show cluster events",
+		Long: `Show events for jobs, tasks, nodes, volumes, secrets and tokens, as seen by the connected node.
+Changes made with a token from orch api-token include the token's name.
 
-Unlike docker events, it then ends; -f goes on with new events. A node remembers what
-happened in a day and more, also from before it was restarted: its last 50,000 events or so,
-which take 20 MB on its disk.
+Unlike docker events, the command exits after printing past events. Use -f to follow new events.
+Each node keeps about 50,000 events (20 MB on disk, usually more than a day) across restarts.
 
-If the node that is asked dies, -f goes on with another one of --api or ORCH_API.`,
+If the connected node fails, -f continues with another address from --api or ORCH_API.`,
 		Example: `  orch events --since 10m
   orch events --since 2026-01-02T01:00:00Z --until 2026-01-02T05:00:00Z
   orch events -f --filter type=node --filter type=task.failed
@@ -51,9 +49,9 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
 		RunE: e.run,
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&e.follow, "follow", "f", false, "go on with new events until Ctrl-C")
-	f.StringVar(&e.since, "since", "", "begin with events at `TIME`: 10m (ago), RFC 3339, or seconds since 1970")
-	f.StringVar(&e.until, "until", "", "end with events at `TIME`, as --since")
+	f.BoolVarP(&e.follow, "follow", "f", false, "follow new events until Ctrl-C")
+	f.StringVar(&e.since, "since", "", "show events since `TIME`: 10m (ago), RFC 3339, or a Unix timestamp")
+	f.StringVar(&e.until, "until", "", "show events until `TIME`, in the same formats as --since")
 	f.StringArrayVar(&e.filters, "filter", nil,
 		"print only events with `KEY=VALUE`; keys: type (also a family: task, node, secret), job, task, node")
 	f.StringVarP(&e.project, "project", "p", "", "print only events of the jobs of this `PROJECT`")
@@ -64,7 +62,7 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
 
 func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 	if e.follow && e.format == "json" {
-		return exit.Usagef("-f and -o json do not go together: one document is one answer (-o ndjson has one a line)")
+		return exit.Usagef("-f and -o json cannot be used together; use -o ndjson for one event per line")
 	}
 	filter, err := e.filter()
 	if err != nil {
@@ -117,13 +115,13 @@ func (e *eventsCommand) filter() (api.EventFilter, error) {
 	}
 	for _, t := range keys["type"] {
 		if !api.KnownEventType(api.EventType(t)) {
-			return f, exit.Usagef("--filter type=%.80s: the types are %s", t, strings.Join(cli.Words(api.EventTypes()...), ", "))
+			return f, exit.Usagef("--filter type=%.80s: expected one of %s", t, strings.Join(cli.Words(api.EventTypes()...), ", "))
 		}
 		f.Types = append(f.Types, api.EventType(t))
 	}
 	for key, to := range map[string]*string{"job": &f.Job, "task": &f.Task, "node": &f.Node} {
 		if len(keys[key]) > 1 {
-			return f, exit.Usagef("--filter %s= can be given once", key)
+			return f, exit.Usagef("--filter %s= can be given only once", key)
 		}
 		*to = strings.Join(keys[key], "")
 	}

@@ -29,11 +29,10 @@ func NewInspectCommand(env *console.Env) *cobra.Command {
 	i := &inspectCommand{env: env}
 	cmd := i.register(&cobra.Command{
 		Use:   "inspect NAME...",
-		Short: "Print all that is known of jobs, tasks and nodes",
-		Long: `Print all that is known of jobs, tasks and nodes, as a JSON array in the order of
-the names. A node is named by its name, its short id or any unique beginning of
-its id, or self. If a job and a node have the same name, it means the job; --type node
-prints the node.`,
+		Short: "Show detailed information on jobs, tasks and nodes",
+		Long: `Show detailed information on jobs, tasks and nodes, as a JSON array in argument order. Specify a
+node by name, short ID, unique ID prefix, or self. If a job and a node have the same name, the
+job is shown; use --type node for the node.`,
 		Example: `  orch inspect web
   orch inspect web.0 vps1
   orch inspect --format '{{json .Ports}}' web`,
@@ -54,8 +53,8 @@ func NewNodeInspectCommand(env *console.Env) *cobra.Command {
 	i := &inspectCommand{env: env, only: "node"}
 	return i.register(&cobra.Command{
 		Use:     "inspect NODE...|self",
-		Short:   "Print all that is known of nodes",
-		Long:    "Print all that is known of nodes, as a JSON array. self is the node that is asked.",
+		Short:   "Show detailed information on nodes",
+		Long:    "Show detailed information on nodes, as a JSON array. Use self for the connected node.",
 		Example: "  orch node inspect self --format '{{.Free.Memory}}'",
 		Args:    cli.SomeNames,
 		RunE:    i.run,
@@ -120,8 +119,8 @@ func nameOfObject(v any) string {
 // findObject returns the task, or else the job, or else the node with the given name. If only is not "", it looks for that kind alone. It
 // skips the kinds for which the name is not valid.
 func findObject(ctx context.Context, c console.Client, only, name string) (output.Item[any], error) {
-	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").
-		WithHint("orch jobs, orch ps --all and orch nodes list what there is")
+	missing := api.Errorf(api.JobNotFound, "no such job, task or node").
+		WithHint("to list the names, run orch jobs, orch ps --all or orch nodes")
 	for _, one := range []struct {
 		is       string
 		possible bool
@@ -137,7 +136,7 @@ func findObject(ctx context.Context, c console.Client, only, name string) (outpu
 			continue
 		}
 		if only != "" {
-			missing = api.Errorf(one.missing, "there is no such %s", one.is)
+			missing = api.Errorf(one.missing, "no such %s", one.is)
 		}
 		if !one.possible {
 			continue

@@ -23,11 +23,12 @@ import (
 func NewNotifyCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "notify",
-		Short: "Get a message when something needs attention",
-		Long: `Manage receivers: webhooks that get a message when an alert of orch status has lasted for
-two minutes, and one when it is over. Any node that lives can send it.
+		Short: "Manage alert notifications",
+		Long: `Manage receivers. A receiver is a webhook that is notified when an alert (see orch status) has
+lasted two minutes, and again when the alert is resolved. Any live node can send notifications.
 
-Only admins may do this. Nobody can read a URL back through orch: it is kept as a secret is.`,
+These commands require admin access. URLs are stored like secrets and cannot be read back
+through orch.`,
 	}
 	return cli.Parent(cmd, newNotifyAddCommand(env), newNotifyListCommand(env), newNotifyTestCommand(env),
 		newNotifySwitchCommand(env, false), newNotifySwitchCommand(env, true), newNotifyRemoveCommand(env))
@@ -37,38 +38,39 @@ func newNotifyAddCommand(env *console.Env) *cobra.Command {
 	var name, format, heartbeat, clusterName string
 	cmd := &cobra.Command{
 		Use:   "add [URL|-]",
-		Short: "Add a webhook of ntfy, Slack, Discord or Gotify, or one that takes JSON",
-		Long: `Add a receiver, and print its name. The URL works as a password. To keep it out of the
-shell's history and the list of processes, write - or nothing, and type or pipe it.
+		Short: "Add an ntfy, Slack, Discord, Gotify or JSON webhook",
+		Long: `Add a receiver and print its name. Treat the URL as a password. To keep it out of the shell
+history and the process list, omit it or use -, then type it or pipe it in.
 
-The URL tells the format for ntfy (a host that begins with ntfy.), Slack, Discord and Gotify.
-Any other gets JSON, unless --format says otherwise. Adding a URL again turns its receiver on.
+The format is detected from the URL for ntfy (host names that start with ntfy.), Slack, Discord
+and Gotify. Other URLs receive JSON unless you set --format. Adding an existing URL turns its
+receiver on.
 
---heartbeat adds a URL that is called each minute, for a service that raises the alarm when
-the calls stop: when all machines are gone, or no receiver takes messages.`,
+Use --heartbeat to add a URL that is called every minute, for a monitoring service that alerts
+you when the calls stop. The calls stop when all nodes are down or no receiver accepts messages.`,
 		Example: `  orch notify add https://ntfy.sh/TOPIC
   orch notify add --format ntfy --name phone --cluster-name home < url.txt
   orch notify add --heartbeat https://hc-ping.com/UUID`,
 	}
-	cmd.Flags().StringVar(&name, "name", "", "call the receiver `NAME` (default its format)")
-	cmd.Flags().StringVar(&format, "format", "", "send in this `FORMAT`: ntfy, slack, discord, gotify or json (default what the URL tells)")
+	cmd.Flags().StringVar(&name, "name", "", "`NAME` of the receiver (default: the format's name)")
+	cmd.Flags().StringVar(&format, "format", "", "message `FORMAT`: ntfy, slack, discord, gotify or json (default: detected from the URL)")
 	cmd.Flags().StringVar(&heartbeat, "heartbeat", "", "call this `URL` each minute; - reads it from standard input")
-	cmd.Flags().StringVar(&clusterName, "cluster-name", "", "call the cluster `NAME` in the messages (default its id)")
+	cmd.Flags().StringVar(&clusterName, "cluster-name", "", "cluster `NAME` to show in messages (default: the cluster ID)")
 	cli.CompleteFlag(cmd, "format", "ntfy", "slack", "discord", "gotify", "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var all []api.ReceiverRequest
 		beats := cmd.Flags().Changed("heartbeat")
 		switch {
 		case len(args) > 1:
-			return exit.Usagef("one URL at a time, in quotes if it has & or ?: %s", cmd.UseLine())
+			return exit.Usagef("expected one URL (quote it if it contains & or ?); usage: %s", cmd.UseLine())
 		case len(args) == 1:
 			all = append(all, api.ReceiverRequest{URL: args[0], Format: api.ReceiverFormat(format)})
 		case !beats:
 			all = append(all, api.ReceiverRequest{URL: "-", Format: api.ReceiverFormat(format)})
 		case format != "":
-			return exit.Usagef("a heartbeat has no format: leave out --format")
+			return exit.Usagef("--format does not apply to a heartbeat")
 		case clusterName != "":
-			return exit.Usagef("a heartbeat gets no messages: leave out --cluster-name")
+			return exit.Usagef("--cluster-name does not apply to a heartbeat")
 		}
 		if beats {
 			all = append(all, api.ReceiverRequest{URL: heartbeat, Format: api.ReceiverHeartbeat})
@@ -86,7 +88,7 @@ the calls stop: when all machines are gone, or no receiver takes messages.`,
 // completeReceivers reads the URL that is "-", and checks all requests.
 func completeReceivers(env *console.Env, all []api.ReceiverRequest) (err error) {
 	if len(all) == 2 && all[0].URL == all[1].URL {
-		return exit.Usagef("the heartbeat needs a URL of its own, and only one of the two can come from standard input")
+		return exit.Usagef("the receiver and the heartbeat must have different URLs, and only one URL can be read from standard input")
 	}
 	for i := range all {
 		if all[i].URL == "-" {
@@ -115,7 +117,7 @@ func readURL(env *console.Env) (url string, err error) {
 	}
 	url = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
 	if url == "" {
-		return "", exit.Usagef("the URL is missing: name it, or pipe it to this command")
+		return "", exit.Usagef("a URL is required, as an argument or on standard input")
 	}
 	return url, nil
 }
@@ -130,8 +132,9 @@ func addReceivers(ctx context.Context, env *console.Env, n api.Notifier, all []a
 			return fmt.Errorf("cannot add the receiver: %w", err)
 		}
 		if req.ClusterName != "" && r.ClusterName != req.ClusterName {
-			return api.Errorf(api.NotSupported, "receiver %s is added without the cluster name: the node runs an older orch", r.Name).
-				WithHint("upgrade it, and add the URL again")
+			return api.Errorf(api.NotSupported,
+				"receiver %s was added without the cluster name: the node runs an older version of orch", r.Name).
+				WithHint("upgrade the node, then add the URL again")
 		}
 		gets := "gets messages in the format " + string(r.Format)
 		switch {
@@ -160,8 +163,8 @@ func withNotifier(env *console.Env, cmd *cobra.Command, do func(context.Context,
 // ifEarlierRelease explains err if it comes from a node that does not have the routes for receivers.
 func ifEarlierRelease(err error) error {
 	if api.CodeOf(err) == api.NotFound {
-		return api.Errorf(api.NotSupported, "the node that answers runs an older orch, which sends no notifications").
-			WithHint("upgrade it, or ask an upgraded node with --api")
+		return api.Errorf(api.NotSupported, "the connected node runs an older version of orch that does not support notifications").
+			WithHint("upgrade the node, or connect to an upgraded node with --api")
 	}
 	return err
 }
@@ -175,7 +178,7 @@ func newNotifyListCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
-		Short:   "List receivers, and say which of them fail",
+		Short:   "List receivers and their status",
 		Example: "  orch notify ls",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -221,8 +224,9 @@ func newNotifyTestCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test [RECEIVER...]",
 		Short: "Send a test message",
-		Long: `Send a test message to the named receivers, or to all that are on. A heartbeat is called once.
-If this node cannot reach a receiver, two others try. The exit code is 6 if one does not take it.`,
+		Long: `Send a test message to the given receivers, or to all enabled receivers. A heartbeat is called
+once. If the connected node cannot reach a receiver, two other nodes try. The exit code is 6 if
+a message cannot be delivered.`,
 		Example: "  orch notify test",
 	}
 	printer := output.Printer[api.ReceiverTest]{
@@ -256,15 +260,15 @@ func newNotifySwitchCommand(env *console.Env, on bool) *cobra.Command {
 	f := &cli.FormatFlags{}
 	cmd := &cobra.Command{
 		Use:     "off [RECEIVER...]",
-		Short:   "Send receivers nothing, and keep them",
-		Long:    "Send nothing to the named receivers, or to any, until orch notify on. Heartbeats stop too.",
+		Short:   "Turn notifications off without removing the receivers",
+		Long:    "Turn off the given receivers, or all receivers, including heartbeats. To undo: orch notify on",
 		Example: "  orch notify off slack",
 	}
 	if on {
 		cmd.Use = "on [RECEIVER...]"
-		cmd.Short = "Send to receivers again"
+		cmd.Short = "Turn notifications on"
 		cmd.Example = "  orch notify on"
-		cmd.Long = "Send to the named receivers again, or to all. They are told what differs from what they heard last."
+		cmd.Long = "Turn on the given receivers, or all receivers. They are sent the changes since their last message."
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		out := &output.Collector[api.Receiver]{Out: env.Stdout, Printer: receiverPrinter(env), Options: f.Options}
@@ -299,7 +303,7 @@ func eachReceiver[T any](env *console.Env, cmd *cobra.Command, verb string, name
 	out *output.Collector[T], do func(api.Notifier, context.Context, string) (T, error)) error {
 	// What is no name may be the URL, so the error does not repeat it.
 	if slices.ContainsFunc(names, func(name string) bool { return !api.ValidReceiverName(name) }) {
-		return exit.Usagef("that is not the name of a receiver: orch notify ls lists them")
+		return exit.Usagef("invalid receiver name; to list receivers, run: orch notify ls")
 	}
 	return withNotifier(env, cmd, func(ctx context.Context, n api.Notifier) error {
 		if len(names) == 0 {
@@ -310,11 +314,13 @@ func eachReceiver[T any](env *console.Env, cmd *cobra.Command, verb string, name
 				return fmt.Errorf("cannot list receivers: %w", err)
 			}
 			if len(all) == 0 {
-				return api.Errorf(api.ReceiverNotFound, "the cluster has no receiver").WithHint("orch notify add URL adds one")
+				return api.Errorf(api.ReceiverNotFound, "the cluster has no receiver").
+					WithHint("to add a receiver, run: orch notify add URL")
 			}
 			all = slices.DeleteFunc(all, func(r api.Receiver) bool { return !usual(r) })
 			if len(all) == 0 {
-				return api.Errorf(api.ReceiverNotFound, "all receivers are off").WithHint("name one, or turn them on: orch notify on")
+				return api.Errorf(api.ReceiverNotFound, "all receivers are off").
+					WithHint("specify a receiver, or turn all receivers on: orch notify on")
 			}
 			names = output.Texts(all, func(r api.Receiver) string { return r.Name })
 		}

@@ -20,17 +20,17 @@ func NewStatsCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "stats [JOB|TASK...]",
 		SuggestFor: []string{"top"},
-		Short:      "Show the CPU, memory, network and disk that tasks use",
-		Long: `Show the CPU, memory, network and disk that running tasks use, on all machines.
+		Short:      "Show CPU, memory, network and disk usage of tasks",
+		Long: `Show the CPU, memory, network and disk usage of running tasks on all nodes. On a terminal, the
+table updates until Ctrl-C. Otherwise, and in other formats, it is printed once unless you use
+-w.
 
-On a terminal the table is live until Ctrl-C. Elsewhere, and in other formats, it is printed
-once, unless -w is given.
+The numbers match docker stats: 100% is one core, memory excludes the inactive page cache, and a
+task without a memory limit shows the host's memory as its limit. Network traffic is not shown
+for plain processes, sidecars, or tasks on the host network.
 
-The numbers are those of docker stats: 100% is one core, memory is without the inactive page
-cache, and the limit is the machine's memory if the task has none. A plain process, a sidecar and
-a task in the network of its host have no traffic of their own. Nodes that do not answer are
-named on stderr. There too, a job with canaries and a domain has the share of its requests that
-have failed at the canaries, and at its old tasks.`,
+Nodes that do not respond are listed on stderr. For a job with canaries and a domain, stderr
+also shows the request failure rates of the canaries and the old tasks.`,
 		Example: `  orch stats
   orch stats --no-stream web db.0
   orch stats -p shop -f node=vps1
@@ -38,7 +38,7 @@ have failed at the canaries, and at its old tasks.`,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			names = cli.ResolveServices(env, cmd, names)
 			if noStream && l.Watch {
-				return exit.Usagef("--no-stream and -w do not go together")
+				return exit.Usagef("--no-stream and -w cannot be used together")
 			}
 			for i, name := range names {
 				var err error
@@ -64,6 +64,6 @@ have failed at the canaries, and at its old tasks.`,
 		},
 	}
 	cli.ProjectFlag(env, cmd, &project)
-	cmd.Flags().BoolVar(&noStream, "no-stream", false, "print once, also on a terminal")
+	cmd.Flags().BoolVar(&noStream, "no-stream", false, "print once, even on a terminal")
 	return cli.WithList[api.TaskStats](env, cmd, &l, cli.FilterKey{Name: "node"})
 }

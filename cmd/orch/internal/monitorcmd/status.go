@@ -34,26 +34,28 @@ func NewStatusCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "status [--dismiss [JOB|VOLUME|NODE...]]",
 		SuggestFor: []string{"alerts", "health", "info"},
-		Short:      "Show the nodes, the jobs, and what needs attention",
-		Long: `Show the nodes, the jobs, and the alerts: what needs attention, since when, and the command
-that helps. Formats other than the table have only the alerts.
+		Short:      "Show a summary of nodes, jobs and alerts",
+		Long: `Show a summary of nodes, jobs and alerts. Each alert shows the problem, when it began, and a
+suggested command. Formats other than table include only the alerts.
 
-An alert ends when its cause does. One about a past event, such as an update that went back,
-ends with the next good update or run, or with --dismiss: for all jobs, or for those named.
-An alert about data is dismissed only by the name of their volume, which stays. That a
-node is the only relay is dismissed by its name, until another machine joins, and so is
-the crash of its agent, until the next one.
+An alert clears when its cause is resolved. An alert about a past event, such as a rolled-back
+update, clears after the next successful update or run. You can also clear it with --dismiss,
+for all jobs or the given jobs.
 
-The exit code is 0 if nothing needs attention, and 6 if something does. Any other code means
-that the node could not tell.`,
+To dismiss an alert about data, specify the volume's name. The volume is kept. To dismiss an
+alert about an only relay or an agent crash, specify the node's name. These alerts return when
+another node joins or the agent crashes again.
+
+The exit code is 0 if there are no alerts and 6 if there are. Any other code means that the
+status could not be determined.`,
 		Example: `  orch status
   orch status --dismiss nightly-backup
   orch status -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = cli.ResolveServices(env, cmd, args)
 			if len(args) > 0 && !s.dismiss {
-				return &exit.UsageError{Text: "orch status shows the whole cluster, and takes names only with --dismiss",
-					Hint: "orch ps " + output.Clean(args[0]) + " shows the tasks of one job"}
+				return &exit.UsageError{Text: "orch status shows the whole cluster and accepts names only with --dismiss",
+					Hint: "to see a job's tasks, run: orch ps " + output.Clean(args[0])}
 			}
 			if target, _ := cli.FindTarget(env, cmd); target.Context != nil && s.format.Format == "table" {
 				env.Report().Notef("Using context %q", target.Context.Name)
@@ -61,15 +63,15 @@ that the node could not tell.`,
 			return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error { return s.run(ctx, c, args) })
 		},
 	}
-	cmd.Flags().BoolVarP(&s.all, "all", "a", false, "list all alerts, also if they do not fit a screen")
-	cmd.Flags().BoolVar(&s.dismiss, "dismiss", false, "first end the alerts about past events, on all nodes")
+	cmd.Flags().BoolVarP(&s.all, "all", "a", false, "list all alerts, even if they do not fit on the screen")
+	cmd.Flags().BoolVar(&s.dismiss, "dismiss", false, "first dismiss alerts about past events, on all nodes")
 	return cli.WithFormat[api.Alert](env, cmd, &s.format, "table")
 }
 
 func (s *statusCommand) run(ctx context.Context, c console.Client, jobs []string) error {
 	alerts, err := readAlerts(ctx, c)
 	if err != nil {
-		return fmt.Errorf("cannot tell what needs attention: %w", err)
+		return fmt.Errorf("cannot read alerts: %w", err)
 	}
 	if s.dismiss {
 		alerts, err = s.dismissAlerts(ctx, c, alerts, jobs)
@@ -89,8 +91,8 @@ func (s *statusCommand) run(ctx context.Context, c console.Client, jobs []string
 }
 
 // errNoAlerts is the error of a node that does not know alerts.
-var errNoAlerts = api.Errorf(api.NewerRelease, "the node that answers runs an older orch, which has no alerts").
-	WithHint("ask an upgraded node with --api, or run orch check")
+var errNoAlerts = api.Errorf(api.NewerRelease, "the connected node runs an older version of orch that does not support alerts").
+	WithHint("connect to an upgraded node with --api, or run: orch check")
 
 // readAlerts returns the alerts of the cluster, or errNoAlerts.
 func readAlerts(ctx context.Context, c console.Client) ([]api.Alert, error) {
@@ -113,8 +115,8 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c console.Client, ale
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(alerts, func(a api.Alert) bool { return named(a, name) }) {
-			return nil, api.Errorf(api.Invalid, "%.200q has no alert about a past event", name).
-				WithHint("other alerts end with their cause: orch status names the command that helps")
+			return nil, api.Errorf(api.Invalid, "%.200q has no alert that can be dismissed", name).
+				WithHint("other alerts clear when their cause is resolved; for suggested fixes, run: orch status")
 		}
 	}
 	var ids []string
@@ -124,7 +126,7 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c console.Client, ale
 		}
 	}
 	if len(ids) == 0 {
-		s.env.Report().Notef("no alert is about a past update or run")
+		s.env.Report().Notef("no alerts about past updates or runs to dismiss")
 		return alerts, nil
 	}
 	alerter, err := console.As[api.Alerter](c)
@@ -151,7 +153,7 @@ func (s *statusCommand) printScreen(ctx context.Context, c console.Client, alert
 		return fmt.Errorf("cannot list jobs: %w", err)
 	}
 	if newer := newerThanSelf(nodes); newer != "" {
-		s.env.Report().Warnf("%s runs a later release than the node that answers, and may have more alerts: ask it with --api",
+		s.env.Report().Warnf("%s runs a newer version of orch than the connected node and may report more alerts; query it with --api",
 			newer)
 	}
 	limit := screenAlerts
@@ -182,7 +184,7 @@ func receiversOff(ctx context.Context, c console.Client) string {
 	if len(off) == 0 {
 		return ""
 	}
-	return "Notifications are off for " + output.Clean(strings.Join(off, ", ")) + ": orch notify on turns them on.\n"
+	return "Notifications are off for " + output.Clean(strings.Join(off, ", ")) + ". To turn them on: orch notify on\n"
 }
 
 // newerThanSelf returns the name of a live node with a later release than the one that has listed the nodes, or "".

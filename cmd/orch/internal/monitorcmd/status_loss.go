@@ -28,16 +28,16 @@ func riskyLossLine(ctx context.Context, c console.Client) string {
 	worst := slices.MaxFunc(losses, func(a, b api.NodeLoss) int { return len(servicesWithoutRoom(a)) - len(servicesWithoutRoom(b)) })
 	var effects []string
 	if names := servicesWithoutRoom(worst); len(names) > 0 {
-		effects = append(effects, "tasks of "+firstNames(names)+" would have no room")
+		effects = append(effects, "tasks of "+firstNames(names)+" would not fit on the remaining nodes")
 	}
 	if names := output.Texts(worst.Overfilled, func(n api.Overfill) string { return n.NodeName }); len(names) > 0 {
 		effects = append(effects, firstNames(names)+" would run out of memory")
 	}
-	line := fmt.Sprintf("If %s died, %s", worst.NodeName, strings.Join(effects, ", and "))
+	line := fmt.Sprintf("If %s failed, %s", worst.NodeName, strings.Join(effects, ", and "))
 	if len(losses) > 1 {
-		line += fmt.Sprintf(" (%s cannot be spared either)", output.Count(len(losses)-1, "other node"))
+		line += fmt.Sprintf(" (similar risk for %s)", output.Count(len(losses)-1, "other node"))
 	}
-	return "\n" + output.Clean(line+": orch explain --without "+worst.NodeName) + "\n"
+	return "\n" + output.Clean(line+". For details: orch explain --without "+worst.NodeName) + "\n"
 }
 
 // servicesWithoutRoom lists the services of which some task lacks room after loss, sorted.

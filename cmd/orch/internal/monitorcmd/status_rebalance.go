@@ -29,7 +29,7 @@ func suggestRebalance(ctx context.Context, c console.Client, nodes []api.Node, j
 	moves := jobview.PlannedMoves(ctx, c)
 	for _, n := range empty {
 		if slices.ContainsFunc(moves, func(m api.TaskMove) bool { return m.To == n.ID }) {
-			return fmt.Sprintf(lines, fmt.Sprintf("node %s has been empty for %s, and tasks of fuller nodes could move there",
+			return fmt.Sprintf(lines, fmt.Sprintf("node %s has been empty for %s and could take tasks from busier nodes",
 				output.Clean(n.Name), output.Span(n.SeenAt.Sub(n.EmptySince))))
 		}
 	}

@@ -32,17 +32,17 @@ func NewUICommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "ui",
 		SuggestFor: []string{"dashboard", "web", "gui"},
-		Short:      "Open the dashboard of the whole cluster",
-		Long: `Open the dashboard of the whole cluster: logs, what runs where and why, and what
-happened. Every node has it, at the address of its API. orch ui prints the address, and
-opens it if this machine has a browser.
+		Short:      "Open the cluster dashboard",
+		Long: `Open the cluster dashboard, which shows logs, events, and where and why tasks are placed. Every
+node serves the dashboard at its API address. The command prints the URL and opens it in a
+browser if one is available.
 
-Where the API needs a token, the address ends with a code. It works once, within ten minutes,
-and signs the browser in for a day. With a proxy in front of the node, give the proxy's
-address with --url.
+If the API requires a token, the URL includes a one-time code. The code is valid for ten minutes
+and signs the browser in for a day. If the node is behind a proxy, set the proxy's address with
+--url.
 
-For an API on a Unix socket or at ssh://HOST, orch ui goes on until Ctrl-C, since a browser
-needs it in between.`,
+For an API on a Unix socket or at ssh://HOST, the command runs a local proxy for the browser
+until Ctrl-C.`,
 		Example: `  orch ui
   ORCH_API=ssh://root@first orch ui
   orch ui --url https://orch.example.org`,
@@ -53,8 +53,8 @@ needs it in between.`,
 			return cli.WithClient(env, cmd, u.run)
 		},
 	}
-	cmd.Flags().StringVar(&u.url, "url", "", "the `ADDRESS` of a proxy in front of the node that is asked")
-	cmd.Flags().BoolVar(&u.print, "print", false, "print the address, and open nothing")
+	cmd.Flags().StringVar(&u.url, "url", "", "`ADDRESS` of a proxy in front of the connected node")
+	cmd.Flags().BoolVar(&u.print, "print", false, "print the URL without opening a browser")
 	return cmd
 }
 
@@ -68,7 +68,7 @@ type dashboardClient interface {
 func (u *uiCommand) run(ctx context.Context, c console.Client) error {
 	if u.url != "" {
 		if at, err := url.Parse(u.url); err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
-			return exit.Usagef("--url %.200q is not an address such as https://orch.example.org", u.url)
+			return exit.Usagef("--url %.200q: expected a URL such as https://orch.example.org", u.url)
 		}
 	}
 	node, err := console.As[dashboardClient](c)
@@ -79,8 +79,8 @@ func (u *uiCommand) run(ctx context.Context, c console.Client) error {
 	defer cancel()
 	code, err := node.SignInCode(short)
 	if api.CodeOf(err) == api.NotFound {
-		return &exit.UsageError{Text: node.Address() + " runs an older orch, which has no page",
-			Hint: "give a node with this version: orch --api HOST:PORT ui"}
+		return &exit.UsageError{Text: node.Address() + " runs an older version of orch that has no dashboard",
+			Hint: "connect to an upgraded node: orch --api HOST:PORT ui"}
 	}
 	if err != nil {
 		return fmt.Errorf("cannot open the dashboard: %w", err)
@@ -135,7 +135,7 @@ func (u *uiCommand) open(at string) {
 		return
 	}
 	if err := exec.Command(opener, at).Start(); err != nil {
-		u.env.Report().Notef("open it in a browser: %s", err.Error())
+		u.env.Report().Notef("cannot start a browser, so open the URL manually: %s", err.Error())
 	}
 }
 

@@ -23,10 +23,10 @@ func (u *uiCommand) proxy(ctx context.Context, node console.APIDialer, fragment 
 	secret := "/" + rand.Text()
 	s := &http.Server{Handler: http.StripPrefix(secret, toNode(node)), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // it only ends connections
-	u.env.Report().Notef("The dashboard works until Ctrl-C.")
+	u.env.Report().Notef("Serving the dashboard. Press Ctrl-C to stop.")
 	u.open("http://" + l.Addr().String() + secret + "/" + fragment)
 	if err := s.Serve(l); ctx.Err() == nil {
-		return fmt.Errorf("cannot go on to show the dashboard: %w", err)
+		return fmt.Errorf("failed to serve the dashboard: %w", err)
 	}
 	return nil
 }
