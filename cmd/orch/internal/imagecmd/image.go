@@ -16,7 +16,7 @@ import (
 func NewImageCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "image",
-		Short: "List images, find outdated ones, and hand them to other nodes",
+		Short: "List images, check for updates, and copy images between nodes",
 	}
 	return cli.Parent(cmd, newImageListCommand(env), newImageOutdatedCommand(env), newImagePushCommand(env))
 }
@@ -24,15 +24,18 @@ func NewImageCommand(env *console.Env) *cobra.Command {
 func newImagePushCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "push IMAGE [NODE...]",
-		Short: "Copy an image from the node that answers to the others",
-		Long: `Copy an image from the Docker engine of the node that answers to all other nodes, or to
-some. Then orch run IMAGE runs it anywhere, and no registry is needed. To make an image, run
-docker build -t app:1 . on that node. From a computer that is not a node, use orch deploy
-with a build section, or first run docker save app:1 | ssh NODE docker load.
+		Short: "Copy an image from the connected node to other nodes",
+		Long: `Copy an image from the Docker engine of the connected node to the given nodes, or to all other
+nodes. You can then run the image on any node without a registry.
 
-After a new build, push the image again, and orch update JOB --image IMAGE replaces the
-tasks that run the old one. For a job with --pull never, use orch restart JOB instead. A
-node that was away gets the image from another one when it needs it.`,
+To build the image, run docker build -t app:1 . on the connected node. From a host that is not a
+node, use orch deploy with a build section, or first run:
+
+  docker save app:1 | ssh NODE docker load
+
+After a new build, push the image again and replace the running tasks with orch update JOB
+--image IMAGE. For a job with --pull never, use orch restart JOB instead. A node that was
+unreachable fetches the image from another node when needed.`,
 		Example: `  orch image push app:1
   orch image push app:1 vps2 vps3
   orch run --name app app:1`,

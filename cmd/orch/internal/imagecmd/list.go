@@ -35,11 +35,11 @@ func newImageListCommand(env *console.Env) *cobra.Command {
 		Use:     "ls [REPOSITORY[:TAG]]",
 		Aliases: []string{"list"},
 		Short:   "List the images of the nodes, with the jobs that use them",
-		Long: `List the images that the Docker engines of the nodes have, the newest first. orch images does
-the same. REPOSITORY and TAG may have * for any text without a slash.
+		Long: `List the Docker images on all nodes, newest first. This command is also available as
+orch images. In REPOSITORY and TAG, * matches any text without a slash.
 
-Nodes pull the image of a job by its digest, so it often has no tag there. With -q the
-command prints IDs. A node that is away, or runs an older orch, is named in a warning.`,
+Nodes pull images by digest, so images often have no tag. Use -q to print only IDs. A warning
+lists nodes that are unreachable or run an older version of orch.`,
 		Example: `  orch image ls
   orch image ls nginx --digests
   orch image ls --filter node=vps2 -q`,
@@ -60,7 +60,7 @@ command prints IDs. A node that is away, or runs an older orch, is named in a wa
 			return cli.ShowList(env, cmd, &l, imagePrinter(env, l.NoTrunc, digests), "list images", get)
 		},
 	}
-	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list the images in which orch deploy has packed files")
+	cmd.Flags().BoolVarP(&all, "all", "a", false, "include the images that orch deploy creates for mounted files")
 	cmd.Flags().BoolVar(&digests, "digests", false, "show digests")
 	return cli.WithList[api.NodeImage](env, cmd, &l, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"},
 		cli.FilterKey{Name: "reference"}, cli.FilterKey{Name: "dangling", Values: []string{"true", "false"}})
@@ -73,15 +73,15 @@ func askAboutImages[T any](c console.Client, ask func(api.ImageLister) (T, error
 		answer, err = ask(lister)
 	}
 	if api.CodeOf(err) == api.NotFound {
-		err = api.Errorf(api.NotSupported, "the node that answers runs an older orch, which does not list images").
-			WithHint("upgrade it, or ask an upgraded node with --api")
+		err = api.Errorf(api.NotSupported, "the connected node runs an older version of orch that cannot list images").
+			WithHint("upgrade the node, or connect to an upgraded node with --api")
 	}
 	return answer, err
 }
 
 func warnOfSilence(env *console.Env, nodes []api.SilentNode) {
 	for _, n := range nodes {
-		env.ReportOnce().Warnf("%s, so its images are left out", n.Reason)
+		env.ReportOnce().Warnf("%s, so its images are not listed", n.Reason)
 	}
 }
 

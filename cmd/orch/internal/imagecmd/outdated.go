@@ -28,19 +28,19 @@ func newImageOutdatedCommand(env *console.Env) *cobra.Command {
 	o := &outdatedCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "outdated",
-		Short: "List the jobs whose tag now means another image",
-		Long: `List the jobs whose tag now means another image than the one that they run, and say how to
-update each. The command itself updates nothing, and looks for no other tags: nginx:1.27
-is not outdated by nginx:1.28.
+		Short: "List jobs whose image tag now points to a different image",
+		Long: `List jobs whose image tag now points to a different image, and show how to update each job. The
+command changes nothing and does not look for other tags: nginx:1.28 does not make nginx:1.27
+outdated.
 
-The node asks the registries, with the logins of orch login, by requests that do not count
-as pulls. Only if it gets no answer itself does it ask through Docker, which may count.
-For an image that came from no registry, it looks whether a node has a later build under
-the tag, or none has the job's image under it any more.
+The node queries registries with the credentials from orch login. These requests do not count as
+pulls. If a registry does not respond, the node retries through Docker, which may count as a
+pull. An image that is not from a registry is outdated if a node has a newer build with the same
+tag, or if no node still has the job's image under that tag.
 
-A job whose registry cannot be asked is listed as unknown, and the exit code is 5. Outdated
-jobs leave it at 0; -q prints only their names. Stopped jobs, batch jobs without a schedule,
-and images that are named by a digest are not checked.`,
+If a registry cannot be queried, the job is listed as unknown and the exit code is 5. Outdated
+jobs do not affect the exit code; use -q to print only their names. Stopped jobs, batch jobs
+without a schedule, and images pinned by digest are not checked.`,
 		Example: `  orch image outdated
   orch image outdated --all -p shop`,
 		Args: cli.NoArguments,
@@ -51,7 +51,7 @@ and images that are named by a digest are not checked.`,
 			return o.conclude()
 		},
 	}
-	cmd.Flags().BoolVarP(&o.all, "all", "a", false, "also list the jobs that are current")
+	cmd.Flags().BoolVarP(&o.all, "all", "a", false, "include jobs that are up to date")
 	cmd.Flags().StringVarP(&o.project, "project", "p", "", "only the jobs of this `PROJECT`")
 	cli.CompleteFlagNames(env, cmd, "project", cli.ProjectName)
 	return cli.WithList[api.JobImage](env, cmd, &o.ListFlags)
@@ -90,7 +90,7 @@ func (o *outdatedCommand) conclude() (err error) {
 		}
 	}
 	if current == len(o.jobs) {
-		o.env.Report().Notef("%s checked, and none is outdated", output.Count(current, "job"))
+		o.env.Report().Notef("%s checked, all up to date", output.Count(current, "job"))
 	}
 	return err
 }

@@ -20,10 +20,10 @@ import (
 func NewAddressCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "address",
-		Short: "Keep a floating IP address on a live node",
-		Long: `Manage floating addresses (virtual IPs). One node of the LAN holds each, and another takes it
-over when that node fails. Domains and ingress ports answer there, so point your router's port
-forward or a DNS name at it.`,
+		Short: "Manage floating IP addresses",
+		Long: `Manage floating addresses (virtual IPs). Each address is held by one node on the LAN, and fails
+over to another node if that node goes down. Domains and ingress ports are served at the
+address, so you can point a DNS name or your router's port forwarding at it.`,
 	}
 	return cli.Parent(cmd, newAddressAddCommand(env), newAddressListCommand(env), newAddressRemoveCommand(env))
 }
@@ -32,8 +32,9 @@ func newAddressAddCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add ADDRESS",
 		Short: "Add a floating address",
-		Long: `Add a free IPv4 address of a wired LAN, and wait until one node holds it and the others hear
-that node. If that is not so within ten seconds, remove it again and say why.`,
+		Long: `Add an unused IPv4 address on a wired LAN, and wait until one node holds it and the other nodes
+can see that node. If this takes more than ten seconds, the address is removed and the reason is
+printed.`,
 		Example:           "  orch address add 192.168.1.50",
 		Args:              cli.OneName,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -63,14 +64,14 @@ func printAddedAddress(env *console.Env, a api.FloatingAddress) {
 	standbys := output.Texts(nodesIn(a, api.AddressStandsBy), func(n api.AddressNode) string { return n.Node })
 	switch len(standbys) {
 	case 0:
-		env.Report().Warnf("no node stands by to take it over; orch address ls says why")
+		env.Report().Warnf("no standby node is available for failover; for details, run: orch address ls")
 	case 1:
-		parts = append(parts, standbys[0]+" stands by")
+		parts = append(parts, standbys[0]+" is on standby")
 	default:
-		parts = append(parts, strings.Join(standbys, ", ")+" stand by")
+		parts = append(parts, strings.Join(standbys, ", ")+" are on standby")
 	}
 	fmt.Fprintln(env.Stdout, output.Clean(strings.Join(parts, "; ")))
-	env.Report().Notef("keep it out of the range of your DHCP server")
+	env.Report().Notef("Exclude this address from your DHCP server's range")
 }
 
 func nodesIn(a api.FloatingAddress, state api.AddressState) []api.AddressNode {
@@ -85,8 +86,8 @@ func askKeeper[T any](c console.Client, ask func(api.AddressKeeper) (T, error)) 
 	}
 	answer, err = ask(k)
 	if api.CodeOf(err) == api.NotFound {
-		err = api.Errorf(api.NotSupported, "the node that answers runs an older orch, which has no floating addresses").
-			WithHint("upgrade it, or ask an upgraded node with --api")
+		err = api.Errorf(api.NotSupported, "the connected node runs an older version of orch that does not support floating addresses").
+			WithHint("upgrade the node, or connect to an upgraded node with --api")
 	}
 	return answer, err
 }
@@ -102,7 +103,7 @@ func newAddressListCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
-		Short:   "List floating addresses, and which nodes hold them or stand by",
+		Short:   "List floating addresses with their active and standby nodes",
 		Example: "  orch address ls",
 		Args:    cli.NoArguments,
 	}
@@ -160,7 +161,7 @@ func newAddressRemoveCommand(env *console.Env) *cobra.Command {
 			remove := func(ctx context.Context, name string) (addressRow, error) {
 				a, err := askKeeper(c, func(k api.AddressKeeper) (api.FloatingAddress, error) { return k.RemoveAddress(ctx, name) })
 				if len(nodesIn(a, api.AddressUnknown)) > 0 {
-					env.Report().Warnf("a node that does not answer may hold %s until it hears of this", name)
+					env.Report().Warnf("an unreachable node may keep %s until it reconnects", name)
 				}
 				return addressRow{Address: a.Address}, err
 			}

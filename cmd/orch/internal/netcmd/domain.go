@@ -26,37 +26,39 @@ func NewDomainCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "domain",
 		SuggestFor: []string{"domains", "certificate", "cert", "https"},
-		Short:      "List domains and their certificates, and set where these come from",
-		Long: `A job gets a domain by orch run --domain, orch update --domain, or x-orch-domains in a Compose file.
-Every machine then serves it by HTTPS, with a certificate that orch orders and renews.
+		Short:      "Manage domains and their certificates",
+		Long: `Add a domain to a job with orch run --domain, orch update --domain, or x-orch-domains in a
+Compose file. Every node then serves the domain over HTTPS, with a certificate that orch orders
+and renews.
 
-A domain is NAME[/PATH][:PORT][,OPTION]... An option that has a comma stands in quotes, as in CSV:
-'example.org,"header=Vary:Origin, Cookie"'. In a mapping of a Compose file, name, path, port and
-each option are keys.
+The syntax is NAME[/PATH][:PORT][,OPTION]... Quote options that contain a comma, as in CSV:
+'example.org,"header=Vary:Origin, Cookie"'. In a Compose file, you can also use a mapping with
+name, path, port and the options as keys.
 
-  cert=SECRET       your own certificate and key. A wildcard needs it; * stands for one label
-  http              port 80 alone, without TLS and without a redirect
-  h2c               the tasks speak HTTP/2 without TLS, or over it with tls. No WebSockets
-  tls               the tasks, or the server of to=, speak TLS; their certificate is not verified
-  strip             the task gets the path without PATH, and PATH in X-Forwarded-Prefix
-  sticky            a cookie keeps a client with its task, until that is replaced or out of reach
-  header=NAME:VALUE a header of each response, up to 64; an empty value deletes it
-  redirect=TARGET   to a NAME, /PATH or NAME/PATH, followed by the rest of the path and the query
-  to=URL            each machine connects to that server itself, and sends the client's Host.
-                    In a Compose file, any service can have it, also one with scale: 0
-  allow=NETWORK     other clients get a 403. private is RFC 1918, 100.64.0.0/10, and loopback,
-                    link-local and unique local addresses; all inherits no guard
-  auth=SECRET       basic authentication. After a wrong password, that address waits a second
+  cert=SECRET       use your own certificate and key. Required for wildcards; * matches one label
+  http              serve only on port 80, without TLS or a redirect
+  h2c               connect to tasks with HTTP/2, unencrypted unless tls is set. No WebSockets
+  tls               connect to tasks or the to= server with TLS, without verifying certificates
+  strip             remove PATH from the request path, and send it in X-Forwarded-Prefix
+  sticky            pin each client to a task by cookie, until the task is replaced or unreachable
+  header=NAME:VALUE set a response header (up to 64); an empty value deletes the header
+  redirect=TARGET   redirect to NAME, /PATH or NAME/PATH, keeping the remaining path and the query
+  to=URL            proxy from each node directly to URL, with the client's Host header.
+                    In a Compose file, any service can set this, even with scale: 0
+  allow=NETWORK     return 403 to other clients. private means RFC 1918, 100.64.0.0/10, loopback,
+                    link-local and unique local addresses; all disables inherited access rules
+  auth=SECRET       require basic authentication. A wrong password delays that address by a second
   forward-auth=SERVICE:PORT/PATH
-                    asks that service, which is NAME.PROJECT in another project. Tasks get its
+                    use a login service (NAME.PROJECT if in another project). Tasks receive its
                     headers Remote-User, -Groups, -Name, -Email, X-Authentik-* and X-Auth-Request-*
-  auth-header=NAME  a further such header. Clients cannot send any of them
-  auth-prefix=PATH  leads to the login service without a login
-  auth-signin=PATH  where clients go after a 401 of the login service
+  auth-header=NAME  pass on another header of the login service. Clients cannot set these headers
+  auth-prefix=PATH  route PATH to the login service without requiring a login
+  auth-signin=PATH  redirect clients to PATH when the login service returns 401
 
-A name wins over a wildcard with all its paths. So a.example.org/x is refused while *.example.org of
-another project serves that name, unless your project also takes a.example.org without a path.
-A deploy token can name only its own secrets, and services that the job may reach.`,
+An exact name takes precedence over a wildcard, for all paths. So a.example.org/x is rejected
+while another project serves that name through *.example.org, unless your project also has
+a.example.org without a path. A deploy token can refer only to its own secrets, and to services
+that the job may reach.`,
 	}
 	return cli.Parent(cmd, newDomainListCommand(env), newDomainRenewCommand(env), newDomainConfigCommand(env), newDomainRootCommand(env),
 		newDomainLogCommand(env))
@@ -76,8 +78,8 @@ func withDomains(env *console.Env, cmd *cobra.Command, do func(context.Context, 
 // ifWithoutDomains returns err, or a clearer error if it says that the node does not know the routes about domains.
 func ifWithoutDomains(err error) error {
 	if api.CodeOf(err) == api.NotFound {
-		return api.Errorf(api.NotSupported, "the node that answers runs an older orch, which has no domains").
-			WithHint("orch upgrade brings all machines to this release")
+		return api.Errorf(api.NotSupported, "the connected node runs an older version of orch that does not support domains").
+			WithHint("upgrade the nodes with orch upgrade")
 	}
 	return err
 }
@@ -87,20 +89,21 @@ func newDomainListCommand(env *console.Env) *cobra.Command {
 	return cli.WithList[api.DomainStatus](env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
-		Short:   "List domains with their jobs and certificates, and say what is wrong",
-		Long: `List domains with their jobs and certificates, and say what is wrong.
+		Short:   "List domains with their jobs, certificates and status",
+		Long: `List domains with their jobs, certificates and status. The states are:
 
-  ready        it has a certificate. The DNS records are checked only when it needs a new one
-  ordering     wait a few seconds
-  uncertified  orders fail, and the reason says why: no DNS record, a closed port 80, a rate limit
-  expiring     the same, while the certificate is still valid
-  staging      no browser trusts the CA: orch domain config --authority letsencrypt
-  failing      most requests fail, although tasks are ready: see orch logs
-  locked       the secret or service of a login is missing or unusable
-  idle         none of its jobs runs
+  ready        the domain has a certificate. DNS is checked only when a new certificate is needed
+  ordering     a certificate is being ordered, which takes a few seconds
+  uncertified  orders are failing, for example due to missing DNS, a closed port 80 or a rate limit
+  expiring     orders are failing, but the current certificate is still valid
+  staging      browsers do not trust the certificate; run orch domain config --authority letsencrypt
+  failing      most requests fail although tasks are ready; see orch logs
+  locked       the secret or service for authentication is missing or unusable
+  idle         none of the domain's jobs is running
 
-A failed order is tried again after 1, 10 and 100 minutes, and then once a day, but not before the
-time that the CA names. A certificate that lasts less than a month gets shorter pauses.`,
+A failed order is retried after 1, 10 and 100 minutes and then daily, but never earlier than the
+certificate authority allows. Certificates that are valid for less than a month are retried more
+often.`,
 		Example: "  orch domain ls --no-trunc",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -180,15 +183,17 @@ func newDomainRenewCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "renew DOMAIN",
 		Short: "Order a new certificate now",
-		Long: `Order a new certificate now, and wait a minute for it. The exit code is 6 if none has come.
+		Long: `Order a new certificate now and wait up to a minute. The exit code is 6 if no certificate is
+issued.
 
-orch renews certificates by itself, and tries again when a name begins to lead to the cluster.
-This is for a fault that it cannot see. Let's Encrypt issues five certificates a week for a name,
-so a good one of theirs is replaced only after two days.`,
+Certificates are renewed automatically, and orders are retried when a name starts to point to
+the cluster. Use this command only for problems that orch cannot detect. Let's Encrypt issues
+five certificates per name per week, so a valid Let's Encrypt certificate must be two days old
+before it can be replaced.`,
 		Example: "  orch domain renew shop.example.org",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
-				return exit.Usagef("name one domain: %s DOMAIN", cmd.CommandPath())
+				return exit.Usagef("exactly one domain is required: %s DOMAIN", cmd.CommandPath())
 			}
 			return nil
 		},
@@ -225,12 +230,14 @@ func newDomainConfigCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Show or change the certificate authority and the trusted proxies",
-		Long: `Show the settings of all domains, or change those that the flags name.
+		Long: `Show the settings shared by all domains, or change them with flags.
 
-With another authority, all certificates are ordered anew, and the present ones serve until then.
-If that would replace valid certificates, any authority but letsencrypt needs --force.
-No browser trusts those of letsencrypt-staging, and leaving it needs no flag.
-By using an authority you agree to its terms.`,
+Changing the certificate authority orders all certificates again. The current certificates are
+used until they are replaced. If valid certificates would be replaced, any authority other than
+letsencrypt requires --force. Browsers do not trust letsencrypt-staging, so switching away from
+it does not require --force.
+
+By using a certificate authority, you agree to its terms.`,
 		Example: `  orch domain config --authority letsencrypt-staging
   orch domain config --authority https://ca.example.org/acme/directory --authority-root root.pem
   orch domain config --trusted-proxy 192.0.2.0/24,198.51.100.7`,
@@ -238,15 +245,16 @@ By using an authority you agree to its terms.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&authority, "authority", "", "`URL` of an ACME directory, or letsencrypt (the default) or letsencrypt-staging")
-	f.StringVar(&rootFile, "authority-root", "", "`FILE` with the certificate in PEM by which nodes check the server of a private authority")
-	f.StringSliceVar(&proxies, "trusted-proxy", nil, "believe the X-Forwarded headers from these `NETWORKS`; \"\" is none")
-	f.BoolVar(&force, "force", false, "change the authority although clients may not trust the certificates that replace the valid ones")
+	f.StringVar(&rootFile, "authority-root", "",
+		"PEM `FILE` with the root certificate for verifying a private certificate authority's server")
+	f.StringSliceVar(&proxies, "trusted-proxy", nil, "trust X-Forwarded headers from these `NETWORKS`; \"\" clears the list")
+	f.BoolVar(&force, "force", false, "change the certificate authority even if clients may not trust the new certificates")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		root := ""
 		if rootFile != "" {
 			root, err = text.ReadFile(rootFile)
 			if err != nil {
-				return fmt.Errorf("read the file of --authority-root: %w", err)
+				return fmt.Errorf("cannot read --authority-root: %w", err)
 			}
 		}
 		return withDomains(env, cmd, func(ctx context.Context, d api.DomainServer) error {
@@ -306,7 +314,7 @@ func setDomainSettings(
 func printDomainSettings(env *console.Env, s api.DomainSettings) error {
 	authority := output.Clean(s.Authority)
 	if s.AuthorityRoot != "" {
-		authority += ", with a root of its own"
+		authority += ", with a custom root certificate"
 	}
 	_, err := fmt.Fprintf(env.Stdout, "authority        %s\ntrusted proxies  %s\n", authority,
 		output.Clean(cmp.Or(strings.Join(s.TrustedProxies, ","), "none")))
@@ -316,10 +324,10 @@ func printDomainSettings(env *console.Env, s api.DomainSettings) error {
 func newDomainRootCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "root",
-		Short: "Print the certificate that signs those of private names",
-		Long: `Print the certificate with which the cluster signs names that end in .lan, .internal, .home.arpa
-or .localhost. It is not secret, and is valid for no other names. Add it to the browsers and
-systems that visit these. After orch token rotate or a restore, it is another one.`,
+		Short: "Print the root certificate for private domains",
+		Long: `Print the root certificate that the cluster uses for names ending in .lan, .internal, .home.arpa
+or .localhost. The certificate is public and is valid only for these names. Install it in the
+browsers and systems that visit them. It changes after orch token rotate or a cluster restore.`,
 		Example: "  orch domain root > orch-root.crt && curl --cacert orch-root.crt https://wiki.lan",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

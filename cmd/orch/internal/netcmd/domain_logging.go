@@ -18,14 +18,16 @@ func newDomainLogCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logging [on|with-queries|off]",
 		Short: "Show or change whether requests are logged",
-		Long: `Show or change what all machines write to their request logs, which orch logs --requests prints.
+		Long: `Show or change request logging on all nodes. To read the logs, run orch logs --requests. The
+default mode is on, which omits query strings because they can contain secrets.
 
-The default is on, which leaves out query strings, since they can hold secrets.
-What was logged before a change stays: to delete it, remove the directory requests in each data
-directory. Connections that have outlived a reload keep the setting of that time.
+Changing the mode does not affect existing logs. To delete them, remove the requests directory
+from each node's data directory. Connections opened before an agent reload keep the mode that
+was set at the reload.
 
-Paths and queries are cut at 1,024 bytes, hosts and user agents at 256. Bytes that are not printable
-ASCII appear as %XX. A WebSocket has the status 101 and, like server-sent events, no size.`,
+Paths and queries are truncated at 1,024 bytes, hosts and user agents at 256. Bytes that are not
+printable ASCII appear as %XX. WebSockets are logged with status 101. No size is logged for
+WebSockets or server-sent events.`,
 		Example: `  orch domain logging
   orch domain logging off`,
 		ValidArgsFunction: cobra.FixedCompletions(modes, cobra.ShellCompDirectiveNoFileComp),

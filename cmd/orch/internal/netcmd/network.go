@@ -26,24 +26,28 @@ func NewNetworkCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "network",
 		SuggestFor: []string{"networks", "isolate"},
-		Short:      "List networks, and set whether they keep jobs apart",
-		Long: `A job is on the networks of its Compose file, or of orch run --network. None has to be created.
-In an isolated cluster, a container reaches only services with which it shares a network.
-In an open cluster, it reaches all.
+		Short:      "List networks and manage network isolation",
+		Long: `A job joins the networks in its Compose file or in orch run --network. Networks do not need to
+be created. In an isolated cluster, a container can reach only services on a shared network. In
+an open cluster, it can reach every service.
 
-A sidecar has the networks of the task that it joins. orch run --like and the steps of pre_start have
-those of their service, and a job with canaries those of both versions. An alias holds on all
-networks of its job.
+A sidecar uses the networks of the task that it joins. Jobs from orch run --like and pre_start
+steps use their service's networks. A job with canaries uses the networks of both versions. An
+alias applies on all of a job's networks.
 
-A network is internal if a service that is not stopped says so; the mark of a batch job holds only
-for that job. Without Compose: orch run --network back -l orch.internal-networks=back
+A network is internal if any service that is not stopped marks it as internal. A batch job's
+setting applies only to that job. To mark a network without Compose:
+
+  orch run --network back -l orch.internal-networks=back
 
 In an isolated cluster:
-  - once the last job of a deploy token has left a network of another project, only an admin can
-    put it back, also in a rollback;
-  - the first packets of a new container to an IP address may be lost, and TCP repeats them;
-  - with Docker's userland-proxy: false, a port of -p is closed to other networks on its machine;
-  - nft list ruleset bridge shows the rules.`,
+
+  - after a deploy token's last job leaves another project's network, only an admin can
+    reconnect the job, even in a rollback;
+  - a new container's first packets to an IP address may be dropped (TCP retransmits them);
+  - with Docker's userland-proxy: false, ports published with -p are closed to other networks
+    on the same node;
+  - you can see the rules with nft list ruleset bridge.`,
 	}
 	return cli.Parent(cmd, newNetworkListCommand(env), newIsolateCommand(env), newOpenCommand(env))
 }
@@ -77,7 +81,7 @@ func newNetworkListCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
-		Short:   "List networks with their jobs, and say whether the cluster is isolated",
+		Short:   "List networks, their jobs, and whether the cluster is isolated",
 		Example: "  orch network ls",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -102,13 +106,14 @@ func newIsolateCommand(env *console.Env) *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "isolate",
-		Short: "Let containers reach only services with which they share a network",
-		Long: `Let containers reach only services with which they share a network, and take egress from
-those whose networks are all internal. No task restarts, but forbidden connections end.
+		Short: "Restrict containers to services on a shared network",
+		Long: `Restrict containers to services on a shared network, and block outbound traffic from containers
+whose networks are all internal. Tasks are not restarted, but connections that are no longer
+allowed are closed.
 
-First it reports what would be cut, by the connections that the agents have seen since they
-started, and asks. It refuses while a member is down, runs an older orch, or cannot filter
-packets. Afterwards, nodes of 0.4.0 and earlier cannot join.`,
+The command first lists the connections that would be blocked, based on traffic seen since the
+agents started, and asks for confirmation. It fails if a node is down, runs an older version of
+orch, or cannot filter packets. Nodes of 0.4.0 and earlier cannot join an isolated cluster.`,
 		Example: "  orch network isolate --dry-run\n  orch network isolate --yes",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -126,8 +131,8 @@ packets. Afterwards, nodes of 0.4.0 and earlier cannot join.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "report what would be cut, and change nothing")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not prompt for confirmation")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the connections that would be blocked, without changing anything")
 	return cmd
 }
 
@@ -137,7 +142,7 @@ func reportIsolation(ctx context.Context, env *console.Env, c console.Client) (i
 	defer cancel()
 	report, err := console.AskNetworks(ctx, c, api.NetworkServer.IsolationReport)
 	if err != nil {
-		return false, fmt.Errorf("cannot find out what isolation would cut: %w", err)
+		return false, fmt.Errorf("cannot determine which connections would be blocked: %w", err)
 	}
 	for _, line := range reportLines(report, env.Now()) {
 		fmt.Fprintln(env.Stdout, output.Clean(line))
@@ -152,9 +157,9 @@ func reportIsolation(ctx context.Context, env *console.Env, c console.Client) (i
 }
 
 func reportLines(r api.IsolationReport, now time.Time) (lines []string) {
-	cut, internal := "would be cut: ", "would lose its egress: "
+	cut, internal := "would be blocked: ", "would lose its egress: "
 	if r.Isolated {
-		cut, internal = "is cut: ", "has no egress: "
+		cut, internal = "is blocked: ", "has no egress: "
 	}
 	for _, d := range r.Denials {
 		lines = append(lines, cut+jobview.DenialText(d, now))
@@ -165,14 +170,15 @@ func reportLines(r api.IsolationReport, now time.Time) (lines []string) {
 	for _, job := range r.Internal {
 		lines = append(lines, internal+job)
 	}
-	lines = append(lines, "jobs that orch 0.4.0 or its client has deployed know of internal only after a deploy with this release")
-	return append(lines, "watched for "+output.Span(time.Duration(r.Watched))+"; connections to addresses of containers are not seen")
+	lines = append(lines, "jobs deployed with a node or client of orch 0.4.0 must be deployed again for internal networks to take effect")
+	return append(lines,
+		"traffic observed for "+output.Span(time.Duration(r.Watched))+"; direct connections to container IP addresses are not included")
 }
 
 // confirmIsolation returns nil if the user wants the cluster isolated.
 func confirmIsolation(ctx context.Context, env *console.Env) error {
 	if !env.IsTerminal(env.Stdin) {
-		return exit.Usagef("nobody can be asked here: read the report, and add --yes")
+		return exit.Usagef("cannot prompt without a terminal; review the report, then add --yes")
 	}
 	return console.Confirm(ctx, env, "Isolate the cluster?")
 }
@@ -181,7 +187,7 @@ func newOpenCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "open",
 		Short:   "Let every container reach every service",
-		Long:    "Undo orch network isolate. No task restarts. A node that is down follows when it returns.",
+		Long:    "Undo orch network isolate. Tasks are not restarted. Nodes that are down apply the change on return.",
 		Example: "  orch network open",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

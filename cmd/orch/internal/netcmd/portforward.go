@@ -56,19 +56,19 @@ func NewPortForwardCommand(env *console.Env) *cobra.Command {
 	p := &portForwardCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "port-forward [flags] JOB|TASK [LOCAL:]REMOTE...",
-		Short: "Bring ports of a task to this machine",
-		Long: `Open TCP ports on this machine that lead to a task, on whichever node that runs, until
-Ctrl-C. All goes through the API, so the job need not publish the ports. It needs the
-rights of orch exec.
+		Short: "Forward local ports to a task",
+		Long: `Forward local TCP ports to a task on any node, until Ctrl-C. Traffic goes through the API, so
+the job does not need to publish the ports. The command requires the same permissions as
+orch exec.
 
-REMOTE is the port of the task, and LOCAL that of this machine: the same unless it is given,
-and any free one if it is empty. For a job, each connection goes to its first task that takes
-it, healthy ones first. When a task is replaced, its connections end, and new ones wait up to
-ten seconds for the next task.
+REMOTE is the task's port. LOCAL is the local port and defaults to REMOTE; use :REMOTE for any
+free port. For a job, each connection goes to the first task that accepts it, preferring healthy
+tasks. When a task is replaced, its connections are closed, and new connections wait up to ten
+seconds for the replacement.
 
-A port that a container has only on its own 127.0.0.1 cannot be reached. A task on the network of
-its node has only the ports that its job publishes. For a sidecar, name the job whose network it
-joins. A node serves 4,096 such connections and streams of logs together.`,
+Ports that listen only on a container's 127.0.0.1 cannot be reached. For a task on the host
+network, only the job's published ports are available. For a sidecar, specify the job whose
+network it joins. Each node serves up to 4,096 forwarded connections and log streams in total.`,
 		Example: `  orch port-forward db 5432
   orch port-forward web.1 8080:80 :9090
   ORCH_API=ssh://root@first orch port-forward db 15432:5432`,
@@ -82,7 +82,7 @@ joins. A node serves 4,096 such connections and streams of logs together.`,
 		return names(cmd, args, typed)
 	}
 	cmd.Flags().StringSliceVar(&p.addresses, "address", []string{"localhost"},
-		"`ADDRESS,...` of this machine to listen on; whoever reaches it needs no token")
+		"local `ADDRESS,...` to listen on; connections to it require no token")
 	return cmd
 }
 
@@ -117,7 +117,7 @@ func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 			fmt.Fprintf(p.env.Stdout, "forwarding %s to port %d of %s\n", port.Addr(), port.remote, name)
 			if !port.Addr().(*net.TCPAddr).IP.IsLoopback() {
 				p.printing.Lock()
-				p.env.Report().Warnf("whoever reaches %s reaches %s, without a token", port.Addr(), name)
+				p.env.Report().Warnf("anyone who can connect to %s can reach %s without a token", port.Addr(), name)
 				p.printing.Unlock()
 			}
 			serving.Go(func() { p.serve(ctx, forwarder, name, port) })
@@ -207,11 +207,11 @@ func parsePortPairs(args []string) (pairs []portPair, _ error) {
 		case strings.HasSuffix(arg, "/udp"):
 			return nil, exit.Usagef("%.80s: only TCP ports can be forwarded", arg)
 		case strings.Contains(to, ":"):
-			return nil, exit.Usagef("%.80q has more than two ports: write LOCAL:REMOTE, and an address after --address", arg)
+			return nil, exit.Usagef("invalid port mapping %.80q: expected LOCAL:REMOTE; to set an address, use --address", arg)
 		case badLocal != nil || badRemote != nil || remote == 0:
-			return nil, exit.Usagef("%.80q is not a port from 1 to 65535: write 5432, or 15432:5432 for another port on this machine", arg)
+			return nil, exit.Usagef("invalid port %.80q: expected 1 to 65535, such as 5432, or 15432:5432 for a different local port", arg)
 		case local != 0 && taken[local]:
-			return nil, exit.Usagef("port %d of this machine is given twice", local)
+			return nil, exit.Usagef("local port %d is given twice", local)
 		}
 		taken[local], pairs = true, append(pairs, portPair{uint16(local), uint16(remote)})
 	}
@@ -257,7 +257,7 @@ func listenLocally(addresses []localAddress, pairs []portPair) (ports []forwarde
 				continue
 			case taken:
 				err = api.Errorf(api.PortTaken, "%v", err).
-					WithHint("write :%d in its place, which takes a free port of this machine", pair.remote)
+					WithHint("to pick a free local port, use :%d", pair.remote)
 			}
 			for _, open := range ports {
 				_ = open.Close()

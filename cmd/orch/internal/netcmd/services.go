@@ -23,15 +23,15 @@ func NewServicesCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "services [SERVICE...]",
-		Short: "List services: their names and ports, and which tasks answer",
-		Long: `List services: their names and ports, and which tasks answer.
+		Short: "List services with their ports and ready tasks",
+		Long: `List services with their ports and ready tasks.
 
-Every job that is a service has a name in its project: the job shop-db of the project shop is
-db there. Containers of that project connect to db:5432, and all others to db.shop:5432 or to
-shop-db:5432. Each connection goes to a task that is ready, on whichever node.
+Every service has a short name within its project. For example, the job shop-db is named db in
+the project shop. Containers in that project connect to db:5432, and other containers to
+db.shop:5432 or shop-db:5432. Each connection goes to a ready task on any node.
 
-In an isolated cluster the client needs a network of the service. REASON names those that
-were refused.`,
+In an isolated cluster, the client must share a network with the service. The REASON column
+lists clients that were refused.`,
 		Example: `  orch services
   orch services db.shop
   orch services -f project=shop -o json`,

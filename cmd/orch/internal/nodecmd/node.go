@@ -20,7 +20,7 @@ func NewNodeCommand(env *console.Env, inspect *cobra.Command) *cobra.Command {
 	list.Use, list.Aliases = "ls", []string{"list"}
 	cmd := &cobra.Command{
 		Use:   "node",
-		Short: "Manage machines",
+		Short: "Manage nodes",
 	}
 	return cli.Parent(cmd, list, inspect, newDrainCommand(env), newCordonCommand(env),
 		newResumeCommand(env), newLabelCommand(env), newNodeRemoveCommand(env))
@@ -75,9 +75,9 @@ func newCordonCommand(env *console.Env) *cobra.Command {
 	n := &nodeChange{env: env, verb: "cordon", write: console.Client.CordonNode}
 	return n.register(&cobra.Command{
 		Use:   "cordon NODE...|self",
-		Short: "Give nodes no new tasks, and leave them those they have",
-		Long: `Give nodes no new tasks until orch node resume, even after they restart. The tasks that
-they have go on; orch node drain moves them away.`,
+		Short: "Stop scheduling new tasks on nodes",
+		Long: `Stop scheduling new tasks on nodes until you run orch node resume. The setting persists across
+restarts. Existing tasks keep running; to move them, use orch node drain.`,
 		Example: `  orch node cordon vps2
   orch node cordon self`,
 		Args: cli.NodeNames,
@@ -90,7 +90,7 @@ func newResumeCommand(env *console.Env) *cobra.Command {
 	return n.register(&cobra.Command{
 		Use:        "resume NODE...",
 		SuggestFor: []string{"undrain", "uncordon"},
-		Short:      "Give drained or cordoned nodes tasks again",
+		Short:      "Resume scheduling on drained or cordoned nodes",
 		Example:    "  orch node resume vps2",
 		Args:       cli.NodeNames,
 		RunE:       n.run,

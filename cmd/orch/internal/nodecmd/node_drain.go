@@ -18,27 +18,27 @@ func newDrainCommand(env *console.Env) *cobra.Command {
 	n := &nodeChange{env: env, verb: "drain", reread: true}
 	cmd := &cobra.Command{
 		Use:   "drain NODE...|self",
-		Short: "Move the tasks of nodes away, and give them no new ones",
-		Long: `Move the tasks of nodes to other nodes, and wait until the last has gone. A task without
-volumes runs elsewhere before it stops here. The nodes take no tasks until orch node resume,
-even after they restart.
+		Short: "Move all tasks off nodes and stop scheduling on them",
+		Long: `Move all tasks to other nodes and wait until they have moved. A task without volumes starts on
+its new node before the old instance stops. Drained nodes accept no tasks until you run
+orch node resume, even after a restart.
 
-A task that no other node takes stays, and drain says so. --timeout ends the waiting, not
-the draining. With --force such tasks are stopped, and wait for room.
+A task that no other node can run stays in place and is reported. With --force, it is stopped
+and waits for capacity. When --timeout expires, the command stops waiting but the drain
+continues.
 
-Named volumes go along: they are copied first, and the task stands still for the last
-changes. A task that writes to a directory of its node stays with its data: drain names it
-and ends with exit code 5. The same goes for the volumes of jobs that are stopped, scheduled or
-complete. --force leaves the data that have not moved.
+Named volumes move with their tasks: the data is copied first, and the task is unavailable while
+the last changes are copied. Tasks that write to host directories do not move, nor do the
+volumes of stopped, scheduled or completed jobs. The command lists them and exits with code 5.
+With --force, data that has not moved stays on the node.
 
 Anonymous volumes, including each VOLUME of an image, are copied in the same way. If that is not
-possible, the task moves without them, and drain prints a warning.
+possible, the task moves without them and a warning is printed.
 
-Nodes are named by their names, their short ids or any unique beginning of their ids;
-self is the node that is asked.`,
+Specify nodes by name, short ID or unique ID prefix. Use self for the connected node.`,
 		Example: `  orch node drain vps2
   orch node drain self --timeout 10m
-  orch node drain vps2 --force --timeout 10m                             # empty in ten minutes, whatever it takes`,
+  orch node drain vps2 --force --timeout 10m                             # stops remaining tasks after ten minutes`,
 		Args: cli.NodeNames,
 		RunE: n.run,
 	}
@@ -53,8 +53,8 @@ self is the node that is asked.`,
 		}
 		node, err := c.DrainNode(ctx, name, d)
 		if len(node.OnlyRelayFor) > 0 {
-			env.Report().Warnf("node %s is the only relay between %s. It goes on relaying, but once it is off they are "+
-				"partitioned, and run tasks twice: first join another machine that they can all dial",
+			env.Report().Warnf("node %s is the only relay between %s. It keeps relaying, but if you shut it down, these nodes will be "+
+				"partitioned and run duplicate tasks; first add another node that they can all reach",
 				node.Name, strings.Join(node.OnlyRelayFor, ", "))
 		}
 		return node, err
@@ -70,8 +70,8 @@ self is the node that is asked.`,
 		}
 		return w.UntilDrained(ctx, node, force)
 	}
-	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "stop waiting for a node after that; 0 waits for ever")
-	cmd.Flags().BoolVar(&force, "force", false, "stop the tasks that no other node takes: at once, or after --timeout if that is given")
+	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "maximum time to wait for each node; 0 waits forever")
+	cmd.Flags().BoolVar(&force, "force", false, "stop tasks that cannot move, immediately or after --timeout if set")
 	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait")
 	return n.register(cmd)
 }

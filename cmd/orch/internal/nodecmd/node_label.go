@@ -26,10 +26,12 @@ func newLabelCommand(env *console.Env) *cobra.Command {
 	return n.register(&cobra.Command{
 		Use:   "label NODE K=V...|K-...",
 		Short: "Set or remove labels of a node",
-		Long: `Set labels of a node with K=V, or remove them with K-. The node keeps them when it
-restarts. They override those of orch start --label, which apply again once they are
-removed. Tasks are spread over the values of the label zone, or as their job says with
---spread-over. Tasks whose job has a --constraint that the node no longer meets move away.`,
+		Long: `Set node labels with K=V, or remove them with K-. Labels persist across restarts. They override
+labels from orch start --label, which apply again when the override is removed.
+
+Tasks are spread across the values of the zone label, or of the label in the job's
+--spread-over. If the node no longer meets a job's --constraint, the job's tasks move to other
+nodes.`,
 		Example: `  orch node label vps2 zone=eu disk=ssd
   orch node label vps2 disk-`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -58,10 +60,10 @@ func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
 		}
 		key, value, err := api.ParseLabel(label)
 		if err == nil && !removed && !strings.Contains(arg, "=") {
-			err = fmt.Errorf("write %s=VALUE to set it, %s- to take it back", key, key)
+			err = fmt.Errorf("use %s=VALUE to set the label, or %s- to remove it", key, key)
 		}
 		if _, twice := change[key]; err == nil && twice {
-			err = fmt.Errorf("%s is there twice", key)
+			err = fmt.Errorf("%s is given twice", key)
 		}
 		if err != nil {
 			return nil, exit.Usagef("%.80q: %s", arg, err)
@@ -84,6 +86,6 @@ func sayKept(env *console.Env, node api.Node, change api.LabelChange) {
 	}
 	slices.Sort(kept)
 	if len(kept) > 0 {
-		env.Report().Notef("%s keeps %s, with which it was started", node.Name, strings.Join(kept, ", "))
+		env.Report().Notef("%s keeps the labels that its agent was started with: %s", node.Name, strings.Join(kept, ", "))
 	}
 }

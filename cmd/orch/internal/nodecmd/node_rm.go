@@ -13,7 +13,7 @@ import (
 
 func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 	var dryRun bool
-	n := &nodeChange{env: env, verb: "forget"}
+	n := &nodeChange{env: env, verb: "remove"}
 	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) {
 		remove := c.RemoveNode
 		if dryRun {
@@ -25,19 +25,19 @@ func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 			return node, err
 		}
 		if listErr != nil {
-			env.Report().Warnf("cannot say which volumes %s had: %v", node.Name, listErr)
+			env.Report().Warnf("cannot list the volumes that were on %s: %v", node.Name, listErr)
 		}
 		preview.RemovedNode(env.Report(), volumes, node.ID)
 		return node, nil
 	}
 	cmd := n.register(&cobra.Command{
 		Use:   "rm NODE...",
-		Short: "Forget dead nodes",
-		Long: `Forget dead nodes. Until then, a small cluster reports each change as stored on too few
-nodes, since it counts the dead ones, and all nodes keep calling them.
+		Short: "Remove dead nodes from the cluster",
+		Long: `Remove dead nodes from the cluster. Until a dead node is removed, the other nodes keep trying to
+contact it, and a small cluster warns that changes are stored on too few nodes.
 
-Nodes are named by their names, their short ids or any unique beginning of their ids. If a
-machine was installed anew under its old name, the name stands for the dead node.`,
+Specify nodes by name, short ID or unique ID prefix. If a host was reinstalled under the same
+name, the name refers to the dead node.`,
 		Example: `  orch node rm vps2
   orch node rm Jk29`,
 		Args: cli.NodeNames,

@@ -24,7 +24,7 @@ func NewNodesCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "nodes",
 		SuggestFor: []string{"machines", "members"},
-		Short:      "List the machines, as the node that is asked sees them",
+		Short:      "List nodes, as seen by the connected node",
 		Example: `  orch nodes
   orch nodes -w -f status=draining
   orch nodes -o csv`,

@@ -30,20 +30,21 @@ func NewRebalanceCommand(env *console.Env) *cobra.Command {
 		Use:        "rebalance",
 		SuggestFor: []string{"balance"},
 		Args:       cli.NoArguments,
-		Short:      "Move tasks to nodes that suit them better now, such as one that is back",
-		Long: `Move each task for which another node would now bid at least 0.03 more than its own, one task
-of a job at a time. As in an update, the old instance serves until the new one has run, and been
-healthy, for --update-monitor. If the new one fails, the old one goes on.
+		Short:      "Rebalance tasks across nodes, for example after a node returns",
+		Long: `Move each task for which another node scores at least 0.03 higher than its current node, one
+task per job at a time. As in an update, the old instance keeps serving until the new instance
+has been running and healthy for --update-monitor. If the new instance fails, the old instance
+keeps running.
 
-Batch tasks, global jobs, tasks with data or host ports, and those that cannot run twice never
-move: --dry-run says why. After Ctrl-C the nodes finish the moves that have begun.
+Batch tasks, global jobs, tasks with data or host ports, and tasks that cannot run twice at once
+are never moved. Use --dry-run to see the reasons. After Ctrl-C, moves in progress still finish.
 
-The exit code is 6 if a move has failed.`,
+The exit code is 6 if a move fails.`,
 		Example: `  orch rebalance --dry-run
   orch rebalance --max 5`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("max") && r.options.Max < 1 {
-				return exit.Usagef("--max %d: give a number of moves from 1, or leave it out", r.options.Max)
+				return exit.Usagef("--max %d: must be at least 1", r.options.Max)
 			}
 			if r.dryRun {
 				return cli.WithTimeout(env, cmd, r.plan)
@@ -52,12 +53,12 @@ The exit code is 6 if a move has failed.`,
 		},
 	}
 	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "list the moves with both scores, and the tasks that cannot move; change nothing")
-	cmd.Flags().IntVar(&r.options.Max, "max", 0, "make at most `N` moves, those that gain most")
+	cmd.Flags().IntVar(&r.options.Max, "max", 0, "move at most `N` tasks, choosing the largest improvements")
 	return cli.WithFormat[api.TaskMove](env, cmd, &r.format, "table")
 }
 
 // nothingToMove is what the command says if no move is left.
-const nothingToMove = "nothing to move: no node is clearly better for a task that can move"
+const nothingToMove = "nothing to move: no movable task has a significantly better node"
 
 // plan prints the moves, and the tasks that stay.
 func (r *rebalanceCommand) plan(ctx context.Context, c console.Client) error {
@@ -129,8 +130,8 @@ func (r *rebalanceCommand) move(ctx context.Context, c console.Client) error {
 	})
 	switch {
 	case err != nil && begun:
-		r.env.Report().Notef("the nodes finish the moves that have begun; orch rebalance makes the rest")
-		return fmt.Errorf("the rebalance was broken off: %w", err)
+		r.env.Report().Notef("Moves in progress will finish. To move the remaining tasks: orch rebalance")
+		return fmt.Errorf("the rebalance was interrupted: %w", err)
 	case err != nil:
 		return cannotRebalance(c, err)
 	case !begun:
@@ -146,7 +147,7 @@ func (r *rebalanceCommand) move(ctx context.Context, c console.Client) error {
 // cannotRebalance returns the error for a request about a rebalance that has failed with err.
 func cannotRebalance(c console.Client, err error) error {
 	if api.CodeOf(err) == api.NotFound {
-		err = errors.New("the node that answers runs an earlier release")
+		err = errors.New("the connected node runs an older version of orch")
 		if v, ok := c.View(); ok {
 			err = fmt.Errorf("%w: upgrade orch on %s", err, output.Clean(v.Name))
 		}

@@ -24,12 +24,12 @@ func NewLoginCommand(env *console.Env) *cobra.Command {
 	var fromStdin bool
 	cmd := &cobra.Command{
 		Use:   "login [REGISTRY]",
-		Short: "Let all nodes pull images from a registry with a password",
-		Long: `Let all nodes pull images from a registry with a password. Without REGISTRY, that is
-Docker Hub. The cluster keeps the login as the secret login@REGISTRY. It does not try it
-out: a wrong password shows when a node pulls an image.
+		Short: "Log in to a registry on all nodes",
+		Long: `Store registry credentials that all nodes use to pull images. The default registry is Docker
+Hub. The credentials are stored as the secret login@REGISTRY. They are not verified until a node
+pulls an image.
 
-A node on which somebody has run docker login as the user of the agent tries that login first.`,
+If the agent's user has run docker login on a node, that node tries those credentials first.`,
 		Example: `  orch login ghcr.io -u deploy
   orch login registry.example:5000 -u ci --password-stdin < token`,
 		Args: oneRegistry,
@@ -39,7 +39,7 @@ A node on which somebody has run docker login as the user of the agent tries tha
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		registry := api.RegistryName(strings.Join(args, ""))
 		if err := api.CheckSecretName(api.LoginPrefix + registry); err != nil {
-			return exit.Usagef("%.80q is not the address of a registry", registry)
+			return exit.Usagef("invalid registry address %.80q", registry)
 		}
 		if err := readLogin(env, &l, fromStdin); err != nil {
 			return err
@@ -52,7 +52,7 @@ A node on which somebody has run docker login as the user of the agent tries tha
 			if err := c.SetSecret(ctx, api.LoginPrefix+registry, value); err != nil {
 				return err
 			}
-			env.Report().Notef("all nodes pull from %s as %s", registry, l.Username)
+			env.Report().Notef("Login saved: all nodes pull from %s as %s", registry, l.Username)
 			return nil
 		})
 	}
@@ -62,7 +62,7 @@ A node on which somebody has run docker login as the user of the agent tries tha
 // oneRegistry is a [cobra.PositionalArgs] that allows at most one argument.
 func oneRegistry(_ *cobra.Command, args []string) error {
 	if len(args) > 1 {
-		return exit.Usagef("one registry at a time: %q is one too many", args[1])
+		return exit.Usagef("unexpected argument %q: expected at most one registry", args[1])
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func readLogin(env *console.Env, l *api.Login, fromStdin bool) error {
 	case fromStdin && l.Username == "":
 		return exit.Usagef("--password-stdin needs -u USER")
 	case !fromStdin && !ask:
-		return exit.Usagef("this is no terminal: write the password to standard input, with -u USER --password-stdin")
+		return exit.Usagef("cannot prompt without a terminal; pipe in the password with -u USER --password-stdin")
 	case fromStdin:
 		b, err := io.ReadAll(io.LimitReader(env.Stdin, api.MaxSecretSize))
 		if err != nil {
@@ -117,7 +117,7 @@ func NewLogoutCommand(env *console.Env) *cobra.Command {
 				_, err := c.RemoveSecret(ctx, api.LoginPrefix+registry)
 				if api.CodeOf(err) == api.SecretNotFound {
 					return api.Errorf(api.SecretNotFound, "the cluster has no login for %s", registry).
-						WithHint("orch secret ls lists those that it has")
+						WithHint("to list the stored logins, run: orch secret ls")
 				}
 				return err
 			})

@@ -25,11 +25,11 @@ func NewSecretCommand(env *console.Env) *cobra.Command {
 		Use:     "secret",
 		Aliases: []string{"secrets"},
 		Short:   "Manage secrets and configs",
-		Long: `Manage secrets and configs: values that the cluster keeps, and that tasks read from
-files. orch run --secret NAME gives the tasks of a job the file /run/secrets/NAME.
+		Long: `Manage secrets and configs, which the cluster stores and tasks read as files. With orch run
+--secret NAME, a job's tasks get the file /run/secrets/NAME.
 
-Nobody can read a value back through orch. All nodes have it on disk, encrypted with a
-key that is on the same disk: who can read the data directory of a node can read it.`,
+Values cannot be read back through orch. Every node stores them encrypted, but the key is on the
+same disk, so anyone who can read a node's data directory can read them.`,
 	}
 	return cli.Parent(cmd, newSecretCreateCommand(env), newSecretListCommand(env), newSecretRemoveCommand(env))
 }
@@ -39,10 +39,9 @@ func newSecretCreateCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "create SECRET [FILE|-]",
 		Aliases: []string{"set"},
-		Short:   "Create a secret, or give it another value",
-		Long: `Create a secret, or give it another value. The value comes from a file or, without one,
-from standard input. If a secret of that name has another value, the tasks that use it
-are replaced step by step.`,
+		Short:   "Create or update a secret",
+		Long: `Create or update a secret from a file or standard input. If the value of an existing secret
+changes, the tasks that use it are replaced in a rolling update.`,
 		Example: `  openssl rand -hex 16 | orch secret create db-password
   orch secret create site.conf ./nginx.conf`,
 	}
@@ -54,7 +53,7 @@ are replaced step by step.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) > 2 {
-			return exit.Usagef("write: %s", cmd.UseLine())
+			return exit.Usagef("usage: %s", cmd.UseLine())
 		}
 		if err := api.CheckSecretName(args[0]); err != nil {
 			return exit.Usagef("%s", err)
@@ -88,16 +87,16 @@ func readValue(env *console.Env, file string) ([]byte, error) {
 		defer f.Close()
 		from = f
 	} else if env.IsTerminal(env.Stdin) {
-		env.Report().Notef("type the value, and end it with Ctrl-D on a new line")
+		env.Report().Notef("Enter the value, then press Ctrl-D on a new line")
 	}
 	value, err := io.ReadAll(io.LimitReader(from, api.MaxSecretSize+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read the value: %w", err)
 	case len(value) > api.MaxSecretSize:
-		return nil, exit.Usagef("the value has more than %d bytes", api.MaxSecretSize)
+		return nil, exit.Usagef("the value is larger than %d bytes", api.MaxSecretSize)
 	case len(value) == 0:
-		return nil, exit.Usagef("the value is empty: pipe it to this command, or name a file")
+		return nil, exit.Usagef("the value is empty; pipe it to this command, or specify a file")
 	}
 	return value, nil
 }

@@ -26,12 +26,13 @@ func NewVolumeCommand(env *console.Env) *cobra.Command {
 		Use:     "volume",
 		Aliases: []string{"volumes"},
 		Short:   "Manage named volumes",
-		Long: `Manage named volumes. orch run -v NAME:/path makes a volume on the node where the task runs.
-All tasks that mount it run there. With --copies, other nodes keep copies and a history of it.
+		Long: `Manage named volumes. With orch run -v NAME:/path, a volume is created on the task's node, and
+all tasks that mount it run on that node. With --copies, other nodes keep copies and snapshots
+of the volume.
 
-orch deletes data that you name: orch volume rm, orch rm --volumes, or a lower --copies. Data
-that a move or a failover would replace are set aside as a volume of their own, and stay until
-you remove it.`,
+Data is deleted when you run orch volume rm or orch rm --volumes, or lower --copies. Data that a
+move or a failover would overwrite is set aside as a separate volume, and kept until you remove
+it.`,
 	}
 	return cli.Parent(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env),
 		newVolumeRemoveCommand(env), newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
@@ -42,13 +43,13 @@ func newVolumeListCommand(env *console.Env) *cobra.Command {
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List volumes, and the nodes that have them",
-		Long: `List named volumes with their copies on other nodes (orch run --copies), and those in which
-images keep data without a name. The reason says whose data that is. It stays after its job was
-removed, or when the task has started on another node, until you remove it.
+		Long: `List named volumes, their copies on other nodes (orch run --copies), and anonymous volumes. For
+an anonymous volume, the REASON column shows its owner. The volume is kept until you remove it,
+even after its job is removed or its task starts on another node.
 
-The reason also says how old a copy is and what is wrong with it, and why data were set aside.
-To look at these, mount their volume in a job. Copies beyond the number that --copies asks for
-stay until you remove them with orch volume rm --node, or lower --copies.`,
+The REASON column also shows each copy's age and problems, and why data was set aside. To
+inspect data that was set aside, mount its volume in a job. Copies beyond the number in --copies
+are kept until you remove them with orch volume rm --node, or lower --copies.`,
 		Example: `  orch volume ls
   orch volume ls -f node=vps2`,
 	}, "/v1/volumes", volumePrinter(env), keepVolume, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"})
@@ -94,8 +95,8 @@ func newVolumeInspectCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "inspect VOLUME...",
 		Args:    cli.SomeNames,
-		Short:   "Print all that is known of named volumes",
-		Long:    "Print all copies of named volumes, as a JSON array. Of each volume, the copy that tasks use\ncomes first.",
+		Short:   "Show detailed information on named volumes",
+		Long:    "Print named volumes and their copies as a JSON array. Each volume's primary, which tasks use,\ncomes first.",
 		Example: "  orch volume inspect pgdata --format '{{.NodeName}}'",
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -124,21 +125,21 @@ func newVolumeCreateCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create VOLUME",
 		Args:  cli.OneName,
-		Short: "Make a named volume on a node",
-		Long: `Make a named volume on a node, or have tasks use the one that its engine has already. Tasks that
-mount it run there. Without this command, a volume is made where the first of them runs.
+		Short: "Create a named volume on a node",
+		Long: `Create a named volume on a node, or adopt an existing Docker volume. Tasks that mount the volume
+run on that node. Without this command, a volume is created where its first task runs.
 
-After orch cluster restore, tasks wait for this command. It takes the volume that lies on NODE.
-If that has no data, it makes an empty one, but only while the jobs that mount it are stopped.
+After orch cluster restore, tasks wait until you run this command to adopt the volume on NODE.
+If NODE has no data, an empty volume is created, but only if the jobs that mount it are stopped.
 
-The same goes for a volume without copies whose node was removed, or has lost it. Fill the new
-one from a backup, and start its jobs only when that has succeeded, as in the second example.`,
+The same applies to a volume without copies whose node was removed or has lost the data. Restore
+a backup into the new volume before you start its jobs, as in the second example.`,
 		Example: `  orch volume create pgdata --node vps2
   orch stop pg && orch volume create pgdata --node vps2 &&
     orch run --name fetch --type batch --restart no --wait --timeout 0 -v pgdata:/data fetch:1 &&
     orch rm fetch && orch restart pg`,
 	}
-	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` that has the volume (default the one that answers)")
+	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` for the volume (default the connected node)")
 	cmd.Flags().StringVarP(&v.Driver, "driver", "d", "", "volume `DRIVER` of Docker (default local)")
 	cmd.Flags().StringArrayVarP(&options, "opt", "o", nil, "option for the driver, as `KEY=VALUE`")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -171,18 +172,17 @@ func newVolumeRemoveCommand(env *console.Env) *cobra.Command {
 		Args:    cli.SomeNames,
 		Aliases: []string{"remove"},
 		Short:   "Remove named volumes with their data",
-		Long: `Remove named volumes with their data. A node that is away deletes the data when it is back.
-The jobs that use a volume have to be removed first. Its copies and their history go with it.
-Volumes that were set aside have names of their own, and stay. So does a directory of a node
-for which a volume stands.
+		Long: `Remove named volumes with their data, copies and snapshots. Jobs that use a volume must be
+removed first. An unreachable node deletes its data when it reconnects. Volumes that were set
+aside have their own names and are kept. A host directory that backs a volume is also kept.
 
-With --node, only what that node has is removed, and the copies on other nodes stay. That also
-works while jobs use the volume, for a copy or other data that their tasks do not use. Writes
-that only a former primary has are set aside as a volume of their own.`,
+With --node, only the data on that node is removed. This also works while jobs use the volume,
+if the node has a copy or other data that their tasks do not use. Writes that exist only on a
+former primary are set aside as a separate volume.`,
 		Example: `  orch volume rm pgdata
   orch volume rm pgdata --node vps2`,
 	}
-	cmd.Flags().StringVar(&node, "node", "", "remove only what this `NODE` has")
+	cmd.Flags().StringVar(&node, "node", "", "remove only the data on this `NODE`")
 	var dryRun bool
 	cli.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {

@@ -28,11 +28,14 @@ func newVolumeHistoryCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history VOLUME",
 		Args:  cli.OneName,
-		Short: "List the moments to which a volume can be restored",
-		Long: `List the moments to which a volume with copies (orch run --copies) can be restored, newest first.
-Each copy remembers those of the last hour or two, the last one of each hour for a day, and the last one
-of each day for a week. It forgets some earlier when they take more room than the volume has had in
-that week, or than half of the free disk. The moment before a large loss goes last.`,
+		Short: "List the snapshots of a volume",
+		Long: `List the snapshots that can be restored for a volume with copies (orch run --copies), newest
+first.
+
+Each copy keeps all snapshots from the last one to two hours, hourly snapshots for a day, and
+daily snapshots for a week. Snapshots are deleted earlier if they use more space than the
+volume's largest size that week, or more than half of the free disk space. A snapshot taken
+before a large loss of data is deleted last.`,
 		Example: `  orch volume history pgdata`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -68,12 +71,12 @@ func snapshotTimes(records []output.Item[api.VolumeCopy]) (all []snapshotTime) {
 
 // whyNoSnapshots returns a message that says why a volume with the given records has no snapshot to restore, and what to do.
 func whyNoSnapshots(name string, all []output.Item[api.VolumeCopy]) string {
-	why := name + " has no copies, and only copies remember earlier moments"
+	why := name + " has no snapshots because it has no copies"
 	switch {
 	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy || c.Value.Reason != "" }):
-		return name + " has no copy that can be restored now: orch volume ls shows the state of its copies"
+		return name + " has no copy that can be restored now; to check its copies, run: orch volume ls"
 	case len(all) > 0 && len(all[0].Value.Jobs) > 0:
-		return why + ": orch update " + all[0].Value.Jobs[0] + " --copies 1 keeps one on another machine"
+		return why + "; to keep a copy on another node, run: orch update " + all[0].Value.Jobs[0] + " --copies 1"
 	}
 	return why
 }
@@ -95,20 +98,20 @@ func newVolumeRestoreCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore VOLUME --as NAME",
 		Args:  cli.OneName,
-		Short: "Make a new volume with the data that another one had",
-		Long: `Make a new volume with the data that another one had, from one of its copies (orch run --copies).
-The volume itself and its copies stay as they are. Tasks that mount the new volume run on the node with
-the copy, until orch move takes them elsewhere.`,
+		Short: "Restore a snapshot into a new volume",
+		Long: `Create a new volume from a snapshot of a volume with copies (orch run --copies). The original
+volume and its copies are not changed. Tasks that mount the new volume run on the node that has
+the snapshot, until you move them with orch move.`,
 		Example: `  orch volume restore pgdata --at 03:00 --as pgdata-old
   orch run --name pg-old -v pgdata-old:/var/lib/postgresql/data postgres:17`,
 	}
 	cmd.Flags().StringVar(&v.Name, "as", "", "`NAME` of the new volume")
-	cmd.Flags().StringVar(&at, "at", "", "`TIME` of the data: 03:00, 2026-01-02T15:04, or 10m (ago) (default the newest copy)")
-	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` whose copy to use (default the one with the latest moment that fits)")
+	cmd.Flags().StringVar(&at, "at", "", "`TIME` to restore: 03:00, 2026-01-02T15:04, or 10m (ago) (default the newest snapshot)")
+	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` whose copy to use (default the node with the newest matching snapshot)")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		v.From = names[0]
 		if v.Name == "" {
-			return exit.Usagef("--as is missing: the name of the new volume, for example --as %s-old", v.From)
+			return exit.Usagef("--as is required to name the new volume, for example --as %s-old", v.From)
 		}
 		if at != "" {
 			when, err := console.ParseTime("--at", at, env.Now())
@@ -126,7 +129,7 @@ the copy, until orch move takes them elsewhere.`,
 				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
 			}
 			if m := made[0]; m.Shows != nil {
-				env.Report().Notef("%s has the data of %s, on %s",
+				env.Report().Notef("Created %s from the snapshot of %s, on %s",
 					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), m.NodeName)
 			}
 			_, err = fmt.Fprintln(env.Stdout, v.Name)

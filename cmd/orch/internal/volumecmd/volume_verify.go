@@ -23,14 +23,15 @@ func newVolumeVerifyCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify VOLUME",
 		Args:  cli.OneName,
-		Short: "Read the copies of a volume against their checksums",
-		Long: `Have each node with a copy of a volume (orch run --copies) read it against its checksums now.
-Files that differ are named, and fetched again from the node where tasks use the volume. The
-tasks go on running. Nodes also do this by themselves: slowly once a week, and before a task
-moves to a copy. Damage in the history cannot be repaired: the reason says so, and orch volume
-history lists the moments that remain.
+		Short: "Verify the checksums of a volume's copies",
+		Long: `Verify every copy of a volume (orch run --copies) against its checksums. Damaged files are
+listed and fetched again from the primary. Tasks keep running. Nodes also verify copies
+automatically: once a week in the background, and before a task moves to a copy.
 
-The exit code is 6 if a copy could not be verified, or stays damaged.`,
+Damage to older snapshots cannot be repaired, and is reported in the REASON column. To list the
+remaining snapshots, run orch volume history.
+
+The exit code is 6 if a copy could not be verified or remains damaged.`,
 		Example: `  orch volume verify pgdata
   orch volume verify pgdata --node vps2 -o json`,
 	}
@@ -71,12 +72,12 @@ func verifyVolume(ctx context.Context, env *console.Env, c console.Client, name,
 	found := shown.End()
 	switch {
 	case api.CodeOf(err) == api.NotFound:
-		err = errors.New("the node that answers runs an earlier release, which does not verify copies")
+		err = errors.New("the connected node runs an older version of orch that cannot verify copies")
 		if v, ok := c.View(); ok {
 			err = fmt.Errorf("%w: upgrade orch on %s", err, output.Clean(v.Name))
 		}
 	case err == nil && (len(found) == 0 || slices.ContainsFunc(found, func(v api.Verification) bool { return !v.State.Final() })):
-		err = errors.New("the node that answers has stopped before all copies were read")
+		err = errors.New("the connected node stopped before all copies were verified")
 	}
 	slices.SortFunc(found, func(a, b api.Verification) int { return strings.Compare(a.NodeName, b.NodeName) })
 	return found, err
