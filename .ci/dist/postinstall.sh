@@ -14,21 +14,21 @@ if [ -d /run/systemd/system ]; then
 	[ ! -S "/var/lib/orch/reload/$(systemctl show --property MainPID --value orch).sock" ] || verb=reload
 	[ "$(systemctl show --property CanReload --value orch)" = yes ] || verb=restart
 	if is_other "$runs"; then
-		echo "orch: $(systemctl show --property FragmentPath --value orch) runs $runs, and not the program of this package."
+		echo "orch: $(systemctl show --property FragmentPath --value orch) runs $runs instead of the packaged binary."
 		if [ "${runs##*/}" = orch ]; then
-			echo "To use that with the same settings, while the tasks go on:"
+			echo "To switch without changing settings or stopping tasks, run:"
 			advise "$runs" " && systemctl $verb orch"
 		else # it may be a wrapper, such as env
-			echo "To use that, have the unit run /usr/bin/orch with the same flags."
+			echo "To switch, change the unit to run /usr/bin/orch with the same flags."
 		fi
 	elif systemctl is-active --quiet orch; then
-		echo "orch: the agent runs the old program until it is ${verb}ed."
-		echo "Do that on one machine after the other, with orch upgrade or systemctl $verb orch."
+		echo "orch: the agent runs the old binary until it is ${verb}ed."
+		echo "Use orch upgrade, or run on one node at a time: systemctl $verb orch"
 	else
-		echo "orch: to make this machine a node: systemctl enable --now orch"
+		echo "orch: to make this host a node, run: systemctl enable --now orch"
 	fi
 fi
 if [ "$runs" != /usr/local/bin/orch ] && is_other /usr/local/bin/orch; then
-	echo "orch: /usr/local/bin/orch hides the program of this package. To use the package's:"
+	echo "orch: /usr/local/bin/orch hides the packaged binary. To switch, run:"
 	advise /usr/local/bin/orch ""
 fi

@@ -14,7 +14,7 @@ case $(systemctl show --property FragmentPath --value orch) in
 esac
 
 if systemctl is-active --quiet orch; then
-	echo "orch: stopping the agent. Its containers go on, and /etc/orch/env and /var/lib/orch stay."
-	echo "The machine is still a member of its cluster, and rejoins when the agent runs again."
+	echo "orch: stopping the agent. Its containers keep running, and /etc/orch/env and /var/lib/orch are kept."
+	echo "The node is still a member of its cluster, and rejoins when the agent runs again."
 fi
 systemctl disable --now --quiet orch || true

@@ -118,7 +118,7 @@ func TestDist(t *testing.T) {
 		wantText(t, m.Must(t, "dpkg -i first.deb"), "systemctl enable --now orch")
 		m.want(t, "systemctl is-enabled orch; systemctl is-active orch; true", "disabled\ninactive")
 		m.Must(t, "orch systemd | cmp - /usr/lib/systemd/system/orch.service")
-		wantText(t, m.Run(t, "orch systemd >/dev/null").Stderr, "would hide it")
+		wantText(t, m.Run(t, "orch systemd >/dev/null").Stderr, "would override")
 		m.want(t, "bash -c '. /usr/share/bash-completion/completions/orch && complete -p orch' | grep -c __start_orch", "1")
 		m.want(t, `perl -e 'do "/etc/needrestart/conf.d/orch.conf"; $rc = $nrconf{override_rc};
 			for $unit ("orch.service", "orchard.service") {
@@ -132,7 +132,7 @@ func TestDist(t *testing.T) {
 		db := m.serve(t)
 
 		agent := m.Must(t, "systemctl show --property MainPID orch")
-		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old program until it is reloaded")
+		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old binary until it is reloaded")
 		m.want(t, "systemctl show --property MainPID orch && systemctl is-enabled orch", agent+"\nenabled")
 		m.want(t, "orch version --format '{{.Client.Version}} {{.Server.Version}}'", later+" "+version)
 		m.reaches(t) // with an agent whose file is gone
@@ -158,7 +158,7 @@ func TestDist(t *testing.T) {
 		db := m.serve(t)
 
 		said := m.Must(t, "dpkg -i later.deb")
-		wantText(t, said, "/etc/systemd/system/orch.service runs /usr/local/bin/orch, and not the program of this package")
+		wantText(t, said, "/etc/systemd/system/orch.service runs /usr/local/bin/orch instead of the packaged binary")
 		m.wantAgent(t, version, commit)
 		hint := strings.Join(regexp.MustCompile(`(?m)^  \S.*$`).FindAllString(said, -1), "\n")
 		blocks := blocksBelow(t, "A unit that hides the package's")
@@ -169,7 +169,7 @@ func TestDist(t *testing.T) {
 			m.want(t, "orch nodes -q", node)
 			m.want(t, containers, strings.TrimSpace(db))
 		}
-		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old program until it is restarted")
+		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old binary until it is restarted")
 		wantText(t, m.Must(t, "dpkg --remove orch"), "stopping the agent")
 	})
 }

@@ -185,8 +185,8 @@ func checkPowerCut(t *testing.T, vm *systemdtest.VM) {
 
 	m.want(t, "cat control 2>/dev/null; true", "")
 	m.Await(t, "orch logs --raw late", "hunter2")
-	got := m.Await(t, "orch events --filter job=db", "started again in place")
-	wantText(t, got, "its machine or Docker restarted")
+	got := m.Await(t, "orch events --filter job=db", "restarted in place")
+	wantText(t, got, "interrupted by a restart of the host or Docker")
 	m.Await(t, "orch exec app /tiny get db:5432", `db\.0`)
 	m.Must(t, "orch rm late db app")
 }
