@@ -38,7 +38,7 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 			t.Errorf("%s is on %s with %+v, want %s on n1", task.ID, task.NodeName, in.Mounts, dir)
 		}
 	}
-	const mounts = "does not allow host-mounts (add that to its --allow or ORCH_ALLOW)"
+	const mounts = "does not allow host-mounts (missing from its --allow or ORCH_ALLOW)"
 	explained, err := lab.Orch(ctx, "explain", "files.0", "--api", n2.APIAddr())
 	must(t, err)
 	says(t, "orch explain", explained.Stdout, "n2 "+mounts)
@@ -48,9 +48,9 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 		code  int
 		words []string
 	}{
-		"privileged": {"--privileged", 5, []string{"n1", "n2", ": does not allow privileged (add that to its --allow or ORCH_ALLOW)"}},
+		"privileged": {"--privileged", 5, []string{"n1", "n2", ": does not allow privileged (missing from its --allow or ORCH_ALLOW)"}},
 		"capabilities": {"--cap-add net_admin --cap-add net_raw",
-			5, []string{"n1", "n2", ": does not allow capabilities,net-raw (add that to its --allow or ORCH_ALLOW)"}},
+			5, []string{"n1", "n2", ": does not allow capabilities,net-raw (missing from its --allow or ORCH_ALLOW)"}},
 		"the socket": {"-v /var/run/docker.sock:/s", 5,
 			[]string{"n1: does not allow engine-socket (", "n2: does not allow engine-socket,host-mounts ("}},
 	} {

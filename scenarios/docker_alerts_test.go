@@ -52,9 +52,9 @@ func TestDockerAlertsOfOutsideChanges(t *testing.T) {
 
 	reader.follows(reader.sees("task_unserved/web", "is paused"))
 	reader.seesNone("job web")
-	reader.follows(reader.sees("copy_missing/"+volume, "is gone from node n1", "has no copies"), "is gone from node n1")
+	reader.follows(reader.sees("copy_missing/"+volume, "is missing from node n1", "has no copies"), "is missing from node n1")
 	reader.types(0, "restart", "-d", "db")
-	reader.follows(reader.sees("task_unserved/db", "has lost its volume"), "orch move db.0 n1")
+	reader.follows(reader.sees("task_unserved/db", "has lost volume"), "orch move db.0 n1")
 	reader.types(0, "move", "db.0", "n1")
 	reader.seesNone("volume " + volume)
 	reader.seesNone("job db")

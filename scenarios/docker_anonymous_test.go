@@ -129,7 +129,7 @@ func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 
 	// Only the first machine has the project's directory.
 	first.must("orch run --name tied --pull never --constraint node.hostname==m1 -v /var/lib/shop:/shop state")
-	if move := first.types(ctx, "orch move tied.0 m2"); move.code != 4 || !strings.Contains(move.stderr, "which m2 does not have") {
+	if move := first.types(ctx, "orch move tied.0 m2"); move.code != 4 || !strings.Contains(move.stderr, "which does not exist on m2") {
 		t.Errorf("a move away from a directory exits with %d and prints\n%swant a refusal", move.code, move.stderr)
 	}
 	first.must("orch rm tied")

@@ -35,7 +35,7 @@ func TestDockerAtomicNoticesErrors(t *testing.T) {
 	})
 
 	for _, step := range []struct{ flags, want string }{
-		{"--atomic", `(?s)error: the new version of shop-web answered.*\(back to 1\).*exit code 6`},
+		{"--atomic", `(?s)error: the new version of shop-web answered.*\(rollback to 1\).*exit code 6`},
 		{"", `(?s)warning: the new version of shop-web answered.*exit code 0`},
 	} {
 		if got := deploy("serve", step.flags); !regexp.MustCompile(step.want).MatchString(got) {

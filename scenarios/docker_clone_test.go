@@ -142,13 +142,13 @@ func TestDockerAllTablesDamaged(t *testing.T) {
 		m.must("dd if=/dev/zero of=/var/lib/orch/table.db bs=8k count=1 conv=notrunc")
 	}
 	m1.begin(ctx, "orch start")
-	m1.warns(ctx, "orch nodes -o wide", "waits for another member to give it back")
+	m1.warns(ctx, "orch nodes -o wide", "waiting for another node to restore it")
 	m2.agent(ctx, "orch start")
-	m1.warns(ctx, "orch ps", "the table of node m2 was damaged or lost")
+	m1.warns(ctx, "orch ps", "the cluster state of node m2 was damaged or lost")
 	m1.prints(ctx, "orch nodes", 2, "ready")
 	m1.must("orch node cordon m2")
 	m1.must(fmt.Sprintf(dbLine, "-d"))
-	m1.warns(ctx, "orch explain db.0", "which another machine may have")
+	m1.warns(ctx, "orch explain db.0", "which may be on another node")
 	m1.must("orch node resume m2")
 	m1.hasStarted(ctx, 2)
 	m2.prints(ctx, runningDB, 1, "running")
@@ -172,21 +172,21 @@ func TestDockerCloneOfMember(t *testing.T) {
 	clone.prints(ctx, runningDB, 1, "running")
 
 	clone.begin(ctx, "orch start --name m2")
-	clone.warns(ctx, "orch nodes", "move /var/lib/orch away")
+	clone.warns(ctx, "orch nodes", "move /var/lib/orch elsewhere")
 	clone.prints(ctx, runningDB, 0, "running")
-	const named = "the machine at 192.0.2.3:7071 is a clone of node m2"
+	const named = "the host at 192.0.2.3:7071 is a clone of node m2"
 	for _, m := range []*machine{m1, original} {
 		for _, line := range []string{"orch nodes", "orch check --wait 1s", "orch events --filter type=alarm.clone"} {
 			m.warns(ctx, line, named)
 		}
 	}
-	if s := clone.join(ctx, m1, "192.0.2.1"); s.code == 0 || !strings.Contains(s.stderr, "move /var/lib/orch away") {
+	if s := clone.join(ctx, m1, "192.0.2.1"); s.code == 0 || !strings.Contains(s.stderr, "move /var/lib/orch elsewhere") {
 		t.Errorf("the clone joins: exit code %d, %q, want a failure with the steps", s.code, s.stderr)
 	}
 	original.stopAgent()
 	clone.stopAgent()
 	clone.begin(ctx, "orch start --name m2")
-	clone.warns(ctx, "orch nodes", "move /var/lib/orch away")
+	clone.warns(ctx, "orch nodes", "move /var/lib/orch elsewhere")
 	original.agent(ctx, "orch start")
 	m1.warns(ctx, "orch nodes", named)
 	m1.hasStarted(ctx, 1)
@@ -215,9 +215,9 @@ func TestDockerClonesOfTemplate(t *testing.T) {
 	for _, m := range []*machine{m1, m2} {
 		m.cloneOf(ctx, template)
 		m.begin(ctx, "orch start --name "+m.name)
-		m.warns(ctx, "orch nodes -o wide", "whether the node still lives at 192.0.2.3:7071")
+		m.warns(ctx, "orch nodes -o wide", "whether the node is still running at 192.0.2.3:7071")
 	}
-	if s := m2.join(ctx, m1, "192.0.2.1"); s.code == 0 || !strings.Contains(s.stderr, "move /var/lib/orch away") {
+	if s := m2.join(ctx, m1, "192.0.2.1"); s.code == 0 || !strings.Contains(s.stderr, "move /var/lib/orch elsewhere") {
 		t.Fatalf("a clone joins the other: exit code %d, %q, want a failure with the steps", s.code, s.stdout+s.stderr)
 	}
 	m2.stopAgent()
@@ -268,7 +268,7 @@ func TestDockerClonesOfThirdRelease(t *testing.T) {
 	m1.must("orch run --name files --pull never -v files:/data --constraint node.hostname==m1 tiny:1 sleep")
 	backup.cloneOf(ctx, m2)
 	backup.begin(ctx, "orch start --name m2")
-	backup.warns(ctx, "orch nodes", "this machine is a clone of node m2")
+	backup.warns(ctx, "orch nodes", "this host is a clone of node m2")
 	m1.prints(ctx, "orch nodes --filter status=ready", 1, "192.0.2.2:7071")
 	backup.stopAgent()
 
@@ -288,7 +288,7 @@ func TestDockerClonesOfThirdRelease(t *testing.T) {
 	backup.begin(ctx, old+" --name m2")
 	eventually(ctx, t, "the backup is named", 2*engineTime, func(ctx context.Context) error {
 		return lines(m1.types(ctx, "orch nodes").stderr, 1,
-			"the machine at 192.0.2.3:7071 is a clone of node m2. It runs an earlier release")
+			"the host at 192.0.2.3:7071 is a clone of node m2. It runs an older version of orch")
 	})
 	m2.stopAgent()
 	m2.agent(ctx, "orch start")

@@ -59,7 +59,7 @@ func TestDockerDeploy(t *testing.T) {
 	for _, task := range []string{job + ".0", job + ".1"} {
 		awaitLog(ctx, t, types, task, "hello from "+filepath.Base(dir), "port=80")
 	}
-	says(t, "the same again", types(0, "deploy", "-f", filepath.Join(dir, "compose.yaml")).Stderr, "has not changed")
+	says(t, "the same again", types(0, "deploy", "-f", filepath.Join(dir, "compose.yaml")).Stderr, "is up to date")
 	mountsLive(ctx, t, types, dir, made.Image)
 	deploysOneWriter(ctx, t, types, dir, made.Image, second.Client())
 	deploysWhatEnds(ctx, t, lab, types, dir, made.Image)
@@ -105,10 +105,10 @@ func deploysOneWriter(ctx context.Context, t *testing.T, types func(int, ...stri
 	must(t, err)
 	must(t, other.ContainerStart(ctx, composed.ID, container.StartOptions{}))
 	says(t, "beside docker compose", types(2, "deploy", "-p", project, file).Stderr,
-		project+"-db-1 of docker compose, which still runs on n2", "docker compose")
+		"docker compose container "+project+"-db-1, which is still running on n2", "docker compose")
 	must(t, other.ContainerStop(ctx, composed.ID, container.StopOptions{}))
 	says(t, "before the engine starts it again", types(2, "deploy", "-p", project, file).Stderr,
-		"would start again with the Docker engine on n2")
+		"would restart with the Docker engine on n2")
 	must(t, other.ContainerRemove(ctx, composed.ID, container.RemoveOptions{Force: true}))
 	must(t, other.VolumeRemove(ctx, project+"_runs", true))
 
@@ -207,7 +207,7 @@ func mountsLive(ctx context.Context, t *testing.T, types func(int, ...string) la
 	}
 	write("81")
 	testkit.Write(t, file, strings.ReplaceAll(asForDocker, "IMAGE", image))
-	says(t, "deploy", types(0, "deploy", "-p", project, file).Stderr, "site runs only on n1", "Traefik does not see these labels")
+	says(t, "deploy", types(0, "deploy", "-p", project, file).Stderr, "site runs only on n1", "Traefik only reads container labels")
 	awaitLog(ctx, t, types, project+"-site", "port=81", "key of 81")
 	if got := awaitLog(ctx, t, types, project+"-alone", "done"); strings.Contains(got, "eth0") {
 		t.Errorf("a service without a network has the routes %s", got)

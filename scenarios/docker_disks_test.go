@@ -45,7 +45,7 @@ func TestDockerDisks(t *testing.T) {
 	a.prints(ctx, "cat /var/lib/disk/photos/runs", 2, "")
 
 	a.must("cd /var/lib && echo old >archive/file && mkdir disk/photos/archive && mount --bind archive disk/photos/archive")
-	says(t, "the move", a.types(ctx, "orch move shop-db.0 b").stderr, "leaves out what is mounted at /var/lib/disk/real/archive")
+	says(t, "the move", a.types(ctx, "orch move shop-db.0 b").stderr, "excludes the file system mounted at /var/lib/disk/real/archive")
 	b.prints(ctx, "cat /var/lib/disk/photos/runs", 3, "")
 	a.shows(ctx, "orch ps", `has 0 of 1 copies.*another file system is mounted at /var/lib/disk/real/archive`)
 	a.must("test -e /var/lib/disk/photos/archive/file -a -e /var/lib/disk/photos/runs")

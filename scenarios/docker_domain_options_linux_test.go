@@ -108,12 +108,12 @@ func TestDockerDomainOptions(t *testing.T) {
 	gets("-b session=good https://till.lan/", "^HTTP/2 200")
 
 	gets("-u 'admin:not hashed' https://web.lan/admin", "^HTTP/2 503")
-	a.shows(ctx, "orch status -o json", "nobody gets into web.lan/admin.*line 1 has no bcrypt hash")
+	a.shows(ctx, "orch status -o json", "web.lan/admin rejects all requests.*line 1 has no bcrypt hash")
 	setPassword("first")
 	gets("-u admin:first https://web.lan/admin", "got http /admin ")
 	setPassword("second")
 	gets("-u admin:first https://web.lan/admin", "^HTTP/2 401")
-	says(t, "a bad value", a.types(ctx, "orch secret create users -", "admin:third").stderr, "is not changed")
+	says(t, "a bad value", a.types(ctx, "orch secret create users -", "admin:third").stderr, "was not changed")
 	gets("-u admin:second https://web.lan/admin", "got http /admin ")
 	a.prints(ctx, "orch status -o name || true", 0, "domain_locked")
 

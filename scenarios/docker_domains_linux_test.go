@@ -65,7 +65,7 @@ func TestDockerDomainTraffic(t *testing.T) {
 		says(t, url, fmt.Sprint(body, err), want)
 	}
 	echoes(ctx, t, n, b)
-	a.refuses(ctx, t, "orch run --pull never --name other --domain "+shopName+"/admin tiny:1 site 80", "belongs to project shop")
+	a.refuses(ctx, t, "orch run --pull never --name other --domain "+shopName+"/admin tiny:1 site 80", "already in use by project shop")
 	a.refuses(ctx, t, "orch run --pull never --name other --ingress 443:80 tiny:1 site 80", "domains of shop-web")
 
 	n.noneFails(ctx, "during an update and a drain", 200, shopURL+"?wait=20ms", all, func() {
@@ -144,11 +144,11 @@ func TestDockerDomainCertificates(t *testing.T) {
 
 	// Each fault is named, in the command that has met it and on other nodes.
 	ran := a.types(ctx, "orch run --pull never --type global --name shop --domain "+shopName+" tiny:1 site 8080")
-	says(t, "a name without records", ran.stderr, "has no valid certificate: the DNS has no address for "+shopName)
+	says(t, "a name without records", ran.stderr, "has no valid certificate: no DNS address found for "+shopName)
 	b.shows(ctx, "orch status -o json || true", `"certificate_missing/`+shopName)
 	n.resolve(shopName, &machine{name: "i"})
 	c.types(ctx, "orch domain renew "+shopName)
-	b.shows(ctx, "orch domain ls --no-trunc", `uncertified .*port 80 of 203.0.113.9 does not answer`)
+	b.shows(ctx, "orch domain ls --no-trunc", `uncertified .*port 80 of 203.0.113.9 is not responding`)
 	n.resolve(shopName, all...)
 	c.must("orch domain renew " + shopName)
 	serial := n.awaitCertificate(ctx, shopURL, "", all...)
@@ -218,9 +218,9 @@ func TestDockerDomainCertificates(t *testing.T) {
 	})
 
 	testkit.Write(t, filepath.Join(n.dir, "refuse"), "")
-	rest[0].refuses(ctx, t, "orch domain renew "+shopName, "the authority allows no order before", "too many certificates")
+	rest[0].refuses(ctx, t, "orch domain renew "+shopName, "rate limited by the certificate authority until", "too many certificates")
 	must(t, os.Remove(filepath.Join(n.dir, "refuse")))
-	rest[1].shows(ctx, "orch domain renew "+shopName+" 2>&1; true", "the limits of the authority allow no order")
+	rest[1].shows(ctx, "orch domain renew "+shopName+" 2>&1; true", "the certificate authority's rate limit blocks orders")
 }
 
 // without returns the machines other than m.

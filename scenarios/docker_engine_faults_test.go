@@ -67,7 +67,7 @@ func TestDockerEngineRestarted(t *testing.T) {
 	}
 
 	plain.Freeze()
-	awaitUsable(ctx, t, well, stopped, false, "does not answer")
+	awaitUsable(ctx, t, well, stopped, false, "is not responding")
 	plain.Thaw()
 	awaitUsable(ctx, t, well, stopped, true, "")
 	for job, replicas := range jobs {

@@ -50,7 +50,7 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab,
 	lose(ctx, t, lab, primary)
 	asked := others(lab, primary)[0]
 	reader := onCall{t, ctx, lab, asked}
-	const coming = "after 1m0s, the node with the newest copy starts it"
+	const coming = "after 1m0s, the task fails over to the node with the newest copy"
 	unserved := reader.sees("task_unserved/db", coming)
 	reader.follows(unserved, coming)
 	moment, _ := copyMoment(awaitTask(ctx, t, asked, "db.0", 3*time.Minute, func(now api.Task) bool {
@@ -95,7 +95,7 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab,
 
 // copyMoment returns the moment of the copy with which a task has started, as orch ps names it.
 func copyMoment(task api.Task) (moment time.Time, ok bool) {
-	_, rest, _ := strings.Cut(task.Reason, "started from a copy of ")
+	_, rest, _ := strings.Cut(task.Reason, "started from a snapshot taken at ")
 	text, _, _ := strings.Cut(rest, ";")
 	moment, err := time.Parse(time.RFC3339, text)
 	return moment, err == nil

@@ -25,18 +25,19 @@ func TestDockerDataOfAnEarlierCluster(t *testing.T) {
 	a.agent(ctx, "orch start")
 	b.agent(ctx, "orch join 203.0.113.7 --token-file -", a.types(ctx, "orch token").stdout)
 	a.must(moved + " && " + copied)
-	a.shows(ctx, "orch ps --no-trunc copied", `a: has only a copy of volume copied of an earlier cluster \(as of `)
+	a.shows(ctx, "orch ps --no-trunc copied", `a: has only a copy of volume copied from a previous cluster \(as of `)
 	b.must("docker run -d --name forgotten -v copied:/data tiny:1 sleep")
 	a.refuses(ctx, t, "orch volume create copied --node b", "docker stop forgotten")
 	b.must("docker rm -f forgotten && orch volume create copied --node b")
 	a.shows(ctx, "orch logs --raw copied.0", `run 2`)
 	a.shows(ctx, "orch volume ls", `copied +a .*copy, \d+s old\n`)
-	a.shows(ctx, "orch ps --no-trunc moved", `pending .*has data in a volume moved of an earlier cluster.* orch volume create moved --node NODE`)
+	a.shows(ctx, "orch ps --no-trunc moved",
+		`pending .*with data in volume moved from a previous cluster.* orch volume create moved --node NODE`)
 
 	// The user names the wrong node, is told of the other data, and goes on with those.
 	a.must("orch volume create moved --node a")
 	a.shows(ctx, "orch logs --raw moved.0", `run 2`)
-	a.shows(ctx, "orch status || true", `(?s)node b has data in a volume moved of an earlier cluster.*orch move\s+moved.0\s+b\s`)
+	a.shows(ctx, "orch status || true", `(?s)node b has data in volume moved from a previous cluster.*orch move\s+moved.0\s+b\s`)
 
 	// A task that shares the volume goes along, with its other one.
 	a.must(run + "beside -v moved:/shared -v own:/data tiny:1 count /data/runs sleep")
@@ -52,12 +53,12 @@ func TestDockerDataOfAnEarlierCluster(t *testing.T) {
 	const other = "docker run -d --label orch.cluster=other --name "
 	b.must("ln -s $(docker volume inspect -f '{{.Mountpoint}}' own) /var/lib/link && " + other + "writer -v /var/lib/link:/data tiny:1 sleep")
 	a.must("orch restart -d beside.0")
-	a.shows(ctx, "orch ps --no-trunc beside", `container writer of cluster other runs with own`)
+	a.shows(ctx, "orch ps --no-trunc beside", `container writer of cluster other is using own`)
 	b.must(adviceIn(t, a.types(ctx, "orch ps --all --no-trunc beside").stdout, `docker stop \w+`))
 	a.shows(ctx, "orch logs --raw beside.0", `run 3`)
 
 	// Nor does a copy become the volume under one that only reads.
 	a.must(other + "reader -v copied:/data:ro tiny:1 sleep")
 	a.must("orch move -d copied.0 a")
-	a.shows(ctx, "orch ps --no-trunc copied", `container reader uses volume copied`)
+	a.shows(ctx, "orch ps --no-trunc copied", `container reader is using volume copied`)
 }

@@ -115,7 +115,7 @@ func TestDockerImageStores(t *testing.T) {
 	app.write("version", "1")
 	c8d.must(app.in("orch deploy -p shop"))
 	again := c8d.sendsLittle(app.in("orch deploy -p shop --build"), classic, oldest)
-	says(t, "a deploy of the same files", again.stderr, "has not changed")
+	says(t, "a deploy of the same files", again.stderr, "is up to date")
 
 	app.write("version", "2")
 	c8d.sendsLittle(app.in("orch deploy -p shop"), classic, oldest)
@@ -135,7 +135,7 @@ func TestDockerImageStores(t *testing.T) {
 	classic.must(run + "--name app --constraint node.hostname==classic app:1 sleep")
 	pinned := strings.TrimSpace(classic.types(ctx, "docker image inspect --format '{{.Id}}' app:1").stdout)
 	classic.prints(ctx, "orch ps app --format '{{.Digest}}'", 1, pinned)
-	says(t, "an update through another store", c8d.types(ctx, "orch update app --image app:1").stderr, "has not changed")
+	says(t, "an update through another store", c8d.types(ctx, "orch update app --image app:1").stderr, "app is unchanged")
 	says(t, "the list of outdated images", c8d.types(ctx, "orch image outdated --all").stdout, "current")
 
 	// No registry answers, and the pushed build is the new image all the same.

@@ -135,7 +135,7 @@ func (r *isolationRig) isolate(ctx context.Context) {
 	wantClosed(t, forbidden...)
 	r.wantApart(ctx)
 	r.a.shows(ctx, "orch services --no-trunc", `refused blog-app \(`)
-	r.a.shows(ctx, "orch explain blog-app", "refused for want of a shared network")
+	r.a.shows(ctx, "orch explain blog-app", `refused \(no shared network\)`)
 	client := tenant{job: "a client", namespace: "/proc/" + r.b.PID() + "/ns/net"}
 	awaitOpen(ctx, t, append(allowed, r.app.over("tcp", "203.0.113.1:8007"),
 		client.over("tcp", "203.0.113.1:8007"), client.over("tcp", "203.0.113.2:8007"), client.over("tcp", "203.0.113.1:8008"))...)
@@ -243,7 +243,7 @@ func (r *isolationRig) secondAgent(ctx context.Context) {
 	defer r.b.must("cp /run/first /run/agent")
 	defer c.off()
 	c.begin(ctx, withoutNetAdmin+"orch join 203.0.113.1 --token-file -", r.a.types(ctx, "orch token").stdout)
-	r.a.shows(ctx, "orch status", `runs no containers \(networks cannot be isolated: the agent has to run as root`)
+	r.a.shows(ctx, "orch status", `cannot run containers \(networks cannot be isolated: the agent must run as root`)
 	r.run("c", "blog-next", "tiny:1 echo 7")
 	r.a.shows(ctx, "orch explain blog-next", "c: no driver docker")
 	r.b.prints(ctx, "docker ps -a", 0, "blog-next")
@@ -272,5 +272,5 @@ func (r *isolationRig) openAgain(ctx context.Context) {
 	r.a.prints(ctx, "nft list tables", 0, "orch-")
 
 	refused := r.a.types(ctx, withoutNetAdmin+"orch start --isolate --data-dir /var/lib/refused")
-	says(r.t, "a first node that cannot filter", refused.stderr, "--isolate: node a: the agent has to run as root")
+	says(r.t, "a first node that cannot filter", refused.stderr, "--isolate: node a: the agent must run as root")
 }

@@ -99,7 +99,7 @@ expect: {failed requests.max: = 0}
 	// A first step that fails ends the run while the agents still create their networks.
 	early := "question: x\nnodes: 5\nsteps: [kill: n9, run: {name: web, pull: never, image: '" + image + "'}]\n"
 	m.must("cat >/var/lib/early.yaml", early)
-	says(t, "a run that ends early", m.types(ctx, "orch scenario run /var/lib/early.yaml --dir /var/lib/early").stderr, "no node n9")
+	says(t, "a run that ends early", m.types(ctx, "orch scenario run /var/lib/early.yaml --dir /var/lib/early").stderr, "node n9 not found")
 	wantNoLeftovers(t, m)
 
 	// This line returns when the last process has closed its output, and so after the cleanup.

@@ -42,7 +42,7 @@ func TestDockerDeployFromALaptop(t *testing.T) {
 	}
 	admin, ci := with(printed(vps1, "orch token --api")), with(printed(vps1, "orch api-token create ci --role deploy --project ci"))
 
-	says(t, "a build without the token of an admin", laptop.types(ctx, ci+"deploy -p ci built.yaml").stderr, "needs the token of an admin")
+	says(t, "a build without the token of an admin", laptop.types(ctx, ci+"deploy -p ci built.yaml").stderr, "requires an admin token")
 	laptop.must(ci + "deploy -p ci steps.yaml")
 	laptop.prints(ctx, ci+"logs ci-web", 1, "hello from the laptop")
 	laptop.must(admin + "deploy -p steps steps.yaml")
@@ -65,7 +65,7 @@ func TestDockerDeployFromALaptop(t *testing.T) {
 	laptop.prints(ctx, admin+"exec layers-web /tiny cat /version", 1, "2")
 
 	laptop.must("docker image prune --all --force")
-	says(t, "the same without the image", laptop.types(ctx, admin+"deploy -p shop built.yaml").stderr, "has not changed")
+	says(t, "the same without the image", laptop.types(ctx, admin+"deploy -p shop built.yaml").stderr, "is up to date")
 
 	must(t, os.WriteFile(filepath.Join(dir, "pages/index.html"), []byte("hello again"), 0o755))
 	laptop.must(ci + "deploy -p ci steps.yaml")

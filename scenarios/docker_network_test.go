@@ -66,16 +66,17 @@ func takenPort(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 	t.Helper()
 	b.must("docker run -d --name plain -p 8080:80 tiny:1 listen 80")
 	s := a.types(ctx, "orch run --name web --replicas 2 --max-per-node 1 --ingress 8080:80 -m 32m tiny:1 who 80")
-	says(t, "orch run", s.stderr, "warning: port 8080 of b does not lead to web: another program or a container has it")
+	says(t, "orch run", s.stderr, "warning: port 8080 on b is not forwarded to web: already in use by another program or container")
 
 	must(t, a.shell(context.WithoutCancel(ctx), "exec "+tiny+" listen 127.0.0.1:8081").Start()) // it ends with the machine
 	a.prints(ctx, tiny+" get 127.0.0.1:8081", 1, "hello")
 	s = b.types(ctx, "orch update -d web --ingress 8080:80 --ingress 8081:80")
-	says(t, "orch update", s.stderr, "port 8080 of b does not lead to web", "port 8081 of a does not lead to web")
-	a.prints(ctx, "orch check", 2, "does not lead to web")
+	says(t, "orch update", s.stderr, "port 8080 on b is not forwarded to web", "port 8081 on a is not forwarded to web")
+	a.prints(ctx, "orch check", 2, "is not routed to web")
 
 	b.must("docker rm -f plain")
 	a.must("orch update web --port-rm 8081")
-	a.prints(ctx, "orch check; orch services", 0, "does not lead to web")
+	a.prints(ctx, "orch check; orch services", 0, "is not routed to web")
+	a.prints(ctx, "orch check; orch services", 0, "is not forwarded to web")
 	b.prints(ctx, tiny+" get [::1]:8080", 1, "web.")
 }

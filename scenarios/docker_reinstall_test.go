@@ -47,8 +47,8 @@ func TestDockerInstalledAnew(t *testing.T) {
 	b.must("docker volume create shop_queue && cp -a /var/lib/shop/backup/. " + volume)
 	b.agent(ctx, "orch join "+address+" --allow host-mounts --token-file -", a.types(ctx, "orch token").stdout)
 
-	a.prints(ctx, "orch ps --no-trunc", 1, "orch move shop-db.0 b starts it with them, and then run orch deploy there")
-	a.prints(ctx, "orch ps --no-trunc", 1, "orch move shop-queue.0 b starts it with them")
+	a.prints(ctx, "orch ps --no-trunc", 1, "restore the data there, then run: orch move shop-db.0 b; then run on that node: orch deploy")
+	a.prints(ctx, "orch ps --no-trunc", 1, "restore the data there, then run: orch move shop-queue.0 b")
 	a.must("orch move shop-db.0 b && orch node rm b")
 	for name, warnings := range map[string]int{"queue": 0, "cache": 1} { // nobody has put the cache back
 		if s := a.types(ctx, "orch move shop-"+name+".0 b"); s.code != 0 ||
@@ -58,7 +58,8 @@ func TestDockerInstalledAnew(t *testing.T) {
 	}
 	b.must("cd /var/lib/shop && orch deploy")
 	b.prints(ctx, "cat /var/lib/shop/data/runs "+volume+"/runs", 4, "")
-	a.must(`orch volume rm shop_queue --node $(orch volume ls --no-trunc | sed -n 's/^shop_queue .*this one is of \([A-Za-z0-9]*\),.*/\1/p')`)
+	a.must(`orch volume rm shop_queue --node $(orch volume ls --no-trunc | ` +
+		`sed -n 's/^shop_queue .*entry belongs to \([A-Za-z0-9]*\),.*/\1/p')`)
 	a.prints(ctx, "orch volume ls", 1, "shop_queue")
 	b.prints(ctx, "cat "+volume+"/runs", 2, "")
 	a.eventually(ctx, "orch check --wait 0", func(s said) error { return lines(s.stderr, 1, "no violation, 3 bound") })

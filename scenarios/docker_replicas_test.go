@@ -54,9 +54,9 @@ func TestDockerCopies(t *testing.T) {
 
 	primary, other = other, primary
 	must(t, lab.Kill(ctx, primary))
-	shows("a way out", `orch move db.0 `+other.Name+` starts it with that copy`, "ps")
+	shows("a way out", `to start from this copy, run: orch move db.0 `+other.Name, "ps")
 	moved := typist(ctx, t, lab, other)(0, "move", "db.0", other.Name)
-	says(t, "the move", moved.Stderr, "db.0: starts with the data of ", "of which "+other.Name+" has a copy")
+	says(t, "the move", moved.Stderr, "db.0: starts from the snapshot of ", "in the copy on "+other.Name)
 	shows("its data", `run 3\n$`, "logs", "--tail", "1", "db.0")
 	must(t, lab.Restart(ctx, primary))
 	settle(ctx, t, lab, "db", 1, engineTime)

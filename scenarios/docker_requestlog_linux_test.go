@@ -55,8 +55,8 @@ func TestDockerRequestLog(t *testing.T) {
 	_ = socket.Close(websocket.StatusNormalClosure, "") // a busy task may confirm it too late
 	a.shows(ctx, logs, ` 101 GET https://web.lan/socket `)
 
-	a.shows(ctx, logs+" 2>&1", `b: requests are missing \(the node runs an older orch`)
-	b.shows(ctx, logs+" 2>&1", "the node that answers runs an older orch")
+	a.shows(ctx, logs+" 2>&1", `b: requests are missing \(the node runs an older version of orch`)
+	b.shows(ctx, logs+" 2>&1", "error: the node runs an older version of orch")
 	a.must("orch domain logging with-queries")
 	b.must(old + " domain config --trusted-proxy 203.0.113.7")
 	b.must("kill -TERM $(cat /run/agent)")

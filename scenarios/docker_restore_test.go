@@ -73,22 +73,22 @@ func TestDockerRestore(t *testing.T) {
 		t.Fatal("a machine has joined while its old containers run")
 	}
 	says(t, "the join", b.log.String(), "api.9", "docker stop")
-	_, stop, _ := strings.Cut(b.log.String(), "stop them: ")
+	_, stop, _ := strings.Cut(b.log.String(), "stop its containers: ")
 	b.must(stop[:strings.Index(stop, ")")+1])
 	b.agent(ctx, join, token)
 
 	a.must("orch restart -d db files cache && cd /var/lib/shop && orch deploy -d")
-	a.shows(ctx, "orch ps --no-trunc", `orch volume create data --node NODE takes .* orch move db.0 NODE --without-data`)
-	a.shows(ctx, "orch status --all || true", `(?s)node a has data in a volume data .*orch volume create data --node a`)
+	a.shows(ctx, "orch ps --no-trunc", `to adopt .* orch volume create data --node NODE.* orch move db.0 NODE --without-data`)
+	a.shows(ctx, "orch status --all || true", `(?s)node a has data in volume data .*orch volume create data --node a`)
 	a.refuses(ctx, t, "orch move db.0", "orch volume create data")
 	a.refuses(ctx, t, "orch move db.0 b", "orch volume create data")
 	a.refuses(ctx, t, "orch move files.0", "orch move files.0 NODE")
-	a.refuses(ctx, t, "orch move cache.0 a", "unnamed volumes")
+	a.refuses(ctx, t, "orch move cache.0 a", "anonymous volumes")
 	a.prints(ctx, "orch ps", 5, " pending ")
 
 	// A copy is listed with its history, and the volume itself is taken.
 	says(t, "taking a copy", a.types(ctx, "orch volume create data --node b").stderr, "b has only a copy")
-	a.shows(ctx, "orch ps --no-trunc", `orch move db.0 b starts it with that copy`)
+	a.shows(ctx, "orch ps --no-trunc", `to start from this copy, run: orch move db.0 b`)
 	a.must("orch volume history data && orch volume create data --node a")
 	a.must("orch move files.0 a")
 	a.must(`name=$(docker volume ls -q --filter label=orch.job=cache) && orch volume create $name --node a &&
@@ -105,11 +105,12 @@ func TestDockerRestore(t *testing.T) {
 	a.must("docker rm $(docker ps -aq --filter volume=mail) && docker volume rm mail && orch restart -d mail")
 	a.refuses(ctx, t, "orch volume create mail --node a", "mail would start empty")
 	a.must("orch stop mail && orch volume create mail --node a && orch restart -d mail")
-	a.shows(ctx, "orch ps --no-trunc mail", `is empty: run orch stop mail, and fill it.* orch move mail.0 a --without-data starts empty`)
+	a.shows(ctx, "orch ps --no-trunc mail",
+		`is now empty: stop the job \(orch stop mail\) and fill the volume.* to start empty: orch move mail.0 a --without-data`)
 	a.must("orch move mail.0 a --without-data")
 	a.shows(ctx, "orch logs --raw mail.0", `run 1`)
 	a.must("orch exec mail.0 /tiny count /data/runs && orch node resume b")
-	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks.* orch move mail.0 a `)
+	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks.* orch move mail.0 a;`)
 	if now := b.types(ctx, checksumsOf("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
 		t.Errorf("the old copy of mail was\n%sand is\n%s", mailCopy, now)
 	}
@@ -135,7 +136,8 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 	restore, start, _ := strings.Cut(recipe(t, "backup.md", "Rehearse", 1), "&&")
 	made := live.types(ctx, "cd /var/lib && "+restore)
 	says(t, "the restore", made.stdout, "8 jobs, all stopped", "db: volume data on a", "files: directory /var/lib/files on a",
-		"cache: unnamed volume at /data on a", "tick: constraint node.hostname==a", "orch api-token create ci --role deploy --project shop")
+		"cache: anonymous volume at /data on a", "tick: constraint node.hostname==a",
+		"orch api-token create ci --role deploy --project shop")
 	r := &machine{Second: live.Second, t: t, name: "rehearsal", env: append(slices.Clone(live.env), "ORCH_API=127.0.0.1:7170")}
 	r.agent(ctx, strings.TrimSpace(start)+" --allow host-mounts")
 	live.must("mv /run/agent /run/rehearsal && mv /run/live-agent /run/agent")
@@ -148,10 +150,10 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 	r.prints(ctx, "orch jobs", 8, "  stopped")
 	r.must("orch restart web")
 	r.prints(ctx, "orch logs --raw web", 1, "hunter2")
-	r.refuses(ctx, t, "orch volume create data", "no data are touched", "/var/lib/orch")
+	r.refuses(ctx, t, "orch volume create data", "refusing to modify data", "/var/lib/orch")
 	r.must("orch move db.0 --without-data && orch move files.0 rehearsal && orch restart -d db files")
 	for _, job := range []string{"db", "files"} {
-		r.shows(ctx, "orch ps --all --no-trunc "+job, "no data are touched")
+		r.shows(ctx, "orch ps --all --no-trunc "+job, "refusing to modify data")
 	}
 	r.must("orch rm --volumes db mail files && orch leave --force")
 	r.ends(engineTime)

@@ -59,7 +59,7 @@ func awaitGateway(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node) 
 	t.Helper()
 	own := filters.NewArgs(filters.Arg("label", "orch.network.node="+string(n.ID())))
 	eventually(ctx, t, n.Name+" has a gateway", 2*engineTime, func(ctx context.Context) error {
-		if log := testkit.Read(t, n.LogFile()); strings.Contains(log, noGateway) || strings.Contains(log, "tasks cannot be opened") {
+		if log := testkit.Read(t, n.LogFile()); strings.Contains(log, noGateway) || gatewayFailed.MatchString(log) {
 			return nil
 		}
 		running, err := lab.Engine().ContainerList(ctx, container.ListOptions{Filters: own})
@@ -69,6 +69,9 @@ func awaitGateway(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node) 
 		return err
 	})
 }
+
+// gatewayFailed matches what an agent of this or an earlier release logs when its gateway fails to start.
+var gatewayFailed = regexp.MustCompile(`failed to start this node's task gateway|tasks cannot be opened`)
 
 // noGateway is what an agent logs when it has given up its gateway for good.
 const noGateway = "tasks of this node cannot reach services by name"

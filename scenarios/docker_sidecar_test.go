@@ -21,7 +21,8 @@ func TestDockerGuest(t *testing.T) {
 	sidecar.NetworkMode = "job:vpn"
 	submit(ctx, t, n, sidecar)
 	eventually(ctx, t, "web.0 waits", engineTime, func(ctx context.Context) error {
-		if got := taskAt(ctx, t, n, "web.0"); got.State != api.Pending || got.Reason != "there is no job vpn, whose network it uses" {
+		const want = "needs the network of job vpn, which does not exist"
+		if got := taskAt(ctx, t, n, "web.0"); got.State != api.Pending || got.Reason != want {
 			return fmt.Errorf("it is %s: %s", got.State, got.Reason)
 		}
 		return nil

@@ -79,7 +79,7 @@ func TestDockerSlowPrograms(t *testing.T) {
 	says(t, "migrates", types(0, "logs", "migrates").Stdout, "run 2")
 	awaitTask(ctx, t, node, "breaks.0", engineTime, func(now api.Task) bool {
 		return now.State == api.Failed && strings.Contains(now.Reason,
-			"version 2 failed too, so it waits for another update or orch restart breaks")
+			"version 2 also failed, so the task stays down until you update the job or run: orch restart breaks")
 	})
 	says(t, "breaks", types(0, "logs", "breaks").Stdout, "refuses /data/new")
 	types(0, "rm", "--volumes", "migrates", "rare", "late", "breaks")

@@ -38,19 +38,19 @@ func TestDockerVolumes(t *testing.T) {
 	types(0, "update", "db", "-e", "VERSION=2")
 	runsFor(ctx, t, lab, 2)
 	must(t, lab.KillHost(ctx, primary))
-	waitsFor(ctx, t, other, primary.Name+" has its volume "+name+", and has been away since")
+	waitsFor(ctx, t, other, primary.Name+" has volume "+name+" and has been unreachable since")
 	bringBack(ctx, t, lab, primary)
 	runsFor(ctx, t, lab, 3)
 
 	types(0, "stop", "db")
 	loseVolume(ctx, t, engine, name)
 	types(0, "restart", "-d", "db")
-	waitsFor(ctx, t, asked, "has lost its volume "+name)
+	waitsFor(ctx, t, asked, "has lost volume "+name)
 	types(0, "move", "db.0", other.Name)
 	runsFor(ctx, t, lab, 1)
 	isOn(ctx, t, lab, "db.0", other)
 	listed := types(0, "volume", "ls")
-	says(t, "the list", listed.Stdout, name, "tasks use the copy on "+other.Name)
+	says(t, "the list", listed.Stdout, name, "tasks use the volume on "+other.Name)
 
 	types(0, "rm", "--volumes", "db")
 	if left := types(0, "volume", "ls", "-q"); left.Stdout != "" {
@@ -105,7 +105,8 @@ func TestDockerForeignVolumes(t *testing.T) {
 	job.Volumes = []api.Volume{{Type: "volume", Source: "private", Target: "/data"}}
 	submit(ctx, t, lab.Nodes()[0], job)
 	waitsFor(ctx, t, lab.Nodes()[0],
-		"this node has a volume of that name that orch has not made: to let tasks use it, add host-mounts to its --allow")
+		"a volume with this name exists on this node but was not created by orch: "+
+			"to let tasks use it, add host-mounts to the node's --allow")
 }
 
 // counter returns the job db, which counts its starts in a volume, and the name of that volume.

@@ -43,8 +43,8 @@ func TestAgentComesBack(t *testing.T) {
 	const starve = `prlimit --pid $pid --as=1 --data=1 && bash -c 'for i in $(seq 900); do
 		exec {fd}<>/dev/tcp/127.0.0.1/7070 && printf "GET / HTTP/1.1\r\nX: %060000d" 0 >&$fd || break; done'; true`
 	for _, c := range []struct{ name, line, alert, traced string }{
-		{"SIGABRT", "kill -ABRT $pid", "the trace is in " + trace, "SIGABRT"},
-		{"no memory", starve, "the trace is in " + trace, "runtime.throw"},
+		{"SIGABRT", "kill -ABRT $pid", "the stack trace is in " + trace, "SIGABRT"},
+		{"no memory", starve, "the stack trace is in " + trace, "runtime.throw"},
 		{"SIGKILL", "kill -KILL $pid", "the agent of node first was killed", "runtime.throw"}, // the earlier trace stays
 	} {
 		steps.run(c.name, func(t *testing.T) {
@@ -72,7 +72,7 @@ func TestAgentComesBack(t *testing.T) {
 	steps.run("a limit of memory that Docker drops has an alert", func(t *testing.T) {
 		m.Must(t, "orch run --name small --memory 16m tiny sleep")
 		if m.Must(t, "docker info --format '{{.MemoryLimit}}'") == "false" { // if the host has its controllers in cgroup v1
-			m.Await(t, "orch status || true", "ignores the limit of small: add cgroup_enable=memory")
+			m.Await(t, "orch status || true", "ignores the memory limit of small: add cgroup_enable=memory")
 			m.Must(t, "orch rm small")
 		}
 		m.Await(t, "orch status", "Nothing needs attention")

@@ -127,7 +127,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	steps.run("two commands serve a Compose file", func(t *testing.T) {
 		f.serveShop(t)
 		f.hasContexts(t, "first ssh://root@first,ssh://admin@second,ssh://root@third")
-		exitsWith(t, f.laptop, "orch scale shop-web=3", 0, "changing the cluster of context first")
+		exitsWith(t, f.laptop, "orch scale shop-web=3", 0, `Using context "first"`)
 		if got := f.onAll(t, `journalctl | grep -c orch-join- || true`); strings.Count(got, ": 0\n") != 3 {
 			t.Errorf("lines of the journals, where sudo logs command lines, with a token: got\n%swant none", got)
 		}
@@ -140,10 +140,10 @@ func TestInstallAndUninstall(t *testing.T) {
 	})
 	steps.run("a machine that cannot leave keeps all", func(t *testing.T) {
 		f.third.Must(t, "orch run --name only --constraint node.name==third tiny sleep")
-		out := exitsWith(t, f.laptop, "orch uninstall --timeout 1s root@third", 1, "it has not left its cluster", "only.0")
-		f.third.Must(t, "test -f /var/lib/orch/secret && "+adviceIn(t, out, "and (orch .*) calls the leave off")+" && orch rm only")
+		out := exitsWith(t, f.laptop, "orch uninstall --timeout 1s root@third", 1, "failed to leave the cluster", "only.0")
+		f.third.Must(t, "test -f /var/lib/orch/secret && "+adviceIn(t, out, "to cancel, run on the host: (orch .*)")+" && orch rm only")
 		f.third.Must(t, "systemctl stop orch")
-		exitsWith(t, f.laptop, "orch uninstall root@third", 4, "its agent does not run", "nothing was changed")
+		exitsWith(t, f.laptop, "orch uninstall root@third", 4, "the agent is not running", "nothing was changed")
 		exitsWith(t, f.laptop, "orch install "+allServers, 0, "root@third: starting the agent")
 	})
 	var gone time.Time // when third was uninstalled
@@ -151,7 +151,7 @@ func TestInstallAndUninstall(t *testing.T) {
 		f.third.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
 		f.runDatabase(t)
 		gone = time.Now()
-		exitsWith(t, f.laptop, recipe(t, "install.md", "Uninstall", 1), 0, "root@third: orch is removed", "kept: copy of volume data")
+		exitsWith(t, f.laptop, recipe(t, "install.md", "Uninstall", 1), 0, "root@third: orch was removed", "kept: copy of volume data")
 		f.hasContexts(t, "first ssh://root@first,ssh://admin@second")
 		f.third.Await(t, tracesOfOrch+"; docker volume ls -q --filter name=orch", `^orch-engine\n$`)
 		f.first.Await(t, "orch ps shop-web --format '{{.State}}'; orch nodes --format '{{.Name}}'",
@@ -159,7 +159,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	})
 	steps.run("a member adds a machine after a break", func(t *testing.T) {
 		f.first.Must(t, "scp /usr/local/bin/orch third:/usr/local/bin/ && orch systemd | ssh third 'cat >/etc/systemd/system/orch.service'")
-		exitsWith(t, f.first, "orch install --env ORCH_LABEL==b root@third", 1, "the agent does not come up", `--label "=b"`)
+		exitsWith(t, f.first, "orch install --env ORCH_LABEL==b root@third", 1, "the agent failed to start", `--label "=b"`)
 		exitsWith(t, f.first, "orch install --env ORCH_LABEL=zone=b root@third", 0, "the cluster has 3 nodes")
 		exitsWith(t, f.first, "orch nodes --format '{{.Name}}:{{.Labels.zone}}'", 0, "third:b")
 		f.awaitCopies(t)
@@ -177,9 +177,9 @@ func TestInstallAndUninstall(t *testing.T) {
 
 func (f *fleet) failChecks(t *testing.T) {
 	f.stays(t, tracesOfOrch, func() {
-		exitsWith(t, f.laptop, "orch install root@first guest@second", 1, "guest@second: ", "sudo without a password")
+		exitsWith(t, f.laptop, "orch install root@first guest@second", 1, "guest@second: ", "passwordless sudo")
 		exitsWith(t, f.laptop, "orch install root@first root@second:2222", 7, "ssh ssh://root@second:2222")
-		exitsWith(t, f.laptop, "orch install root@first root@"+f.first.Addr, 4, "the same machine as root@first")
+		exitsWith(t, f.laptop, "orch install root@first root@"+f.first.Addr, 4, "same host as root@first")
 
 		f.first.Copy(t, dockertest.Program(t), "/opt/tiny")
 		f.first.Must(t, "systemd-run --unit squatter /opt/tiny listen 7072")
@@ -187,15 +187,15 @@ func (f *fleet) failChecks(t *testing.T) {
 		f.second.Must(t, "systemctl stop docker")
 		f.third.Must(t, `printf '#!/bin/sh\nexec /usr/bin/date -d "+5 minutes" "$@"\n' | install /dev/stdin /usr/local/sbin/date`)
 		out := exitsWith(t, f.laptop, "orch install "+allServers, 4, "nothing was changed",
-			"root@first: port 7072/tcp is in use", "admin@second: Docker does not answer", "ahead of that of root@first")
-		exitsWith(t, f.first, adviceIn(t, out, "hint: (ss .*) there names"), 0, "tiny")
+			"root@first: port 7072/tcp is in use", "admin@second: Docker is not responding", "ahead of root@first")
+		exitsWith(t, f.first, adviceIn(t, out, "to find it, run on the host: (ss .*)"), 0, "tiny")
 		f.first.Must(t, "systemctl stop squatter")
-		f.second.Must(t, adviceIn(t, out, "hint: (systemctl .*), there"))
+		f.second.Must(t, adviceIn(t, out, "hint: run on the host: (systemctl .*)"))
 		f.third.Must(t, "rm /usr/local/sbin/date")
 
 		const rule = " INPUT -p tcp --dport 7071 -j REJECT --reject-with icmp-host-prohibited"
 		f.third.Must(t, "iptables -A"+rule)
-		exitsWith(t, f.laptop, "orch install "+allServers, 4, "root@third: root@first does not reach it at "+f.third.Addr+":7071\n")
+		exitsWith(t, f.laptop, "orch install "+allServers, 4, "root@third: unreachable from root@first at "+f.third.Addr+":7071\n")
 		f.third.Must(t, "iptables -D"+rule)
 	})
 }
@@ -204,15 +204,15 @@ func (f *fleet) refuseOtherCluster(t *testing.T) {
 	f.laptop.Must(t, "orch install root@third admin@second")
 	f.hasContexts(t, "third ssh://root@third,ssh://admin@second")
 	f.stays(t, agentProcess+"; ls /usr/local/bin; orch nodes -q 2>&1; true", func() {
-		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "root@third: it is a member of another cluster, with second")
+		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "root@third: already a member of another cluster, with second")
 	})
 	f.laptop.Must(t, "orch uninstall admin@second")
 	f.third.Must(t, "orch run --name notes -v notes:/data tiny count /data/lines sleep")
 	f.third.Await(t, "orch logs notes", "1")
 	f.stays(t, agentProcess, func() {
-		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "it is a cluster of its own, with 1 job")
-		out := exitsWith(t, f.third, "ORCH_API=first:7070 orch uninstall", 2, "not clear which machine")
-		out = exitsWith(t, f.third, adviceIn(t, out, "for this one, run (.*)"), 2, "third is the last member", "--yes")
+		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "already runs its own cluster, with 1 job")
+		out := exitsWith(t, f.third, "ORCH_API=first:7070 orch uninstall", 2, "a host must be specified")
+		out = exitsWith(t, f.third, adviceIn(t, out, "for the local host, run: (.*)"), 2, "third is the last node", "--yes")
 		exitsWith(t, f.third, adviceIn(t, out, "first run (.*) as root"), 0, "1 job")
 		exitsWith(t, f.third, "echo n | script -qec 'orch uninstall' /dev/null", 4, "orch cluster backup FILE", "[y/N]")
 	})
@@ -239,8 +239,8 @@ func (f *fleet) awaitCopies(t *testing.T) {
 }
 
 func (f *fleet) endCluster(t *testing.T) {
-	out := exitsWith(t, f.laptop, "orch uninstall --yes "+allServers, 0, "first, second, third are the last members",
-		"root@first: orch is removed\n  kept: volume data, in /var/lib/docker/volumes/data/_data (the one that tasks last used)\n")
+	out := exitsWith(t, f.laptop, "orch uninstall --yes "+allServers, 0, "first, second, third are the last nodes",
+		"root@first: orch was removed\n  kept: volume data, in /var/lib/docker/volumes/data/_data (the volume that tasks last used)\n")
 	const kept = "kept: copy of volume data with its history, in /var/lib/docker/volumes/data/orch-copy\n"
 	if got := strings.Count(out, kept); got != 2 {
 		t.Errorf("got %d lines %q, want 2", got, kept)
@@ -285,17 +285,18 @@ func TestUpgradeOverSSH(t *testing.T) {
 		steps.run("a program that does not run is not used", func(t *testing.T) {
 			f.first.Write(t, "/opt/failure", "always")
 			f.stays(t, agentProcess+"; ls /usr/local/bin", func() {
-				exitsWith(t, f.laptop, "orch upgrade --from failing "+allServers, 1, "cannot send the program", "it does not run there")
+				exitsWith(t, f.laptop, "orch upgrade --from failing "+allServers, 1,
+					"cannot upload the binary", "the binary does not run on the host")
 			})
 		})
 		steps.run("an agent that exits with 2 is taken back", func(t *testing.T) {
-			f.takeBack(t, "exit", "", "the new agent has ended", "failing on purpose")
+			f.takeBack(t, "exit", "", "the new agent exited", "failing on purpose")
 		})
 		steps.run("an agent that systemd would restart is taken back", func(t *testing.T) {
-			f.takeBack(t, "panic", "", "the new agent has ended", "panic: on purpose")
+			f.takeBack(t, "panic", "", "the new agent exited", "panic: on purpose")
 		})
 		steps.run("an agent that hangs is taken back, while the connection breaks", func(t *testing.T) {
-			f.takeBack(t, "hang", killSSH, "the new agent was not ready in time", "the connection broke")
+			f.takeBack(t, "hang", killSSH, "the new agent was not ready in time", "connection lost")
 		})
 		exitsWith(t, f.first, canReload, 0, "=no")
 		steps.run("an upgrade that was killed is run again", f.upgradeTwice)
@@ -307,7 +308,7 @@ func TestUpgradeOverSSH(t *testing.T) {
 			f.awaitCopies(t)
 			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.4.0")
 			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade admin@second", 0,
-				"second runs orch 0.4.0", "these members were not given, and keep their version: first, third")
+				"second now runs orch 0.4.0", "these nodes were not listed and will not be upgraded: first, third")
 			f.first.Must(t, recipe(t, "install.md", "Going back", 1))
 			exitsWith(t, f.first, "orch version --format '{{.Server.Version}}'", 0, "0.4.0")
 			exitsWith(t, f.first, canReload, 0, "=no")
@@ -322,7 +323,7 @@ func TestUpgradeOverSSH(t *testing.T) {
 	// The others see this agent die, as in any crash, and may replace its tasks that have no data.
 	steps.run("an agent that dies when it is ready is taken back", func(t *testing.T) {
 		f.stays(t, taskProcesses+" | grep orch-db; true", func() {
-			f.takeBack(t, "crash", "", "the new agent has ended", "crashing on purpose", "Main process exited, code=")
+			f.takeBack(t, "crash", "", "the new agent exited", "crashing on purpose", "Main process exited, code=")
 		})
 	})
 	steps.run("a program of a package is not replaced", f.restartPackaged)
@@ -402,8 +403,8 @@ func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...strin
 	f.first.Write(t, "/opt/failure", failure)
 	second := f.second.Must(t, agentProcess)
 	f.stays(t, `cksum </usr/local/bin/orch; cksum </proc/$(systemctl show orch -p MainPID --value)/exe`, func() {
-		out := exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, append(words, "stopping at root@first")...)
-		gap := append(regexp.MustCompile(`the old one was back after ([\d.]+)s`).FindStringSubmatch(out), "", "")[1]
+		out := exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, append(words, "stopped at root@first")...)
+		gap := append(regexp.MustCompile(`rolled back to the old agent after ([\d.]+)s`).FindStringSubmatch(out), "", "")[1]
 		if seconds, err := strconv.ParseFloat(gap, 64); err != nil || seconds > 30 {
 			t.Errorf("no agent was up for %q seconds, want at most 30", gap)
 		}
@@ -419,7 +420,7 @@ func (f *fleet) upgradeTwice(t *testing.T) {
 	version := f.laptop.Must(t, "orch version --format '{{.Client.Version}}'")
 	var out string
 	connectsOnce(t, func() { out = exitsWith(t, f.laptop, "orch upgrade "+allServers, 0, "admin@second: node second (") }, f.servers...)
-	const want = `(?m)^first runs .* already\nsecond runs .*, and ran 0.4.0.*\nthird runs .*, and ran`
+	const want = `(?m)^first already runs .*\nsecond now runs .* \(was 0.4.0.*\nthird now runs .* \(was`
 	if !regexp.MustCompile(want).MatchString(out) {
 		t.Errorf("orch upgrade: got\n%swant a match of %s", out, want)
 	}
@@ -441,13 +442,13 @@ dpkg-deb -Znone --build p orch.deb && dpkg --install orch.deb && systemctl daemo
 func (f *fleet) restartPackaged(t *testing.T) {
 	f.laptop.Must(t, "scp /usr/local/bin/orch third:/opt/orch")
 	f.third.Must(t, "set -- 1; "+makePackage)
-	out := exitsWith(t, f.laptop, "orch upgrade --dry-run root@third", 0, "and not the program of the package")
+	out := exitsWith(t, f.laptop, "orch upgrade --dry-run root@third", 0, "instead of the packaged binary")
 	f.stays(t, "orch nodes -q && cksum /usr/local/bin/orch.old; true", func() {
-		f.third.Must(t, adviceIn(t, out, "as root there: (.*)"))
+		f.third.Must(t, adviceIn(t, out, "as root on the host: (.*)"))
 		f.third.Await(t, "orch nodes --format '{{.Status}}'", `^(ready\n)+$`)
 	})
 	f.third.Must(t, "cmp /opt/orch /usr/local/bin/orch.unpackaged")
-	exitsWith(t, f.laptop, "orch upgrade --api ssh://root@first root@third", 0, "that of its package, already")
+	exitsWith(t, f.laptop, "orch upgrade --api ssh://root@first root@third", 0, "already runs", "from its package")
 	f.laptop.Must(t, "orch uninstall root@third")
 	f.third.Await(t, tracesOfOrch+"; dpkg-query -W orch 2>/dev/null; true", `^$`)
 
@@ -456,7 +457,7 @@ func (f *fleet) restartPackaged(t *testing.T) {
 	f.third.Must(t, "set -- 2; "+makePackage)
 	f.stays(t, "ls /usr/local/bin /usr/bin/orch* /etc/systemd/system/orch* 2>&1; true", func() {
 		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "the agent was ready after")
-		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "that of its package, already")
+		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "already runs", "from its package")
 	})
 	f.third.Must(t, "cmp p/usr/bin/orch /usr/bin/orch && cmp /usr/bin/orch /proc/$(systemctl show orch -p MainPID --value)/exe")
 	f.third.Must(t, "test ! -e /usr/local/bin/orch && test ! -e /etc/systemd/system/orch.service")

@@ -21,7 +21,7 @@ func TestInstallBehindNAT(t *testing.T) {
 	machines[2].Must(t, "ip address add 203.0.113.7/32 dev eth0 && mkdir -p /etc/orch && echo ORCH_ADVERTISE=203.0.113.7 >/etc/orch/env")
 
 	exitsWith(t, n.Laptop, "orch install root@home", 0, "the cluster has 1 node")
-	exitsWith(t, n.Laptop, "orch install root@home root@cottage", 4, "Machines behind NAT need a server", "nothing was changed")
+	exitsWith(t, n.Laptop, "orch install root@home root@cottage", 4, "For hosts behind NAT, also list a server", "nothing was changed")
 	exitsWith(t, n.Laptop, "orch install root@home root@cottage root@server", 0, "the cluster has 3 nodes")
 	machines[0].Await(t, "orch nodes --format '{{.Name}}:{{.Status}}:{{.Via}}'", `^cottage:ready:server\nhome:ready:\nserver:ready:\n$`)
 }

@@ -90,7 +90,7 @@ func (f *fleet) checkEngine(t *testing.T) {
 		f.third.Must(t, "chmod +x "+wrapper)
 	}
 	pretend(".Server.Arch", `"arm"`)
-	exitsWith(t, f.laptop, "orch install root@third", 4, "its Docker is for arm,", "64-bit system", "nothing was changed")
+	exitsWith(t, f.laptop, "orch install root@third", 4, "Docker is built for arm ", "64-bit operating system", "nothing was changed")
 	for _, hasLimit := range []bool{false, true} {
 		pretend(".MemoryLimit", fmt.Sprint(hasLimit))
 		out := exitsWith(t, f.laptop, "orch install --dry-run root@third", 0)
@@ -116,7 +116,7 @@ func (f *fleet) installWithLinks(t *testing.T) {
 	install, upgrade, uninstall := commands[0], commands[1], commands[2]
 	f.third.Must(t, "mkdir /mnt/settings && ln -s /mnt/settings /etc/orch && ln -s '/mnt/a disk' /var/lib/orch")
 	for _, command := range []string{install, uninstall} {
-		exitsWith(t, f.laptop, command, 4, "root@third: /var/lib/orch is a file, or a symbolic link that leads to no directory")
+		exitsWith(t, f.laptop, command, 4, "root@third: /var/lib/orch is not a directory or a symbolic link to a directory")
 	}
 	f.third.Must(t, "mkdir '/mnt/a disk'")
 	connectsOnce(t, func() { exitsWith(t, f.laptop, install, 0, "the cluster has 3 nodes", "the cluster is isolated") }, f.servers...)
@@ -154,27 +154,29 @@ kill -KILL $(cat pid) && wait`)
 func (f *fleet) nameCluster(t *testing.T) {
 	const https, flag = "ORCH_API=https://first:7070 ", `add (--api \S+\w)`
 	withToken := "ORCH_TOKEN=" + f.first.Must(t, "orch token --api") + " "
-	exitsWith(t, f.laptop, https+"orch install root@third", 4, "cannot be asked", "nothing was changed")
+	exitsWith(t, f.laptop, https+"orch install root@third", 4, "cannot query the cluster", "nothing was changed")
 	exitsWith(t, f.laptop, "orch install --api first:1,ssh://root@third root@third", 7, "nothing was changed")
-	refusal := exitsWith(t, f.laptop, withToken+https+"orch install root@third", 4, "never passes the token", "nothing was changed")
+	refusal := exitsWith(t, f.laptop, withToken+https+"orch install root@third", 4,
+		"the join token is not available", "nothing was changed")
 	for _, arguments := range []string{"root@second", "--api 'first:1, ssh://root@first:1, ssh://root@third, ssh://root@second'"} {
 		exitsWith(t, f.laptop, withToken+https+"orch install --dry-run root@third "+arguments, 0, "join the cluster of root@second")
 	}
 	exitsWith(t, f.second, "orch install --api 127.0.0.1:7070 --dry-run root@third", 0, "join the cluster of this machine")
 
-	exitsWith(t, f.laptop, https+"orch install root@third "+adviceIn(t, refusal, `another cluster, add (\S+)`), 0, "has 1 node", "is open")
-	const foreign = "root@third: it is not in the cluster of"
+	exitsWith(t, f.laptop, https+"orch install root@third "+adviceIn(t, refusal, `different cluster, add (\S+)`), 0,
+		"has 1 node", "is open")
+	const foreign = "root@third: not in the cluster at"
 	exitsWith(t, f.laptop, "orch uninstall --api ssh://root@first --yes root@third", 4, foreign)
 	upgrade := withToken + https + "orch upgrade root@third "
 	exitsWith(t, f.laptop, upgrade+adviceIn(t, exitsWith(t, f.laptop, upgrade, 4, foreign), flag), 0, "already")
 
 	exitsWith(t, f.laptop, https+"orch install root@third "+adviceIn(t, refusal, flag), 0, "the cluster has 3 nodes")
-	exitsWith(t, f.laptop, "orch uninstall --api first:1 root@third", 0, "warning: cannot tell", "orch is removed")
+	exitsWith(t, f.laptop, "orch uninstall --api first:1 root@third", 0, "warning: cannot verify", "orch was removed")
 }
 
 func (f *fleet) addMachine(t *testing.T) {
 	f.third.Must(t, "systemctl mask orch")
-	f.third.Must(t, adviceIn(t, exitsWith(t, f.laptop, "orch install root@third", 4), `hint: (systemctl .*), there`))
+	f.third.Must(t, adviceIn(t, exitsWith(t, f.laptop, "orch install root@third", 4), `hint: run on the host: (systemctl .*)`))
 	program, err := orchBinary()
 	must(t, err)
 	f.packProgram(t, "dist", program)
@@ -192,7 +194,7 @@ func (f *fleet) addMachine(t *testing.T) {
 		exitsWith(t, f.laptop, line, 0, "root@fourth: joining first", "the cluster has 3 nodes")
 	}
 	f.third.Must(t, "systemctl stop orch")
-	f.third.Must(t, adviceIn(t, exitsWith(t, f.laptop, "orch uninstall root@third", 4), `hint: (systemctl .*?) there`))
+	f.third.Must(t, adviceIn(t, exitsWith(t, f.laptop, "orch uninstall root@third", 4), `hint: start the agent .*?\((systemctl .*?)\)`))
 	f.third.Await(t, "orch nodes --format '{{.Status}}'", `^(ready\n){3}$`)
 	f.laptop.Must(t, "orch uninstall root@third")
 }
@@ -206,7 +208,8 @@ func (f *fleet) joinByHand(t *testing.T) {
 	f.third.Must(t, "orch run --name left --pull never --constraint node.name==third tiny sleep")
 	f.third.Must(t, "systemctl kill --signal KILL orch && systemctl stop orch")
 	commands := recipe(t, "install.md", "Uninstall", 2)
-	says(t, "the recipe", commands, adviceIn(t, exitsWith(t, f.laptop, "orch uninstall root@third", 4), "cannot be mended: (.*?),"))
+	refusal := exitsWith(t, f.laptop, "orch uninstall root@third", 4)
+	says(t, "the recipe", commands, adviceIn(t, refusal, "cannot be repaired, run on the host: (.*?);"))
 	f.laptop.Must(t, "set -e; export ORCH_API=ssh://root@first\n"+commands)
 	f.awaitMembers(t, "first", "second")
 	f.third.Must(t, "test -f /var/lib/orch.old/secret && test ! -e /usr/local/bin/orch")

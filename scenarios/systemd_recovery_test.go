@@ -58,7 +58,7 @@ func (f *fleet) separateClone(t *testing.T) {
 func (f *fleet) reinstallSecond(t *testing.T) {
 	f.second.Must(t, loseNode+" && rm -r /var/lib/orch && docker volume rm orch-engine")
 	f.second.Must(t, recipe(t, "recovery.md", "A machine that was installed anew", 1))
-	f.first.Await(t, tasksOfPG, "orch move pg.0 second starts it with them")
+	f.first.Await(t, tasksOfPG, "restore the data there, then run: orch move pg.0 second")
 	f.first.Await(t, "orch nodes | grep ^second | grep -c -e failed -e ready", `^2`)
 	f.first.Must(t, recipe(t, "recovery.md", "A machine that was installed anew", 2))
 	awaitRuns(t, f.second, 3)
@@ -78,7 +78,7 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4), `orch node rm \w+`))
 	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4, "first has old data"), `orch volume rm \w+ --node \w+`))
 	m.Await(t, "! "+create+" 2>&1", "pg would start empty") // once the old data are deleted
-	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "it was made empty")
+	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "created empty")
 
 	exitsWith(t, m, recipe(t, "backup.md", "From restic", 1), 6)
 	exitsWith(t, m, recipe(t, "backup.md", "From restic", 2), 6)
@@ -87,9 +87,9 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 
 	m.Must(t, "orch restart -d pg") // too early: the volume has files, but not all
 	again := awaitHint(t, m, tasksOfPG, `orch restart --timeout 0 \w+`)
-	exitsWith(t, m, "orch move pg.0 first", 4, "waits until job fetch has filled")
+	exitsWith(t, m, "orch move pg.0 first", 4, "waiting for job fetch to fill")
 	m.Must(t, "orch rm fetch")
-	m.Await(t, tasksOfPG, "job fetch was removed before it had filled")
+	m.Await(t, tasksOfPG, "job fetch was removed before it finished filling")
 	exitsWith(t, m, recipe(t, "backup.md", "From restic", 1), 6)
 	m.Must(t, "orch restart -d pg && touch "+filesOfPG+"/mended && "+again)
 	awaitRuns(t, m, 5)
@@ -100,7 +100,7 @@ func (f *fleet) replacePrunedVolume(t *testing.T) {
 	m.Must(t, "orch rm fetch && orch stop pg")
 	m.Await(t, "docker ps -aq -f volume=pgdata | xargs -r docker rm; docker volume rm pgdata", "pgdata") // the agent removes some too
 	m.Must(t, "orch restart -d pg")
-	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "it was made empty")
+	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "created empty")
 	m.Must(t, "touch "+filesOfPG+"/mended")
 	m.Must(t, recipe(t, "backup.md", "From restic", 1))
 	awaitRuns(t, m, 2)
@@ -111,7 +111,7 @@ func (f *fleet) fillByOneOff(t *testing.T) {
 	m := f.first
 	m.Must(t, create+" && orch run --name blog --pull never -v pages:/data tiny count /data/runs sleep && orch stop blog")
 	m.Await(t, "docker ps -aq -f volume=pages | xargs -r docker rm; docker volume rm pages", "pages")
-	exitsWith(t, m, create, 0, "it was made empty")
+	exitsWith(t, m, create, 0, "created empty")
 	m.Must(t, "orch run --rm --pull never -v pages:/data tiny count /data/runs exit 0 && orch restart -d blog")
 	m.Await(t, "wc -l </var/lib/docker/volumes/pages/_data/runs", `^2\n`)
 	m.Must(t, "orch rm --volumes blog")
@@ -146,9 +146,9 @@ func (f *fleet) rehearseBesideRestored(t *testing.T) {
 	m.Must(t, there+"orch restart -d pg")
 	hints := strings.ReplaceAll(m.Await(t, there+tasksOfPG, "--without-data"), "NODE", "rehearsal")
 	take := adviceIn(t, hints, `orch volume create \w+ --node \w+`)
-	exitsWith(t, m, there+take, 1, "runs with pgdata: use another machine")
+	exitsWith(t, m, there+take, 1, "is using pgdata: use another host")
 	m.Must(t, there+adviceIn(t, hints, `orch move \S+ \w+ --without-data`)+" -d")
-	m.Await(t, there+tasksOfPG, `pending .* runs with pgdata: use another machine`)
+	m.Await(t, there+tasksOfPG, `pending .* is using pgdata: use another host`)
 
 	m.Must(t, "orch stop pg")
 	exitsWith(t, m, there+take, 1, "pgdata may belong to cluster")
@@ -158,7 +158,7 @@ func (f *fleet) rehearseBesideRestored(t *testing.T) {
 	m.Must(t, "systemctl start orch")
 	m.Await(t, "orch nodes", `third .* ready`)
 	m.Must(t, "orch restart pg")
-	m.Await(t, there+awaitHint(t, m, there+"orch status || true", `orch explain pg`), "use another machine")
+	m.Await(t, there+awaitHint(t, m, there+"orch status || true", `orch explain pg`), "use another host")
 	m.Must(t, there+"orch rm --volumes pg && orch leave --force")
 	must(t, rehearsal.Wait())
 	awaitRuns(t, m, 5)
@@ -173,7 +173,7 @@ func (f *fleet) pruneWithCopy(t *testing.T) {
 	m.Must(t, "orch stop wiki")
 	m.Await(t, prune, "notes")
 	f.third.Await(t, prune, "notes")
-	refusal := exitsWith(t, m, create, 4, "orch move wiki.0 third", "if the copies are gone too")
+	refusal := exitsWith(t, m, create, 4, "orch move wiki.0 third", "if the copies are also lost")
 	m.Must(t, adviceIn(t, refusal, `orch move \S+ \w+ --without-data`)+" && "+create)
 	m.Must(t, "orch run --name fetch --type batch --restart no --wait --pull never -v notes:/data tiny count /data/runs exit 0")
 	m.Must(t, "orch rm fetch && orch restart wiki")

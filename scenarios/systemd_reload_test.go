@@ -124,13 +124,13 @@ func (r *reloadRig) failReloads(t *testing.T) {
 				r.first.Must(t, "echo "+wrong+" >/etc/orch/env && ! systemctl reload orch && rm /etc/orch/env")
 				r.first.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
 			}
-			r.second.Await(t, "orch status; true", "a reload of node first has failed")
+			r.second.Await(t, "orch status; true", "node first failed to reload")
 			r.stays(t, "cksum /usr/local/bin/orch.*", func() {
-				r.takeBack(t, "exit", "", "the new agent has ended", "failing on purpose")
+				r.takeBack(t, "exit", "", "the new agent exited", "failing on purpose")
 			})
 			r.second.Must(t, "sed -i '/^ExecStart=/s/$/ --label a=b/' /etc/systemd/system/orch.service && systemctl daemon-reload")
 			exitsWith(t, r.second, "systemctl reload orch", 1)
-			r.second.Await(t, "journalctl -u orch -n 10", "run systemctl restart orch")
+			r.second.Await(t, "journalctl -u orch -n 10", "closes open connections: systemctl restart orch")
 		})
 		r.first.Must(t, "systemctl reload orch && test ! -e /var/lib/orch/reload/failed")
 	})
