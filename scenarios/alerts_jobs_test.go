@@ -120,7 +120,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		job := sleeper("big", 3)
 		job.Resources.Memory = 64 << 30
 		submit(ctx, t, first, job)
-		a := o.sees("task_unserved/big", "room", "3 tasks")
+		a := o.sees("task_unserved/big", "enough free capacity", "3 tasks")
 		if same := (onCall{t, ctx, l, first}).sees(a.ID); same != a {
 			t.Errorf("%s has %+v, and %s has %+v", first.Name, same, last.Name, a)
 		}
@@ -134,7 +134,7 @@ func TestAlertsOfJobs(t *testing.T) {
 	run("crashes", func(t *testing.T, o onCall) {
 		job, _ := script("crash", "echo "+output+"; sleep 1; exit 3")
 		submit(ctx, t, first, job)
-		a := quiet(t, o.sees("task_crashing/crash", "again and again"))
+		a := quiet(t, o.sees("task_crashing/crash", "keeps crashing"))
 		o.follows(a, output)
 		awaitTask(ctx, t, last, "crash.0", time.Minute, func(now api.Task) bool { return now.State == api.Running && now.Failures > 0 })
 		all, err := o.alerter().Alerts(ctx)
@@ -148,7 +148,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		job := sleeper("typo", 1)
 		job.Command = []string{filepath.Join(dir, "no-such-program")}
 		submit(ctx, t, first, job)
-		o.follows(o.sees("task_crashing/typo", "fails to start"), "no-such-program")
+		o.follows(o.sees("task_crashing/typo", "keeps failing to start"), "no-such-program")
 		o.types(0, "stop", "typo")
 		o.seesNone("job typo")
 	})
@@ -166,7 +166,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		place(ctx, t, l, first, job, time.Minute)
 		bad := func() api.Alert {
 			o.types(6, "update", "web", "--", "sh", "-c", "exit 3")
-			return o.sees("rolled_back/web", "went back")
+			return o.sees("rolled_back/web", "was rolled back")
 		}
 		a := bad()
 		o.follows(a, "exited with code 3")
@@ -198,7 +198,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		job.Type, job.Schedule, job.Restart.Policy = api.BatchJob, "0 3 29 2 *", "no"
 		submit(ctx, t, first, job)
 		typist(ctx, t, l, first)(0, "restart", "-d", "backup")
-		o.follows(quiet(t, o.sees("run_failed/backup", "has failed")), output)
+		o.follows(quiet(t, o.sees("run_failed/backup", "the run of backup started at ", " failed")), output)
 		testkit.Write(t, file, "")
 		o.types(0, "restart", "-d", "backup")
 		o.seesNone("job backup")
@@ -208,7 +208,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		job.Type, job.Schedule = api.BatchJob, "* * * * *"
 		submit(ctx, t, first, job)
 		typist(ctx, t, l, first)(0, "restart", "-d", "hangs")
-		o.follows(o.sees("run_missed/hangs", "skipped"), "so that was skipped")
+		o.follows(o.sees("run_missed/hangs", "skipped"), "was skipped because this task was still running")
 		testkit.Write(t, file, "")
 		o.types(0, "restart", "-d", "hangs")
 		o.seesNone("job hangs")

@@ -97,12 +97,12 @@ func TestAlertsOfDiskAndDeadNode(t *testing.T) {
 		remove(ctx, t, n1, name)
 	}
 	eventually(ctx, t, "no task waits", patience, func(ctx context.Context) error {
-		if a := user.awaits(ctx, api.AlertNodeAway)[0]; !strings.Contains(a.Message, "no task waits") {
+		if a := user.awaits(ctx, api.AlertNodeAway)[0]; !strings.Contains(a.Message, "no tasks are waiting") {
 			return fmt.Errorf("it says %q", a.Message)
 		}
 		return nil
 	})
-	user.follows(ctx, api.AlertNodeAway, 0, "its machine is on")
+	user.follows(ctx, api.AlertNodeAway, 0, "check its power and network")
 	typist(ctx, t, l, n1)(0, "node", "rm", n3.Name)
 	user.awaits(ctx)
 	onlookerAt(t, l.Nodes()[1]).awaits(ctx)
@@ -162,7 +162,7 @@ func TestAlertsOfVersionsAndTwin(t *testing.T) {
 		"--advertise", "127.0.0.1", "--drivers", "process", "--profile", "fast")
 	start(t, twin)
 	at := fmt.Sprint("127.0.0.1:", base+1)
-	says(t, "the command", user.follows(ctx, api.AlertNodeTwin, 0, "node n2", at), "the machine at "+at, "stop its agent")
+	says(t, "the command", user.follows(ctx, api.AlertNodeTwin, 0, "node n2", at), "the host at "+at, "stop its agent")
 	must(t, twin.Process.Signal(os.Interrupt))
 	user.awaits(ctx)
 }
@@ -188,7 +188,7 @@ func TestDockerAlertsOfMachine(t *testing.T) {
 
 	m2.must("docker run -d --name other --stop-timeout 0 -p 8080:80 tiny:1 sleep")
 	m1.must("orch run --name web --pull never --constraint node.name==m1 --ingress 8080:80 tiny:1 who 80")
-	says(t, "the command", user.follows(ctx, api.AlertPortClosed, 0, "node m2", "job web", "port 8080"), "of m2", "ss -ltnp")
+	says(t, "the command", user.follows(ctx, api.AlertPortClosed, 0, "node m2", "job web", "port 8080"), "8080 on m2", "ss -ltnp")
 	m2.must("docker rm -f other")
 	user.awaits(ctx)
 

@@ -105,7 +105,7 @@ func restoreBackupBy(t *testing.T, release string) {
 	}
 	says(t, "the restored secrets", types(0, "secret", "ls").Stdout, "password")
 	types(0, "restart", "web")
-	says(t, "a backup of two clusters", types(4, "cluster", "backup", file, "--data-dir", live.DataDir).Stderr, "is a node of cluster")
+	says(t, "a backup of two clusters", types(4, "cluster", "backup", file, "--data-dir", live.DataDir).Stderr, ", but data directory ")
 
 	types = typist(ctx, t, old, upgraded)
 	types(0, "secret", "rm", "password")
@@ -120,33 +120,33 @@ func (f *fleet) actOnNamedCluster(t *testing.T) {
 	token := f.first.Must(t, "orch token")
 	exitsWith(t, f.second, https+"orch token", 0, token)
 	exitsWith(t, f.second, https+"orch cluster backup own.orch", 0, "Saved")
-	exitsWith(t, f.second, "ORCH_API=127.0.0.1:7170 orch cluster backup own.orch", 7, "cannot tell")
+	exitsWith(t, f.second, "ORCH_API=127.0.0.1:7170 orch cluster backup own.orch", 7, "cannot verify that 127.0.0.1:7170 belongs")
 
 	exitsWith(t, f.laptop, https+"orch cluster backup named.orch", 1, "ORCH_API=ssh://")
 	exitsWith(t, f.laptop, "ORCH_API=ssh://root@first:2222,ssh://root@second:2222 orch cluster backup named.orch", 7)
 	const lastWorks = "ORCH_API=https://first:7070,ssh://root@first:2222,ssh://admin@second "
 	exitsWith(t, f.laptop, lastWorks+"orch cluster backup named.orch", 0, "Saved")
-	exitsWith(t, f.laptop, https+"orch cluster restore named.orch", 2, "not on https://first:7070")
+	exitsWith(t, f.laptop, https+"orch cluster restore named.orch", 2, "cannot restore on https://first:7070")
 
 	f.laptop.Must(t, "orch cluster restore named.orch")
 	for _, command := range []string{"orch token", "orch token --api", "orch token --ca", "orch cluster backup wrong.orch"} {
-		exitsWith(t, f.laptop, https+command, 4, "does not show that it is of the cluster")
+		exitsWith(t, f.laptop, https+command, 4, "cannot verify that https://first:7070 belongs to the cluster in data directory")
 	}
 	for _, command := range []string{"orch token", "orch token --api", "orch cluster backup wrong.orch"} {
-		exitsWith(t, f.laptop, https+"ORCH_TOKEN="+token+" "+command, 4, "is a node of cluster")
+		exitsWith(t, f.laptop, https+"ORCH_TOKEN="+token+" "+command, 4, ", but data directory ")
 	}
 	exitsWith(t, f.laptop, https+"ORCH_TOKEN="+token+" orch token --ca", 0, "BEGIN CERTIFICATE")
-	exitsWith(t, f.laptop, https+"orch join second", 2, "not an address of this machine")
+	exitsWith(t, f.laptop, https+"orch join second", 2, "not an address of this host")
 	refusal := exitsWith(t, f.laptop, "ORCH_API=ssh://root@first orch token", 4)
 	exitsWith(t, f.laptop, regexp.MustCompile(`ssh \S+ orch token`).FindString(refusal), 0, token)
 	exitsWith(t, f.laptop, https+"orch token --data-dir /var/lib/orch", 0, f.laptop.Must(t, "orch token"))
 	exitsWith(t, f.laptop, "ORCH_API=127.0.0.1:7070 orch cluster backup stopped.orch", 0, "stopped agent", "Saved")
-	exitsWith(t, f.laptop, "ORCH_API=127.0.0.1:7170 orch cluster backup stopped.orch", 7, "cannot tell")
+	exitsWith(t, f.laptop, "ORCH_API=127.0.0.1:7170 orch cluster backup stopped.orch", 7, "cannot verify that 127.0.0.1:7170 belongs")
 }
 
 // backUpCutOff makes backups through a node that has missed a secret, with the programs of this release and of 0.4.0 there.
 func (f *fleet) backUpCutOff(t *testing.T) {
-	const warning = "warning: this node is cut off from 2 of the 3 members"
+	const warning = "warning: this node cannot reach 2 of the 3 nodes"
 	through := func(node string) string { return "ORCH_API=ssh://root@" + node + " orch cluster backup nightly.orch" }
 	others := f.first.Addr + "," + f.second.Addr
 	f.third.Must(t, "iptables -I INPUT -s "+others+" -j DROP && iptables -I OUTPUT -d "+others+" -j DROP")

@@ -37,7 +37,7 @@ func TestJoinWithoutAnAddress(t *testing.T) {
 	allList(t, hosts[3:], "d4 192.168.3.9:7071")
 	foreign := other.must("orch token --data-dir $ORCH_DATA_DIR")
 	out, err := first.types("echo " + strings.TrimSpace(foreign) + " | orch join --token-file -")
-	if err == nil || !strings.Contains(out, "no node answered by mDNS within 4s (asked through eth0, eth1, lo)") ||
+	if err == nil || !strings.Contains(out, "no node responded to mDNS within 4s (queried on eth0, eth1, lo)") ||
 		!strings.Contains(out, "--discover") {
 		t.Errorf("a cluster that does not answer: %q, %v", out, err)
 	}

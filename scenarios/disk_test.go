@@ -109,7 +109,8 @@ func TestDiskIsFull(t *testing.T) {
 		t.Errorf("db runs as %s with process %d, want %s with %d", now.Attempt, now.PID, db.Attempt, db.PID)
 	}
 	submit(ctx, t, other, sleeper("last", 1))
-	says(t, "orch events", typist(ctx, t, lab, full)(0, "events", "--since", "1h").Stdout, "the disk of node n1 is full", "has room again")
+	says(t, "orch events", typist(ctx, t, lab, full)(0, "events", "--since", "1h").Stdout,
+		"the disk of node n1 is full", "has free space again")
 }
 
 // TestTaskFillsAllDisks runs a task on each node that takes whatever becomes free on its disk. Removing the job stops them and

@@ -34,7 +34,8 @@ func TestStartErrors(t *testing.T) {
 
 	t.Run("wrong token", func(t *testing.T) {
 		base := freeBlock(t)
-		wants(ctx, t, l, []string{"wrong token", "hint: orch token"}, "join", first.GossipAddr(),
+		const hint = "hint: to print the correct token, run on a node of that cluster: orch token"
+		wants(ctx, t, l, []string{"wrong token", hint}, "join", first.GossipAddr(),
 			"--token-file", otherToken, "--data-dir", t.TempDir(), "--ports", base)
 	})
 	t.Run("no token at all", func(t *testing.T) {

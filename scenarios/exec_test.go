@@ -35,7 +35,7 @@ func TestExecDocker(t *testing.T) {
 	testExec(ctx, t, lab, "web", "/tiny")
 	out, err := lab.Orch(ctx, "exec", "--api", lab.Nodes()[0].APIAddr(), "--privileged", "web", "/tiny", "out", "x")
 	must(t, err)
-	if out.Code != 125 || !strings.Contains(out.Stderr, "does not allow privileged (add that to its --allow or ORCH_ALLOW)") {
+	if out.Code != 125 || !strings.Contains(out.Stderr, "does not allow privileged (missing from its --allow or ORCH_ALLOW)") {
 		t.Errorf("--privileged: got %+v, want that the node does not allow it", out)
 	}
 }

@@ -62,14 +62,15 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 	// The exit code of a deployment says how it went. It comes at once if nothing fits.
 	sleep := []string{"--driver", "process", "--", "sleep", "100000"}
 	types(0, append([]string{"run", "--name", "web", "--replicas", "3", "--stable", "100ms"}, sleep...)...)
-	says(t, "a check", types(0, "check").Stderr, "5 of 5 nodes answered, 1 job, 3 containers: all is as it should be")
+	says(t, "a check", types(0, "check").Stderr, "5 of 5 nodes answered, 1 job, 3 containers: no problems found")
 	out = types(5, append([]string{"run", "--name", "big", "-m", "64g"}, sleep...)...)
-	says(t, "a job that fits nowhere", out.Stderr, "64GiB", "1GiB", "The job is kept")
+	says(t, "a job that fits nowhere", out.Stderr, "64GiB", "1GiB", "The job will start when a suitable node is available")
 	if out.Took > 10*time.Second {
 		t.Errorf("it took %s to see that nothing fits", out.Took)
 	}
 	out = types(4, append([]string{"run", "--name", "web"}, sleep...)...)
-	says(t, "a name that is taken", out.Stderr, "error: cannot run web: the name is taken", "hint: orch --api ", " update web changes")
+	says(t, "a name that is taken", out.Stderr, "error: cannot run web: the job already exists",
+		"hint: choose another --name; or to update the existing job, run: orch --api ", " update web;")
 	types(0, "run", "--name", "fine", "--type", "batch", "--driver", "process", "--", "true")
 	types(6, "run", "--name", "wrong", "--type", "batch", "--restart", "no", "--driver", "process", "--", "false")
 	types(2, append([]string{"run", "--name", "web.1"}, sleep...)...)

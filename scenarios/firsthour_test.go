@@ -99,7 +99,7 @@ func TestFirstHourWithDocker(t *testing.T) {
 	}
 	kept(vps1, "orch run --name web nginx:1.28", 4)
 	kept(vps1, "orch start web", 2)
-	says(t, "a task too many", typed(vps1, "orch scale web=4", 5).stderr, "port 80/tcp is taken") // everywhere
+	says(t, "a task too many", typed(vps1, "orch scale web=4", 5).stderr, "port 80/tcp is in use by") // everywhere
 
 	// A machine reboots.
 	if code := vps2.shutdown(); code != 0 {

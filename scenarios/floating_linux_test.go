@@ -64,7 +64,7 @@ func TestFloatingAddressOnOneMachine(t *testing.T) {
 	h.plug(wire, "eth1", "192.168.7.2/24")
 	h.runs("orch start", "")
 	allList(t, []*host{h}, "n1 192.168.7.1:7071")
-	if out := h.must("orch address add " + floatingIP); !strings.Contains(out, "warning: no node stands by") {
+	if out := h.must("orch address add " + floatingIP); !strings.Contains(out, "warning: no standby node is available") {
 		t.Errorf("got %q, want a warning", out)
 	}
 	for i, wrapper := range []string{"", "setpriv --bounding-set -net_raw --inh-caps -net_raw"} {
@@ -73,7 +73,7 @@ func TestFloatingAddressOnOneMachine(t *testing.T) {
 			wrapper, i+2))
 	}
 	l.awaitOutput(h, "orch address ls --format '{{.Node}} {{.State}} {{.Reason}}'",
-		"n1 holds n2 cannot another agent of its machine looks after it n3 cannot lacks CAP_NET_ADMIN or CAP_NET_RAW")
+		"n1 holds n2 cannot another agent on the same host manages this address n3 cannot lacks CAP_NET_ADMIN or CAP_NET_RAW")
 }
 
 // BenchmarkFloatingAddress reports for how long a client that keeps its ARP cache cannot connect to a floating address: after each fault

@@ -68,7 +68,7 @@ func TestJoinARunningAgent(t *testing.T) {
 	}
 	out, err = l.Orch(ctx, "join", first.GossipAddr(), "--token-file", token,
 		"--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base), "--name", "other")
-	if err != nil || out.Code != 0 || !strings.Contains(out.Stderr, "--name has no effect, since an agent runs here already") {
+	if err != nil || out.Code != 0 || !strings.Contains(out.Stderr, "--name is ignored because the agent is already running") {
 		t.Errorf("a name for the agent that runs: %+v, %v", out, err)
 	}
 	for _, at := range []*lab.Node{first, n} {
@@ -77,7 +77,8 @@ func TestJoinARunningAgent(t *testing.T) {
 	submit(ctx, t, n, sleeper("web", 2))
 	out = joinAt(ctx, t, l, n, "127.0.0.1:1", foreign)
 	if out.Code != 4 ||
-		!strings.Contains(out.Stderr, "(2 nodes, 1 job)") || !strings.Contains(out.Stderr, "hint: orch leave first") {
+		!strings.Contains(out.Stderr, "(2 nodes, 1 job)") ||
+		!strings.Contains(out.Stderr, "hint: clusters cannot be merged; first run: orch leave") {
 		t.Errorf("with peers and a job: %+v", out)
 	}
 
@@ -169,7 +170,8 @@ func TestUnixSocket(t *testing.T) {
 	if info.Mode().Perm() != 0o660 {
 		t.Errorf("the socket has the mode %o, want 660", info.Mode().Perm())
 	}
-	wants(ctx, t, lab, []string{socket, "listens there"}, "start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--api", n.APIAddr())
+	wants(ctx, t, lab, []string{socket, "the socket is in use"},
+		"start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--api", n.APIAddr())
 	place(ctx, t, lab, n, sleeper("web", 1), 30*time.Second)
 	must(t, lab.Kill(ctx, n)) // leaves the socket behind
 	must(t, lab.Restart(ctx, n))

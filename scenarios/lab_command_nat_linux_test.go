@@ -30,8 +30,8 @@ func TestLabCommandNAT(t *testing.T) {
 		return string(out)
 	}
 
-	says(t, "--nat with containers", lab(ctx, false, "up --nat --driver docker"), "does not go with")
-	says(t, "orch lab up", lab(ctx, true, "up --nat"), "a cluster of 5 is up")
+	says(t, "--nat with containers", lab(ctx, false, "up --nat --driver docker"), "cannot be used with")
+	says(t, "orch lab up", lab(ctx, true, "up --nat"), "Started a 5-node cluster")
 	t.Cleanup(func() { lab(context.WithoutCancel(ctx), true, "down") })
 	must(t, lines(lab(ctx, true, "ls"), 2, "192.168.1.10 behind 203.0.113."))
 	says(t, "a cut between the homes", lab(ctx, false, "cut n3/n5"), "through a relay")

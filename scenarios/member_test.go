@@ -36,7 +36,7 @@ func TestRootNeedsNoTokenOnItsMachine(t *testing.T) {
 
 			const other = "setpriv --reuid 65534 --regid 65534 --clear-groups /mnt/orch "
 			h.fails(other+"ps --api unix:///mnt/data/orch-api.sock", 7, "permission denied")
-			h.fails(other+"ps --api "+strings.Replace(address, "0.0.0.0", "127.0.0.1", 1), 8, "needs a token")
+			h.fails(other+"ps --api "+strings.Replace(address, "0.0.0.0", "127.0.0.1", 1), 8, "the API token is missing")
 			if address != "0.0.0.0:7070" {
 				h.must(other +
 					"start --name other --data-dir /mnt/other/data --bind 127.0.0.1 --gossip-port 7171 --peer-port 7172 >/dev/null 2>&1 &")
@@ -81,7 +81,7 @@ func TestAllGetNewAddresses(t *testing.T) {
 	for _, h := range hosts {
 		eventually(t.Context(), t, h.name+" is alone", time.Minute, func(context.Context) error {
 			out, err := h.types("orch nodes --filter status=ready")
-			return errors.Join(err, lines(out, 1, "10.7.0."), lines(out, 1, "sees none of the other nodes"))
+			return errors.Join(err, lines(out, 1, "10.7.0."), lines(out, 1, "cannot reach any other node"))
 		})
 	}
 	hosts[1].fails("orch join 10.7.0.1:7171", 1, "cannot reach 10.7.0.1:7171")

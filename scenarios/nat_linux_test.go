@@ -111,7 +111,7 @@ func TestNATOneRelay(t *testing.T) {
 	must(t, lab.Throughout(ctx, deathTime, same))
 
 	rotated := typist(ctx, t, l, first)(0, "token", "rotate", "--yes")
-	says(t, "the rotation", rotated.Stderr, "Members with the new secret: 3")
+	says(t, "the rotation", rotated.Stderr, "Nodes with the new secret: 3")
 	must(t, l.AwaitReady(ctx))
 	awaitTraffic(ctx, t, l, first, onOther)
 	must(t, lab.Throughout(ctx, deathTime, same))

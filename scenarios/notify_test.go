@@ -140,7 +140,7 @@ func TestNotifications(t *testing.T) {
 	_, l := startLab(t, 3, lab.Config{})
 	ctx, n1 := t.Context(), l.Nodes()[0] // each wait has its own limit
 	notify := notifyTypist(ctx, t, l, n1)
-	says(t, "a test without receivers", notify(3, "test"), "hint: orch --api ", " notify add URL")
+	says(t, "a test without receivers", notify(3, "test"), "hint: to add a receiver, run: orch --api ", " notify add URL")
 	says(t, "orch notify add", notify(0, "add", h.messageURL, "--cluster-name", "home", "--heartbeat", h.heartbeatURL), "json\nheartbeat\n")
 	notify(0, "test", "json")
 	if m := h.awaitMessage(ctx, t, 1); !m.Test || m.Node != n1.Name || !strings.Contains(m.Message, "cluster home") {
@@ -172,15 +172,15 @@ func TestNotifications(t *testing.T) {
 	bringBack(ctx, t, l, sender)
 	awaitReceiver(ctx, t, other, "json", func(r api.Receiver) bool { return r.Error != "" && r.Waiting == 1 })
 	notify = notifyTypist(ctx, t, l, other)
-	says(t, "orch notify ls", notify(0, "ls"), "failing", "it answered 503")
-	says(t, "a test that fails", notify(6, "test"), "it answered 503")
+	says(t, "orch notify ls", notify(0, "ls"), "failing", "the server responded 503")
+	says(t, "a test that fails", notify(6, "test"), "the server responded 503")
 	h.setDown(false)
 	if m := h.awaitMessage(ctx, t, 3); !isAway(m.Resolved) || len(m.Firing) > 0 {
 		t.Errorf("the next message is %+v, want that %s is back", m, sender.Name)
 	}
 
 	notify(0, "off")
-	says(t, "a test when all are off", notify(3, "test"), "turn them on: orch --api ", " notify on")
+	says(t, "a test when all are off", notify(3, "test"), "turn all receivers on: orch --api ", " notify on")
 	notify(0, "on", "json")
 	notify(3, "rm", "heartbeat", "nosuch")
 	says(t, "orch events", typist(ctx, t, l, other)(0, "events", "--since", "1h", "--follow=false").Stdout,

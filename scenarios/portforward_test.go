@@ -66,7 +66,7 @@ func TestPortForwardProcess(t *testing.T) {
 	job.Command, job.Ports = []string{tinyProgram(t), "repeat", fmt.Sprint("127.0.0.1:", port)}, []api.Port{{Published: port}}
 	job.Constraints = []string{"node.hostname==" + old.Name}
 	place(ctx, t, l, asked, job, patience)
-	forwardFails(ctx, t, old, "", "db", "runs an older orch")
+	forwardFails(ctx, t, old, "", "db", "runs an older version of orch")
 	forwardFails(ctx, t, asked, "", "nosuch", "nosuch")
 	forwardFails(ctx, t, asked, "", "db.1", "has no task 1")
 
@@ -98,7 +98,7 @@ func TestPortForwardProcess(t *testing.T) {
 		}
 		return nil
 	})
-	forwardFails(ctx, t, asked, "", "db", "no task of job db runs")
+	forwardFails(ctx, t, asked, "", "db", "job db has no running tasks")
 	f.ends()
 }
 

@@ -54,7 +54,7 @@ func TestDockerNoDataRaces(t *testing.T) {
 	})
 
 	idle()
-	a.shows(ctx, "orch ps --no-trunc db", `running.*started from a copy`)
+	a.shows(ctx, "orch ps --no-trunc db", `running.*started from a snapshot`)
 	eventually(ctx, t, "the receiver hears of an alert", 2*patience, func(context.Context) error {
 		got, _ := hook.got()
 		if !slices.ContainsFunc(got, func(m hookMessage) bool { return len(m.Firing) > 0 }) {

@@ -137,7 +137,7 @@ func tooFar(ctx context.Context, t *testing.T, lab *lab.Lab, far string, wire, f
 			t.Errorf("a join of a release too far off ended with %v, want a refusal", err)
 		}
 		says(t, "the refusal", string(out), "the versions of orch are too far apart", "upgrade orch on node "+old.GossipAddr(),
-			fmt.Sprintf("in the versions %d to %d", wire[0], wire[1]), fmt.Sprintf(" in %d to %d: ", farWire[0], farWire[1]))
+			fmt.Sprintf("supports protocol versions %d to %d", wire[0], wire[1]), fmt.Sprintf(" supports %d to %d: ", farWire[0], farWire[1]))
 	}
 	eventually(ctx, t, "the old node raises an alarm", 30*time.Second, func(ctx context.Context) error {
 		c, err := old.Service().Cluster(ctx)

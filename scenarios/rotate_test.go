@@ -41,7 +41,7 @@ func TestAStolenMachine(t *testing.T) {
 
 	says(t, "without an answer", types(2, "token", "rotate", "--without", stolen.Name, "--api", first.APIAddr()).Stderr, "--yes")
 	out := types(0, "token", "rotate", "--without", stolen.Name, "--yes", "--api", first.APIAddr())
-	says(t, "it", out.Stderr, "Members with the new secret: 2", away.Name+" is away", "orch join")
+	says(t, "it", out.Stderr, "Nodes with the new secret: 2", away.Name+" is unreachable", "orch join")
 	must(t, lab.Eventually(ctx, "the stolen node is alone", func() error { return sees(ctx, stolen, 1) }))
 	says(t, "the old token", types(8, "join", first.GossipAddr(), "--token-file", old, "--data-dir",
 		t.TempDir(), "--ports", strconv.Itoa(away.Base), "--drivers", "process").Stderr, "wrong token")

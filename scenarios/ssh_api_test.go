@@ -29,7 +29,7 @@ func TestAPIOverSSH(t *testing.T) {
 	first.Copy(t, releasetest.V03.Binary(t), "/usr/local/bin/orch")
 	fails(root+"ps", 7, "orch upgrade root@first")
 	first.Copy(t, program, "/usr/local/bin/orch")
-	fails(root+"ps", 7, "no agent answers there")
+	fails(root+"ps", 7, "connected over SSH, but the agent is not responding")
 	fails("ORCH_API=ssh://stranger@first orch ps", 7, "Permission denied")
 
 	haveImage(t, first.DockerHost(), "tiny:1")
@@ -43,11 +43,11 @@ func TestAPIOverSSH(t *testing.T) {
 	laptop.Await(t, "ORCH_API=ssh://stranger@first,ssh://admin@first orch logs shop-web", "from the laptop")
 	says(t, "exec", laptop.Must(t, "echo through ssh | "+root+"exec -i shop-web /tiny copy"), "through ssh")
 	laptop.Write(t, "/root/data/compose.yaml", `services: {db: {image: "tiny:1", command: [sleep], volumes: ["./data:/data"]}}`)
-	fails("cd data && "+root+"deploy", 2, "is another machine")
+	fails("cd data && "+root+"deploy", 2, "is a different host")
 
 	first.Must(t, "echo 'echo Welcome' > /root/.bashrc")
 	laptop.Must(t, root+"cluster backup here.orch && ssh root@first orch cluster backup - > piped.orch")
-	fails(root+"cluster restore here.orch", 2, "on the machine")
+	fails(root+"cluster restore here.orch", 2, "only on the local host")
 	for _, file := range []string{"here", "piped"} {
 		says(t, "the restore", laptop.Must(t, "orch cluster restore --data-dir /root/"+file+" "+file+".orch"), "1 job, all stopped")
 	}

@@ -100,7 +100,7 @@ func TestStatsAndMetrics(t *testing.T) {
 	if own, err := owner.Raw(ctx, "/metrics"); err != nil || strings.Contains(string(own), "job_name") {
 		t.Errorf("/metrics has series by job_name, or fails with %v: want it as it was", err)
 	}
-	for name, want := range map[string]string{"nosuch": "no job", "idle.7": "job idle has no task 7"} {
+	for name, want := range map[string]string{"nosuch": `job "nosuch" not found`, "idle.7": "job idle has no task 7"} {
 		out, err := l.Orch(ctx, "stats", "--api", from.APIAddr(), name)
 		if err != nil || out.Code == 0 || !strings.Contains(out.Stderr, want) {
 			t.Errorf("orch stats %s: got %+v, %v, want an error with %q", name, out, err, want)
@@ -110,7 +110,11 @@ func TestStatsAndMetrics(t *testing.T) {
 	must(t, l.KillHost(ctx, owner))
 	out := typist(ctx, t, l, from)(0, "stats")
 	says(t, "the table", out.Stdout, "MEM USAGE / LIMIT", "idle.")
-	says(t, "the warning", out.Stderr, "warning: node "+owner.Name+" ")
+	// The wording depends on whether the failure has been detected yet.
+	warning := regexp.MustCompile(`warning: (timed out waiting for |failed to get task statistics from )?node ` + owner.Name + `\b`)
+	if !warning.MatchString(out.Stderr) {
+		t.Errorf("got %q, want a warning that matches %s", out.Stderr, warning)
+	}
 	if text, err := scrape(ctx, from, owner.Name); api.CodeOf(err) != api.NodeUnreachable {
 		t.Errorf("the target of the dead node: got %.80q, %v, want %s", text, err, api.NodeUnreachable)
 	}
@@ -147,8 +151,8 @@ func TestStatsBesideAnOlderNode(t *testing.T) {
 	place(ctx, t, l, newer, sleeper("idle", 2), patience)
 	out := typist(ctx, t, l, newer)(0, "stats")
 	says(t, "the table", out.Stdout, "idle.")
-	says(t, "the warning", out.Stderr, "node n2 runs an older orch")
-	says(t, "the error", typist(ctx, t, l, older)(2, "stats").Stderr, "the node that answers runs an older orch")
+	says(t, "the warning", out.Stderr, "node n2 runs an older version of orch")
+	says(t, "the error", typist(ctx, t, l, older)(2, "stats").Stderr, "the node runs an older version of orch")
 	if text, err := scrape(ctx, newer, "n2"); api.CodeOf(err) != api.NotSupported {
 		t.Errorf("the target of the older node: got %.80q, %v, want %s", text, err, api.NotSupported)
 	}

@@ -29,7 +29,7 @@ func TestUpdateThatCrashes(t *testing.T) {
 	before := pids()
 
 	failed := types(6, "update", "web", "--", "sh", "-c", "sleep 2; exit 3")
-	says(t, "the update", failed.Stderr, "The job went back to its earlier version", "exited with code 3")
+	says(t, "the update", failed.Stderr, "Rolled back to the previous version", "exited with code 3")
 	for _, p := range before {
 		if err := syscall.Kill(p, 0); err != nil {
 			t.Errorf("process %d of the old version: %v", p, err)
@@ -43,5 +43,5 @@ func TestUpdateThatCrashes(t *testing.T) {
 	history := types(0, "history", "web", "-o", "wide")
 	says(t, "the history", history.Stdout, "version 2 failed: web.", "exited with code 3")
 	events := types(0, "events", "--since", "5m")
-	says(t, "the events", events.Stdout, "web goes back, since version 2 failed")
+	says(t, "the events", events.Stdout, "web rolling back because version 2 failed")
 }

@@ -256,8 +256,8 @@ func checkMixedCluster(ctx context.Context, t *testing.T, lab *lab.Lab, release 
 		says(t, "a guard", types(4, guardedWiki...).Stderr, "cannot have a guard")
 		status, err := lab.Orch(ctx, "status", "--api", old.APIAddr())
 		must(t, err)
-		says(t, "the status of an old node", status.Stderr, "n1 runs a later release")
-		says(t, "the switch", types(4, "network", "isolate", "--yes").Stderr, "node n3 runs an older orch")
+		says(t, "the status of an old node", status.Stderr, "n1 runs a newer version of orch")
+		says(t, "the switch", types(4, "network", "isolate", "--yes").Stderr, "node n3 runs an older version of orch")
 		return
 	}
 
@@ -300,7 +300,7 @@ func refusesWhatNeedsAll(ctx context.Context, t *testing.T, lab *lab.Lab, upgrad
 	site := api.NewJob()
 	site.Name, site.Image, site.Domains = "site", "site:1", []api.Domain{{Name: "site.lan"}}
 	if _, err := upgraded.Service().Submit(ctx, site, api.WriteOptions{}); api.CodeOf(err) != api.NewerRelease ||
-		!regexp.MustCompile(`node n[23] runs an earlier release`).MatchString(err.Error()) {
+		!regexp.MustCompile(`node n[23] runs an older version of orch`).MatchString(err.Error()) {
 		t.Errorf("a job with a domain gets %v, want an error that names a node of the earlier release", err)
 	}
 	says(t, "a rebalance", typist(ctx, t, lab, upgraded)(4, "rebalance").Stderr, "orch on n2, n3 is too old")

@@ -16,7 +16,7 @@ func TestEventually(t *testing.T) {
 	defer cancel()
 	cause := errors.New("the kettle is cold")
 	err := lab.Eventually(ctx, "tea", func() error { return cause })
-	if !errors.Is(err, cause) || !strings.HasPrefix(err.Error(), "tea: not within") {
+	if !errors.Is(err, cause) || !strings.HasPrefix(err.Error(), "waiting until tea: gave up after") {
 		t.Errorf("Eventually of what never holds = %v, want tea and the cause", err)
 	}
 	looks := 0

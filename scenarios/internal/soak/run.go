@@ -341,7 +341,7 @@ func crash(n *lab.Node) error {
 	if err != nil {
 		return err
 	}
-	for _, bad := range []string{"panic:", "fatal error:", "DATA RACE", "level=panic", "has not looked at its tasks"} {
+	for _, bad := range []string{"panic:", "fatal error:", "DATA RACE", "level=panic", "the agent is stuck"} {
 		if at := strings.Index(string(log), bad); at >= 0 {
 			return fmt.Errorf("%s says: %.4000s", n.Name, log[max(0, at-200):])
 		}

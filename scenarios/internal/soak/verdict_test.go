@@ -57,18 +57,18 @@ func TestVerdict(t *testing.T) {
 			a[0].Tasks[3].State = api.Running
 		}, "once.0@1: it is running"},
 		"its owner is dead": {func(a []Account, _ *[]Instance, _ *[]string) { a[1].ID = "another" }, "n2, which is dead"},
-		"nothing is of it":  {func(_ []Account, c *[]Instance, _ *[]string) { *c = (*c)[1:] }, "nothing on the machine is of it"},
+		"nothing is of it":  {func(_ []Account, c *[]Instance, _ *[]string) { *c = (*c)[1:] }, "has no process or container"},
 		"it runs twice": {func(_ []Account, c *[]Instance, _ *[]string) {
 			*c = append(*c, Instance{Instance: lab.Instance{Dir: "/lab/n2/c9", Task: "web-1.0"}})
 		}, "web-1.0 runs twice"},
 		"it is another copy": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Dir = "/lab/n1/c9" },
-			"/lab/n1/c9 is of web-1.0@1"},
-		"it is at another node": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Node = "node-b" }, "web-1.0@1 at node-b"},
+			"/lab/n1/c9 belongs to web-1.0@1"},
+		"it is at another node": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Node = "node-b" }, "web-1.0@1 on node-b"},
 		"it runs something old": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Spec = "s0" }, "runs specification s0"},
 		"something is left": {func(_ []Account, c *[]Instance, _ *[]string) {
 			*c = append(*c, Instance{Instance: lab.Instance{Task: "still.0", Epoch: 4}})
 		},
-			"still.0@4, which no node says runs"},
+			"still.0@4, which no node reports as running"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
