@@ -126,4 +126,11 @@
 // Any node with the cluster's secret can send messages, also a faulty one. So a message has
 // at most 1 MiB and 131,072 elements, and one peer has at most 64 requests served at once,
 // for 25 seconds each.
+//
+// # Terms
+//
+// A task's working set is the memory that it uses, and its excess is the part of that above its reservation. A node's spare memory is
+// neither reserved nor in use. A task overfills a node if it does not fit into the spare memory; the shortfall is by how much. Headroom
+// is the free share of a node's scarcer resource, and a winner is outbid if it has lost its lead in headroom since its bid. A dry auction
+// awards nothing.
 package bidding

@@ -90,4 +90,10 @@
 // In a partition both sides keep a job running, so a task can run twice until the partition heals. A job can ask for "freeze" instead,
 // and a batch job without restarts runs each task at most once: see [record.Awarder]. It is not possible to place several tasks all
 // together or not at all.
+//
+// # Terms
+//
+// A witness is a member whose view is current, so that a sync with it lets this node catch up. A twin is another agent with the same key,
+// and a boot's standing is whether it is the original or a clone. An owner releases a slot when it stops the task on request, so that the
+// slot can move. Kept room is the capacity that a node withholds for an earlier waiter.
 package core

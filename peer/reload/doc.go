@@ -18,4 +18,8 @@
 //	agent:     {"boots":["k3j2h4g5"],"peers":2}
 //	successor: {}
 //	agent:     {"listener":":443"} with a socket, for each listener; then {}
+//
+// # Terms
+//
+// An old agent lingers while it accepts connections although it has given up the node. It retires when it accepts no new ones.
 package reload

@@ -12,6 +12,10 @@
 //
 // If the LAN is cut, each side has a holder. When the two meet, one yields at once if its router has lately failed to answer. Otherwise
 // they yield after two seconds, and probes decide anew.
+//
+// # Terms
+//
+// A standby is a node that would take the address over. A rival is another device that uses the address.
 package addresses
 
 import "time"

@@ -9,6 +9,11 @@
 // The alarms of the API and the alarm events come from the same detection as their alerts: see [Alarm].
 //
 // Nothing here does I/O or reads a clock.
+//
+// # Terms
+//
+// An outage is a period in which a service has no ready task. A spell is one continuous period of a fault that flaps. A report has all
+// conditions of one node.
 package alerts
 
 import (

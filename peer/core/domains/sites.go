@@ -12,6 +12,11 @@
 //
 // The key of the ACME account follows from the cluster's secret, so any node answers any challenge. The nodes take turns to order, by
 // rank, and store a [record.Order] before each try. In a partition both sides may order, and both certificates are good.
+//
+// # Terms
+//
+// A domain is the name, path and port that a job asks for. A site is one name with all its jobs, and a route is one path of a site. An
+// order is the effort to get the next certificate, and may take several tries.
 package domains
 
 import (

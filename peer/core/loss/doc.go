@@ -9,4 +9,8 @@
 //     nodes the real use of the tasks overfills.
 //
 // Room means reservations, as in a bid. Tasks that wait already are left out, since a loss frees no room for them.
+//
+// # Terms
+//
+// A forecast is the effect of losing one node, and a fate is the effect on one task. A seeker is a task that would need another node.
 package loss

@@ -26,6 +26,10 @@
 //   - No sender calls a receiver during a pause that it has asked for.
 //   - A message that a receiver rejects waits until it has taken another one. Then it is sent in ever smaller parts, and an alert that
 //     is rejected alone counts as said.
+//
+// # Terms
+//
+// The sender is the node that decides what a receiver is told. A notice is what a receiver knows about one alert.
 package notifications
 
 import "time"

@@ -22,4 +22,8 @@
 // Rarely, tasks of different shapes would follow each other in a circle: one seeks a node on which the other evens out CPU and memory,
 // and drives that one away. The plan then ends where the circle begins. The next move depends only on the placement, so the next plan
 // finds the same circle at once, and is empty too.
+//
+// # Terms
+//
+// The margin is how much higher another node must bid for a task to move there.
 package rebalance

@@ -9,4 +9,9 @@
 //
 // Each set of rules is a small value that names the records and facts which it reads. It is valid for as long as the world from which
 // it was made, and changes nothing.
+//
+// # Terms
+//
+// A verdict is the gate's answer for one mount. The former cluster is the one whose backup was restored; its data is awaited until a node
+// has adopted it.
 package policy

@@ -11,6 +11,11 @@
 //
 // No timeout says that a task hangs, since a long poll and a log sink look the same. A task hangs if it leaves several clients in a row
 // without an answer, while another task answers a later one.
+//
+// # Terms
+//
+// A backend is one port of a task, and a use is one connection or request to it. A backend is quiet if its last three uses got no
+// response.
 package balancer
 
 import (
