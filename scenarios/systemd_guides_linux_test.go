@@ -39,7 +39,7 @@ exec psql -h $DB_HOST -U postgres -c 'create table if not exists runs (n int); i
 	}
 
 	g := openGuide(t, "deploy.md", f.laptop, "/root/shop")
-	g.follow("Make the cluster")
+	g.follow("Create the cluster")
 	f.laptop.Must(t, "orch domain config --authority https://"+f.laptop.Addr+"/dir --authority-root /run/ca/server.pem")
 	g.follow("Store the secret", "Describe the application")
 	commit("Open the shop", `["/tiny", "site", "8000"]`)
@@ -129,9 +129,9 @@ func TestGuideToAClusterAtHome(t *testing.T) {
 
 	g := openGuide(t, "home.md", f.laptop, "/root/home",
 		"192.168.1.50", address, "192.168.1.20", f.laptop.Addr, "https://ntfy.sh", "http://ntfy.test", "ntfy.sh", "ntfy.test")
-	g.follow("Make the cluster", "Add a floating address", "Run a service behind a login")
+	g.follow("Create the cluster", "Add a floating address", "Run a service behind a login")
 	f.laptop.Await(t, "orch volume ls", `copy, \w+ old`)
-	g.follow("Check the replica", "Back up", "Get messages")
+	g.follow("Check the copy", "Back up", "Get notifications")
 
 	name := f.laptop.Must(t, "orch ps home-wiki --format '{{.NodeName}}'")
 	lost := f.servers[slices.IndexFunc(f.servers, func(m *systemdtest.Machine) bool { return m.Name == name })]

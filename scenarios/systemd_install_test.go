@@ -309,7 +309,7 @@ func TestUpgradeOverSSH(t *testing.T) {
 			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.4.0")
 			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade admin@second", 0,
 				"second now runs orch 0.4.0", "these nodes were not listed and will not be upgraded: first, third")
-			f.first.Must(t, recipe(t, "install.md", "Going back", 1))
+			f.first.Must(t, recipe(t, "install.md", "Downgrade", 1))
 			exitsWith(t, f.first, "orch version --format '{{.Server.Version}}'", 0, "0.4.0")
 			exitsWith(t, f.first, canReload, 0, "=no")
 			exitsWith(t, f.second, canReload, 0, "=no")

@@ -57,10 +57,10 @@ func (f *fleet) separateClone(t *testing.T) {
 
 func (f *fleet) reinstallSecond(t *testing.T) {
 	f.second.Must(t, loseNode+" && rm -r /var/lib/orch && docker volume rm orch-engine")
-	f.second.Must(t, recipe(t, "recovery.md", "A machine that was installed anew", 1))
+	f.second.Must(t, recipe(t, "recovery.md", "A reinstalled host", 1))
 	f.first.Await(t, tasksOfPG, "restore the data there, then run: orch move pg.0 second")
 	f.first.Await(t, "orch nodes | grep ^second | grep -c -e failed -e ready", `^2`)
-	f.first.Must(t, recipe(t, "recovery.md", "A machine that was installed anew", 2))
+	f.first.Must(t, recipe(t, "recovery.md", "A reinstalled host", 2))
 	awaitRuns(t, f.second, 3)
 }
 

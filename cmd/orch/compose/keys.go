@@ -119,7 +119,7 @@ var keys = []key{
 		"`freeze`: while the node of a task is unreachable, no other one starts the task. For a database on a volume of the network, since two on the same files destroy them").
 		becomes("on_partition").sets(part.onPartition),
 	honoured("services.x-orch-proxy-protocol",
-		"ports of the container whose clients it learns by the PROXY protocol, such as `[25]`. See [networking](networking.md#the-address-of-the-client)"),
+		"ports of the container whose clients it learns by the PROXY protocol, such as `[25]`. See [networking](networking.md#client-ip-addresses)"),
 	honoured("services.x-orch-scratch",
 		"paths in the container whose data may be lost, such as caches. They do not keep the service on one node").becomes("scratch"),
 	honoured("services.x-orch-schedule",
