@@ -327,7 +327,7 @@ func TestNobodyToAsk(t *testing.T) {
 		"X: draining":                      {x},
 		"X: draining; Y: no driver docker": {x, y},
 		"no node has the driver docker (orch start --drivers)": {y, other},
-		"no node to ask": nil,
+		"no nodes available": nil,
 	} {
 		l := lot(false, 2, "x")
 		l.Candidates, l.NotAsked = nil, notAsked

@@ -82,7 +82,7 @@ func TestMakeBidWhereItIsAllowed(t *testing.T) {
 		t.Errorf("got scores %v and refusal %+v, want one and none", bid.Scores, bid.Refusal)
 	}
 	b.Allow = b.Allow[1:]
-	const want = "does not allow host-namespaces (add that to its --allow or ORCH_ALLOW)"
+	const want = "does not allow host-namespaces (missing from its --allow or ORCH_ALLOW)"
 	if bid := bidding.MakeBid(c, b); bid.Refusal == nil || bid.Refusal.Reason != want || bid.Refusal.Retry != bidding.RetryNever {
 		t.Errorf("got %+v, want %q for ever", bid.Refusal, want)
 	}

@@ -27,21 +27,21 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 		want  string
 	}{
 		{api.Resources{CPUs: 100, Memory: 64 * gib}, []bidding.Candidate{home, vps}, nil,
-			"needs 64GiB; the best is home with 32GiB free of 32GiB (never fits on any node here)"},
+			"needs 64GiB; the closest match is home with 32GiB free of 32GiB (exceeds the total capacity of every node)"},
 		{api.Resources{CPUs: 100, Memory: 64 * gib}, []bidding.Candidate{vps, dead}, nil,
-			"needs 64GiB; the best is vps with 4GiB free of 4GiB; dead: failed"},
+			"needs 64GiB; the closest match is vps with 4GiB free of 4GiB; dead: failed"},
 		{api.Resources{CPUs: 100, Memory: 64 * gib}, []bidding.Candidate{vps, blind}, nil,
-			"needs 64GiB; the best is vps with 4GiB free of 4GiB; blind: failed"},
+			"needs 64GiB; the closest match is vps with 4GiB free of 4GiB; blind: failed"},
 		{api.Resources{CPUs: 100, Memory: 16 * gib}, []bidding.Candidate{home, vps},
 			map[api.NodeID]api.Resources{"home": {Memory: 20 * gib}},
-			"needs 16GiB; the best is home with 12GiB free of 32GiB"},
+			"needs 16GiB; the closest match is home with 12GiB free of 32GiB"},
 		{api.Resources{CPUs: 1500, Memory: gib}, []bidding.Candidate{home, vps},
 			map[api.NodeID]api.Resources{"home": {CPUs: 7500}, "vps": {CPUs: 1000}},
-			"needs 1.5 cpus; the best is vps with 1 cpus free of 2 (more with orch start --cpus)"},
+			"needs 1.5 cpus; the closest match is vps with 1 cpus free of 2 (increase with orch start --cpus)"},
 		{api.Resources{CPUs: 4000, Memory: 8 * gib}, []bidding.Candidate{home, vps}, map[api.NodeID]api.Resources{"home": {CPUs: 7000}},
-			"needs 4 cpus; the best is vps with 2 cpus free of 2 (more with orch start --cpus)"},
+			"needs 4 cpus; the closest match is vps with 2 cpus free of 2 (increase with orch start --cpus)"},
 		{api.Resources{CPUs: 2000, Memory: 8 * gib}, []bidding.Candidate{home, vps}, map[api.NodeID]api.Resources{"home": {CPUs: 7000}},
-			"needs 2 cpus and 8GiB; the best is home with 1 cpus free of 8 (more with orch start --cpus) and 32GiB free of 32GiB"},
+			"needs 2 cpus and 8GiB; the closest match is home with 1 cpus free of 8 (increase with orch start --cpus) and 32GiB free of 32GiB"},
 	} {
 		job := process("big", c.need)
 		l := lot(false, 1, "home")

@@ -45,12 +45,12 @@ func TestLedgerFits(t *testing.T) {
 		},
 		{
 			name: "never", claim: claim(1, 1, api.Resources{Memory: 64 << 30}), code: "no_room",
-			reason: "needs 64GiB; 512MiB free of 1GiB (never fits here)", retry: "never",
+			reason: "needs 64GiB; 512MiB free of 1GiB (exceeds the node's total capacity)", retry: "never",
 		},
-		{name: "port", claim: claim(1, 1, mem(1), 80), code: "port_taken", reason: "port 80/tcp is taken by web.0", retry: "capacity"},
+		{name: "port", claim: claim(1, 1, mem(1), 80), code: "port_taken", reason: "port 80/tcp is in use by web.0", retry: "capacity"},
 		{
 			name: "port of another epoch of the slot", claim: claim(0, 2, mem(1), 80), code: "port_taken",
-			reason: "port 80/tcp is taken by web.0", retry: "capacity",
+			reason: "port 80/tcp is in use by web.0", retry: "capacity",
 		},
 	}
 	for _, test := range tests {
@@ -81,9 +81,9 @@ func TestLedgerCountsPortsByAddress(t *testing.T) {
 	for ip, want := range map[string]string{
 		"10.0.0.2":  "",
 		"::":        "",
-		"127.0.0.1": "port 127.0.0.1:6379/tcp is taken by web.0",
-		"0.0.0.0":   "port 0.0.0.0:6379/tcp is taken by web.0",
-		"":          "port 6379/tcp is taken by web.0",
+		"127.0.0.1": "port 127.0.0.1:6379/tcp is in use by web.0",
+		"0.0.0.0":   "port 0.0.0.0:6379/tcp is in use by web.0",
+		"":          "port 6379/tcp is in use by web.0",
 	} {
 		got := ""
 		if refusal := ledger.Fits(at(1, ip)); refusal != nil {

@@ -29,16 +29,16 @@ func TestMakeBidKeepsToTheMaximum(t *testing.T) {
 		stopFirst []int
 		why       string
 	}{
-		{"an empty node", []bidding.Claim{other}, nil, 2, nil, "may have only 2 of web"},
-		{"it has one", []bidding.Claim{claim(7, 1, small)}, nil, 1, nil, "may have only 2 of web"},
-		{"it has two", []bidding.Claim{claim(7, 1, small), claim(8, 1, small)}, nil, 0, nil, "may have only 2 of web"},
+		{"an empty node", []bidding.Claim{other}, nil, 2, nil, "has reached the per-node limit of 2 for web"},
+		{"it has one", []bidding.Claim{claim(7, 1, small)}, nil, 1, nil, "has reached the per-node limit of 2 for web"},
+		{"it has two", []bidding.Claim{claim(7, 1, small), claim(8, 1, small)}, nil, 0, nil, "has reached the per-node limit of 2 for web"},
 		{
 			"the old copies have to go first", []bidding.Claim{claim(0, 1, small), claim(1, 1, small)},
-			map[int]uint64{0: 1, 1: 1}, 2, []int{0, 1}, "may have only 2 of web",
+			map[int]uint64{0: 1, 1: 1}, 2, []int{0, 1}, "has reached the per-node limit of 2 for web",
 		},
 		{
 			"one beside the old copy, and one after it", []bidding.Claim{claim(0, 1, small)}, map[int]uint64{0: 1}, 2, []int{0},
-			"may have only 2 of web",
+			"has reached the per-node limit of 2 for web",
 		},
 	} {
 		b := node("n1", roomy, tt.claims...)

@@ -32,7 +32,7 @@ func TestShortlistLeavesOutUnfitNodes(t *testing.T) {
 		{"starting", func(c *bidding.Candidate) { c.State = "starting" }},
 		{"not ready", func(c *bidding.Candidate) { c.State = "" }},
 		{"no driver process", func(c *bidding.Candidate) { c.Drivers = []string{"docker"} }},
-		{"does not allow privileged (add that to its --allow or ORCH_ALLOW)", func(c *bidding.Candidate) { c.Allow = []string{"devices"} }},
+		{"does not allow privileged (missing from its --allow or ORCH_ALLOW)", func(c *bidding.Candidate) { c.Allow = []string{"devices"} }},
 		{"too small: 32MiB of memory, 64MiB needed", func(c *bidding.Candidate) { c.Capacity.Memory = 32 << 20 }},
 		{"too small: 0.1 cpus, 0.25 needed", func(c *bidding.Candidate) { c.Capacity.CPUs = 100 }},
 	}
@@ -70,7 +70,7 @@ func TestShortlistOfMany(t *testing.T) {
 			t.Errorf("number %d is %s, want %s: best first", i, ask[i].ID, want)
 		}
 	}
-	if want := "not among the 18 best by gossip"; notAsked[0].Reason != want {
+	if want := "not among the 18 best candidates"; notAsked[0].Reason != want {
 		t.Errorf("reason %q, want %q", notAsked[0].Reason, want)
 	}
 	// 1,000 slots of 1 MiB: the best have 100, 99 … MiB; 23 of them have twice what is needed.

@@ -24,7 +24,7 @@ func TestBidCountsUse(t *testing.T) {
 		"nothing is measured":  {16 << 20, bidding.Use{}, "0.98 "},
 		"a large task":         {512 << 20, bidding.Use{Excess: 256 << 20}, "0.25 256MiB of 1GiB in use, the task counts as 512MiB"},
 		"a full node still bids": {
-			16 << 20, bidding.Use{Other: 1 << 30}, "0.00 1GiB of 1GiB in use (1GiB outside orch), overfilled by a task of 16MiB"},
+			16 << 20, bidding.Use{Other: 1 << 30}, "0.00 1GiB of 1GiB in use (1GiB outside orch), not enough for a task of 16MiB"},
 	} {
 		c, b := call(process("web", unstated), 0, 1), node("a", oneGiB)
 		c.Size, b.Use = tt.size, tt.use

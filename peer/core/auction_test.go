@@ -487,7 +487,7 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 					why = n.Reason
 				}
 			}
-			if want := "runs orch 0.1.0, which does not know what this job asks for: upgrade it"; (why == want) == tt.asked {
+			if want := "runs orch 0.1.0, which does not support this job's options: upgrade the node"; (why == want) == tt.asked {
 				t.Errorf("the other node is not asked, because it %q; want it asked: %v", why, tt.asked)
 			}
 		})

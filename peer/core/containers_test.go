@@ -28,7 +28,7 @@ func TestLeftoverWaits(t *testing.T) {
 		c.Machine.SetContainers(nil, nil, started)
 		nodetest.Tick(c, started)
 		others = append(others, members.Member{ID: "dead", Status: members.Failed, Since: died})
-		for after, want := range map[time.Duration]string{wait - time.Millisecond: "", wait: "nobody knows its job"} {
+		for after, want := range map[time.Duration]string{wait - time.Millisecond: "", wait: "its job is unknown"} {
 			if got := c.WhyLeftover(left, died.Add(after)).String(); got != want {
 				t.Errorf("with Leftover %s, %s after the death: WhyLeftover = %q, want %q", set, after, got, want)
 			}

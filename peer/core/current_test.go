@@ -102,7 +102,7 @@ func TestNodeThatWakesAloneWaitsAndThenActs(t *testing.T) {
 		}
 	}
 	for _, job := range []string{"web", "nightly"} {
-		const want = "node a was asleep or stalled, and waits to hear from b and 1 more until 2026-01-01T08:01:30Z"
+		const want = "node a was suspended or stalled and is waiting for b and 1 more until 2026-01-01T08:01:30Z"
 		if got := status.OfJob(c.World(now), c.Table.Job(job)).Reason; !strings.Contains(got, want) {
 			t.Errorf("%s: got the reason %q, want %q", job, got, want)
 		}

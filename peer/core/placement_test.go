@@ -119,7 +119,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	if status.ShouldReplace(w, j, j.Slot(0)) {
 		t.Error("the task should leave its data")
 	}
-	const want = "stays, since a has its data (/srv), although a does not meet the constraint node.labels.rack==r2 (has no label rack)"
+	const want = "cannot move because a has the task's data (/srv), although a does not meet the constraint node.labels.rack==r2 (has no label rack)"
 	if got := status.Task(w, j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
 		t.Errorf("users are told %q, want %q", got, want)
 	}

@@ -55,8 +55,8 @@ func askedForReader(c *nodetest.Primary) (asked []string, not string) {
 
 func TestReaderWaitsForACopy(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "3", nil)
-	for volume, want := range map[string]string{"data": "no machine has a copy of volume data: orch update db --copies 1 keeps one",
-		"none": "there is no volume none, so there is no copy of it; orch volume ls lists all"} {
+	for volume, want := range map[string]string{"data": "no node has a copy of volume data; to create a copy, run: orch update db --copies 1",
+		"none": "volume none does not exist, so it has no copy; to list volumes, run: orch volume ls"} {
 		addReader(c, volume)
 		if got := whyReaderWaits(c); got != want {
 			t.Errorf("it waits, since %q, want %q", got, want)
@@ -69,7 +69,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 
 	c = nodetest.NewPrimary(t, 2, "3", nil)
 	addReader(c, "data")
-	if got, want := whyReaderWaits(c), "no machine has a copy of volume data yet, which db wants"; got != want {
+	if got, want := whyReaderWaits(c), "no node has a copy of volume data yet (requested by db)"; got != want {
 		t.Errorf("it waits, since %q, want %q", got, want)
 	}
 	c.Pass(time.Minute)
@@ -79,7 +79,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 	}
 	c.SetAway("n2")
 	c.SetAway("n3")
-	if got := whyReaderWaits(c); !strings.HasPrefix(got, "the copy of volume data is on n2, which has been away since ") {
+	if got := whyReaderWaits(c); !strings.HasPrefix(got, "the copy of volume data is on n2, which has been unreachable since ") {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
 	k := c.Table.Job("backup").Slot(0)
@@ -107,7 +107,7 @@ func TestReadersEnd(t *testing.T) {
 	}
 	got := c.Tasks.EndReaders([]string{"data"}, c.Now)
 	if a := c.Table.Slot(v.Key); len(got) != 1 || got[0].ID != "r" || a.State != api.Failed ||
-		a.Reason != "node a has begun to use its copy of volume data, so nobody can read that any more" {
+		a.Reason != "node a promoted its copy of volume data to primary, so the copy can no longer be read" {
 		t.Errorf("%d tasks end, want 1; its record says %s: %s", len(got), a.State, a.Reason)
 	}
 }

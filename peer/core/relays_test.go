@@ -98,7 +98,7 @@ func TestAwaitedMemberNamesItsRelay(t *testing.T) {
 	r.set(r.home, members.Failed)
 	w := r.core.World(r.now.Add(20 * time.Second))
 	got := status.Node(w, w.Node("home"))
-	if want := "reached through vps1, which restarts"; got.Status != api.NodeRestarting || got.Reason != want {
+	if want := "reached through vps1, which is restarting"; got.Status != api.NodeRestarting || got.Reason != want {
 		t.Errorf("got %s: %s, want restarting: %s", got.Status, got.Reason, want)
 	}
 	if got.Via != "vps1" || !got.Undialable || got.Restarting != api.Duration(40*time.Second) {

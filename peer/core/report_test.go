@@ -46,7 +46,7 @@ func TestAlertOfATaskThatAnswersNobody(t *testing.T) {
 	c.Wait(50 * time.Second)
 	c.Wants("while it may still be starting")
 	c.Wait(time.Minute)
-	c.Says(c.Wants("when it listens elsewhere", "task_unserved/app"), "does not listen on port 80, to which port 8080", "orch services")
+	c.Says(c.Wants("when it listens elsewhere", "task_unserved/app"), "not listening on port 80, the target of ingress port 8080", "orch services")
 	container.Listens = []uint16{80}
 	reportApp(c, action.Report{State: api.Running, Container: container})
 	c.Wants("when it listens on one of them")
@@ -91,7 +91,7 @@ func TestAlertOfCrashes(t *testing.T) {
 			c.AcceptApp()
 			c.Runs("")
 			a := c.Wants("after all crashes and a move", "task_crashing/app")
-			c.Says(a, "app.0 ends again and again", "orch logs app")
+			c.Says(a, "app.0 keeps crashing", "orch logs app")
 			if !a.Since.Equal(first) {
 				t.Errorf("it began at %s, want %s", a.Since, first)
 			}

@@ -109,7 +109,7 @@ func TestNoValuesWithEarlierRelease(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "4", nil)
 	c.Others[1].Tags["r"], c.Others[2].Tags["r"] = "5", "5"
 	_, err := c.Editor().SendValue("shop", "shop_conf", record.SealedValue{Version: "a"}, c.Now)
-	if api.CodeOf(err) != api.NewerRelease || !strings.Contains(err.Error(), "runs an earlier release") {
+	if api.CodeOf(err) != api.NewerRelease || !strings.Contains(err.Error(), "runs an older version of orch") {
 		t.Errorf("got %v, want a refusal that names a node", err)
 	}
 }

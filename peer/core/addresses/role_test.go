@@ -13,10 +13,10 @@ func TestCheck(t *testing.T) {
 	holder := Role{Node: "n1", State: api.AddressHolds, MAC: "a"}
 	hears := func(mac MAC) Role { return Role{Node: "n2", State: api.AddressStandsBy, MAC: "b", Hears: mac} }
 	for want, roles := range map[string]Roles{
-		"<nil>":                    {holder, hears("a"), {Node: "n3", State: api.AddressUnknown}},
-		"is not heard by n2":       {holder, hears("")},
-		"it has the MAC address x": {hears("x")},
-		"no node has taken":        {hears("")},
+		"<nil>":                                 {holder, hears("a"), {Node: "n3", State: api.AddressUnknown}},
+		"its ARP packets do not reach n2":       {holder, hears("")},
+		"another device (MAC address x)":        {hears("x")},
+		"timed out waiting for a node to claim": {hears("")},
 	} {
 		if got := roles.Check(netip.MustParseAddr("192.0.2.50")); !strings.Contains(fmt.Sprint(got), want) {
 			t.Errorf("%+v: got %v, want %q", roles, got, want)

@@ -35,7 +35,7 @@ func TestDismissalGoesWithItsJob(t *testing.T) {
 		c.Write(change.Replace(spec.Spec(), api.WriteOptions{}))
 		c.Wants("during the update")
 		c.Write(change.Of(action.RollBack{Job: "db", ETag: c.Table.Job("db").ETag, Why: nodetest.SecretOutput}))
-		c.Says(c.Wants("after it has failed", "rolled_back/db"), "went back", "orch history db -o wide")
+		c.Says(c.Wants("after it has failed", "rolled_back/db"), "was rolled back", "orch history db -o wide")
 	}
 	goBack(other)
 	earlier := dismiss(other)

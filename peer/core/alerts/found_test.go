@@ -17,7 +17,7 @@ func TestNewestFoundDataComeFirst(t *testing.T) {
 	found := func(incarnation, changed int64, replica bool) []alerts.Condition {
 		return []alerts.Condition{dataFound("pgdata", incarnation, replica, time.Unix(changed, 0))}
 	}
-	const unranked = "one of 2, and their times do not tell the newest: node "
+	const unranked = "one of 2 (cannot tell which is newest): node "
 	for _, tt := range []struct {
 		n2, n3 []alerts.Condition
 		want   [2]string
@@ -26,7 +26,7 @@ func TestNewestFoundDataComeFirst(t *testing.T) {
 		{found(1, 200, false), found(2, 100, false), [2]string{"newest of 2: node n2", "older than on n2: node n3"}},
 		{found(1, 100, false), found(2, 100, false), [2]string{unranked + "n3", unranked + "n2"}},
 		{found(1, 100, false), found(2, 0, false), [2]string{unranked + "n2", unranked + "n3"}},
-		{found(1, 200, true), found(2, 100, false), [2]string{"the copy on n2 is of a later moment", "node n2 has a copy"}},
+		{found(1, 200, true), found(2, 100, false), [2]string{"the copy on n2 has a later snapshot", "node n2 has a copy"}},
 	} {
 		reports := map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): tt.n2, nodetest.ID("n3"): tt.n3}
 		var got []string
@@ -64,7 +64,7 @@ func TestAlertOfFoundData(t *testing.T) {
 	finds("n1", 7, false)
 	c.Wants("when the report is of the node whose volume tasks use")
 	finds("n2", 7, false)
-	c.Says(c.Wants("when another node has data", id("n2")), "(as of 2001-09-09T01:46:40Z), while tasks use the one on n1",
+	c.Says(c.Wants("when another node has data", id("n2")), "(as of 2001-09-09T01:46:40Z), but tasks use the volume on n1",
 		"orch status --dismiss data")
 	dismiss(c)
 	c.Pass(time.Minute)
@@ -72,7 +72,7 @@ func TestAlertOfFoundData(t *testing.T) {
 	finds("n2", 8, false)
 	c.Wants("when it has another volume of that name", id("n2"))
 	finds("n3", 7, true)
-	c.Says(c.Wants("when a third node has a copy", id("n3")), "n3 has a copy of a volume data", "orch status --dismiss data")
+	c.Says(c.Wants("when a third node has a copy", id("n3")), "n3 has a copy of volume data", "orch status --dismiss data")
 }
 
 func TestAlertOfDataInTheWayOfAReplica(t *testing.T) {

@@ -23,7 +23,7 @@ func TestEachCrashAlertsUntilItIsDismissed(t *testing.T) {
 		want   string // "" is no alert
 	}{
 		{"a crash of last week", crashed(7*24*time.Hour, "/trace"), ""},
-		{"a crash", crashed(time.Hour, "/trace"), "the trace is in /trace"},
+		{"a crash", crashed(time.Hour, "/trace"), "the stack trace is in /trace"},
 		{"the one that was dismissed", crashed(time.Hour, "/trace"), ""},
 		{"the next, beside it", slices.Concat(crashed(time.Hour, "/trace"), crashed(time.Second, "")), "a2 was killed"},
 		{"one after the clock was set back", crashed(2*time.Hour, "/trace"), "a2 crashed"},

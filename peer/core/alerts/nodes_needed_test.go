@@ -18,13 +18,13 @@ func TestWhichDrainedNodeIsOffOnPurpose(t *testing.T) {
 		want string
 	}{
 		"shut down": {func(alerts.Input, *world.Node) {}, ""},
-		"unplugged": {func(_ alerts.Input, n *world.Node) { n.Contact.GoodbyeBoot = "" }, "does not answer"},
+		"unplugged": {func(_ alerts.Input, n *world.Node) { n.Contact.GoodbyeBoot = "" }, "is unreachable"},
 		"had clients": {func(in alerts.Input, n *world.Node) {
 			in.Reports[n.ID] = []alerts.Condition{{Fact: alerts.HasClients{}}}
-		}, "reach no domain"},
+		}, "domains and ingress ports are unavailable"},
 		"the only public one": {func(_ alerts.Input, n *world.Node) {
 			n.Address = netip.MustParseAddrPort("203.0.113.1:7946")
-		}, "reach no domain"},
+		}, "domains and ingress ports are unavailable"},
 		"a relay": {func(in alerts.Input, n *world.Node) {
 			home := in.World.Nodes[nodetest.ID("n3")]
 			home.Alive, home.Via = false, n.ID

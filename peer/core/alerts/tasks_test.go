@@ -26,7 +26,7 @@ func TestAlertOfTasksWithoutRoom(t *testing.T) {
 	c.Wants("while the auction may go on")
 	c.Wait(time.Minute)
 	a := c.Wants("after a minute", "task_unserved/app")
-	c.Says(a, "app.0 does not run: no node that may run it has room for it (40 tasks in all)", "orch explain app")
+	c.Says(a, "app.0 is not running: no eligible node has enough free capacity (40 tasks affected)", "orch explain app")
 	if !a.Since.Equal(created) {
 		t.Errorf("it began at %s, want %s", a.Since, created)
 	}
@@ -46,7 +46,7 @@ func TestNoAlertOfASlowStart(t *testing.T) {
 	c.Wait(time.Minute)
 	c.Wants("before the first check has passed")
 	c.Runs(runtime.Unhealthy)
-	c.Says(c.Wants("when the checks fail", "task_unhealthy/app"), "app.0 fails its health check", "orch inspect app.0")
+	c.Says(c.Wants("when the checks fail", "task_unhealthy/app"), "app.0 is failing its health check", "orch inspect app.0")
 	moved := *c.Table.Slot(c.Table.Job("app").Slot(0))
 	moved.Earlier = &record.Earlier{Epoch: 1, Node: nodetest.ID("n2"), Hash: moved.Hash, StartedAt: c.Now}
 	moved.Stamp.Major++
@@ -110,7 +110,7 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	c.Pass(5 * time.Minute)
 	c.SetAway("n1")
 	c.Pass(30 * time.Second)
-	const coming = "after 2m0s, the node with the newest copy starts it"
+	const coming = "after 2m0s, the task fails over to the node with the newest copy"
 	c.Says(c.Wants("while the node may come back", "task_unserved/db"), coming, "orch ps --all --no-trunc db")
 	c.Says(alerts.List(alerts.Input{World: c.World(c.Now)})[0], "has 1 task (db), which will fail over to a copy", "orch ps -f node=n1")
 	got := status.Task(c.World(c.Now), c.Table.Job("db"), k)
@@ -133,7 +133,7 @@ func TestAlertOfADomainThatLeadsNowhere(t *testing.T) {
 	c.Tell(action.Report{State: api.Running, Container: container})
 	c.Wants("while it may still be starting")
 	c.Wait(2 * time.Minute)
-	c.Says(c.Wants("when it listens elsewhere", "task_unserved/app"), "port 3000, to which the domain shop.lan/api leads", "orch services")
+	c.Says(c.Wants("when it listens elsewhere", "task_unserved/app"), "port 3000, the target of domain shop.lan/api", "orch services")
 	container.Listens = []uint16{3000, 8080}
 	c.Tell(action.Report{State: api.Running, Container: container})
 	c.Wants("when it listens there")
@@ -145,11 +145,12 @@ func TestAlertOfRareCrashes(t *testing.T) {
 		end   runtime.Container
 		want  string
 	}{
-		"out of memory": {16 * time.Minute, runtime.Container{ExitCode: 137, OOM: true}, "16m each time (out of memory, exit code 137)"},
-		"four a day":    {6 * time.Hour, runtime.Container{ExitCode: 2}, "6h0m each time (exit code 2)"},
-		"one a day":     {24 * time.Hour, runtime.Container{ExitCode: 2}, ""},
-		"ends well":     {time.Hour, runtime.Container{}, ""},
-		"reboots":       {time.Hour, runtime.Container{ExitCode: 255, Interrupted: true}, ""},
+		"out of memory": {16 * time.Minute, runtime.Container{ExitCode: 137, OOM: true},
+			"at intervals of up to 16m (out of memory, exit code 137)"},
+		"four a day": {6 * time.Hour, runtime.Container{ExitCode: 2}, "at intervals of up to 6h0m (exit code 2)"},
+		"one a day":  {24 * time.Hour, runtime.Container{ExitCode: 2}, ""},
+		"ends well":  {time.Hour, runtime.Container{}, ""},
+		"reboots":    {time.Hour, runtime.Container{ExitCode: 255, Interrupted: true}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := nodetest.NewWatched(t, 0)

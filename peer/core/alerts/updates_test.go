@@ -22,7 +22,7 @@ func TestAlertOfAnUpdateWithoutRoom(t *testing.T) {
 	c.Wait(9 * time.Minute)
 	c.Wants("while a node may fetch its image")
 	c.Wait(2 * time.Minute)
-	c.Says(c.Wants("later", "update_stuck/app"), "app.0 still runs an earlier version", "orch explain app")
+	c.Says(c.Wants("later", "update_stuck/app"), "app.0 is still running a previous version", "orch explain app")
 	spec.Update.Paused = true
 	c.Write(change.Replace(spec, api.WriteOptions{}))
 	c.Wait(time.Hour)

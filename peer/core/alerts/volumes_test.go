@@ -22,7 +22,7 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.Wants("when all are current")
 	c.Failed["n2"] = "its disk is full"
 	c.Pass(5 * time.Minute)
-	c.Says(c.Wants("when one is not updated", "copy_old/data"), "only an old copy of its data on n2", list)
+	c.Says(c.Wants("when one is not updated", "copy_old/data"), "an outdated copy of its data on n2", list)
 	delete(c.Failed, "n2")
 	c.Pass(2 * time.Minute)
 	c.Wants("when it is again")
@@ -37,9 +37,9 @@ func TestAlertsOfCopies(t *testing.T) {
 	finds(alerts.Replica{SnapshotTime: c.Now, Unchanged: time.Hour})
 	c.Says(c.Wants("when the primary has stopped in silence", "copy_old/data"), "on n2 has not been updated since", list)
 	finds(alerts.Replica{Unchanged: time.Hour})
-	c.Says(c.Wants("when the copy was deleted", "copy_missing/data"), "on n2 is not whole", list)
+	c.Says(c.Wants("when the copy was deleted", "copy_missing/data"), "on n2 is incomplete", list)
 	finds(alerts.Replica{SnapshotTime: c.Now, Damaged: true})
-	c.Says(c.Wants("when it is damaged", "copy_damaged/data/"+nodetest.ID("n2").Short()), "checksums", "orch volume verify data")
+	c.Says(c.Wants("when it is damaged", "copy_damaged/data/"+nodetest.ID("n2").Short()), "checksum mismatches", "orch volume verify data")
 
 	c.Reports = nil
 	c.SetAway("n2")
@@ -53,5 +53,5 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.Wait(2 * time.Minute)
 	c.Wants("when the job is stopped", "copy_missing/data")
 	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n1"): {{Fact: alerts.LostVolume{Volume: "data"}}}}
-	c.Says(c.Wants("when the volume is gone", "copy_missing/data"), "its copies have the only data", list)
+	c.Says(c.Wants("when the volume is gone", "copy_missing/data"), "only its copies still have the data", list)
 }

@@ -67,7 +67,7 @@ func TestWhatAnOlderClientDoesNotKnowStays(t *testing.T) {
 	}
 	spec.Volumes = nodetest.MountingJob().Volumes
 	if _, err := put(spec, api.WriteOptions{Older: true}); api.CodeOf(err) != api.Invalid ||
-		!strings.Contains(err.Error(), "tmpfs/0: /data is") {
+		!strings.Contains(err.Error(), "tmpfs/0: cannot mount at /data: the path is") {
 		t.Errorf("a volume on the tmpfs: %v, want an error about it", err)
 	}
 }

@@ -36,22 +36,22 @@ func TestWhoMayHaveADomain(t *testing.T) {
 	}
 	put := func(j api.Job) change.Change { return change.Replace(j, api.WriteOptions{}) }
 	const fine = "<nil>"
-	tries(put(job("shop", "shop", "shop.lan", 0)), "runs an earlier release")
+	tries(put(job("shop", "shop", "shop.lan", 0)), "runs an older version of orch")
 	for _, m := range c.Others {
 		m.Tags["r"] = "4"
 	}
 	c.Pass(1)
 	tries(put(job("proxy", "", "", 443)), fine)
-	tries(put(job("shop", "shop", "shop.lan", 0)), "port 443 of all nodes, which belongs to proxy")
+	tries(put(job("shop", "shop", "shop.lan", 0)), "port 443 on all nodes, which is in use by proxy")
 	tries(put(job("shop", "shop", "shop.lan,http", 0)), fine)
 	tries(change.Stop("proxy", api.WriteOptions{}), fine)
 	tries(put(job("shop", "shop", "shop.lan,cert=typo", 0)), "typo")
 	tries(put(job("shop", "shop", "shop.lan", 0)), fine)
-	tries(change.Restart("proxy", api.WriteOptions{}), "they serve the domains of shop there")
+	tries(change.Restart("proxy", api.WriteOptions{}), "the port serves the domains of shop")
 	tries(put(job("api", "shop", "shop.lan/api", 0)), fine)
 	tries(change.Stop("shop", api.WriteOptions{}), fine)
-	tries(put(job("blog", "blog", "shop.lan/blog", 0)), "belongs to project shop, whose job")
-	tries(put(job("api", "blog", "shop.lan/api", 0)), "belongs to project shop")
+	tries(put(job("blog", "blog", "shop.lan/blog", 0)), "already in use by project shop (job")
+	tries(put(job("api", "blog", "shop.lan/api", 0)), "already in use by project shop")
 
 	tries(put(job("early", "blog", "early.shop.lan/x,http", 0)), fine)
 	tries(put(job("tenants", "shop", "*.shop.lan,http", 0)), fine)

@@ -43,16 +43,16 @@ func TestGuardNeedsAllMembers(t *testing.T) {
 		member         world.Node
 		from, to, want string
 	}{
-		{old, "a.lan", guarded, "earlier release"},
-		{old, "a.lan", "a.lan,sticky", "earlier release"},
-		{old, guarded, guarded + " b.lan,allow=private", "earlier release"},
-		{old, guarded, "a.lan,allow=10.0.0.1", "earlier release"},
+		{old, "a.lan", guarded, "older version of orch"},
+		{old, "a.lan", "a.lan,sticky", "older version of orch"},
+		{old, guarded, guarded + " b.lan,allow=private", "older version of orch"},
+		{old, guarded, "a.lan,allow=10.0.0.1", "older version of orch"},
 		{old, guarded, "a.lan:81,allow=private", fine},
 		{old, guarded, "a.lan", fine},
-		{unknown, "a.lan", guarded, "not known"},
+		{unknown, "a.lan", guarded, "its version is unknown"},
 		{unknown, "a.lan", "a.lan,sticky", fine},
 		{away, "a.lan", guarded, fine},
-		{away, "a.lan", "a.lan,auth=typo", "no secret"},
+		{away, "a.lan", "a.lan,auth=typo", `secret "typo" not found`},
 	} {
 		c := upgraded(t)
 		c.Write(putDomains(t, 0, "wiki", tt.from))

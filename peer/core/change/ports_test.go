@@ -52,7 +52,7 @@ func TestNoWriteTakesAnIngressPort(t *testing.T) {
 		_, _, dry := s.DryRun(tt.ch, s.Now)
 		for _, err := range []error{err, dry} {
 			if (err != nil) != tt.refused || err != nil && (api.CodeOf(err) != api.PortTaken ||
-				!strings.Contains(err.Error(), "port 443 of all nodes: it belongs to proxy")) {
+				!strings.Contains(err.Error(), "ingress port 443: already in use by proxy")) {
 				t.Errorf("%s: got %v, want a refusal that names proxy: %v", what, err, tt.refused)
 			}
 		}

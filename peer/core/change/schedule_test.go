@@ -17,17 +17,17 @@ func TestScheduleIsChecked(t *testing.T) {
 		want           string
 	}{
 		{"0 3 * * *", "Europe/Berlin", api.BatchJob, ""},
-		{"0 3 * * *", "", api.ServiceJob, "#/type only a batch job has a schedule"},
-		{"", "UTC", api.BatchJob, "#/time_zone only a job with a schedule"},
-		{"0 3 * * *", "Berlin", api.BatchJob, `#/time_zone "Berlin" is no time zone`},
+		{"0 3 * * *", "", api.ServiceJob, "#/type only a batch job can have a schedule"},
+		{"", "UTC", api.BatchJob, "#/time_zone requires a schedule"},
+		{"0 3 * * *", "Berlin", api.BatchJob, `#/time_zone unknown time zone "Berlin"`},
 		{"0 3 * * *", "Local", api.BatchJob, "#/time_zone"},
-		{"*/10 * * * * *", "", api.BatchJob, `#/schedule "*/10 * * * * *" is no schedule: write five fields`},
-		{"CRON_TZ=UTC 0 3 * * *", "", api.BatchJob, "#/schedule the time zone is a field of its own"},
-		{"@every 1s", "", api.BatchJob, "#/schedule @every is not known"},
-		{"0 3 28-3 * *", "", api.BatchJob, `#/schedule "0 3 28-3 * *" is no schedule: beginning of range (28) beyond end`},
-		{"0 3 * * 8-1", "", api.BatchJob, `#/schedule "0 3 * * 8-1" is no schedule`},
-		{"0 3 * * fri-sun/0", "", api.BatchJob, `#/schedule "0 3 * * fri-sun/0" is no schedule`},
-		{"0 0 30 2 *", "", api.BatchJob, `#/schedule "0 0 30 2 *" never comes`},
+		{"*/10 * * * * *", "", api.BatchJob, `#/schedule "*/10 * * * * *" is not a valid schedule: use five fields`},
+		{"CRON_TZ=UTC 0 3 * * *", "", api.BatchJob, "#/schedule set the time zone with --time-zone"},
+		{"@every 1s", "", api.BatchJob, "#/schedule @every is not supported"},
+		{"0 3 28-3 * *", "", api.BatchJob, `#/schedule invalid schedule "0 3 28-3 * *": beginning of range (28) beyond end`},
+		{"0 3 * * 8-1", "", api.BatchJob, `#/schedule invalid schedule "0 3 * * 8-1"`},
+		{"0 3 * * fri-sun/0", "", api.BatchJob, `#/schedule invalid schedule "0 3 * * fri-sun/0"`},
+		{"0 0 30 2 *", "", api.BatchJob, `#/schedule "0 0 30 2 *" would never run`},
 	} {
 		job := api.NewJob()
 		job.Name, job.Image = "report", "nginx"
@@ -89,7 +89,7 @@ func TestLocaltimeIsNoZone(t *testing.T) {
 	s, j := nodetest.New(t), jobOf("", "nightly")
 	j.Type, j.Schedule, j.TimeZone = api.BatchJob, "@daily", "localtime"
 	if _, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.Now); api.CodeOf(err) != api.Invalid ||
-		!strings.Contains(err.Error(), "another zone on each node") {
+		!strings.Contains(err.Error(), "can differ between nodes") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

@@ -68,10 +68,10 @@ func TestWorseAuthorityIsRefused(t *testing.T) {
 func TestStagingShows(t *testing.T) {
 	c := certified(t, production)
 	c.use(staging)
-	c.is("before the order", api.DomainStaging, "its next certificate")
+	c.is("before the order", api.DomainStaging, "the next certificate")
 	c.issues("a")
 	c.use(production)
-	c.is("on the way back", api.DomainStaging, "its certificate is from a staging")
+	c.is("on the way back", api.DomainStaging, "the certificate is from a staging")
 	c.issues("a")
 	c.is("in the end", api.DomainReady, "")
 	if got := c.name("a").Issued(record.Certificate{Authority: staging}, writer("a")); got != nil {
@@ -127,7 +127,7 @@ func TestWeeklyLimit(t *testing.T) {
 		for i := range tt.names {
 			c.job(fmt.Sprint("job", i), "", fmt.Sprintf(tt.pattern, i))
 		}
-		if got := strings.Count(fmt.Sprint(c.statuses()), "50 new certificates a week below"); got != tt.want {
+		if got := strings.Count(fmt.Sprint(c.statuses()), "50 new certificates per week for"); got != tt.want {
 			t.Errorf("%+v: got %d warnings", tt, got)
 		}
 	}

@@ -180,7 +180,7 @@ func TestFailuresPassTheTurn(t *testing.T) {
 	if first := slices.Sorted(slices.Values(by[:3])); !slices.Equal(first, ids) {
 		t.Errorf("the nodes %v have tried, want each in turn", by)
 	}
-	c.is("after failures", api.DomainUncertified, "no DNS record; the last order has failed: refused")
+	c.is("after failures", api.DomainUncertified, "no DNS record; the last certificate order failed: refused")
 	c.put(c.name("a").Checked("", writer("a")).Record)
 	id, took := c.next(time.Second)
 	if took != 0 {
@@ -188,7 +188,7 @@ func TestFailuresPassTheTurn(t *testing.T) {
 	}
 	c.fails(id, domains.Failure{Error: "too many", Fault: "closed", Hold: c.now.Add(2 * day)})
 	c.put(c.name("a").Checked("", writer("a")).Record)
-	c.is("under a rate limit", api.DomainUncertified, "allows no order before")
+	c.is("under a rate limit", api.DomainUncertified, "rate limited by the certificate authority until")
 	if o, err := c.name("a").Renew(writer("a")); err == nil {
 		t.Errorf("under a rate limit, a user gets %+v", o)
 	}
@@ -220,7 +220,7 @@ func TestRenewal(t *testing.T) {
 	c.now = c.now.Add(2 * day)
 	c.is("two days later", api.DomainExpiring, "down")
 	c.now = c.now.Add(30 * day)
-	c.is("in the end", api.DomainUncertified, "has expired")
+	c.is("in the end", api.DomainUncertified, "expired at")
 
 	id, _ = c.next(time.Second)
 	c.issues(id)
@@ -332,7 +332,7 @@ func TestOwnCertificate(t *testing.T) {
 	for want, own := range map[string]domains.Own{
 		"ready ":                     {NotBefore: c.now, NotAfter: c.now.Add(lifetime)},
 		"expiring the certificate":   {NotBefore: c.now.Add(-lifetime), NotAfter: c.now.Add(13 * day)},
-		"has expired":                {NotBefore: c.now.Add(-lifetime), NotAfter: c.now},
+		"expired at":                 {NotBefore: c.now.Add(-lifetime), NotAfter: c.now},
 		"cannot be used: it is junk": {Fault: "it is junk"},
 	} {
 		if s := c.name("a").Status(own); !strings.Contains(string(s.State)+" "+s.Reason, want) {

@@ -78,10 +78,10 @@ func TestJobWithoutTasksKeepsThePortsOpen(t *testing.T) {
 
 func TestWhyOptionsServeNobody(t *testing.T) {
 	for texts, want := range map[string]string{
-		"a.lan,redirect=/admin/":                           "a.lan redirects for ever, unless a job has the domain a.lan/admin/",
+		"a.lan,redirect=/admin/":                           "a.lan redirects in a loop unless a job has the domain a.lan/admin/",
 		"a.lan,redirect=/admin/ a.lan/admin,to=http://nas": "",
 		"a.lan,to=http://nas,forward-auth=web:80":          "",
-		"a.lan,to=http://nas,forward-auth=web:81":          "nobody gets in, since no ready task of web listens on port 81 for forward-auth",
+		"a.lan,to=http://nas,forward-auth=web:81":          "all requests are rejected because no ready task of web is listening on port 81 for forward-auth",
 	} {
 		c := newCluster(t)
 		c.job("web", "", strings.Fields(texts)...)
@@ -99,14 +99,14 @@ func listeningOn(ports string) func(record.SlotKey) *record.Assignment {
 
 func TestWarningOfAWayAroundAGuard(t *testing.T) {
 	for texts, want := range map[string]string{
-		"a.lan/admin:80,auth=u a.lan/api:80,strip": "a.lan/api/admin leads to /admin of web without the guard of a.lan/admin",
-		"a.lan/admin,auth=u b.lan:3000":            "b.lan/admin leads to /admin of web without the guard of a.lan/admin",
+		"a.lan/admin:80,auth=u a.lan/api:80,strip": "a.lan/api/admin exposes /admin of web without the access rules of a.lan/admin",
+		"a.lan/admin,auth=u b.lan:3000":            "b.lan/admin exposes /admin of web without the access rules of a.lan/admin",
 
-		"a.lan,auth=u b.lan/x":                           "b.lan/x leads to /x of web without the guard of a.lan/x",
-		"a.lan,auth=u a.lan/hook,strip":                  "a.lan/hook leads to / of web without the guard of a.lan",
-		"a.lan/admin,strip,auth=u a.lan":                 "a.lan leads to / of web without the guard of a.lan/admin",
-		"a.lan,auth=u,allow=private b.lan,allow=private": "b.lan leads to / of web without the guard of a.lan",
-		"a.lan,auth=u,to=http://nas b.lan,to=http://nas": "b.lan leads to / of web without the guard of a.lan",
+		"a.lan,auth=u b.lan/x":                           "b.lan/x exposes /x of web without the access rules of a.lan/x",
+		"a.lan,auth=u a.lan/hook,strip":                  "a.lan/hook exposes / of web without the access rules of a.lan",
+		"a.lan/admin,strip,auth=u a.lan":                 "a.lan exposes / of web without the access rules of a.lan/admin",
+		"a.lan,auth=u,allow=private b.lan,allow=private": "b.lan exposes / of web without the access rules of a.lan",
+		"a.lan,auth=u,to=http://nas b.lan,to=http://nas": "b.lan exposes / of web without the access rules of a.lan",
 
 		"a.lan/admin,auth=u a.lan/api,strip,allow=all": "",
 		"a.lan/admin,auth=u a.lan/api:81,strip":        "",
@@ -152,7 +152,7 @@ func TestWarnings(t *testing.T) {
 		{shop, public, "", 5, "[]"},
 		{"a.lan,auth=u", public, "127.0.0.1", 5, "[]"},
 		{"a.lan,auth=u", private, "", 5, "also publishes port 8080"},
-		{"a.lan,auth=u", private, "127.0.0.1", 4, "earlier release"},
+		{"a.lan,auth=u", private, "127.0.0.1", 4, "older version of orch"},
 	} {
 		c := newCluster(t)
 		n := c.nodes["b"]

@@ -59,7 +59,7 @@ func TestPlanOnce(t *testing.T) {
 		{"its award was declined", func(w *planWorld) {
 			a := w.put(w.job, 0, 1, w.owner[0], api.Stopped)
 			a.Declined, a.Reason = true, "no room"
-		}, []string{"place web[0]: its last award was declined: no room"}},
+		}, []string{"place web[0]: the last assignment was declined: no room"}},
 
 		{"another node awards the tasks", func(w *planWorld) { open(w); takenBy(w, w.owner[0]) }, nil},
 		{"the node that awards the tasks is away", func(w *planWorld) { open(w); takenBy(w, w.owner[0]); w.die(0) }, nil},

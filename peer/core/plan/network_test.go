@@ -35,26 +35,28 @@ func TestGuests(t *testing.T) {
 			w.put(w.job, 0, 2, "b", api.Starting)
 			w.changed[w.job.Slot(0)] = w.Now
 		}, "", "waits for the network of web.0"},
-		{"the other job is stopped", func(w world) { w.job.Stopped = true }, "", "web.0, whose network it uses, is not to run"},
-		{"there is no other job", func(w world) { w.app.Spec.NetworkMode = "job:vpn" }, "", "there is no job vpn, whose network it uses"},
+		{"the other job is stopped", func(w world) { w.job.Stopped = true }, "", "needs the network of web.0, which is not scheduled to run"},
+		{"there is no other job", func(w world) { w.app.Spec.NetworkMode = "job:vpn" }, "", "needs the network of job vpn, which does not exist"},
 		{"both run on one node", func(w world) { w.put(w.app, 0, 1, "b", api.Running) }, "", ""},
 		{"the other task has moved", func(w world) { w.put(w.app, 0, 1, "c", api.Running) },
-			"move app[0]: b runs web.0, whose network it uses", ""},
+			"move app[0]: b runs web.0, whose network this task shares", ""},
 		{"the other task moves, and its earlier copy goes on", func(w world) {
 			w.put(w.app, 0, 1, "c", api.Running)
 			w.put(w.job, 0, 2, "b", api.Running).Earlier = &record.Earlier{Epoch: 1, Node: "c", StartedAt: w.Now}
 		}, "", ""},
 		{"it has data there", func(w world) { data(w, w.app, "b") }, "place app[0]: first placement", ""},
 		{"it has data on another node", func(w world) { data(w, w.app, "c") },
-			"move web[0]: app.0 uses its network, and c has the data (/d)",
-			"c has its data (/d), but b runs web.0, whose network it uses: orch move app.0 b starts it there, with what that has"},
+			"move web[0]: app.0 shares this task's network, and c has the data (/d)",
+			"c has the task's data (/d), but b runs web.0, whose network this task shares; " +
+				"to start the task with the data on b, run: orch move app.0 b"},
 		{"both have data, on two nodes", func(w world) { data(w, w.app, "c"); data(w, w.job, "b") }, "",
-			"c has its data (/d), but b runs web.0, whose network it uses: orch move app.0 b starts it there, with what that has"},
+			"c has the task's data (/d), but b runs web.0, whose network this task shares; " +
+				"to start the task with the data on b, run: orch move app.0 b"},
 		{"it has more tasks than the other job", func(w world) {
 			w.app.Spec.Replicas = 2
 			w.put(w.app, 0, 1, "b", api.Running)
 			w.put(w.app, 1, 1, "c", api.Running)
-		}, "move app[1]: b runs web.0, whose network it uses", ""},
+		}, "move app[1]: b runs web.0, whose network this task shares", ""},
 	} {
 		t.Run(tt.what, func(t *testing.T) {
 			w := world{newPlanWorld(), nodetest.Job("app", 1), map[record.PinKey]*record.Pin{}}

@@ -38,7 +38,8 @@ func TestPlanMovesMisplacedTasks(t *testing.T) {
 		{"two at a time", func(w *planWorld) { constrain(w); label(w, "us", "us", "us"); w.job.Spec.MaxParallel = 2 },
 			[]string{"move web[0 1]: n2 does not meet the constraint node.labels.zone==eu (has zone=us)"}},
 		{"a node has as many as it may", func(w *planWorld) { crowd(w, 3) }, nil},
-		{"a node has two more than it may", func(w *planWorld) { crowd(w, 1) }, []string{"move web[1]: its node may have only 1 of web"}},
+		{"a node has two more than it may", func(w *planWorld) { crowd(w, 1) },
+			[]string{"move web[1]: its node exceeds the per-node limit of 1 for web"}},
 		{"one of the two moves at the moment", func(w *planWorld) {
 			crowd(w, 1)
 			w.put(w.job, 1, 2, w.owner[1], api.Starting)

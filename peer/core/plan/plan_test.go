@@ -201,13 +201,13 @@ func TestPlan(t *testing.T) {
 			w.Memory[w.job.Slot(0)] = vacant(world.Vacancy{RetryAt: w.Now})
 		}, nil},
 		{"the task was stopped, and is wanted again",
-			func(w *planWorld) { w.slot(0).State = api.Stopped }, []string{"place web[0]: it was stopped"}},
+			func(w *planWorld) { w.slot(0).State = api.Stopped }, []string{"place web[0]: the task was stopped"}},
 		{"the task is stopping, and is wanted again", func(w *planWorld) { w.slot(0).State = api.Stopping },
-			[]string{"place web[0]: it was stopping"}},
+			[]string{"place web[0]: the task was stopping"}},
 		{"not running after twice the start timeout", func(w *planWorld) {
 			w.slot(0).State = api.Pulling
 			w.changed[w.job.Slot(0)] = w.Now.Add(-2*time.Duration(w.job.Spec.StartTimeout) - 1)
-		}, []string{"place web[0]: node $0 did not get it running in time"}},
+		}, []string{"place web[0]: node $0 did not start the task in time"}},
 		{"freeze: not running after twice the start timeout, as far as is known", func(w *planWorld) {
 			w.job.Spec.OnPartition, w.slot(0).State = "freeze", api.Pulling
 			w.changed[w.job.Slot(0)] = time.Time{}
@@ -224,7 +224,7 @@ func TestPlan(t *testing.T) {
 		{"its owner has not restarted it in time", func(w *planWorld) {
 			w.job.Spec.StartTimeout = api.Duration(time.Second)
 			w.waits(0, 6*time.Second+1)
-		}, []string{"place web[0]: node $0 did not get it running in time"}},
+		}, []string{"place web[0]: node $0 did not start the task in time"}},
 		{"about to be restarted, and its owner drains", func(w *planWorld) {
 			w.waits(0, 0)
 			w.node(0, func(n *world.Node) { n.State = world.StateDraining })
@@ -265,7 +265,7 @@ func TestPlan(t *testing.T) {
 			w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(time.Second) })
 		}, nil},
 		{"a batch task was stopping when its owner died", func(w *planWorld) { batch(w); w.slot(0).State = api.Stopping; w.die(0) },
-			[]string{"place web[0]: it was stopping"}},
+			[]string{"place web[0]: the task was stopping"}},
 
 		{"update", func(w *planWorld) { w.job.Hash = "new" }, []string{"move web[0]: the job has changed"}},
 		{"update: two at a time", func(w *planWorld) {
@@ -312,12 +312,12 @@ func TestPlan(t *testing.T) {
 		}, nil},
 		{"the driver stopped working on its node a minute ago", func(w *planWorld) {
 			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
-		}, []string{"move web[1]: driver " + nodetest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
+		}, []string{"move web[1]: driver " + nodetest.Job("web", 1).Spec.Driver + " on its node is unavailable"}},
 		{"the driver stopped working on its node a minute ago, while the task was starting", func(w *planWorld) {
 			w.slot(0).State = api.Starting
 			w.recent(0)
 			w.node(0, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
-		}, []string{"move web[0]: driver " + nodetest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
+		}, []string{"move web[0]: driver " + nodetest.Job("web", 1).Spec.Driver + " on its node is unavailable"}},
 		{"another driver stopped working on its node", func(w *planWorld) {
 			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{"other": w.Now.Add(-time.Hour)} })
 		}, nil},

@@ -21,9 +21,9 @@ func TestReconcileOnce(t *testing.T) {
 		{"awarded a moment ago, and the award has not arrived", once(func(w *localWorld) { w.record(1, me, "awarded") }), nil},
 		{"awarded a minute ago, and the award has not arrived",
 			once(func(w *localWorld) { w.record(1, me, "awarded"); ago(w, time.Minute) }),
-			[]string{"report web.0@1 stopped: the award did not arrive"}},
+			[]string{"report web.0@1 stopped: the assignment did not reach the node"}},
 		{"awarded, and not wanted any more", once(func(w *localWorld) { w.record(1, me, "awarded"); w.job.Stopped = true }),
-			[]string{"report web.0@1 stopped: the award did not arrive"}},
+			[]string{"report web.0@1 stopped: the assignment did not reach the node"}},
 		{"awarded, but it runs: this node has lost its own record",
 			once(func(w *localWorld) { w.record(1, me, "awarded"); w.held("c1", 1, runtime.Running) }),
 			[]string{"report web.0@1 running [c1]"}},
@@ -31,8 +31,8 @@ func TestReconcileOnce(t *testing.T) {
 		{"starting since a moment ago, and there is no container", once(func(w *localWorld) { w.record(1, me, api.Starting) }), nil},
 		{"starting for a minute, and there is no container",
 			once(func(w *localWorld) { w.record(1, me, api.Starting); ago(w, time.Minute) }),
-			[]string{"report web.0@1 failed: its container is gone; it may have run"}},
+			[]string{"report web.0@1 failed: its container is gone; the task may have run"}},
 		{"running, and there is no container", once(func(w *localWorld) { w.running(1, "c1"); ago(w, time.Minute) }),
-			[]string{"report web.0@1 failed: its container is gone; it may have run"}},
+			[]string{"report web.0@1 failed: its container is gone; the task may have run"}},
 	})
 }

@@ -75,7 +75,7 @@ func TestReconcileServes(t *testing.T) {
 		{"the node drains, and its deadline has passed", func(w *localWorld) {
 			with(runtime.Running, failed("other", mine))(w)
 			w.DrainExpired = true
-		}, []string{"nothing serves web.0@3", "stop web.0@2: its node drains, and nobody took it in time [c2] (grace 4s)"}},
+		}, []string{"nothing serves web.0@3", "stop web.0@2: the drain timed out before another node accepted the task [c2] (grace 4s)"}},
 		{"the copy was stopped at the deadline", func(w *localWorld) {
 			with(runtime.Exited, failed("other", known(w, false, 0)))(w)
 			w.Now, w.DrainExpired = w.Now.Add(time.Minute), true

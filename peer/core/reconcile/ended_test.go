@@ -30,7 +30,7 @@ func TestReconcileEnds(t *testing.T) {
 		a := w.Slots[w.job.Slot(0)]
 		a.Restarts, a.Replaces = 3, a.Hash
 	}
-	const again = ", restarts in 1s (1 of 3) [c2]"
+	const again = ", restarting in 1s (1 of 3) [c2]"
 	runLocal(t, []localTest{
 		{"always, and well", ends("always", 0), []string{"report web.0@2 starting: exited with code 0" + again}},
 		{"on-failure, and well", ends("on-failure", 0), []string{"report web.0@2 stopped: exited with code 0 [c2] (over)"}},
@@ -45,17 +45,19 @@ func TestReconcileEnds(t *testing.T) {
 		{"never, and badly", ends("no", 1), []string{"report web.0@2 failed: exited with code 1 [c2] (failed) (over)"}},
 		{"never, and its machine restarts", and(ends("no", 137), interrupted), []string{"start web.0@2 (restarts 1)"}},
 		{"never, and it never started", and(ends("no", 1), func(w *localWorld) { w.Containers[0].StartedAt = time.Time{} }),
-			[]string{"report web.0@2 failed: it never started [c2] (failed)"}},
+			[]string{"report web.0@2 failed: the container never started [c2] (failed)"}},
 		{"never, and it is not healthy any more", func(w *localWorld) {
 			w.job.Spec.Restart.Policy = "no"
 			a, h := w.running(2, "c2"), w.held("c2", 2, runtime.Running)
 			a.Health, a.HealthyAt, h.Health = runtime.Unhealthy, w.Now, runtime.Unhealthy
 		}, nil},
 		{"after an update that failed", and(ends("always", 1), back),
-			[]string{"report web.0@2 failed: exited with code 1; version 3 failed too, so it waits for another update or orch restart web [c2] (failed) (over)"}},
+			[]string{"report web.0@2 failed: exited with code 1; version 3 also failed, " +
+				"so the task stays down until you update the job or run: orch restart web [c2] (failed) (over)"}},
 		{"at once after an update that failed",
 			and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].State = api.Starting }),
-			[]string{"report web.0@2 failed: exited with code 1; version 3 failed too, so it waits for another update or orch restart web [c2] (failed) (over)"}},
+			[]string{"report web.0@2 failed: exited with code 1; version 3 also failed, " +
+				"so the task stays down until you update the job or run: orch restart web [c2] (failed) (over)"}},
 		{"long after an update that failed", and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].Replaces = "" }),
 			[]string{"report web.0@2 failed: exited with code 1 [c2] (failed)"}},
 	})

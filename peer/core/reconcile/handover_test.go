@@ -42,7 +42,7 @@ func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
 			w.changed[a.Key] = w.Now.Add(-ago)
 		}
 	}
-	const stop, end = "stop web.0@2: the attempt that follows it runs [c2] (grace 4s)", "stop web.0@2:  [c2] (grace 4s)"
+	const stop, end = "stop web.0@2: its replacement is running [c2] (grace 4s)", "stop web.0@2:  [c2] (grace 4s)"
 	runLocal(t, []localTest{
 		{"the next copy is good since now", replaced(0, nil), nil},
 		{"it is good for a second", replaced(time.Second, nil), []string{stop}},
@@ -56,9 +56,9 @@ func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
 		{"a short grace", replaced(300*time.Millisecond, func(_ *localWorld, h *action.Container) {
 			h.Labels.StopTimeout = api.Duration(200 * time.Millisecond)
 		}),
-			[]string{"stop web.0@2: the attempt that follows it runs [c2] (grace 200ms)"}},
+			[]string{"stop web.0@2: its replacement is running [c2] (grace 200ms)"}},
 		{"the job is stopped", replaced(0, func(w *localWorld, _ *action.Container) { w.job.Stopped = true }),
-			[]string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
+			[]string{"stop web.0@2: no longer needed [c2] (grace 4s)"}},
 		{"it leaves, and others serve", leaves(0, 2), nil},
 		{"it left a second ago", leaves(time.Second, 2), []string{end}},
 		{"it leaves, and nobody else serves", leaves(0, 1), []string{end}},
@@ -66,7 +66,7 @@ func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
 			w.running(2, "c2").Listens = "80"
 			w.listening("c2", 2)
 			w.DrainExpired = true
-		}, []string{"report web.0@2 stopping: its node drains, and nobody took it in time"}},
+		}, []string{"report web.0@2 stopping: the drain timed out before another node accepted the task"}},
 	})
 }
 
@@ -83,9 +83,9 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 	runLocal(t, []localTest{
 		{"the next copy listens nowhere", next("", "x"), nil},
 		{"it listens elsewhere", next("443", "x"), nil},
-		{"it listens there too", next("80 443", "x"), []string{"stop web.0@2: the attempt that follows it runs [c2] (grace 4s)"}},
+		{"it listens there too", next("80 443", "x"), []string{"stop web.0@2: its replacement is running [c2] (grace 4s)"}},
 		{"a new form listens nowhere", next("", "y"), nil},
-		{"a new form listens elsewhere", next("443", "y"), []string{"stop web.0@2: the attempt that follows it runs [c2] (grace 4s)"}},
+		{"a new form listens elsewhere", next("443", "y"), []string{"stop web.0@2: its replacement is running [c2] (grace 4s)"}},
 	})
 	for _, tt := range []struct {
 		listens string

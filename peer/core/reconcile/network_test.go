@@ -36,7 +36,7 @@ func TestReconcileGuest(t *testing.T) {
 		h.Network = network
 		return h
 	}
-	again := "stop web.0@2: vpn.0, whose network it uses, has started again [c2] (grace 4s)"
+	again := "stop web.0@2: vpn.0, whose network this task shares, has restarted [c2] (grace 4s)"
 	runLocal(t, []localTest{
 		{"the other task runs", sidecar(func(w *localWorld) {
 			w.record(2, me, api.Accepted)
@@ -50,7 +50,7 @@ func TestReconcileGuest(t *testing.T) {
 			owner(w, "v1", runtime.Exited, "")
 		}), nil},
 		{"the other task runs elsewhere", sidecar(func(w *localWorld) { w.record(2, me, api.Accepted) }),
-			[]string{"report web.0@2 stopped: vpn.0, whose network it uses, does not run here any more"}},
+			[]string{"report web.0@2 stopped: vpn.0, whose network this task shares, no longer runs on this node"}},
 		{"both share a network", sidecar(func(w *localWorld) { runs(w, "n1"); owner(w, "v1", runtime.Running, "n1") }), nil},
 		{"the other task has ended", sidecar(func(w *localWorld) { runs(w, "n1"); owner(w, "v1", runtime.Exited, "") }), nil},
 		{"the other task has started again",

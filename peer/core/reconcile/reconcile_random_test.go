@@ -341,7 +341,7 @@ func checkRest(t *rapid.T, w *localWorld, k record.SlotKey) {
 	switch {
 	case j == nil:
 		if w.IncarnationsKnown && len(up) > 0 {
-			t.Fatalf("%s: nobody knows its job, but containers %v run", k, ids)
+			t.Fatalf("%s: its job is unknown, but containers %v run", k, ids)
 		}
 	case j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
 		if len(up) > 0 {

@@ -202,7 +202,7 @@ func TestReconcileOwn(t *testing.T) {
 			w.record(2, me, api.Starting)
 			w.held("c2", 2, runtime.Created)
 		},
-			[]string{"stop web.0@2: it was left half started [c2] (grace 0s)"}},
+			[]string{"stop web.0@2: its start was interrupted [c2] (grace 0s)"}},
 		{"it ran, and its engine does not answer", func(w *localWorld) { w.running(2, "c2"); w.unlisted() }, nil},
 		{"its container was being created, and its engine does not answer", func(w *localWorld) {
 			w.running(2, "c2")
@@ -211,7 +211,7 @@ func TestReconcileOwn(t *testing.T) {
 		}, nil},
 		{"it waits for its restart, and its engine does not answer", func(w *localWorld) {
 			w.running(2, "c2")
-			w.waits("exited with code 1, restarts in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Minute)
+			w.waits("exited with code 1, restarting in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Minute)
 			w.unlisted()
 		}, nil},
 		{"accepted before its job changed", func(w *localWorld) {
@@ -219,7 +219,7 @@ func TestReconcileOwn(t *testing.T) {
 			w.change()
 		}, []string{"start web.0@2 (restarts 0)"}},
 		{"accepted before its job changed twice", func(w *localWorld) { w.record(2, me, api.Accepted); w.change(); w.change() },
-			[]string{"report web.0@2 stopped: its job has changed, and this node no longer has the specification that it was started with"}},
+			[]string{"report web.0@2 stopped: the job has changed, and this node no longer has the task's original specification"}},
 		{"something is being done to its containers", func(w *localWorld) {
 			w.record(2, me, api.Accepted)
 			w.held("c1", 1, runtime.Exited)
@@ -237,26 +237,26 @@ func TestReconcileOwn(t *testing.T) {
 		}, []string{"start web.0@2 (restarts 0)"}},
 
 		{"exited: the restart comes after a second", exited(1, time.Second-1),
-			[]string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
+			[]string{"report web.0@2 starting: exited with code 1, restarting in 1s (1 of 3) [c2]"}},
 		{"exited: the record says so already", func(w *localWorld) {
 			exited(1, time.Second-1)(w)
-			w.waits("exited with code 1, restarts in 1s (1 of 3)")
+			w.waits("exited with code 1, restarting in 1s (1 of 3)")
 		}, nil},
 		{"exited: the record says something else", func(w *localWorld) { exited(1, time.Second-1)(w); w.waits("progress") },
-			[]string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
+			[]string{"report web.0@2 starting: exited with code 1, restarting in 1s (1 of 3) [c2]"}},
 		{"exited: the restart is due, as the record says", func(w *localWorld) {
 			exited(1, time.Second)(w)
-			w.waits("exited with code 1, restarts in 1s (1 of 3)")
+			w.waits("exited with code 1, restarting in 1s (1 of 3)")
 		}, []string{"start web.0@2 (restarts 1)"}},
 		{"exited: the engine's clock is a second ahead", exited(1, -time.Second),
-			[]string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
+			[]string{"report web.0@2 starting: exited with code 1, restarting in 1s (1 of 3) [c2]"}},
 		{"exited: the clock was set back an hour since", exited(1, -time.Hour), []string{"start web.0@2 (restarts 1)"}},
 		{"exited: the restart is due", exited(1, time.Second), []string{"start web.0@2 (restarts 1)"}},
 		{"exited with code 0: a service is restarted too", exited(0, time.Second), []string{"start web.0@2 (restarts 1)"}},
 		{"exited the third time: the restart comes after four seconds", func(w *localWorld) {
 			exited(1, 4*time.Second-1)(w)
 			w.Slots[w.job.Slot(0)].Restarts = 2
-		}, []string{"report web.0@2 starting: exited with code 1, restarts in 4s (3 of 3) [c2]"}},
+		}, []string{"report web.0@2 starting: exited with code 1, restarting in 4s (3 of 3) [c2]"}},
 		{"exited the third time: the restart is due", func(w *localWorld) {
 			exited(1, 4*time.Second)(w)
 			w.Slots[w.job.Slot(0)].Restarts = 2
@@ -303,35 +303,35 @@ func TestReconcileOwn(t *testing.T) {
 		{"batch: interrupted by a shutdown, and the policy is never to restart", batch(func(w *localWorld) {
 			exited(0, 0)(w)
 			w.job.Spec.Restart.Policy, w.Containers[0].Interrupted = "no", true
-		}), []string{"report web.0@2 failed: interrupted when its machine or Docker restarted; it may not have finished its work [c2]"}},
+		}), []string{"report web.0@2 failed: interrupted by a restart of the host or Docker; the task may not have finished [c2]"}},
 		{"interrupted by a shutdown: a service is restarted as after any exit", func(w *localWorld) {
 			exited(0, time.Second-1)(w)
 			w.Containers[0].Interrupted = true
 		}, []string{
-			"report web.0@2 starting: interrupted when its machine or Docker restarted (exited with code 0), restarts in 1s (1 of 3) [c2]",
+			"report web.0@2 starting: interrupted by a restart of the host or Docker (exited with code 0), restarting in 1s (1 of 3) [c2]",
 		}},
 		{"batch: exited before the node saw it run", batch(func(w *localWorld) {
 			w.record(2, me, api.Starting)
 			w.held("c2", 2, runtime.Exited).ExitCode = 0
 		}), []string{"report web.0@2 complete: exited with code 0 [c2]"}},
 		{"its container is gone", func(w *localWorld) { w.running(2, "c2"); w.changed[w.job.Slot(0)] = w.Now.Add(-time.Hour) },
-			[]string{"report web.0@2 starting: its container is gone, restarts in 1s (1 of 3)"}},
+			[]string{"report web.0@2 starting: its container is gone, restarting in 1s (1 of 3)"}},
 		{"its container is gone: the record says so already", func(w *localWorld) {
 			w.running(2, "")
-			w.waits("its container is gone, restarts in 1s (1 of 3)").FinishedAt = w.Now.Add(1 - time.Second)
+			w.waits("its container is gone, restarting in 1s (1 of 3)").FinishedAt = w.Now.Add(1 - time.Second)
 		}, nil},
 		{"its container is gone: the restart is due", func(w *localWorld) {
 			w.running(2, "")
-			w.waits("its container is gone, restarts in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Second)
+			w.waits("its container is gone, restarting in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Second)
 		}, []string{"start web.0@2 (restarts 1)"}},
 		{"its container is gone after ten minutes: earlier restarts do not count", func(w *localWorld) {
 			a := w.running(2, "c2")
 			a.Restarts, a.StartedAt = 3, w.Now.Add(-record.SteadyAfter)
-		}, []string{"report web.0@2 starting: its container is gone, restarts in 1s (1 of 3)"}},
+		}, []string{"report web.0@2 starting: its container is gone, restarting in 1s (1 of 3)"}},
 		{"its container is gone after ten minutes: the restart is due", func(w *localWorld) {
 			a := w.running(2, "")
 			a.Restarts, a.StartedAt = 3, w.Now.Add(-record.SteadyAfter-time.Second)
-			w.waits("its container is gone, restarts in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Second)
+			w.waits("its container is gone, restarting in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Second)
 		}, []string{"start web.0@2 (restarts 1)"}},
 		{"its container is gone after a little less than ten minutes", func(w *localWorld) {
 			a := w.running(2, "c2")
@@ -340,33 +340,33 @@ func TestReconcileOwn(t *testing.T) {
 		{"the pause before a restart is longer than the start timeout", func(w *localWorld) {
 			w.job.Spec.StartTimeout, w.changed[w.job.Slot(0)] = api.Duration(time.Second), w.Now.Add(-3*time.Second)
 			w.running(2, "").Restarts = 2
-			w.waits("its container is gone, restarts in 4s (3 of 3)").FinishedAt = w.Now.Add(-3 * time.Second)
+			w.waits("its container is gone, restarting in 4s (3 of 3)").FinishedAt = w.Now.Add(-3 * time.Second)
 		}, nil},
 		{"its container is gone, and no restarts are left", func(w *localWorld) { w.running(2, "c2").Restarts = 3 },
 			[]string{"report web.0@2 failed: its container is gone (failed)"}},
 
 		{"not wanted", func(w *localWorld) { w.running(2, "c2"); w.held("c2", 2, runtime.Running); w.job.Spec.Replicas = 0 },
-			[]string{"report web.0@2 stopping: not wanted", "stop web.0@2: not wanted [c2] (grace 4s)"}},
+			[]string{"report web.0@2 stopping: no longer needed", "stop web.0@2: no longer needed [c2] (grace 4s)"}},
 		{"the job is stopped", func(w *localWorld) { w.running(2, "c2"); w.held("c2", 2, runtime.Running); w.job.Stopped = true },
-			[]string{"report web.0@2 stopping: not wanted", "stop web.0@2: not wanted [c2] (grace 4s)"}},
+			[]string{"report web.0@2 stopping: no longer needed", "stop web.0@2: no longer needed [c2] (grace 4s)"}},
 		{"not wanted, and still stopping", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopping
 			w.held("c2", 2, runtime.Running)
 			w.job.Stopped = true
-		}, []string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
+		}, []string{"stop web.0@2: no longer needed [c2] (grace 4s)"}},
 		{"not wanted, and an earlier copy still runs", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopping
 			w.held("c1", 1, runtime.Running)
 			w.held("c2", 2, runtime.Exited)
 			w.job.Stopped = true
-		}, []string{"stop web.0@1: not wanted [c1] (grace 4s)"}},
+		}, []string{"stop web.0@1: no longer needed [c1] (grace 4s)"}},
 		{"not wanted, and all its containers have exited", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopping
 			w.held("c2", 2, runtime.Exited)
 			w.job.Stopped = true
-		}, []string{"report web.0@2 stopped: not wanted"}},
+		}, []string{"report web.0@2 stopped: no longer needed"}},
 		{"not wanted any more before it was started", func(w *localWorld) { w.record(2, me, api.Accepted); w.job.Stopped = true },
-			[]string{"report web.0@2 stopped: not wanted"}},
+			[]string{"report web.0@2 stopped: no longer needed"}},
 		{"stopping, and wanted again: this attempt ends all the same", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopping
 			w.held("c2", 2, runtime.Exited)
@@ -407,7 +407,7 @@ func TestReconcileOwn(t *testing.T) {
 		}, nil},
 
 		{"the job is removed", func(w *localWorld) { w.running(2, "c2"); w.held("c2", 2, runtime.Running); w.job.Removed = true },
-			[]string{"report web.0@2 stopping: not wanted", "stop web.0@2: not wanted [c2] (grace 4s)"}},
+			[]string{"report web.0@2 stopping: no longer needed", "stop web.0@2: no longer needed [c2] (grace 4s)"}},
 		{"the job is removed, and the task has stopped", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopped
 			w.held("c2", 2, runtime.Exited)
@@ -423,12 +423,12 @@ func TestReconcileOwn(t *testing.T) {
 		}, []string{"remove web.0@2 [c2]"}},
 		{"failed, without a container", func(w *localWorld) { w.record(2, me, api.Failed) }, nil},
 		{"failed, but its container runs", func(w *localWorld) { w.record(2, me, api.Failed); w.held("c2", 2, runtime.Running) },
-			[]string{"stop web.0@2: its attempt has ended (failed) [c2] (grace 4s)"}},
+			[]string{"stop web.0@2: the attempt is over (failed) [c2] (grace 4s)"}},
 		{"complete, but its container runs", batch(func(w *localWorld) {
 			a := w.record(2, me, api.Complete)
 			a.RanEpoch, a.Stamp.Major = 2, bidding.MaxEpoch
 			w.held("c2", 2, runtime.Running)
-		}), []string{"stop web.0@2: its attempt has ended (complete) [c2] (grace 4s)"}},
+		}), []string{"stop web.0@2: the attempt is over (complete) [c2] (grace 4s)"}},
 		{"complete", batch(func(w *localWorld) {
 			a := w.record(2, me, api.Complete)
 			a.RanEpoch, a.Stamp.Major = 2, bidding.MaxEpoch
@@ -448,7 +448,7 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.record(2, "other", api.Starting)
 		}, nil},
 		{"the new copy runs", func(w *localWorld) { w.held("c1", 1, runtime.Running); w.record(2, "other", api.Running) },
-			[]string{"stop web.0@1: the attempt that follows it runs [c1] (grace 4s)"}},
+			[]string{"stop web.0@1: its replacement is running [c1] (grace 4s)"}},
 		{"the new copy ran on a node that is dead", func(w *localWorld) {
 			w.held("c1", 1, runtime.Running)
 			w.record(2, "other", api.Running)
@@ -459,7 +459,7 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.held("c1", 1, runtime.Running)
 			w.record(2, "other", api.Running)
 			w.alive["other"] = false
-		}, []string{"stop web.0@1: the attempt that follows it runs [c1] (grace 4s)"}},
+		}, []string{"stop web.0@1: its replacement is running [c1] (grace 4s)"}},
 		{"the new copy failed", func(w *localWorld) { w.held("c1", 1, runtime.Running); w.record(2, "other", api.Failed) },
 			[]string{"serve web.0@2 by web.0@1"}},
 		{"exited, while the new copy starts", func(w *localWorld) {
@@ -493,7 +493,7 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.held("c1", 1, runtime.Running)
 			w.record(2, "other", api.Starting)
 			w.job.Spec.Replicas = 0
-		}, []string{"stop web.0@1: not wanted [c1] (grace 4s)"}},
+		}, []string{"stop web.0@1: no longer needed [c1] (grace 4s)"}},
 		{"batch: the old copy stops at once", func(w *localWorld) {
 			batch(w)
 			w.held("c1", 1, runtime.Running)
@@ -515,7 +515,7 @@ func TestReconcileSuperseded(t *testing.T) {
 		{"the new copy starts on this node, beside the old one", func(w *localWorld) { old(w); w.record(2, me, api.Accepted) },
 			[]string{"start web.0@2 (restarts 0)"}},
 		{"the new copy runs on this node", func(w *localWorld) { old(w); w.running(2, "c2"); w.held("c2", 2, runtime.Running) },
-			[]string{"stop web.0@1: the attempt that follows it runs [c1] (grace 4s)"}},
+			[]string{"stop web.0@1: its replacement is running [c1] (grace 4s)"}},
 		{"the new copy runs on this node, and the record does not say so yet", func(w *localWorld) {
 			old(w)
 			w.record(2, me, api.Starting)
@@ -526,11 +526,11 @@ func TestReconcileSuperseded(t *testing.T) {
 			old(w)
 			w.record(2, me, api.Starting)
 			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now
-		}, []string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
+		}, []string{"report web.0@2 starting: exited with code 1, restarting in 1s (1 of 3) [c2]"}},
 		{"the new copy failed on this node", func(w *localWorld) { old(w); w.record(2, me, api.Failed); w.held("c2", 2, runtime.Exited) },
 			[]string{"serve web.0@2 by web.0@1"}},
 		{"no room for both copies: the old one stops first", func(w *localWorld) { old(w); w.record(2, me, api.Accepted).StopFirst = true },
-			[]string{"stop web.0@1: it makes room for the attempt that follows it [c1] (grace 4s)"}},
+			[]string{"stop web.0@1: must stop before its replacement starts [c1] (grace 4s)"}},
 		{"no room for both copies: the old one has exited", func(w *localWorld) {
 			w.held("c1", 1, runtime.Exited).Labels.TemplateHash = "old"
 			w.record(2, me, api.Accepted).StopFirst = true
@@ -581,7 +581,7 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.held("c0", 1, runtime.Running)
 			w.held("c1", 2, runtime.Running)
 			w.running(3, "c0")
-		}, []string{"stop web.0@2: the attempt that follows it runs [c1] (grace 4s)"}},
+		}, []string{"stop web.0@2: its replacement is running [c1] (grace 4s)"}},
 	})
 }
 
@@ -607,7 +607,7 @@ func TestReconcileLabels(t *testing.T) {
 			w.held("c2", 2, runtime.Running)
 			w.record(2, "other", api.Running)
 		},
-			[]string{"stop web.0@2: the attempt that follows it runs [c2] (grace 4s)"}},
+			[]string{"stop web.0@2: its replacement is running [c2] (grace 4s)"}},
 		{"the same epoch, and another node's copy wins but does not run yet", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			w.record(2, "other", api.Accepted)
@@ -619,22 +619,22 @@ func TestReconcileLabels(t *testing.T) {
 		}, nil},
 		{"exited, and the slot is not wanted", func(w *localWorld) { w.held("c2", 2, runtime.Exited); w.job.Stopped = true }, nil},
 		{"not wanted", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stopped = true },
-			[]string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
+			[]string{"stop web.0@2: no longer needed [c2] (grace 4s)"}},
 		{"not wanted, and this node's own record has a lower epoch", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			w.record(1, me, api.Running)
 			w.job.Stopped = true
-		}, []string{"report web.0@1 stopping: not wanted", "stop web.0@2: not wanted [c2] (grace 4s)"}},
+		}, []string{"report web.0@1 stopping: no longer needed", "stop web.0@2: no longer needed [c2] (grace 4s)"}},
 
-		{"nobody knows its job", func(w *localWorld) { w.held("c2", 2, runtime.Running); clear(w.Jobs) },
-			[]string{"stop web.0@2: nobody knows its job [c2] (grace 4s)"}},
+		{"its job is unknown", func(w *localWorld) { w.held("c2", 2, runtime.Running); clear(w.Jobs) },
+			[]string{"stop web.0@2: its job is unknown [c2] (grace 4s)"}},
 		{"this node does not know its job, but others may", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			clear(w.Jobs)
 			w.IncarnationsKnown = false
 		}, nil},
 		{"nobody knows its life of the job", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stamp.Major = 6 },
-			[]string{"stop web.0@2: nobody knows its job [c2] (grace 4s)"}},
+			[]string{"stop web.0@2: its job is unknown [c2] (grace 4s)"}},
 		{"this node does not know its life of the job, but others may", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			w.job.Stamp.Major = 6
@@ -669,7 +669,7 @@ func TestReconcileLabels(t *testing.T) {
 			w.held("c2", 2, runtime.Exited)
 			w.job.Removed = true
 		}, []string{"remove web.0@2 [c2]"}},
-		{"exited: nobody knows its job", func(w *localWorld) {
+		{"exited: its job is unknown", func(w *localWorld) {
 			w.held("c2", 2, runtime.Exited)
 			clear(w.Jobs)
 		}, []string{"remove web.0@2 [c2]"}},

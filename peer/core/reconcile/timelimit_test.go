@@ -17,7 +17,7 @@ func TestReconcileTimeLimit(t *testing.T) {
 		want string
 	}{
 		{59 * time.Second, planted.None, ""},
-		{time.Minute, planted.None, "report web.0@1 stopping: it ran for longer than its time limit of 1m0s"},
+		{time.Minute, planted.None, "report web.0@1 stopping: exceeded its time limit of 1m0s"},
 		{time.Minute, planted.IgnoresTimeLimit, ""},
 	} {
 		w := newLocalWorld()

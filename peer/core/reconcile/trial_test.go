@@ -45,7 +45,7 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 		{"a new form listens", next(time.Minute, "8080", "x", nil), good},
 		{"a new form listens elsewhere", next(4*time.Minute, "8443", "x", nil), nil},
 		{"a new form listens elsewhere for longer than its start timeout", next(6*time.Minute, "8443", "x", nil),
-			[]string{"report web.0@3 failed: did not listen on port 8080, which its job publishes, within its start timeout [c3] (failed)"}},
+			[]string{"report web.0@3 failed: did not listen on published port 8080 within its start timeout [c3] (failed)"}},
 		{"the job does not publish the port any more",
 			next(time.Minute, "8443", "x", func(w *localWorld) { w.job.Spec.Ports = w.job.Spec.Ports[1:] }), good},
 		{"the job leads the port elsewhere now",

@@ -17,8 +17,8 @@ func TestStartAfterQuorum(t *testing.T) {
 		wantRestarts int
 		wantWhy      string
 	}{
-		{"stopped for lack of a quorum", false, 1, "it had to wait for other machines"},
-		{"after a power cut", true, 2, "interrupted when its machine or Docker restarted (exited with code 255)"},
+		{"stopped for lack of a quorum", false, 1, "too few nodes were reachable"},
+		{"after a power cut", true, 2, "interrupted by a restart of the host or Docker (exited with code 255)"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := newLocalWorld()

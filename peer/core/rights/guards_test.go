@@ -22,7 +22,7 @@ func TestTokenAndOptionsOfDomains(t *testing.T) {
 	const nas = "a.lan,to=http://nas"
 	for _, tt := range []struct{ from, to, want string }{
 		{"a.lan", nas, "outside the cluster"},
-		{"a.lan,allow=private", nas, "cannot lead a.lan to a server"},
+		{"a.lan,allow=private", nas, "cannot route a.lan to a server"},
 		{nas, nas, ""},
 		{nas + ",allow=private", nas, "outside the cluster"},
 		{nas + " a.lan/admin,to=http://nas,allow=private", nas, "remove the guard"},

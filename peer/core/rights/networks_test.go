@@ -21,11 +21,11 @@ func TestTokenStaysOnItsNetworks(t *testing.T) {
 		"its own, as internal":   {job("shop", "new", on("shop_back"), internal), ""},
 		"one that it uses":       {job("shop", "new", on("proxy")), ""},
 		"a mark that it has":     {job("shop", "new", on("vault"), internal), ""},
-		"a mark on a shared one": {job("shop", "new", on("proxy"), internal), "make the network proxy internal"},
-		"of another project":     {job("shop", "web", on("blog_default")), "join the network blog_default"},
-		"of a longer project":    {job("shop", "new", on("shop_eu_back")), "join the network shop_eu_back"},
-		"of a project to come":   {job("shop", "new", on("shop_us_default")), "join the network shop_us_default"},
-		"of nobody":              {job("shop", "new", on("edge")), "join the network edge"},
+		"a mark on a shared one": {job("shop", "new", on("proxy"), internal), "make network proxy internal"},
+		"of another project":     {job("shop", "web", on("blog_default")), "join network blog_default"},
+		"of a longer project":    {job("shop", "new", on("shop_eu_back")), "join network shop_eu_back"},
+		"of a project to come":   {job("shop", "new", on("shop_us_default")), "join network shop_us_default"},
+		"of nobody":              {job("shop", "new", on("edge")), "join network edge"},
 	} {
 		c.Isolated = true
 		want(t, name, c.MayStore(ci, *tt.next), tt.want)

@@ -99,10 +99,10 @@ func TestMayStore(t *testing.T) {
 			"cannot change job shop-cron",
 		},
 		"a harmless job in its place":    {job("shop", "cron"), "cannot change job shop-cron"},
-		"a job whose old task has more":  {job("shop", "tamed", newImage), "needs host-namespaces"},
+		"a job whose old task has more":  {job("shop", "tamed", newImage), "requires host-namespaces"},
 		"the network of a job with more": {job("shop", "new", lentBy("shop-vpn")), "shares its network with shop-vpn"},
-		"that of an old task with more":  {job("shop", "new", lentBy("shop-tamed")), "needs host-namespaces"},
-		"that of an unknown task":        {job("shop", "new", lentBy("shop-vague")), "earlier version"},
+		"that of an old task with more":  {job("shop", "new", lentBy("shop-tamed")), "requires host-namespaces"},
+		"that of an unknown task":        {job("shop", "new", lentBy("shop-vague")), "older version"},
 		"the lender of a job with more":  {job("shop", "lender", newImage), "shares its network with shop-guest"},
 
 		"write what a job with more reads": {
@@ -111,9 +111,9 @@ func TestMayStore(t *testing.T) {
 		"read it":                         {job("shop", "new", readOnly("shop_scripts"), secret("shop_script")), ""},
 		"write to its writer":             {job("shop", "new", volume("shop_inbox")), "job shop-writer writes to volume shop_scripts"},
 		"write to a task that ends":       {job("shop", "new", volume("shop_left")), "shop-ending"},
-		"a volume that orch did not make": {job("shop", "new", volume("shop_old")), "orch did not make"},
+		"a volume that orch did not make": {job("shop", "new", volume("shop_old")), "was created outside orch"},
 		"one that the project uses":       {job("shop", "new", volume("shop_adopted")), ""},
-		"one that shows the node":         {job("shop", "new", readOnly("shop_etc")), "shows files of its node"},
+		"one that shows the node":         {job("shop", "new", readOnly("shop_etc")), "exposes host files"},
 		"read what the project reads":     {job("shop", "new", readOnly("ledger_data")), ""},
 		"write what the project reads":    {job("shop", "new", volume("ledger_data")), "job ledger-api uses volume ledger_data"},
 		"a volume that notes another":     {job("shop", "new", volume("shop_eu_data")), "belongs to project shop_eu"},
@@ -126,13 +126,13 @@ func TestMayStore(t *testing.T) {
 
 		"join a network":               {job("shop", "api", on("ledger_default", "shop-api-1", "api.shop", "storefront")), ""},
 		"any alias on its own":         {job("shop", "new", on("shop_back", "example.org", "api")), ""},
-		"a service of another project": {job("shop", "new", on("ledger_default", "API.ledger")), "would answer for api.ledger"},
-		"its short name":               {job("shop", "new", on("ledger_default", "api")), "is one of job ledger-api"},
-		"the name of its container":    {job("shop", "new", on("proxy", "ledger_api_1")), "is one of project ledger"},
-		"its job as a service":         {job("shop", "ledger-api", on("proxy")), "is one of project ledger"},
-		"a public name":                {job("shop", "new", on("proxy", "example.org")), "host on the internet"},
+		"a service of another project": {job("shop", "new", on("ledger_default", "API.ledger")), "cannot use the name api.ledger"},
+		"its short name":               {job("shop", "new", on("ledger_default", "api")), "belongs to job ledger-api"},
+		"the name of its container":    {job("shop", "new", on("proxy", "ledger_api_1")), "belongs to project ledger"},
+		"its job as a service":         {job("shop", "ledger-api", on("proxy")), "belongs to project ledger"},
+		"a public name":                {job("shop", "new", on("proxy", "example.org")), "internet host"},
 		"an alias that an admin gave":  {job("shop", "db", newImage, on("proxy", "db.example.org")), ""},
-		"it on another network":        {job("shop", "db", on("ledger_default", "db.example.org")), "host on the internet"},
+		"it on another network":        {job("shop", "db", on("ledger_default", "db.example.org")), "internet host"},
 	} {
 		want(t, what, example().MayStore(ci, *tt.job), tt.want)
 	}
@@ -140,7 +140,7 @@ func TestMayStore(t *testing.T) {
 
 func TestMaySetSecret(t *testing.T) {
 	for name, text := range map[string]string{"shop_new": "", "shop_db_key": "",
-		"shop_script": "job shop-cron needs host-mounts", "shop_eu_key": "project shop_eu", "shop_us_key": "project shop_us"} {
+		"shop_script": "job shop-cron requires host-mounts", "shop_eu_key": "project shop_eu", "shop_us_key": "project shop_us"} {
 		want(t, name, example().MaySetSecret(ci, name), text)
 	}
 }
@@ -151,5 +151,5 @@ func TestAllowances(t *testing.T) {
 	who.Allow = []string{api.AllowHostMounts}
 	want(t, "the secret", c.MaySetSecret(who, "shop_script"), "")
 	want(t, "the volumes", c.MayStore(who, *job("shop", "new", volume("shop_scripts"), volume("shop_old"), volume("shop_etc"))), "")
-	want(t, "the network", c.MayStore(who, *job("shop", "new", lentBy("shop-vpn"))), "needs host-namespaces")
+	want(t, "the network", c.MayStore(who, *job("shop", "new", lentBy("shop-vpn"))), "requires host-namespaces")
 }

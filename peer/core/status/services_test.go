@@ -42,15 +42,15 @@ func TestTasksThatTakeConnections(t *testing.T) {
 			a.Listens, a.Health = "", runtime.HealthStarting
 		}, "", "has not passed a health check"},
 		"unchecked, and its node has failed": {"c",
-			func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "", "does not answer"},
+			func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "", "is on an unreachable node"},
 		"a new copy is unchecked": {"b", func(a *record.Assignment) {
 			a.Health, a.Replaces, a.Earlier = runtime.HealthStarting, "old", earlier("a", "80")
 		}, "web.0@1 [80]", ""},
 		"it is paused":        {"b", func(a *record.Assignment) { a.Reason = runtime.Paused }, "", "is paused"},
-		"it starts":           {"b", func(a *record.Assignment) { a.State = api.Starting }, "", "does not run yet"},
+		"it starts":           {"b", func(a *record.Assignment) { a.State = api.Starting }, "", "is not running yet"},
 		"it is to end":        {"b", func(a *record.Assignment) { a.State = api.Stopping }, "", "is being stopped"},
-		"it listens nowhere":  {"b", func(a *record.Assignment) { a.Listens = "" }, "", "listens on no port"},
-		"its node has failed": {"c", nil, "", "does not answer"},
+		"it listens nowhere":  {"b", func(a *record.Assignment) { a.Listens = "" }, "", "is not listening on any port"},
+		"its node has failed": {"c", nil, "", "is on an unreachable node"},
 		"a new copy": {"b", func(a *record.Assignment) {
 			a.Replaces, a.Earlier = "old", earlier("a", "80")
 		}, "web.0@1 [80]", ""},
@@ -68,7 +68,7 @@ func TestTasksThatTakeConnections(t *testing.T) {
 		"the new one failed": {"b", func(a *record.Assignment) {
 			a.State, a.Earlier = api.Failed, earlier("a", "80")
 		}, "web.0@1 [80]", ""},
-		"it has failed":         {"b", func(a *record.Assignment) { a.State = api.Failed }, "", "no task runs yet"},
+		"it has failed":         {"b", func(a *record.Assignment) { a.State = api.Failed }, "", "no task is running yet"},
 		"a later release wrote": {"b", func(a *record.Assignment) { a.Listens = "80/tcp 99999 443" }, "web.0@2 [443]", ""},
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
@@ -115,7 +115,7 @@ func TestTasksThatGetDatagrams(t *testing.T) {
 		"it is to end":                   {"d", expose, func(a *record.Assignment) { a.State = api.Stopping }, nil, "is being stopped"},
 		"its job names no port":          {"d", nil, nil, nil, ""},
 		"its node is of an earlier kind": {"b", expose, nil, nil, ""},
-		"and it listens on no TCP port":  {"b", expose, func(a *record.Assignment) { a.Listens = "" }, nil, "listens on no port"},
+		"and it listens on no TCP port":  {"b", expose, func(a *record.Assignment) { a.Listens = "" }, nil, "is not listening on any port"},
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
 		s.Runs(s.AddJob("statsd", "", tt.expose), tt.on, tt.change)
@@ -174,7 +174,7 @@ func TestNamesOfServices(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the services are %q, want %q", got, want)
 	}
-	if got, want := s.Service("shop-cache").Reason, "the name cache belongs to the job of that name"; !strings.Contains(got, want) {
+	if got, want := s.Service("shop-cache").Reason, "the name cache is already used by another job"; !strings.Contains(got, want) {
 		t.Errorf("the reason of shop-cache is %q, want %q in it", got, want)
 	}
 }
@@ -219,7 +219,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 			t.Errorf("%s has the ports %v of all nodes, reason %q; want none, %q", lacks, got.Ingress, got.Reason, reason)
 		}
 	}
-	check("first", "again", "port 80 of all nodes belongs to first")
+	check("first", "again", "ingress port 80 is already used by the older job first")
 	bid := func(job string, ports ...api.Port) string {
 		call := bidding.Call{Wire: 1, Job: s.Table.Job("web").Spec, Incarnation: 7, Slots: []int{0}}
 		call.Job.Name, call.Job.Ports = job, ports
@@ -233,10 +233,10 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	other.Published, udp.Protocol = 81, "udp"
 	local.Published, outside.Published, outside.HostIP = 90, 90, "10.0.0.1"
 	for what, tt := range map[string]struct{ got, want string }{
-		"port 80 of a node":    {bid("web", host), "port_taken: port 80 of every node leads to first"},
+		"port 80 of a node":    {bid("web", host), "port_taken: port 80 is forwarded to first on every node"},
 		"port 81 of a node":    {bid("web", other), ""},
 		"port 80/udp":          {bid("web", udp), ""},
-		"port 90 of a node":    {bid("web", local), "port_taken: port 90 of every node leads to local"},
+		"port 90 of a node":    {bid("web", local), "port_taken: port 90 is forwarded to local on every node"},
 		"port 90 elsewhere":    {bid("web", outside), ""},
 		"port 80 of all nodes": {bid("again", api.Port{Target: 80, Published: 80, Mode: api.PortIngress}), ""},
 	} {

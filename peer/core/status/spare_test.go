@@ -48,7 +48,7 @@ func TestWhichCopyIsSpare(t *testing.T) {
 			status.AdviseOnVolumes(w, all)
 			got := false
 			for _, v := range all {
-				got = got || strings.Contains(v.Reason, "one more than")
+				got = got || strings.Contains(v.Reason, "extra copy beyond")
 			}
 			if got != tt.want {
 				t.Errorf("got the advice to remove a copy: %t, want %t, in %+v", got, tt.want, all)

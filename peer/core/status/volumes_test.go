@@ -17,7 +17,7 @@ func TestScratchVolumeIsListedAsSuch(t *testing.T) {
 		value := `{"node":"` + string(nodetest.ID("n2")) + `","name":"n2","driver":"local"}`
 		c.Take(gossip.Record{Key: "v/data/engineofn2", Value: []byte(value), Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "b"}, Time: c.Now.UnixMilli()})
 		got := c.Remarks()
-		if strings.HasPrefix(got["n1"], "scratch") != scratch || strings.Contains(got["n2"], "tasks use the copy on") == scratch {
+		if strings.HasPrefix(got["n1"], "scratch") != scratch || strings.Contains(got["n2"], "tasks use the volume on") == scratch {
 			t.Errorf("with scratch %s, the list says %q; want that it calls the volume scratch: %t", dir, got, scratch)
 		}
 	}
@@ -27,7 +27,7 @@ func TestNodesOfTheThirdReleaseAreNamed(t *testing.T) {
 	c := nodetest.NewPrimary(t, 2, "3", nil)
 	c.Others[2].Tags["k"] = "1"
 	c.Pass(time.Minute)
-	if got := c.Remarks(); !strings.Contains(got["n2"], "n2 runs an earlier release") || got["n1"]+got["n3"] != "" {
+	if got := c.Remarks(); !strings.Contains(got["n2"], "n2 runs an older version of orch") || got["n1"]+got["n3"] != "" {
 		t.Errorf("the list of volumes says %q, want that only n2 is to be upgraded", got)
 	}
 }
@@ -50,7 +50,7 @@ func TestHomeOfTheFourthReleaseIsNamedIfItCanUndoAFailover(t *testing.T) {
 			stamp := gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "b"}
 			c.Take(gossip.Record{Key: "v/" + name + "/engineofn4", Value: []byte(value), Stamp: stamp, Time: c.Now.UnixMilli()})
 		}
-		if got := c.Remarks()["n4"]; strings.Contains(got, "n4 runs an earlier release, which can undo a failover") != tt.want {
+		if got := c.Remarks()["n4"]; strings.Contains(got, "n4 runs an older version of orch that can undo a failover") != tt.want {
 			t.Errorf("%+v: the list of volumes says %q", tt, got)
 		}
 	}

@@ -28,7 +28,7 @@ func TestPickCopy(t *testing.T) {
 		{"a whole copy comes before a damaged one", map[string]effect.ReplicaState{"n2": damaged, "n3": old}, "n2", "n3"},
 		{"a silent node may have a whole one", map[string]effect.ReplicaState{"n2": damaged}, "n2", "bring n3 back"},
 		{"a damaged copy has to be named", map[string]effect.ReplicaState{"n2": damaged, "n3": {}},
-			"n4", "orch move db.0 n2 starts it with what is left"},
+			"n4", "to start with the remaining data, run: orch move db.0 n2"},
 		{"a damaged copy that is named", map[string]effect.ReplicaState{"n2": damaged, "n3": damaged}, "n3", "n3"},
 		{"none is whole", map[string]effect.ReplicaState{"n2": {}, "n3": {}}, "n2", "--without-data"},
 	} {

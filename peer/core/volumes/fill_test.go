@@ -24,7 +24,7 @@ func TestServiceWaitsForTheJobThatFillsItsVolume(t *testing.T) {
 		j.Volumes = pg.Volumes
 	})
 	got := c.Bidder.Bid(nodetest.ID("n2"), bidding.Call{Wire: wire.MaxVersion, Job: pg, Slots: []int{0}}, core.LocalFacts{}, c.Now).Refusal
-	if want := "waits until job app has filled"; got == nil || !strings.Contains(got.Reason, want) {
+	if want := "waiting for job app to fill"; got == nil || !strings.Contains(got.Reason, want) {
 		t.Errorf("got the refusal %+v, want %q", got, want)
 	}
 }

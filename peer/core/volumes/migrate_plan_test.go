@@ -37,7 +37,7 @@ func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
 			t.Errorf("bug %d: got %q sent, want %q", bug, got, want)
 		}
 		err = volumes.MigrationOf(w, k, nodetest.ID("n3")).Check(w)
-		if want := "n2 runs an earlier release"; !strings.Contains(fmt.Sprint(err), want) {
+		if want := "n2 runs an older version of orch"; !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

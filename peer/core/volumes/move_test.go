@@ -24,7 +24,7 @@ func TestMoveWithoutANode(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "3", func(*api.Job) {})
 	_, err := c.Volumes.Move(c.Table.Job("db").Slot(0), api.Node{}, c.Now)
 	var got *api.Error
-	if want := "orch move db.0 NODE takes its volumes along"; !errors.As(err, &got) || got.Hint != want {
+	if want := "to move the task with its volumes, run: orch move db.0 NODE"; !errors.As(err, &got) || got.Hint != want {
 		t.Errorf("got %#v, want the hint %q", err, want)
 	}
 }
@@ -43,7 +43,7 @@ func TestVolumesMove(t *testing.T) {
 	}
 	v.Take(recs...)
 	if copies, _ := status.Volumes(v.World(v.Now), "data"); len(copies) != 2 ||
-		copies[0].NodeName != "n2" || !copies[0].Used || copies[1].Reason != "tasks use the copy on n2" {
+		copies[0].NodeName != "n2" || !copies[0].Used || copies[1].Reason != "tasks use the volume on n2" {
 		t.Errorf("after the move, the copies are %+v, want that of n2 first", copies)
 	}
 	if refusal := v.Award(2); refusal == nil || refusal.Code != bidding.CodeDataElsewhere {
@@ -69,9 +69,9 @@ func TestOldCopiesAreNamed(t *testing.T) {
 		says, fix string
 	}{
 		"a volume": {api.Volume{Type: "volume", Source: "data", Target: "/data"},
-			"a has an old copy of its volume data, last used 112 days ago (2026-01-01)", "orch volume rm data --node a"},
+			"a has an old copy of the task's volume data, last used 112 days ago (2026-01-01)", "orch volume rm data --node a"},
 		"a directory": {api.Volume{Type: "bind", Source: "/srv", Target: "/data"},
-			"a has an old copy of its data (/srv), last used 112 days ago (2026-01-01)", "first move /srv on a to another place"},
+			"a has an old copy of the task's data (/srv), last used 112 days ago (2026-01-01)", "first move /srv on a elsewhere"},
 	} {
 		v := nodetest.NewVolumeNode(t)
 		spec := v.Table.Job("db").Spec

@@ -48,7 +48,7 @@ func TestCopyOfLostNodeIsReplaced(t *testing.T) {
 	c.SetAway("n2")
 	c.Pass(8 * time.Minute)
 	if got, why := replicaNodes(c), replicationError(c); got != "n2 n3" ||
-		!strings.Contains(why, "has only an old copy of its data on n2, of 2026-01-01T00:0") || !strings.Contains(why, "away since") {
+		!strings.Contains(why, "has an outdated copy of its data on n2 (snapshot from 2026-01-01T00:0") || !strings.Contains(why, "unreachable since") {
 		t.Errorf("after 8 minutes, copies on %q (%s); want n2 n3, and that the first is old", got, why)
 	}
 	c.Pass(4 * time.Minute)
@@ -62,7 +62,7 @@ func TestCopiesLeaveNodesOfTheSecondReleaseAlone(t *testing.T) {
 	c := nodetest.NewPrimary(t, 3, "2", nil)
 	c.Pass(time.Minute)
 	if got, want := replicationError(c),
-		"has 2 of 3 copies of its data: n4 runs an earlier release, which does not copy volumes"; replicaNodes(c) != "n2 n3" || got != want {
+		"has 2 of 3 copies of its data: n4 runs an older version of orch that cannot copy volumes"; replicaNodes(c) != "n2 n3" || got != want {
 		t.Errorf("copies on %q (%s), want n2 n3 (%s)", replicaNodes(c), got, want)
 	}
 }
@@ -86,7 +86,7 @@ func TestOldCopySaysWhy(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, "3", nil)
 	c.Failed["n2"] = "its disk is full"
 	c.Pass(5 * time.Minute)
-	if want := "has no whole copy of its data on n2 yet: its disk is full"; replicationError(c) != want {
+	if want := "has no complete copy of its data on n2 yet: its disk is full"; replicationError(c) != want {
 		t.Errorf("it says %q, want %q", replicationError(c), want)
 	}
 	spec := c.Table.Job("db").Spec
@@ -136,7 +136,7 @@ func TestHomeWithoutItsVolumeSendsNothing(t *testing.T) {
 	c.Pass(time.Minute)
 	c.Found.Lost, c.Updates = []string{"data"}, 0
 	c.Pass(5 * time.Minute)
-	keeps, loses := strings.Index(replicationError(c), "orch move db.0 n2 starts it with that copy"),
+	keeps, loses := strings.Index(replicationError(c), "to start from this copy, run: orch move db.0 n2"),
 		strings.Index(replicationError(c), "orch move db.0 n1 --without-data")
 	if c.Updates != 0 || keeps < 0 || loses < keeps {
 		t.Errorf("%d updates, and it says %q; want none, and both ways out with that of the copy first", c.Updates, replicationError(c))
@@ -147,11 +147,11 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, "3", nil)
 	c.Found.Mounts = map[string][]string{"data": {"/srv/data/archive"}}
 	c.Pass(time.Minute)
-	if want := "no copy has what is mounted at /srv/data/archive, so no other node takes over by itself"; replicationError(c) != want {
+	if want := "copies do not include the file system mounted at /srv/data/archive, so automatic failover is disabled"; replicationError(c) != want {
 		t.Errorf("it says %q, want %q", replicationError(c), want)
 	}
 	if got, want := volumes.MountsLeftOutOf(c.World(c.Now), c.Table.Job("db").Slot(0)),
-		"leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
+		"excludes the file system mounted at /srv/data/archive, which stays on n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
 }

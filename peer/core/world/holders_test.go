@@ -37,7 +37,7 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 			Stamp: gossip.Stamp{Mid: "0000000000000007.00000000000001", Minor: 1, Writer: "b.b1"}})
 		refusal := v.Award(1)
 		if (refusal != nil) != tt.waits || refusal != nil && (refusal.Code != bidding.CodeDataElsewhere ||
-			!strings.Contains(refusal.Reason, "b may still run the task of the job that was removed")) {
+			!strings.Contains(refusal.Reason, "b may still be running a task of the removed job")) {
 			t.Errorf("%s: node a answers with %+v, want a refusal: %v", name, refusal, tt.waits)
 		}
 		if !tt.waits {
@@ -76,7 +76,7 @@ func TestADriverOfTheNodeHoldsItsTask(t *testing.T) {
 	}
 	v.Take(ran)
 	if refusal := v.Award(2); refusal == nil || refusal.Code != bidding.CodeDataElsewhere ||
-		!strings.Contains(refusal.Reason, "b has its volume data") {
+		!strings.Contains(refusal.Reason, "b has volume data") {
 		t.Errorf("node a, which has another volume of that name, answers with %+v, want %s", refusal, bidding.CodeDataElsewhere)
 	}
 }
