@@ -19,13 +19,13 @@ func TestListenAddress(t *testing.T) {
 		{"0.0.0.0:7070", "0.0.0.0:7070", ""},
 		{"[::1]:7070", "[::1]:7070", ""},
 		{"unix:///run/../run/orch.sock", "unix:///run/orch.sock", ""},
-		{"unix://run/orch.sock", "", "must begin with /"},
-		{"unix://", "", "must begin with /"},
-		{"192.0.2.77:7070", "", "192.0.2.77 is not an address of this machine"},
-		{"[2001:db8::77]:7070", "", "is not an address of this machine"},
-		{"n1:7070,n2:7070", "", "not on several"},
-		{"127.0.0.1", "", "want HOST:PORT"},
-		{"ssh://root@n1", "", "want HOST:PORT"},
+		{"unix://run/orch.sock", "", "must be absolute"},
+		{"unix://", "", "must be absolute"},
+		{"192.0.2.77:7070", "", "192.0.2.77: not an address of this host"},
+		{"[2001:db8::77]:7070", "", "not an address of this host"},
+		{"n1:7070,n2:7070", "", "on only one address"},
+		{"127.0.0.1", "", "expected HOST:PORT"},
+		{"ssh://root@n1", "", "expected HOST:PORT"},
 	} {
 		got, err := agent.ParseAddress(c.in)
 		if c.words == "" && (err != nil || got != c.want) {
@@ -54,7 +54,7 @@ func TestListenUnix(t *testing.T) {
 			t.Errorf("%s: %v, want %q", path, err, words)
 		}
 	}
-	wantError(path, "another program (maybe an orch agent) listens there")
+	wantError(path, "the socket is in use by another program (maybe an orch agent)")
 	l.(*net.UnixListener).SetUnlinkOnClose(false) // as after kill -9
 	testkit.Must(t, l.Close())
 	l, err = agent.ListenUnix(path)
@@ -68,16 +68,16 @@ func TestListenUnix(t *testing.T) {
 
 	file := filepath.Join(dir, "file")
 	testkit.Write(t, file, "precious")
-	wantError(file, "it is no socket")
+	wantError(file, "is not a socket")
 	if b, err := os.ReadFile(file); err != nil || string(b) != "precious" {
 		t.Errorf("the file is now %q, %v", b, err)
 	}
-	wantError(filepath.Join(dir, "none", "s"), "there is no directory")
+	wantError(filepath.Join(dir, "none", "s"), "none does not exist")
 	wantError(filepath.Join(file, "s"), "not a directory")
 	open := filepath.Join(dir, "open")
 	testkit.Must(t, os.Mkdir(open, 0o700))
 	testkit.Must(t, os.Chmod(open, 0o777)) // whatever the umask
-	wantError(filepath.Join(open, "s"), "everybody may change the directory")
+	wantError(filepath.Join(open, "s"), "is world-writable")
 }
 
 func TestOtherChoice(t *testing.T) {

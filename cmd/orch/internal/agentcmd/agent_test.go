@@ -72,7 +72,7 @@ func TestJoinDoesNotWaitForAnEngine(t *testing.T) {
 	got := clitest.Call(f, clitest.Setup{Stdin: identity.NewSecret().Token(), Args: []string{"join", "127.0.0.1:1", "--token-file", "-",
 		"--data-dir", filepath.Join(dir, "data"), "--api", "unix://" +
 			filepath.Join(dir, "api"), "--drivers", "docker", "--join-timeout", "100ms"}})
-	if got.Code != exit.Error || !strings.Contains(got.Err, "driver docker: no answer") || !strings.Contains(got.Err, "--join-timeout") {
+	if got.Code != exit.Error || !strings.Contains(got.Err, "driver docker: timed out") || !strings.Contains(got.Err, "--join-timeout") {
 		t.Errorf("got %s, want that the time of the join is over", got.Text())
 	}
 }
@@ -82,9 +82,9 @@ func TestORCHAPINamesANode(t *testing.T) {
 	for _, command := range []string{"start", "join n1"} {
 		args := append(strings.Fields(command), "--data-dir", t.TempDir())
 		got := clitest.Call(nil, clitest.Setup{Args: args, Env: map[string]string{"ORCH_API": "192.0.2.77:7070", "ORCH_TYPO": "x"}})
-		got.Want(t, exit.Usage, "ORCH_API=192.0.2.77:7070: 192.0.2.77 is not an address of this machine")
-		if !strings.Contains(got.Err, "warning: the environment variable ORCH_TYPO means nothing") ||
-			strings.Contains(got.Err, "variable ORCH_API means") {
+		got.Want(t, exit.Usage, "ORCH_API=192.0.2.77:7070: cannot listen on 192.0.2.77: not an address of this host")
+		if !strings.Contains(got.Err, "warning: unknown environment variable ORCH_TYPO;") ||
+			strings.Contains(got.Err, "variable ORCH_API;") {
 			t.Errorf("%s warns of %s", command, got.Err)
 		}
 	}

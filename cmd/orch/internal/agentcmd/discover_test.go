@@ -25,9 +25,9 @@ func TestTellFound(t *testing.T) {
 	}
 	want := `found 1 node of cluster p7nsv65s on the local network:
   192.0.2.0:7071  n0
-found 2 nodes of cluster p7nsv65s on the local network, joining through whichever answers:
+found 2 nodes of cluster p7nsv65s on the local network, joining through any node that responds:
   192.0.2.0:7071  n0
-  192.0.2.1:7071  n1  (accepts no connection from here)
+  192.0.2.1:7071  n1  (unreachable from this host)
 `
 	if out.String() != want {
 		t.Errorf("got:\n%s\nwant:\n%s", out.String(), want)

@@ -129,7 +129,7 @@ func TestStrangers(t *testing.T) {
 	}
 	testkit.Must(t, os.Chown(filepath.Join(theirs, "key"), anotherUser, anotherUser))
 	join := "join 192.0.2.1 --data-dir " + ours.Path
-	const whose = "belongs to the user with the id 54321, and not to root or to you\nhint: if that is your agent, run this command as the same user, "
+	const whose = "belongs to the user with the id 54321, not to root or you\nhint: if the process is your agent, run this command as the same user "
 	for _, c := range []struct {
 		what  string
 		there neighbour
@@ -138,8 +138,8 @@ func TestStrangers(t *testing.T) {
 		words string // of stderr
 		sent  string // the one secret that may be sent; "" is none
 	}{
-		{"another program", neighbour{kind: "no orch"}, join, exit.Error, "answers, but is not the API of orch", ""},
-		{"another program", neighbour{kind: "no orch"}, "jobs", exit.Error, "answers, but is not the API of orch", ""},
+		{"another program", neighbour{kind: "no orch"}, join, exit.Error, "responded, but is not an orch API", ""},
+		{"another program", neighbour{kind: "no orch"}, "jobs", exit.Error, "responded, but is not an orch API", ""},
 		{"an imitation", neighbour{kind: "old"}, join, exit.Forbidden, whose, ""},
 		{"an imitation that asks for a token", neighbour{kind: "old", token: "x"}, join, exit.Forbidden, whose, ""},
 		{"an imitation that asks for a token", neighbour{kind: "old", token: "x"}, "jobs", exit.Forbidden, whose, ""},

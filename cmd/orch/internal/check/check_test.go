@@ -114,7 +114,7 @@ func TestCompare(t *testing.T) {
 		"nothing": {func(*cluster) {}, nil},
 
 		"a table that differs": {func(s *cluster) { s.Reports[idOf("n1")].Digest.Digest = "bb" },
-			[]string{"violation|table||n1|a table of 9 records, digest bb"}},
+			[]string{"violation|table||n1|cluster state with 9 records, digest bb"}},
 		"all tables differ": {func(s *cluster) {
 			s.Reports[idOf("n2")].Digest.Digest, s.Reports[idOf("n3")].Digest.Digest = "bb", "cc"
 		}, []string{"violation|table||n2|", "violation|table||n3|"}},
@@ -158,7 +158,7 @@ func TestCompare(t *testing.T) {
 		"a task that waits, and nobody says why": {func(s *cluster) {
 			s.Tasks[2] = api.Task{ID: "web.2", Attempt: "web.2", Job: "web", Life: 7, Index: 2, State: api.Pending, Desired: "running"}
 			s.change("n3", func(a *check.Report) { a.Containers = nil })
-		}, []string{"violation|served|web.2||pending, and nobody says why"}},
+		}, []string{"violation|served|web.2||pending without a reason"}},
 		"a task whose checks fail": {func(s *cluster) { s.Tasks[2].Health, s.Tasks[2].HealthReport = "unhealthy", "GET :80/: 503" },
 			[]string{"unhealthy|health|web.2|n3|unhealthy: GET :80/: 503"}},
 		"a task that cannot be checked": {func(s *cluster) { s.Tasks[2].HealthReport = "the image has no curl" },
@@ -186,9 +186,9 @@ func TestCompare(t *testing.T) {
 		"a task with half a container": {func(s *cluster) { s.change("n3", func(a *check.Report) { a.Containers[0].State = "created" }) },
 			[]string{"violation|engine|web.2@2|n3|container web.2@2/0 is created"}},
 		"an update that rolls": {func(s *cluster) { s.Tasks[0].TemplateHash, s.Reports[idOf("n1")].Containers[0].Hash = "t0", "t0" },
-			[]string{"unsettled|template|web.0|n1|made of an earlier specification (t0)"}},
+			[]string{"unsettled|template|web.0|n1|created from an outdated specification (t0)"}},
 		"a container of another template than its record": {func(s *cluster) { s.Reports[idOf("n1")].Containers[0].Hash = "t0" },
-			[]string{"violation|template|web.0@2|n1|container web.0@2/0 is made of t0"}},
+			[]string{"violation|template|web.0@2|n1|container web.0@2/0 has specification t0"}},
 		"a copy kept for a later epoch": {func(s *cluster) {
 			s.Tasks[0].Epoch, s.Tasks[0].Attempt, s.Tasks[0].ContainerID = 3, "web.0@3", s.Reports[idOf("n1")].Containers[0].ID
 		}, nil},
@@ -196,24 +196,24 @@ func TestCompare(t *testing.T) {
 		// Containers that should not be there.
 		"of no job": {func(s *cluster) {
 			s.hold(api.Task{Job: "old", Life: 5, Node: idOf("n2")}, 4)
-		}, []string{"violation|unwanted|old.0@4|n2|runs, and no job has that name"}},
+		}, []string{"violation|unwanted|old.0@4|n2|running, but its job does not exist"}},
 		"of a removed job": {func(s *cluster) {
 			gone := api.Task{ID: "old.0", Job: "old", Life: 5, State: api.Running, Desired: "stopped", Node: idOf("n2")}
 			s.Tasks = append(s.Tasks, gone)
 			s.hold(gone, 1)
-		}, []string{"violation|unwanted|old.0@1|n2|runs, and its job was removed"}},
+		}, []string{"violation|unwanted|old.0@1|n2|running, but its job was removed"}},
 		"of a former life": {func(s *cluster) { s.hold(api.Task{Job: "web", Life: 6, Node: idOf("n2")}, 1) },
-			[]string{"violation|unwanted|web.0@1|n2|runs, and its job was removed"}},
+			[]string{"violation|unwanted|web.0@1|n2|running, but its job was removed"}},
 		"of a life that the table lacks": {func(s *cluster) { s.hold(api.Task{Job: "web", Life: 9, Node: idOf("n2")}, 1) },
-			[]string{"violation|unwanted|web.0@1|n2|runs, of a later job"}},
+			[]string{"violation|unwanted|web.0@1|n2|running, but belongs to a newer job"}},
 		"of a slot beyond the last": {func(s *cluster) { s.hold(api.Task{Job: "web", Life: 7, Index: 3, Node: idOf("n2")}, 1) },
-			[]string{"violation|unwanted|web.3@1|n2|runs, and the job does not want it"}},
+			[]string{"violation|unwanted|web.3@1|n2|running, but its job no longer needs it"}},
 		"of a stopped job": {func(s *cluster) { s.Jobs[1].Status = &api.Status{State: api.JobStopped} },
 			[]string{"violation|unwanted|web.0@2|n1|", "violation|unwanted|web.1@2|n2|", "violation|unwanted|web.2@2|n3|"}},
 		"of a task that is complete": {func(s *cluster) { s.hold(s.Tasks[3], 1) },
-			[]string{"violation|copies|calc.0@1|n1|runs, and the task is complete"}},
+			[]string{"violation|copies|calc.0@1|n1|running, but the task is complete"}},
 		"of an attempt that was superseded": {func(s *cluster) { s.hold(at(s.Tasks[0], "n2"), 1) },
-			[]string{"violation|copies|web.0@1|n2|runs beside web.0@2 on n1"}},
+			[]string{"violation|copies|web.0@1|n2|running alongside web.0@2 on n1"}},
 		"of an attempt whose successor is still watched": {func(s *cluster) {
 			s.Tasks[0].Unproven = true
 			s.hold(at(s.Tasks[0], "n2"), 1)
@@ -226,17 +226,17 @@ func TestCompare(t *testing.T) {
 		"of a batch attempt, beside the next": {func(s *cluster) {
 			s.Tasks[3].State = api.Starting
 			s.hold(at(s.Tasks[3], "n2"), 0)
-		}, []string{"violation|copies|calc.0|n2|runs while calc.0@1 on n1 is starting", "not_served|served|calc.0|n1|starting"}},
+		}, []string{"violation|copies|calc.0|n2|running while calc.0@1 on n1 is starting", "not_served|served|calc.0|n1|starting"}},
 		"of an attempt that the table does not know": {func(s *cluster) { s.hold(at(s.Tasks[0], "n2"), 3) },
-			[]string{"violation|epoch|web.0@3|n2|runs"}},
+			[]string{"violation|epoch|web.0@3|n2|running"}},
 		"of an attempt that has ended": {func(s *cluster) { s.Tasks[1].State, s.Tasks[1].Reason = api.Failed, "x" },
-			[]string{"violation|copies|web.1@2|n2|runs, and its attempt has ended (failed)", "not_served|served|web.1|n2|failed: x"}},
+			[]string{"violation|copies|web.1@2|n2|running, but its attempt has finished (failed)", "not_served|served|web.1|n2|failed: x"}},
 		"of a task that is lost, on a node that answers again": {func(s *cluster) { s.Tasks[1].State, s.Tasks[1].Reason = api.Lost, "x" },
 			[]string{"not_served|served|web.1|n2|lost: x"}},
 		"of the same attempt": {func(s *cluster) { s.hold(s.Tasks[1], 2) },
-			[]string{"violation|copies|web.1@2|n2|another container of the same attempt runs"}},
+			[]string{"violation|copies|web.1@2|n2|duplicate container for the same attempt"}},
 		"of another node": {func(s *cluster) { s.hold(s.Tasks[1], 1).Node = idOf("n3") },
-			[]string{"violation|node|web.1@1|n2|container web.1@1/1 is labelled as one of n3"}},
+			[]string{"violation|node|web.1@1|n2|container web.1@1/1 is labelled as belonging to n3"}},
 		"more than there is room for": {func(s *cluster) {
 			s.Jobs[1].Replicas = 5
 			for i := 3; i < 5; i++ {
@@ -244,7 +244,7 @@ func TestCompare(t *testing.T) {
 				s.Tasks = append(s.Tasks, more)
 				s.hold(more, 1)
 			}
-		}, []string{"violation|capacity||n2|tasks for 1.2 cpus and 300MiB"}},
+		}, []string{"violation|capacity||n2|tasks reserve 1.2 cpus and 300MiB"}},
 		"as much as there is room for": {func(s *cluster) {
 			for id, a := range s.Reports {
 				a.Containers[0].Resources = api.Resources{CPUs: 1000, Memory: 1<<30 + 1<<19} // gossip has whole MiB
@@ -256,7 +256,7 @@ func TestCompare(t *testing.T) {
 			more := taskOf(s.Jobs[1], 3, "n2", 1)
 			more.State, more.Resources.CPUs = api.Accepted, 601
 			s.Tasks = append(s.Tasks, more)
-		}, []string{"violation|capacity||n2|tasks for 1.001 cpus", "not_served|served|web.3|n2|accepted"}},
+		}, []string{"violation|capacity||n2|tasks reserve 1.001 cpus", "not_served|served|web.3|n2|accepted"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := healthy()
@@ -343,7 +343,7 @@ func TestCompareGlobalJobs(t *testing.T) {
 		"a task that waits": {func(s *cluster) { t := &s.Tasks[len(s.Tasks)-1]; t.State, t.Reason = api.Failed, "it crashed" },
 			[]string{"not_served|served|agent.n2xxxxxx|n2|failed: it crashed"}},
 		"a task that nobody wants": {func(s *cluster) { s.Tasks[len(s.Tasks)-1].Desired = "stopped" },
-			[]string{"violation|unwanted|agent.n2xxxxxx@1|n2|runs, and the job does not want it"}},
+			[]string{"violation|unwanted|agent.n2xxxxxx@1|n2|running, but its job no longer needs it"}},
 		"a task on another node": {func(s *cluster) { s.Tasks[len(s.Tasks)-1].Node = idOf("n1") },
 			[]string{"violation|task|agent.n2xxxxxx|n2|runs on n1"}},
 	} {

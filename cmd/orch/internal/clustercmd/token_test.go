@@ -68,12 +68,12 @@ func TestSavedTokens(t *testing.T) {
 func TestTokensThatCannotBeRead(t *testing.T) {
 	token, other := identity.NewSecret().Token(), identity.NewSecret().Token()
 	for _, c := range []struct{ name, saved, words string }{
-		{"cp1252", "# f\xfcr vps1\n" + token, "line 1 is not text"},
-		{"a program", "\x7fELF\x02\x01\x01\x00\x00", "line 1 is not text"},
-		{"UTF-16 without its mark", clitest.PowerShell("a\nb")[2:], "line 1 is not text"},
-		{"UTF-16 cut in a character", clitest.PowerShell("one\ntwo")[:13], "line 2 is not text"},
-		{"two tokens", token + "\n" + other, "there are 2 join tokens"},
-		{"too much", strings.Repeat("x", 2<<20), "it is larger than the limit"},
+		{"cp1252", "# f\xfcr vps1\n" + token, "line 1 is not valid UTF-8"},
+		{"a program", "\x7fELF\x02\x01\x01\x00\x00", "line 1 contains a NUL byte"},
+		{"UTF-16 without its mark", clitest.PowerShell("a\nb")[2:], "line 1 contains a NUL byte"},
+		{"UTF-16 cut in a character", clitest.PowerShell("one\ntwo")[:13], "line 2 is not valid UTF-8"},
+		{"two tokens", token + "\n" + other, "found 2 join tokens"},
+		{"too much", strings.Repeat("x", 2<<20), "input exceeds the limit"},
 		{"mistyped", "Bearer " + token[:40], "join token"},
 		{"capitals", strings.ToUpper(token), "join token"},
 		{"a later form", "orch-join-2-abcdefgh", "join token"},
@@ -102,7 +102,7 @@ func TestATokenIsNoFileName(t *testing.T) {
 		{Env: map[string]string{"ORCH_TOKEN_FILE": token}, Args: []string{"jobs"}},
 		{Args: []string{"join", "n1", "--data-dir", t.TempDir(), "--token-file", token}},
 	} {
-		if got := clitest.Call(clitest.ExampleCluster(), s); got.Code != exit.Error || !strings.Contains(got.Err, "not the name of a file") ||
+		if got := clitest.Call(clitest.ExampleCluster(), s); got.Code != exit.Error || !strings.Contains(got.Err, "expected a file name") ||
 			strings.Contains(got.Err, token) {
 			t.Errorf("%s: got %s", s.Args[0], got.Text())
 		}

@@ -45,7 +45,7 @@ func TestAContextStaysWithItsCluster(t *testing.T) {
 	u.run("context create prod"+both).Want(t, exit.Refused, "different clusters")
 
 	b.cluster.Store("")
-	u.run("context create prod"+both).Want(t, exit.Done, "cannot ask "+b.address)
+	u.run("context create prod"+both).Want(t, exit.Done, "cannot query "+b.address)
 	a.cluster.Store("")
 	u.must("context create late"+both, "context update prod"+both)
 	a.cluster.Store("one")
@@ -55,13 +55,13 @@ func TestAContextStaysWithItsCluster(t *testing.T) {
 	u.run("context update prod"+both).Want(t, exit.Refused, "different clusters")
 	a.cluster.Store("")
 	for _, name := range []string{"prod", "late"} {
-		u.run("--context "+name+" secret rm a").Want(t, exit.Unreachable, b.address+": it is now in another cluster")
+		u.run("--context "+name+" secret rm a").Want(t, exit.Unreachable, b.address+": the node no longer belongs to the cluster")
 	}
 	if got := b.writes.Load(); got > 0 {
 		t.Errorf("the other cluster got %d writes, want none", got)
 	}
-	u.run("context update prod "+b.address).Want(t, exit.Done, "another cluster than before")
-	u.run("--context prod secret rm a").Want(t, exit.Done, "context prod ("+b.address+")")
+	u.run("context update prod "+b.address).Want(t, exit.Done, "now points to a different cluster")
+	u.run("--context prod secret rm a").Want(t, exit.Done, `context "prod" (`+b.address+")")
 }
 
 func TestADeadAddressIsPassedOverOnce(t *testing.T) {
@@ -69,7 +69,7 @@ func TestADeadAddressIsPassedOverOnce(t *testing.T) {
 	u.cluster = nil
 	nobody := testkit.Nobody(t)
 	u.must("context create prod "+nobody+" "+newNode(t, "one").address, "context use prod")
-	u.run("secret rm a").Want(t, exit.Done, "passing over "+nobody+" of context prod")
+	u.run("secret rm a").Want(t, exit.Done, "skipping "+nobody+" of context prod")
 	if got := u.run("secret rm a").Want(t, exit.Done).Err; strings.Contains(got, nobody) {
 		t.Errorf("got %q, want that %s is not tried", got, nobody)
 	}

@@ -76,10 +76,10 @@ func TestLifeOfAContext(t *testing.T) {
 	u.run("context show").WantOut(t, "default\n")
 	u.run("context create prod a:1,b:1 a:1 c:1 --description shop").Want(t, exit.Done, "orch context use prod").WantOut(t, "prod\n")
 	u.must("context create old --docker host=ssh://root@old", "context use prod")
-	u.run("context ls").WantOut(t, `NAME     DESCRIPTION                ADDRESSES
-default  the agent of this machine  127.0.0.1:7070
-old      -                          ssh://root@old
-prod *   shop                       a:1,b:1,c:1
+	u.run("context ls").WantOut(t, `NAME     DESCRIPTION      ADDRESSES
+default  the local agent  127.0.0.1:7070
+old      -                ssh://root@old
+prod *   shop             a:1,b:1,c:1
 `)
 	u.run("context ls -q").WantOut(t, "default\nold\nprod\n")
 	u.must("context update prod d:1")
@@ -98,35 +98,35 @@ func TestWhatIsRefused(t *testing.T) {
 		code int
 		says string
 	}{
-		"context create prod b:1":                {exit.Refused, "exists already"},
+		"context create prod b:1":                {exit.Refused, "already exists"},
 		"context create default b:1":             {exit.Usage, "cannot be changed"},
-		"context create ../x b:1":                {exit.Usage, "no name for a context"},
+		"context create ../x b:1":                {exit.Usage, "invalid context name"},
 		"context create x":                       {exit.Usage, "an address is missing"},
-		"context create x root@first":            {exit.Usage, "write ssh:// before it"},
-		"context create x ssh://a:b@first":       {exit.Usage, "cannot have a password"},
+		"context create x root@first":            {exit.Usage, "prefix the address with ssh://"},
+		"context create x ssh://a:b@first":       {exit.Usage, "must not contain a password"},
 		"context create x --docker host=tcp://a": {exit.Usage, "only host=ssh://"},
-		"context create x a:1 --token-file -":    {exit.Error, "there is none"},
-		"context update prod":                    {exit.Usage, "nothing is to be changed"},
-		"context update x a:1":                   {exit.NotFound, "no context"},
+		"context create x a:1 --token-file -":    {exit.Error, "no token found"},
+		"context update prod":                    {exit.Usage, "nothing to update"},
+		"context update x a:1":                   {exit.NotFound, `context "x" not found`},
 		"context use x":                          {exit.NotFound, "orch context ls"},
-		"context inspect x":                      {exit.NotFound, "no context"},
-		"context rm x":                           {exit.NotFound, "no context"},
+		"context inspect x":                      {exit.NotFound, `context "x" not found`},
+		"context rm x":                           {exit.NotFound, `context "x" not found`},
 		"context rm default":                     {exit.Usage, "cannot be changed"},
-		"--context x jobs":                       {exit.NotFound, "no context"},
-		"ORCH_CONTEXT=x jobs":                    {exit.NotFound, "no context"},
-		"jobs --context=":                        {exit.Usage, "needs a name"},
-		"--context prod --api b:1 rm web":        {exit.Usage, "do not go together"},
+		"--context x jobs":                       {exit.NotFound, `context "x" not found`},
+		"ORCH_CONTEXT=x jobs":                    {exit.NotFound, `context "x" not found`},
+		"jobs --context=":                        {exit.Usage, "requires a name"},
+		"--context prod --api b:1 rm web":        {exit.Usage, "cannot be used together"},
 		"ORCH_API=b:1 --context prod rm web":     {exit.Usage, "unset ORCH_API"},
-		"--context prod systemd":                 {exit.Usage, "is about this machine"},
-		"--context prod lab ls":                  {exit.Usage, "is about this machine"},
+		"--context prod systemd":                 {exit.Usage, "applies only to this host"},
+		"--context prod lab ls":                  {exit.Usage, "applies only to this host"},
 		"--context prod leave":                   {exit.Usage, "--context default"},
-		"ORCH_CONTEXT=prod node drain self":      {exit.Usage, "in place of self"},
+		"ORCH_CONTEXT=prod node drain self":      {exit.Usage, "instead of self"},
 		"ORCH_CONTEXT=prod uninstall":            {exit.Usage, "orch --context default uninstall"},
 	} {
 		u.asks(line, "", "").Want(t, want.code, want.says)
 	}
 	u.run("HOME= context create x a:1").Want(t, exit.Error, "neither HOME nor XDG_CONFIG_HOME")
-	u.run("HOME=/dev/null context create other a:1").Want(t, exit.Error, "cannot be stored")
+	u.run("HOME=/dev/null context create other a:1").Want(t, exit.Error, "cannot save contexts")
 	u.run("context ls -q").WantOut(t, "default\nprod\n")
 }
 
@@ -151,8 +151,8 @@ func TestWhichClusterIsAsked(t *testing.T) {
 		u.cluster.Err = clitest.Unreachable()
 		u.asks(line, want, "")
 	}
-	u.run("jobs").Want(t, exit.Unreachable, "hint: these are the addresses of context prod")
-	u.run("ORCH_API=e:1 context show").Want(t, exit.Done, "ORCH_API comes before all contexts").WantOut(t, "default\n")
+	u.run("jobs").Want(t, exit.Unreachable, "hint: the addresses come from context prod")
+	u.run("ORCH_API=e:1 context show").Want(t, exit.Done, "ORCH_API overrides all contexts").WantOut(t, "default\n")
 }
 
 func TestContextOfInstallIsNotChosen(t *testing.T) {
@@ -224,7 +224,7 @@ func TestWritesSayWhichClusterTheyChange(t *testing.T) {
 		"stop -d web nightly": 1, "scale -d web=2": 1, "node cordon vps1": 1,
 	} {
 		r := u.run(line).Want(t, exit.Done)
-		if got := strings.Count(r.Err, "changing the cluster of context prod ("+address+")\n"); got != want {
+		if got := strings.Count(r.Err, `Using context "prod" (`+address+")\n"); got != want {
 			t.Errorf("got %d notices, want %d:\n%s", got, want, r.Transcript())
 		}
 	}

@@ -56,7 +56,7 @@ func TestDeployTakesNoPort(t *testing.T) {
 	testkit.Write(t, "compose.yaml", portsFile("cache", "wiki=443"))
 	for _, args := range [][]string{{}, {"--dry-run"}, {"--prune"}} {
 		runDeploy(t, f, args...).Want(t, exit.Refused, "nothing was changed",
-			"port 443 of all nodes: it belongs to edge-proxy").WantCalls(t, "")
+			"ingress port 443: already in use by edge-proxy").WantCalls(t, "")
 	}
 	i, err := f.Find("edge-proxy")
 	testkit.Must(t, err)
@@ -85,7 +85,7 @@ func TestDeployPassesAPortOn(t *testing.T) {
 	has("shop-a", 80)
 
 	testkit.Write(t, "compose.yaml", portsFile("b", "c=80"))
-	runDeploy(t, f).Want(t, exit.Refused, "it belongs to shop-a", "--prune passes the port on").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Refused, "already in use by shop-a", "to remove it and reuse its port, use --prune").WantCalls(t, "")
 	runDeploy(t, f, "--prune").Want(t, exit.Done, "shop-a removed")
 	has("shop-c", 80)
 }
@@ -111,7 +111,7 @@ func TestUpdateRemovesPorts(t *testing.T) {
 			t.Errorf("%q leaves the ports %q, want %q", tt.flags, got, tt.want)
 		}
 		clitest.Orch(f, "update", "-d", "web", "--port-rm", "8080").Want(t, exit.Usage,
-			"--port-rm 8080: write a port that the job has on the nodes")
+			"--port-rm 8080: must be a published port of the job")
 	}
 }
 

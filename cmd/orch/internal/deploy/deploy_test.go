@@ -49,7 +49,7 @@ func TestDeployInOrder(t *testing.T) {
 	f := clitest.ObedientCluster("")
 	got := runDeploy(t, f).Want(t, exit.Done, "3 of 3 services changed")
 	got.WantOut(t, "shop-db\nshop-migrate\nshop-web\n").WantCalls(t, "put shop-db, put shop-migrate, put shop-web")
-	runDeploy(t, f).Want(t, exit.Done, "shop has not changed").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Done, "shop is up to date").WantCalls(t, "")
 	i, err := f.Find("shop-migrate")
 	testkit.Must(t, err)
 	f.JobList[i].Status = &api.Status{State: api.JobComplete, Wanted: 1, Over: true}
@@ -83,7 +83,7 @@ func TestDeployOfADomain(t *testing.T) {
 	f := clitest.ObedientCluster("")
 	for i, args := range [][]string{{"-p", "io"}, {"-p", "io"}, {"-p", "my-shop"}} {
 		if got := runDeploy(t, f, args...); got.Code != 0 ||
-			strings.Contains(got.Err, "no container could reach hosts of the internet such as db.io") != (i == 0) {
+			strings.Contains(got.Err, "this project name hides internet hosts such as db.io") != (i == 0) {
 			t.Errorf("deploy %d with %q: got %s", i+1, args, got.Text())
 		}
 	}
@@ -96,20 +96,20 @@ func TestDeploySomeServices(t *testing.T) {
 	f := clitest.ObedientCluster("")
 	f.OnPut(api.Job{Name: "shop-web", Labels: map[string]string{api.LabelProject: "shop"}}, api.WriteOptions{})
 	runDeploy(t, f, "migrate", "--prune").Want(t, exit.Done).WantCalls(t, "put shop-db, put shop-migrate")
-	runDeploy(t, f, "wbe").Want(t, exit.Usage, "it has db, migrate, web")
-	runDeploy(t, f, "other.yaml").Want(t, exit.Usage, "there is no file other.yaml")
+	runDeploy(t, f, "wbe").Want(t, exit.Usage, "services of shop: db, migrate, web")
+	runDeploy(t, f, "other.yaml").Want(t, exit.Usage, "file not found: other.yaml")
 }
 
 func TestDeployStopsWhereAServiceFails(t *testing.T) {
 	clitest.Shop(t, shopFile)
 	got := runDeploy(t, clitest.ObedientCluster("shop-migrate")).WantCalls(t, "put shop-db, put shop-migrate")
-	got.Want(t, exit.Failed, "exited with code 3", "shop-web is left as it is, since it depends on migrate")
+	got.Want(t, exit.Failed, "exited with code 3", "Skipped shop-web, because it depends on migrate")
 }
 
 // TestDeployOfWhatEnds wants a hint for a service that does its work and ends.
 func TestDeployOfWhatEnds(t *testing.T) {
 	clitest.Shop(t, "services:\n  seed: {image: \"shop:1\", restart: always}\n")
-	runDeploy(t, clitest.ObedientCluster("shop-seed")).Want(t, exit.Failed, "write restart: on-failure in the file")
+	runDeploy(t, clitest.ObedientCluster("shop-seed")).Want(t, exit.Failed, "set restart: on-failure in the Compose file")
 }
 
 func TestDeployChangesNothingAfterAnError(t *testing.T) {
@@ -128,7 +128,7 @@ func TestDeployLeavesJobsOfOthersAlone(t *testing.T) {
 	clitest.Shop(t, shopFile)
 	f := clitest.ObedientCluster("")
 	f.JobList = []api.Job{{Name: "shop-web"}}
-	runDeploy(t, f).Want(t, exit.Refused, "does not belong to the project shop").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Refused, "does not belong to project shop").WantCalls(t, "")
 }
 
 func TestDeployPrunes(t *testing.T) {
@@ -202,7 +202,7 @@ func TestDeployForAnotherPlatform(t *testing.T) {
 	for arch, want := range map[string]bool{"amd64": true, "arm64": false} {
 		f := clitest.ObedientCluster("")
 		f.NodeList = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, OS: "linux", Arch: arch}}
-		if got := runDeploy(t, f); strings.Contains(got.Err, "no machine is linux/aarch64, so web cannot run") != want {
+		if got := runDeploy(t, f); strings.Contains(got.Err, "no node has platform linux/aarch64, so web cannot run") != want {
 			t.Errorf("on %s: got %s, want a warning: %v", arch, got.Text(), want)
 		}
 	}
@@ -213,7 +213,7 @@ func TestDeployOnAnotherMachine(t *testing.T) {
 	clitest.Shop(t, "services:\n  web:\n    image: nginx:1\n    volumes: [\"./html:/html\"]\n  watch:\n    image: x\n    privileged: true\n    volumes: [\"./html:/html\"]\n")
 	f := clitest.ObedientCluster("")
 	for _, c := range []struct{ address, allow, want string }{
-		{"192.0.2.7:7071", "host-mounts", "is another machine"},
+		{"192.0.2.7:7071", "host-mounts", "is a different host"},
 		{"127.0.0.1:7071", "", "does not allow host-mounts,privileged"},
 		{"127.0.0.1:7071", "devices privileged", "echo ORCH_ALLOW=devices,host-mounts,privileged >> /etc/orch/env"},
 		{"127.0.0.1:7071", "host-mounts privileged", ""},
@@ -275,7 +275,7 @@ func TestDeployHandsOutDirectories(t *testing.T) {
 	if want := "images\nimport\nsrv/html/\nsrv/html/index.html\n"; err != nil || got.Code != 0 || string(done) != want {
 		t.Fatalf("docker was asked for %q (%v), want %q; %s", done, err, want, got.Text())
 	}
-	got.Want(t, exit.Done, "tasks get copies of html: after a change there, run orch deploy again")
+	got.Want(t, exit.Done, "Tasks use a copy of html. To apply later edits, run: orch deploy")
 	if v := f.JobList[0].Volumes; len(v) != 1 || !v[0].OfImage() || len(f.JobList[0].Constraints) > 0 {
 		t.Errorf("the job mounts %+v and runs only where %q", v, f.JobList[0].Constraints)
 	}
@@ -386,7 +386,7 @@ func TestDeployWithAProxy(t *testing.T) {
 volumes: {files: {}}
 `
 	const constraint = "deploy: {placement: {constraints: [node.hostname==n1]}}"
-	const warning = "warning: proxy finds only the containers of its own machine"
+	const warning = "warning: proxy only discovers containers on its own node"
 	socket := []string{"engine-socket", "host-mounts"}
 	for name, c := range map[string]struct {
 		known []api.Job

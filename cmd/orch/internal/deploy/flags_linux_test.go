@@ -61,18 +61,18 @@ func TestFlagsOfComposeUp(t *testing.T) {
 		wantStarts("deploy web --force-recreate --scale web=2 --dry-run", 0, 0, "restart shop-web", "unchanged shop-db")
 		wantStarts("deploy web --force-recreate --scale web=2", 2, 0, "1 of 2 services changed")
 		h.wantWorks("shop-web-pre-start app:1")
-		wantStarts("deploy --force-recreate", 1, 1, "scaled from 2 down to 1")
+		wantStarts("deploy --force-recreate", 1, 1, "down from 2 to 1")
 		h.wantWorks("shop-web-pre-start app:1") // and no run of nightly
 
 		h.file(file, "2")
 		wantStarts("deploy --no-deps --force-recreate --prune web", 1, 0)
 		h.wantWorks("shop-web-pre-start app:2")
-		wantStarts("rollback -p shop", 1, 0, "warning: shop-web gets whatever app:1 means now")
+		wantStarts("rollback -p shop", 1, 0, "warning: shop-web will use the image currently tagged app:1")
 		h.wantWeb(api.JobRunning, "app:1")
 
 		h.want("deploy --scale wbe=2", exit.Usage, `shop has no service "wbe"`)
 		h.want("deploy --scale web", exit.Usage, "such as web=3")
-		h.want("deploy --scale web=2 db", exit.Usage, "web is not among the services")
+		h.want("deploy --scale web=2 db", exit.Usage, "web is not part of this deploy")
 	})
 }
 
@@ -83,8 +83,8 @@ func TestRecreateAtCanaries(t *testing.T) {
 		h.want("deploy", exit.Done)
 		h.want("deploy --force-recreate", exit.Done, "1 of 1 service changed")
 		h.file(file, 2)
-		h.want("deploy", exit.Done, "waits at its canaries")
-		h.want("deploy --force-recreate", exit.Done, "shop-web keeps its tasks, since it waits at its canaries")
+		h.want("deploy", exit.Done, "is paused at the canary")
+		h.want("deploy --force-recreate", exit.Done, "shop-web was not recreated, because it is paused at the canary")
 	})
 }
 
@@ -116,7 +116,7 @@ func TestPullPolicies(t *testing.T) {
 		h.file(file, "2")
 		push("app:2", "5")
 		h.want("deploy --pull never", exit.Done)
-		h.want("deploy --pull never", exit.Done, "has not changed")
+		h.want("deploy --pull never", exit.Done, "is up to date")
 		if got := h.job("shop-web"); got.Pull != "never" || got.Digest != "" {
 			t.Errorf("got pull %s and the digest %q, want that no registry is asked", got.Pull, got.Digest)
 		}
@@ -135,7 +135,7 @@ func TestDeployTakesWhatWasPulled(t *testing.T) {
 		h.want("compose pull", exit.Done)
 		h.want("deploy", exit.Done)
 		push("app:1", "2")
-		h.want("compose pull", exit.Done, "web has a new image")
+		h.want("compose pull", exit.Done, "Pulled a newer image for web")
 		h.wantDigest("shop-web", "1")
 		h.want("jobs --format {{.Name}}", exit.Done)
 		if got := h.out.String(); got != "shop-web\n" {
@@ -144,12 +144,12 @@ func TestDeployTakesWhatWasPulled(t *testing.T) {
 		h.want("deploy", exit.Done)
 		h.wantDigest("shop-web", "2")
 		h.want("rollback -p shop", exit.Done)
-		h.want("deploy", exit.Done, "has not changed")
+		h.want("deploy", exit.Done, "is up to date")
 
 		h.want("compose pull", exit.Done)
 		push("app:1", "3")
 		h.want("deploy --pull", exit.Done)
-		h.want("deploy", exit.Done, "has not changed") // what was pulled is older
+		h.want("deploy", exit.Done, "is up to date") // what was pulled is older
 
 		h.file(file, "none")
 		h.want("compose pull", exit.Error, "cannot pull app:none for web: on ")

@@ -48,19 +48,19 @@ func wantConstraints(t *testing.T, f *clitest.Fake, want string, jobs ...string)
 func TestDeployKeepsAGroupOnThisMachine(t *testing.T) {
 	f := groupCluster(t, codeAndLogs)
 	here := onNode + string(f.NodeList[0].ID)
-	runDeploy(t, f, "--dry-run").Want(t, exit.Done, "app runs only on vps1: a volume ties it to web", "worker runs only on vps1")
+	runDeploy(t, f, "--dry-run").Want(t, exit.Done, "app runs only on vps1: it shares a volume with web", "worker runs only on vps1")
 	runDeploy(t, f, "worker").Want(t, exit.Done)
 	wantConstraints(t, f, here, "shop-worker")
 	runDeploy(t, f).Want(t, exit.Done)
 	wantConstraints(t, f, here, "shop-app", "shop-web", "shop-worker")
 	wantConstraints(t, f, "", "shop-free")
-	runDeploy(t, f).Want(t, exit.Done, "shop has not changed")
+	runDeploy(t, f).Want(t, exit.Done, "shop is up to date")
 }
 
 func TestDeployUsesNoDirectoryOfAnotherMachine(t *testing.T) {
 	f := groupCluster(t, codeAndLogs)
 	f.VolumeList = []api.VolumeCopy{{Name: "shop_cache", Node: f.NodeList[2].ID, NodeName: "home", Used: true}}
-	runDeploy(t, f).Want(t, exit.Usage, "web has to run on vps1", "shop_cache that it needs is on home").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Usage, "web must run on vps1", "its volume shop_cache is on home").WantCalls(t, "")
 }
 
 func TestDeployGivesAGroupTheConstraintsOfAll(t *testing.T) {
@@ -72,7 +72,7 @@ volumes: {v: {}}
 `
 	}
 	f := groupCluster(t, file("node.hostname==home"))
-	runDeploy(t, f).Want(t, exit.Usage, "a, b share a volume, and no machine meets all their constraints").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Usage, "a, b share a volume, and no node meets all their constraints").WantCalls(t, "")
 	testkit.Write(t, "compose.yaml", file("node.labels.disk==ssd"))
 	runDeploy(t, f).Want(t, exit.Done)
 	wantConstraints(t, f, "node.labels.disk==ssd node.labels.zone==eu", "shop-a", "shop-b")

@@ -138,14 +138,14 @@ func TestPreStartRunsOnceForARelease(t *testing.T) {
 		h.want("deploy --dry-run", 0, "dry run: run shop-web-pre-start-2")
 		h.want("deploy", 0)
 		h.wantWorks("shop-web-pre-start app:1", "shop-web-pre-start-2 seed:1")
-		h.want("deploy", 0, "has not changed")
+		h.want("deploy", 0, "is up to date")
 		h.file(file, "app:1", 3, 0)
 		h.want("deploy", 0)
 		h.wantWorks()
 
 		since := h.Now()
 		h.file(file, "app:2", 3, 1)
-		h.want("deploy", exit.Failed, "no such column", "shop-web is left as it is")
+		h.want("deploy", exit.Failed, "no such column", "shop-web was not changed")
 		h.wantWorks("shop-web-pre-start app:2")
 		if got := h.events("shop-web", fake.Stopping, since); len(got) > 0 {
 			t.Errorf("got %d stops of the old version, want none", len(got))
@@ -155,9 +155,9 @@ func TestPreStartRunsOnceForARelease(t *testing.T) {
 		h.wantWeb(api.JobRunning, "app:1")
 
 		h.file("services: {web: {image: 'app:2', pre_start: [{command: work 1s 0, platform: linux/s390x}]}}")
-		h.want("deploy", exit.Waiting, "no node takes shop-web-pre-start")
+		h.want("deploy", exit.Waiting, "No node can run shop-web-pre-start")
 		h.file("services: {web: {image: 'app:2', pre_start: [{command: hang}]}}")
-		h.want("deploy --timeout 2s", exit.Waiting, "orch stop shop-web-pre-start ends it")
+		h.want("deploy --timeout 2s", exit.Waiting, "To stop: orch stop shop-web-pre-start")
 		h.want("stop shop-web-pre-start", 0)
 
 		h.file(file, "app:2", 1, 0)
@@ -192,7 +192,7 @@ configs: {sql: {file: next.sql}}
 `)
 			h.want("deploy --dry-run", 0, "run shop-web-pre-start")
 			h.want("deploy", 0)
-			h.want("deploy", 0, "has not changed")
+			h.want("deploy", 0, "is up to date")
 			if got := h.works[0].Labels.Node; got != home.ID {
 				t.Errorf("the step ran on %s, want %s, which has the directory of its service", got, home.ID)
 			}
@@ -234,7 +234,7 @@ func TestPreStartOnTheDataOfItsService(t *testing.T) {
 		h.file(migratesData, "app:1", 1, "1s 0")
 		h.want("deploy", 0)
 		h.file(migratesData, "app:2", 1, "1s 1")
-		h.want("deploy", exit.Failed, "shop-web stops first", "shop-web starts again")
+		h.want("deploy", exit.Failed, "Stopping shop-web first", "Restarting shop-web")
 		h.wantWeb(api.JobRunning, "app:1")
 
 		since := h.Now()
@@ -244,7 +244,7 @@ func TestPreStartOnTheDataOfItsService(t *testing.T) {
 			t.Errorf("got %d stops for an image that does not exist, want none", len(got))
 		}
 		h.file(migratesData, "app:bad", 1, "1s 0")
-		h.want("deploy", exit.Failed, "went back")
+		h.want("deploy", exit.Failed, "Rolled back")
 		h.wantWeb(api.JobRunning, "app:1")
 		h.file(migratesData, "app:3", 1, "1s 0")
 		h.want("deploy", 0)
@@ -263,7 +263,7 @@ func TestPreStartOutlivesItsDeploy(t *testing.T) {
 
 		since := h.Now()
 		h.file(migratesData, "app:3", 0, "1s 1")
-		h.want("deploy", exit.Failed, "which an earlier deploy has started", "shop-web starts again")
+		h.want("deploy", exit.Failed, "started by an earlier deploy", "Restarting shop-web")
 		h.wantWorks("shop-web-pre-start app:1", "shop-web-pre-start app:2", "shop-web-pre-start app:3")
 		if got := h.events("shop-web-pre-start", fake.Stopping, since); len(got) > 0 {
 			t.Errorf("got %d stops of a migration, want none", len(got))
@@ -280,7 +280,7 @@ func TestPreStartOutlivesItsDeploy(t *testing.T) {
 		h.wantWeb(api.JobRunning, "app:2")
 
 		h.file(migratesData, "app:4", 0, "15s 0")
-		h.want("deploy --atomic --timeout 5s", exit.Waiting, "which an earlier deploy has started")
+		h.want("deploy --atomic --timeout 5s", exit.Waiting, "started by an earlier deploy")
 		h.wantWeb(api.JobRunning, "app:2")
 	})
 }
@@ -307,7 +307,7 @@ func TestNodeIsLostDuringPreStart(t *testing.T) {
 		h.want("stop shop-web-pre-start", 0)
 		h.Pass(2 * time.Minute) // until a copy may take over
 		h.file(migratesData, "app:2", 2, "1s 0")
-		h.want("deploy", exit.Waiting, "no node takes", "shop-web starts again") // a copy takes over for the service, not for a step
+		h.want("deploy", exit.Waiting, "No node can run", "Restarting shop-web") // a copy takes over for the service, not for a step
 		h.wantWeb(api.JobRunning, "app:1")
 	})
 }
@@ -325,7 +325,7 @@ func TestPostStartAndPreStop(t *testing.T) {
 		h.file(file, "app:1", "true")
 		h.want("deploy", 0)
 		h.file(file, "app:2", "false no cache")
-		h.want("deploy", exit.Failed, "post_start has failed: false exited with code 1: false no cache")
+		h.want("deploy", exit.Failed, "post_start failed: false exited with code 1: false no cache")
 		h.wantWeb(api.JobRunning, "app:1")
 
 		since := h.Now()
@@ -336,7 +336,7 @@ func TestPostStartAndPreStop(t *testing.T) {
 		}
 
 		h.file(file, "app:3", "wait")
-		h.want("deploy --timeout 3s", exit.Waiting, "runs post_start")
+		h.want("deploy --timeout 3s", exit.Waiting, "running post_start")
 		since = h.Now()
 		h.Restart(h.Nodes[0])
 		h.Within(time.Minute, "the task whose hook was cut short starts again", h.StartsReach(since, 1))
@@ -364,10 +364,10 @@ jobs:
 		h.want("run --like migrate", 0)
 		h.wantWorks("shop-tools tools:1", "shop-dump dump:1", "shop-migrate app:1")
 		h.want("run --like tools --time-limit 2s work 1h 0", 137, "its time limit of 2s")
-		h.want("run --like report", 125, "only by its schedule")
-		h.want("run --like nothing", 125, "no job is named")
+		h.want("run --like report", 125, "can only run on its schedule")
+		h.want("run --like nothing", 125, `job "nothing" not found`)
 		h.want("deploy migrate", exit.Usage, "orch run --like migrate")
-		h.want("deploy", 0, "has not changed")
+		h.want("deploy", 0, "is up to date")
 		h.want("rm -p shop --volumes", 0)
 		if got, err := h.Nodes[0].Agent.Secrets(t.Context()); err != nil || len(got) > 0 {
 			t.Errorf("got the secrets %v and the error %v after the project was removed, want none", got, err)

@@ -59,11 +59,11 @@ func TestDeployLeavesWatchersWhereTheyRun(t *testing.T) {
 	f.SecretValues = map[string]string{}
 	runDeploy(t, f).Want(t, exit.Done)
 	f.NodeList[0].Self, f.NodeList[2].Self, f.NodeList[2].Address = false, true, "127.0.0.1:7071"
-	runDeploy(t, f).Want(t, exit.Done, "shop has not changed")
+	runDeploy(t, f).Want(t, exit.Done, "shop is up to date")
 	wantConstraints(t, f, here, "shop-w")
 
 	f.JobList[0].Constraints = nil // as earlier releases have stored it
-	runDeploy(t, f).Want(t, exit.Done, "shop has not changed")
+	runDeploy(t, f).Want(t, exit.Done, "shop is up to date")
 
 	f.JobList[0].Constraints = []string{onNode + "removed"}
 	runDeploy(t, f).Want(t, exit.Done, "w runs only on home")
@@ -77,7 +77,7 @@ func TestDeployOfAWatcherWithOthers(t *testing.T) {
 		runDeploy(t, f, "web").Want(t, exit.Done)
 		runDeploy(t, f).Want(t, exit.Done, "1 of 2 services changed")
 		wantConstraints(t, f, here, "shop-gen", "shop-web")
-		runDeploy(t, f).Want(t, exit.Done, "shop has not changed")
+		runDeploy(t, f).Want(t, exit.Done, "shop is up to date")
 	})
 	t.Run("a network ties them", func(t *testing.T) {
 		f, here := monitoredCluster(t, "  vpn: {image: x}\n  w: {image: x, network_mode: \"service:vpn\", volumes: ["+mountsSocket+"]}\n")
@@ -92,7 +92,7 @@ func TestDeployOfAWatcherWithOthers(t *testing.T) {
 	t.Run("the volume is elsewhere", func(t *testing.T) {
 		f, _ := monitoredCluster(t, gen)
 		f.VolumeList = []api.VolumeCopy{{Name: "shop_data", Node: f.NodeList[2].ID, NodeName: "home", Used: true}}
-		runDeploy(t, f).Want(t, exit.Done, "gen mounts /var/run/docker.sock of home, since the volume shop_data is there")
+		runDeploy(t, f).Want(t, exit.Done, "gen mounts /var/run/docker.sock of home, because the volume shop_data is there")
 		wantConstraints(t, f, "", "shop-gen")
 	})
 	t.Run("the volume has copies", func(t *testing.T) {

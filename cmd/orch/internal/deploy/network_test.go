@@ -24,7 +24,7 @@ func TestDeployNetworks(t *testing.T) {
 	f.ServiceList = []api.NamedService{{Name: "gluetun", Project: "media", Job: "media-gluetun", Aliases: []string{"tunnel"}}}
 	runDeploy(t, f).Want(t, exit.Done,
 		"vpn runs only on self: it shares its network with web, which mounts ",
-		"warning: late waits until there is a job nobody, whose network it uses")
+		"warning: late will not start until job nobody exists, because it uses that job's network")
 	for job, want := range map[string]string{"shop-vpn": "1", "shop-web": "1 job:shop-vpn",
 		"shop-feed": "0 job:media-gluetun", "shop-late": "0 job:nobody"} {
 		i, err := f.Find(job)

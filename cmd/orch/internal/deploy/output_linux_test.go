@@ -33,7 +33,7 @@ services:
 		node, dir := h.Nodes[0].Name, t.TempDir()
 		writeIn(t, h.project, "a.conf", "a")
 		writeIn(t, h.project, "b.conf", "b")
-		notes := []string{"web runs only on", "tasks get copies of", "a task loses what it changes"}
+		notes := []string{"web runs only on", "Tasks use a copy of", "changes that a task makes to its copy"}
 		h.file(file, node, dir, 1, "")
 		h.want("deploy -o table", exit.Done, notes...)
 		h.wantMatch(`shop-migrate +one-shot +app:1 +0/1 .* complete`)
@@ -52,7 +52,7 @@ services:
 
 		h.file(file, node, dir, 2, `, "./b.conf:/b.conf:ro"`)
 		h.want("deploy", exit.Done)
-		h.wantMatch(`tasks get copies of \S*b.conf:`)
+		h.wantMatch(`Tasks use a copy of \S*b.conf\. To`)
 	})
 }
 
@@ -69,7 +69,7 @@ secrets: {users: {file: users}}
 		h.want("deploy", exit.Done)
 		writeIn(t, h.project, "users", "bob:"+string(hash))
 		h.file(file, "bad")
-		h.want("deploy --atomic", exit.Failed, "the new passwords of shop_users stay in force")
+		h.want("deploy --atomic", exit.Failed, "the new passwords in shop_users remain active")
 	})
 }
 
@@ -80,6 +80,6 @@ func TestFailedDeployThatHasGoneBackAdvisesNoRollback(t *testing.T) {
 		h.want("deploy", exit.Done)
 		h.file(file, "bad")
 		h.want("deploy", exit.Failed)
-		h.wantMatch(`release 2 of shop has failed\nshop still runs release 1\n$`)
+		h.wantMatch(`release 2 of shop failed\nshop is still running release 1\n$`)
 	})
 }

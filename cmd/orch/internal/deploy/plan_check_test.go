@@ -12,12 +12,12 @@ func TestDeployChangesNothingIfAVolumeDiffers(t *testing.T) {
 	clitest.Shop(t, nfsFile)
 	f := clitest.ObedientCluster("")
 	f.Differs = "shop-db"
-	runDeploy(t, f).Want(t, exit.Refused, "nothing was changed: volume shop_data exists", "keep what it has").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Refused, "(nothing was changed): volume shop_data exists", "keep what it has").WantCalls(t, "")
 }
 
 func TestDeployChangesNothingIfItsTokenMayNotChangeAll(t *testing.T) {
 	clitest.Shop(t, "services:\n  app: {image: x}\n  web: {image: x, depends_on: [app]}\n")
 	f := clitest.ObedientCluster("")
 	f.Forbidden = "shop-web"
-	runDeploy(t, f).Want(t, exit.Forbidden, "nothing was changed: the token cannot change job shop-web").WantCalls(t, "")
+	runDeploy(t, f).Want(t, exit.Forbidden, "(nothing was changed): the token cannot change job shop-web").WantCalls(t, "")
 }

@@ -19,7 +19,7 @@ func TestDeployRefusesTheStandInOfACopy(t *testing.T) {
 		f := clitest.ObedientCluster("")
 		f.NodeList = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071",
 			Allow: []string{api.AllowHostMounts}}}
-		clitest.Waited(t, f, "deploy").Want(t, exit.Refused, "has only a copy", "--without-data").WantCalls(t, "")
+		clitest.Waited(t, f, "deploy").Want(t, exit.Refused, "has a copy of the data, not the primary", "--without-data").WantCalls(t, "")
 		clitest.Waited(t, f, "deploy --without-data").Want(t, exit.Done)
 	}
 }

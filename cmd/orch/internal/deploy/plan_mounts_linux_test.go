@@ -44,7 +44,7 @@ services:
 
 		write("text")
 		since := time.Now()
-		h.want("compose up -d", exit.Done, "has not changed")
+		h.want("compose up -d", exit.Done, "is up to date")
 		if got := h.events("shop-web-pre-start", fake.Starting, since); len(got) > 0 {
 			t.Errorf("got %v, want that pre_start does not run again", got)
 		}
@@ -54,7 +54,7 @@ services:
 		h.wantPaths("once", dir, "logs, state.json, copy")
 
 		h.want("compose up -d", exit.Done)
-		h.want("compose up -d", exit.Done, "has not changed")
+		h.want("compose up -d", exit.Done, "is up to date")
 		h.wantPaths("shop-web", dir, "logs, state.json, copy")
 		h.wantPaths("shop-count", dir, "count")
 	})

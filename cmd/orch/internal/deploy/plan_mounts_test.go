@@ -83,7 +83,7 @@ func TestMountStaysWhenItsContentChanges(t *testing.T) {
 			wantPaths(t, f, "web", want)
 
 			testkit.Write(t, "state.json", `{"orders": 1}`)
-			runDeploy(t, f).Want(t, exit.Done, "has not changed")
+			runDeploy(t, f).Want(t, exit.Done, "is up to date")
 			wantPaths(t, f, "web", want)
 		})
 	}
@@ -150,6 +150,6 @@ func TestCompletedServiceDoesNotRunAgainForAMount(t *testing.T) {
 	runDeploy(t, f).Want(t, exit.Done)
 	f.JobList[0].Status.State = api.JobComplete
 
-	runDeploy(t, f, "--profile", "db", "import").Want(t, exit.Done, "would run it again")
+	runDeploy(t, f, "--profile", "db", "import").Want(t, exit.Done, "would rerun this completed service")
 	wantPaths(t, f, "import", "copy")
 }

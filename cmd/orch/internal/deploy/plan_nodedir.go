@@ -91,7 +91,7 @@ func (pc *placer) labelNodeDir(s *compose.Service) {
 
 // wrongHostError returns the error for s, which needs a path or a volume of this machine, while the node that answers is another one.
 func (pc *placer) wrongHostError(ctx context.Context, c console.Client, s *compose.Service) error {
-	need := "run on this host, because" + s.Here()
+	need := "run on this host, because " + s.Here()
 	if len(s.Adopts) > 0 {
 		need = fmt.Sprintf("start on this host, which has directory %s of its volume %s", s.Adopts[0].Directory(), s.Adopts[0].Source)
 	}

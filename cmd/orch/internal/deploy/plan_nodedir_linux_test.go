@@ -53,11 +53,11 @@ func TestNodeDirectory(t *testing.T) {
 		h.want("deploy --node-directory shop", exit.Usage, "such as n1:/srv/shop")
 		h.want("deploy --node-directory nowhere:/srv/shop", exit.NotFound, "nowhere")
 
-		h.want("deploy --dry-run --node-directory "+n2+":"+first, exit.Done, "make the empty directory "+first+"/data on "+n2)
+		h.want("deploy --dry-run --node-directory "+n2+":"+first, exit.Done, "create the empty directory "+first+"/data on "+n2)
 		if exists(first) {
 			t.Fatal("a dry run has made the directory")
 		}
-		h.want("deploy --node-directory "+n2+":"+first, exit.Done, "made an empty directory", "of this machine are not sent")
+		h.want("deploy --node-directory "+n2+":"+first, exit.Done, "created an empty directory", "are uploaded only if")
 		h.wantData(n2, first+"/data")
 		if got := h.job("shop-web").Secrets; !exists(first+"/data") || len(got) != 1 {
 			t.Fatalf("got the files %v, want the directory and a copy of app.conf", got)
@@ -66,7 +66,7 @@ func TestNodeDirectory(t *testing.T) {
 
 		h.want("deploy", exit.Usage, "--node-directory "+n2+":"+first)
 		h.file("x-orch-node-directory: %s:%s/\n"+file, n2, first)
-		h.want("deploy", exit.Done, "has not changed")
+		h.want("deploy", exit.Done, "is up to date")
 		h.want("deploy --node-directory "+n1+":"+first, exit.Refused, "web has its data on "+n2+", not on "+n1,
 			"orch stop shop-web && orch move shop-web.0 "+n1)
 		h.want("deploy -p other", exit.Usage, "at the same time as shop-web", "orch stop -p shop")
@@ -84,20 +84,20 @@ func TestNodeDirectory(t *testing.T) {
 		h.wantData(n2, second+"/data")
 		h.want("rollback -p shop", exit.Done, "web keeps "+second+"/data at /data")
 		h.wantData(n2, second+"/data")
-		h.want("deploy --without-data", exit.Done, "made an empty directory")
+		h.want("deploy --without-data", exit.Done, "created an empty directory")
 		h.wantData(n2, first+"/data")
 
 		h.want("stop shop-web", exit.Done)
 		testkit.Must(t, os.RemoveAll(first))
-		h.want("deploy", exit.Refused, first+"/data on "+n2+" is gone")
+		h.want("deploy", exit.Refused, first+"/data on "+n2+" no longer exists")
 
 		h.want("rm -p shop", exit.Done)
 		h.want("deploy --node-directory "+n2+":"+second, exit.Done)
 		h.want("rm -p shop", exit.Done)
-		h.want("deploy --node-directory "+n1+":"+second, exit.Done, "web starts on "+n2+", not on "+n1)
+		h.want("deploy --node-directory "+n1+":"+second, exit.Done, "web starts on "+n2+", where its data is, instead of "+n1)
 		h.wantData(n2, second+"/data")
 		h.want("rm -p shop", exit.Done)
-		h.want("deploy", exit.Refused, "while "+second+"/data on ", "if these are its data: --node-directory ")
+		h.want("deploy", exit.Refused, "while "+second+"/data on ", "to use those files, add --node-directory ")
 	})
 }
 

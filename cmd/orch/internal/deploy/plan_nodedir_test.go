@@ -22,8 +22,8 @@ func TestNodeDirectoryOnAnEarlierRelease(t *testing.T) {
 	name := f.NodeList[1].Name
 	runDeploy(t, f, "--node-directory", name+":/srv/shop").Want(t, exit.Usage, name+" does not allow host-mounts").WantCalls(t, "")
 	f.NodeList[1].Allow = []string{api.AllowHostMounts}
-	runDeploy(t, f, "--node-directory", name+":/srv/shop").Want(t, exit.Done, "mkdir -p /srv/shop/data there")
-	runDeploy(t, f, "--node-directory", name+":/opt/shop").Want(t, exit.Refused, "cannot say whether that is empty").WantCalls(t, "")
+	runDeploy(t, f, "--node-directory", name+":/srv/shop").Want(t, exit.Done, "on that node: mkdir -p /srv/shop/data")
+	runDeploy(t, f, "--node-directory", name+":/opt/shop").Want(t, exit.Refused, "cannot check whether the new path is empty").WantCalls(t, "")
 	if _, err := os.Stat("data"); err == nil {
 		t.Error("got a directory data on this machine, want none")
 	}
@@ -42,9 +42,9 @@ func TestNodeDirectoryOnItsNode(t *testing.T) {
 	before := f.JobList[0]
 
 	f.NodeList[0].Address = "127.0.0.1:7071"
-	runDeploy(t, f).Want(t, exit.Refused, "in place of the "+onNode+"/data", "it was deployed with --node-directory n1:"+onNode)
+	runDeploy(t, f).Want(t, exit.Refused, "instead of its current "+onNode+"/data", "use --node-directory n1:"+onNode+" as in the last")
 	t.Chdir(onNode)
-	runDeploy(t, f).Want(t, exit.Done, "has not changed")
+	runDeploy(t, f).Want(t, exit.Done, "is up to date")
 	if got := f.JobList[0]; got.TemplateHash(0) != before.TemplateHash(0) {
 		t.Errorf("got the mounts %v, want %v and the same tasks", got.Volumes, before.Volumes)
 	}
@@ -75,6 +75,6 @@ func TestNodeDirectoryWithDataOnAnotherNode(t *testing.T) {
 	}
 	f.on = f.NodeList[1].ID
 	empty := "--node-directory=" + f.NodeList[0].Name + ":/srv/shop"
-	deployTo(t, f, empty).Want(t, exit.Refused, "if these are its data: --node-directory "+f.NodeList[1].Name+":/srv/shop")
-	deployTo(t, f, empty, "--without-data").Want(t, exit.Done, "made an empty directory")
+	deployTo(t, f, empty).Want(t, exit.Refused, "to use those files, add --node-directory "+f.NodeList[1].Name+":/srv/shop")
+	deployTo(t, f, empty, "--without-data").Want(t, exit.Done, "created an empty directory")
 }

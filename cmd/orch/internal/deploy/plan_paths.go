@@ -176,7 +176,7 @@ func (p hostPath) refusal(withoutData bool) error {
 			"and an older version of orch cannot check whether the new path is empty",
 			p.service, place, p.before), "set --node-directory to its previous value")
 	case p.same && missing: // a new directory would hide the loss, such as a disk that is not mounted
-		return preview.OtherData(fmt.Sprintf("%s would start without its data, because%s no longer exists", p.service, place),
+		return preview.OtherData(fmt.Sprintf("%s would start without its data, because %s no longer exists", p.service, place),
 			"restore the files, or set --node-directory to their new location")
 	case missing && p.readOnly && hasFiles(p.original): // the service cannot fill a read-only directory itself
 		return preview.OtherData(fmt.Sprintf("%s would read an empty %s: the local %s is not uploaded, because it is private, "+

@@ -31,7 +31,7 @@ func TestDeployBesideCompose(t *testing.T) {
 			Volumes: []api.Volume{{Type: "volume", Source: volume, Target: "/data", ReadOnly: readOnly}}}}
 		return all
 	}
-	const refused = "db would write to shop_pg at the same time as the container "
+	const refused = "db would write to shop_pg at the same time as the docker compose container "
 	for _, c := range []struct {
 		what    string
 		compose map[string][]api.ComposeContainer
@@ -39,14 +39,14 @@ func TestDeployBesideCompose(t *testing.T) {
 		puts    int
 	}{
 		{"the same project", on("vps1", "shop", "postgres:16", "shop_pg", false),
-			refused + "shop-db-1 of docker compose, which still runs on vps1", 0},
-		{"the way out", on("vps1", "shop", "postgres:16", "shop_pg", false), "On vps1: cd '/srv/shop' && docker compose down\n", 0},
+			refused + "shop-db-1, which is still running on vps1", 0},
+		{"the way out", on("vps1", "shop", "postgres:16", "shop_pg", false), "run on vps1: cd '/srv/shop' && docker compose down\n", 0},
 		{"a copy of it", on("vps1", "old", "postgres:15", "shop_pg", false), refused + "old-db-1", 0},
 		{"another program", on("vps1", "backup", "restic:1", "shop_pg", false), "", 1},
 		{"one that only reads", on("vps1", "shop", "postgres:16", "shop_pg", true), "", 1},
 		{"another volume", on("vps1", "shop", "postgres:16", "shop_pg2", false), "", 1},
 		{"nodes of an older release", map[string][]api.ComposeContainer{},
-			"warning: it is unknown whether docker compose still runs this project on old, vps1", 1},
+			"warning: cannot check whether docker compose is still running this project on old, vps1", 1},
 	} {
 		f := clitest.ObedientCluster("")
 		f.Compose = c.compose
@@ -89,8 +89,8 @@ func TestDeployRenamed(t *testing.T) {
 		calls   string
 		says    string
 	}{
-		{"shop-database", 6, "stop shop-db, put shop-database", "orch rm shop-database && orch restart shop-db goes back to it"},
-		{"", 0, "stop shop-db, put shop-database, remove shop-db", "shop-db stops first"},
+		{"shop-database", 6, "stop shop-db, put shop-database", "To switch back: orch rm shop-database && orch restart shop-db"},
+		{"", 0, "stop shop-db, put shop-database, remove shop-db", "Stopping shop-db first"},
 	} {
 		f.JobList = slices.DeleteFunc(f.JobList, func(j api.Job) bool { return j.Name == "shop-database" })
 		failing = c.failing

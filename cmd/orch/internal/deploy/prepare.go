@@ -107,7 +107,7 @@ func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
 				return fmt.Errorf("cannot use the volume %s of %s: %w", v.Source, pr.plan.hostName(), err)
 			}
 			if err != nil {
-				pr.report.Warnf("%s can run only on %s, becausethe cluster failed to adopt its volume: %v", s.Name, pr.plan.hostName(), err)
+				pr.report.Warnf("%s can run only on %s, because the cluster failed to adopt its volume: %v", s.Name, pr.plan.hostName(), err)
 				s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pr.site.host.ID))
 				break
 			}

@@ -71,7 +71,7 @@ func TestBuildFlags(t *testing.T) {
 	r.want("deploy --no-cache", 3, "--no-cache")
 	r.want("deploy", 3).WantCalls(t, "")
 	r.wantImage("shop-worker", "shop:000000000003")
-	runDeploy(t, r.Fake, "--no-build", "--no-cache").Want(t, exit.Usage, "--no-build builds nothing")
+	runDeploy(t, r.Fake, "--no-build", "--no-cache").Want(t, exit.Usage, "--no-build cannot be used with")
 }
 
 func TestNoDepsBuildsTheImageOfAnotherService(t *testing.T) {

@@ -70,8 +70,8 @@ func TestDeploySendsDirectories(t *testing.T) {
 	if f.sent != 0 {
 		t.Errorf("a dry run has sent %d images, want 0", f.sent)
 	}
-	deployTo(t, f).Want(t, exit.Done, "sending what web mounts to vps1")
-	deployTo(t, f).Want(t, exit.Done, "shop has not changed")
+	deployTo(t, f).Want(t, exit.Done, "sending the files that web mounts to vps1")
+	deployTo(t, f).Want(t, exit.Done, "shop is up to date")
 	if got := f.images[f.JobList[0].Volumes[0].Source]; f.sent != 1 || !strings.Contains(got, "hello") {
 		t.Errorf("%d images were sent, and the job mounts %.600q; want one, with the page", f.sent, got)
 	}
@@ -82,7 +82,7 @@ func TestDeploySendsNothingToAnEarlierRelease(t *testing.T) {
 	writePages(t)
 	f := newFarCluster()
 	f.refusal = api.Errorf(api.NotFound, "there is nothing at /v1/images/load")
-	if got := deployTo(t, f); got.Code == exit.Done || len(f.JobList) > 0 || !strings.Contains(got.Err, "vps1 runs an earlier release") {
+	if got := deployTo(t, f); got.Code == exit.Done || len(f.JobList) > 0 || !strings.Contains(got.Err, "vps1 runs an older version of orch") {
 		t.Errorf("got %s and %d jobs, want a refusal", got.Text(), len(f.JobList))
 	}
 }
@@ -101,14 +101,14 @@ esac
 	f.notAdmin, f.NodeList[0].Arch = true, "arm64"
 	for _, args := range [][]string{{"--dry-run"}, nil} {
 		if got := deployTo(t, f, args...); got.Code == exit.Done || len(f.JobList)+len(builds()) > 0 ||
-			!strings.Contains(got.Err, "needs the token of an admin") {
+			!strings.Contains(got.Err, "requires an admin token") {
 			t.Errorf("got %s, %d jobs and the builds %q; want a refusal", got.Text(), len(f.JobList), builds())
 		}
 	}
 
 	f.notAdmin = false
 	deployTo(t, f).Want(t, exit.Done, "sending the image of web to vps1")
-	deployTo(t, f).Want(t, exit.Done, "shop has not changed") // the engine has no images, as in CI
+	deployTo(t, f).Want(t, exit.Done, "shop is up to date") // the engine has no images, as in CI
 	if got := builds(); len(got) != 1 || !strings.Contains(got[0], "--platform linux/arm64") {
 		t.Errorf("got the builds %q, want one for the processor of the node", got)
 	}
@@ -118,5 +118,5 @@ esac
 
 	clear(f.images)
 	testkit.Write(t, filepath.Join(dir, "broken"), "")
-	deployTo(t, f).Want(t, exit.Error, "cannot hand out the image of web", "docker save")
+	deployTo(t, f).Want(t, exit.Error, "cannot distribute the image of web", "docker save")
 }

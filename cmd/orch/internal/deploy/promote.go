@@ -152,7 +152,7 @@ func (a *applier) showCanaries(ctx context.Context, c console.Client) error {
 		case job.Update.Canary > 0:
 			waiting = append(waiting, job)
 		case existed && old.Update.Canary == 0 && old.Template != job.Template && job.Type != api.BatchJob:
-			a.report.Warnf("all tasks of %s get the new version, becauseit has no more than %s",
+			a.report.Warnf("all tasks of %s get the new version, because it has no more than %s",
 				job.Name, output.Count(asked.Update.Canary, "working task"))
 		}
 	}

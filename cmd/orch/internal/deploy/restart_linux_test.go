@@ -91,15 +91,15 @@ func TestStartWaitsForPreStart(t *testing.T) {
 
 		for _, line := range []string{"compose start", "compose restart web", "compose up -d --no-recreate", "restart -p shop"} {
 			h.interruptPreStart("app:2")
-			h.want("restart --timeout 1s shop-web", exit.Waiting, "shop-web-pre-start has not ended")
-			h.want(line, exit.Done, "waiting for shop-web-pre-start")
+			h.want("restart --timeout 1s shop-web", exit.Waiting, "shop-web-pre-start has not finished")
+			h.want(line, exit.Done, "Waiting for shop-web-pre-start")
 			h.wantWeb(api.JobRunning, "app:1")
 		}
 
 		// The step has no label for a service that was stopped before the deploy.
 		h.want("compose stop", exit.Done)
 		h.interruptPreStart("app:2")
-		h.want("compose start", exit.Done, "waiting for shop-web-pre-start")
+		h.want("compose start", exit.Done, "Waiting for shop-web-pre-start")
 	})
 }
 
@@ -115,7 +115,7 @@ func TestStartWaitsForTheDeployThatRunsPreStart(t *testing.T) {
 		go func() { code <- other.run("deploy", 3*time.Minute) }()
 		time.Sleep(8 * time.Second)
 
-		h.want("compose start", exit.Done, "waiting for the deploy of shop")
+		h.want("compose start", exit.Done, "Waiting for the deploy of shop")
 		if got := <-code; got != exit.Done {
 			t.Errorf("the deploy has the exit code %d, want 0", got)
 		}

@@ -78,7 +78,7 @@ func TestRollbackPassesAReleaseThatOnlyChangedAMount(t *testing.T) {
 		h.release("db: image: db:1, environment: [V=2], volumes: ['old:/d']")
 		h.release("db: image: db:1, environment: [V=2], volumes: ['new:/d']")
 		h.want("rollback -p shop", exit.Done, "db keeps shop_new at /d")
-		h.want("rollback -p shop", exit.Done, "(back to 1)")
+		h.want("rollback -p shop", exit.Done, "(rollback to 1)")
 		h.wantService("db", "db:1 1 shop_new:/d")
 	})
 }
@@ -103,7 +103,7 @@ func TestMountsOfAFailedReleaseGoBack(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("db: image: db:1, volumes: ['old:/d']", "files: image: files:1, volumes: ['new:/f']", "web: image: app:1")
 		h.services("db: image: db:2, volumes: ['/d']", "files: image: files:2, volumes: ['new:/f', '/cache']", "web: image: app:bad")
-		h.want("deploy --atomic", exit.Failed, "warning: db loses shop-db_d at /d", "files stays as it is, with files:2")
+		h.want("deploy --atomic", exit.Failed, "warning: db no longer mounts shop-db_d at /d", "files is not rolled back and keeps files:2")
 		h.wantService("db", "db:1 shop_old:/d") // db:2 has never seen this data
 		h.wantService("files", "files:2 shop_new:/f")
 	})
@@ -113,7 +113,7 @@ func TestRollbackFollowsARenamedOrRemovedService(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("db: image: db:1, volumes: ['old:/d']")
 		h.release("pg: image: db:1, volumes: ['new:/d']")
-		h.want("rollback -p shop", exit.Done, "db keeps shop_new at /d", "shop-pg stops first")
+		h.want("rollback -p shop", exit.Done, "db keeps shop_new at /d", "Stopping shop-pg first")
 		h.wantService("db", "db:1 shop_new:/d")
 
 		h.release("db: image: db:2, volumes: ['new:/d']")
@@ -163,12 +163,12 @@ func TestRollbackSplitsNoServicesThatShareAnImage(t *testing.T) {
 			h.want(line, exit.Refused, "nothing was changed", "orch rollback -p shop 1 --with-image web\n")
 		}
 		h.WantStarts(since, 0, "after the refusal")
-		h.want("rollback -p shop 1 --with-image web", exit.Done, "db stays as it is")
+		h.want("rollback -p shop 1 --with-image web", exit.Done, "db is not rolled back")
 		h.wantService("web", "app:1 shop_new:/uploads")
 		h.wantService("worker", "app:1")
 
 		h.services(version("3", "app:bad")...)
-		h.want("deploy --atomic", exit.Failed, "warning: worker stays as it is, with app:3")
+		h.want("deploy --atomic", exit.Failed, "warning: worker is not rolled back and keeps app:3")
 		h.wantService("web", "app:3 shop_new:/uploads")
 		h.wantService("worker", "app:3")
 		h.wantService("proxy", "proxy:1")
@@ -185,7 +185,7 @@ func TestRollbackCountsTheVolumeOfAnImageAsData(t *testing.T) {
 		})
 		h.release("db: image: db:1", "web: image: app:1")
 		h.release("db: image: db:2", "web: image: app:2, volumes: ['/app/node_modules']")
-		h.want("rollback -p shop", exit.Done, "db stays as it is, with db:2", "--with-image db")
+		h.want("rollback -p shop", exit.Done, "db is not rolled back and keeps db:2", "--with-image db")
 		h.wantService("db", "db:2")
 		h.wantService("web", "app:1 shop-web_app_node_modules:/app/node_modules")
 	})

@@ -119,9 +119,9 @@ func (rp *rollbackPlanner) noteImage(s *rollbackService) {
 	switch {
 	case !s.stays:
 	case s.staysWith != "":
-		rp.report.Warnf("%s is not rolled back and keeps %s, becauseit shares that image with %s", s.name, image, s.staysWith)
+		rp.report.Warnf("%s is not rolled back and keeps %s, because it shares that image with %s", s.name, image, s.staysWith)
 	case s.exists && rp.plan.stored[s.target.Name].Image == image:
-		rp.report.Notef("%s is not rolled back and keeps %s, becauseit has data", s.name, image)
+		rp.report.Notef("%s is not rolled back and keeps %s, because it has data", s.name, image)
 	default:
 		rp.report.Notef("%s gets %s, the last image that has run on its data", s.name, image)
 	}

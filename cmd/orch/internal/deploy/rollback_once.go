@@ -23,7 +23,7 @@ func (rp *rollbackPlanner) skipOneTime(s api.ReleasedService, facts rollbackFact
 		rp.migrations = append(rp.migrations, s.Service.Job)
 		rp.report.Notef("%s is not run again, and its changes to data are not undone", s.Service.Name)
 	case maybeOneTime: // repeating an import could damage data, while a service that stays down cannot
-		rp.report.Warnf("%s is not started, becauserelease %d does not record whether it runs only once. To start it: orch deploy %[1]s",
+		rp.report.Warnf("%s is not started, because release %d does not record whether it runs only once. To start it: orch deploy %[1]s",
 			s.Service.Name, rp.plan.target.Number)
 	default:
 		return false

@@ -175,14 +175,14 @@ func (rp *rollbackPlanner) noteStorage(s *rollbackService, now api.Job) {
 		case isWritable(gets) && mountAt(s.current, path).Target == "":
 			rp.report.Notef("%s mounts %s at %s again; a later release had removed that mount", s.name, pathOf(gets), path)
 		case gets.Target == "" && isWritable(target) && !s.stays:
-			rp.report.Notef("%s does not mount %s at %s again, becausea rollback does not change its data", s.name, pathOf(target), path)
+			rp.report.Notef("%s does not mount %s at %s again, because a rollback does not change its data", s.name, pathOf(target), path)
 		case gets.Target != "" && !asTarget && (isWritable(gets) || !s.stays):
-			rp.report.Notef("%s keeps %s at %s, becausea rollback does not change its data", s.name, pathOf(gets), path)
+			rp.report.Notef("%s keeps %s at %s, because a rollback does not change its data", s.name, pathOf(gets), path)
 		}
 	}
 
 	if !s.stays && !slices.Equal(job.Constraints, s.target.Constraints) {
-		rp.report.Notef("%s keeps its constraints, becausea rollback does not move its data", s.name)
+		rp.report.Notef("%s keeps its constraints, because a rollback does not move its data", s.name)
 	}
 }
 

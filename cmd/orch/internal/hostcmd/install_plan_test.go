@@ -54,23 +54,23 @@ func TestDecide(t *testing.T) {
 			given: machine.Settings{"ORCH_PORTS": "8000"}, want: all},
 
 		{name: "another cluster", change: func(c *candidate) { run(c, "own", "x", "y") }, says: "member of another cluster, with x, y"},
-		{name: "jobs", change: func(c *candidate) { run(c, "own"); c.Jobs = 2 }, says: "a cluster of its own, with 2 jobs"},
+		{name: "jobs", change: func(c *candidate) { run(c, "own"); c.Jobs = 2 }, says: "its own cluster, with 2 jobs"},
 		{name: "only a secret", change: func(c *candidate) { run(c, "own"); c.Secrets = 1 }, says: "1 secret"},
 		{name: "only a volume", change: func(c *candidate) { run(c, "own"); c.Volumes = 1 }, says: "1 volume"},
-		{name: "unknown data", change: func(c *candidate) { run(c, "own"); stop(c) }, says: "has the data of another cluster"},
-		{name: "silent", change: func(c *candidate) { run(c, "own"); c.Agent = nil }, says: "does not answer"},
-		{name: "set to join", change: func(c *candidate) { c.Settings = machine.Settings{"ORCH_JOIN": "x"} }, says: "set to join x"},
-		{name: "processor", change: func(c *candidate) { c.Arch = "armv7l" }, says: "it is linux/armv7l"},
-		{name: "no systemd", change: func(c *candidate) { c.Systemd = false }, says: "systemd does not run"},
+		{name: "unknown data", change: func(c *candidate) { run(c, "own"); stop(c) }, says: "contains data of another cluster"},
+		{name: "silent", change: func(c *candidate) { run(c, "own"); c.Agent = nil }, says: "is not responding"},
+		{name: "set to join", change: func(c *candidate) { c.Settings = machine.Settings{"ORCH_JOIN": "x"} }, says: "configured to join x"},
+		{name: "processor", change: func(c *candidate) { c.Arch = "armv7l" }, says: "unsupported platform linux/armv7l"},
+		{name: "no systemd", change: func(c *candidate) { c.Systemd = false }, says: "systemd is not running"},
 		{name: "masked", change: func(c *candidate) { c.Masked = true }, says: "masked"},
 		{name: "a unit without its program", change: func(c *candidate) { c.Unit, c.Command = "u", "/opt/orch start" },
 			says: "does not exist"},
 		{name: "no Docker", change: func(c *candidate) { c.Docker = nil }, says: "Docker is not installed"},
 		{name: "old Docker", change: func(c *candidate) { c.Docker.Version = "19.03.9" }, says: "too old"},
-		{name: "a 32-bit system", change: func(c *candidate) { c.Docker.Arch = "386" }, says: "its Docker is for 386"},
+		{name: "a 32-bit system", change: func(c *candidate) { c.Docker.Arch = "386" }, says: "Docker is built for 386"},
 		{name: "a link to nowhere", change: func(c *candidate) { c.BrokenDirs = []string{machine.DataDir} }, says: "symbolic link"},
 		{name: "snap", change: func(c *candidate) { c.Docker.Snap = true }, says: "snap"},
-		{name: "clock", change: func(c *candidate) { c.Ahead = -40 * time.Second }, says: "40s behind that of seed"},
+		{name: "clock", change: func(c *candidate) { c.Ahead = -40 * time.Second }, says: "40s behind seed"},
 		{name: "port", change: func(c *candidate) { c.Listens = []machine.Port{{Number: 7071, Protocol: "udp"}} },
 			says: "7071/udp is in use"},
 	} {
@@ -159,10 +159,10 @@ func TestParseSettings(t *testing.T) {
 		start.Flags().String(flag, "", "")
 	}
 	for setting, want := range map[string]string{
-		"ORCH_LABEL=zone=a,rack=1": "", "ORCH_ADVERTISE=eth1": "", "ORCH_ADVERTISE=10.0.0.1": "one at a time",
-		"ORCH_NAME=a":  "one at a time",
-		"ORCH_LABLE=a": "want a flag", "LABEL=a": "want a flag", "ORCH_LABEL": "want a flag", "ORCH_LABEL=a\nB=c": "cannot have",
-		"ORCH_TOKEN=orch-join-1-x": "takes care", "orch-join-1-x": "want a flag",
+		"ORCH_LABEL=zone=a,rack=1": "", "ORCH_ADVERTISE=eth1": "", "ORCH_ADVERTISE=10.0.0.1": "one host at a time",
+		"ORCH_NAME=a":  "one host at a time",
+		"ORCH_LABLE=a": "expected a flag", "LABEL=a": "expected a flag", "ORCH_LABEL": "expected a flag", "ORCH_LABEL=a\nB=c": "must not contain",
+		"ORCH_TOKEN=orch-join-1-x": "managed by orch install", "orch-join-1-x": "expected a flag",
 	} {
 		got, err := parseSettings(root, []string{setting}, 2)
 		key, value, _ := strings.Cut(setting, "=")

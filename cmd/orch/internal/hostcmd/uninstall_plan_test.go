@@ -31,12 +31,12 @@ func TestCheckUninstall(t *testing.T) {
 	}{
 		{func(*machine.Facts) {}, ""},
 		{func(f *machine.Facts) { f.Cluster, f.PID, f.Agent = "", 0, nil }, ""},
-		{func(f *machine.Facts) { f.PID, f.Agent = 0, nil }, "its agent does not run"},
-		{func(f *machine.Facts) { f.Agent = nil }, "its agent does not answer"},
-		{func(f *machine.Facts) { f.Cluster, f.Agent = "", nil }, "its agent does not answer"},
-		{func(f *machine.Facts) { f.Unit, f.PID, f.Agent = "", 0, nil }, "systemd does not run its agent"},
+		{func(f *machine.Facts) { f.PID, f.Agent = 0, nil }, "the agent is not running"},
+		{func(f *machine.Facts) { f.Agent = nil }, "the agent is not responding"},
+		{func(f *machine.Facts) { f.Cluster, f.Agent = "", nil }, "the agent is not responding"},
+		{func(f *machine.Facts) { f.Unit, f.PID, f.Agent = "", 0, nil }, "its agent is not managed by systemd"},
 		{func(f *machine.Facts) { *f = cluster(api.NodeReady, api.NodeStarting)[1] }, "node b is starting"},
-		{func(f *machine.Facts) { f.Cluster = "other" }, "not in the cluster of a"},
+		{func(f *machine.Facts) { f.Cluster = "other" }, "not in the same cluster as a"},
 	} {
 		all := cluster(api.NodeReady, api.NodeDraining)
 		tt.change(&all[1])
@@ -54,9 +54,9 @@ func TestEndingOf(t *testing.T) {
 		{[]machine.Facts{{Name: "bare"}}, ""},
 		{cluster(api.NodeReady, api.NodeReady)[:1], ""},
 		{cluster(api.NodeReady, api.NodeFailed, api.NodeDrained)[:1], ""},
-		{cluster(api.NodeReady), "a is the last member of its cluster:"},
-		{append([]machine.Facts{{Name: "bare"}}, cluster(api.NodeReady, api.NodeReady)...), "a, b are the last members of their cluster:"},
-		{cluster(api.NodeReady, api.NodeFailed, api.NodeRestarting)[:1], "a is the last member of its cluster, apart from b, c,"},
+		{cluster(api.NodeReady), "a is the last node of its cluster:"},
+		{append([]machine.Facts{{Name: "bare"}}, cluster(api.NodeReady, api.NodeReady)...), "a, b are the last nodes of their cluster:"},
+		{cluster(api.NodeReady, api.NodeFailed, api.NodeRestarting)[:1], "a is the last node of its cluster, apart from b, c,"},
 	} {
 		got := ""
 		if e := endingOf(tt.given); e != nil {
@@ -76,11 +76,11 @@ func TestRemark(t *testing.T) {
 		ends       bool
 		want       string
 	}{
-		{"volume", "db", true, " (the one that tasks last used)"},
+		{"volume", "db", true, " (the volume that tasks last used)"},
 		{"volume", "db", false, ""},
-		{"volume", "moved", true, " (not the one that tasks last used)"},
-		{"volume", "late", true, " (data that were set aside)"},
-		{"volume", "kept", true, " (data that were set aside)"},
+		{"volume", "moved", true, " (not the volume that tasks last used)"},
+		{"volume", "late", true, " (data that was set aside)"},
+		{"volume", "kept", true, " (data that was set aside)"},
 		{"volume", "unknown", true, ""},
 		{"copy", "moved", true, ""},
 	} {

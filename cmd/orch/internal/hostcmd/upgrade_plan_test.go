@@ -22,13 +22,13 @@ func member(i int) machine.Facts {
 
 func TestCheckUpgrade(t *testing.T) {
 	for want, change := range map[string]func(*machine.Facts){
-		"":                                 func(*machine.Facts) {},
-		"b: it has no unit orch":           func(f *machine.Facts) { f.Unit = "" },
-		"b: its agent does not run":        func(f *machine.Facts) { f.PID, f.Agent = 0, nil },
-		"b: its agent does not answer":     func(f *machine.Facts) { f.Agent = nil },
-		"b: node d is failed":              func(f *machine.Facts) { f.Agent.Self = members[3] },
-		"b: it is not in the cluster of a": func(f *machine.Facts) { f.Cluster = "other" },
-		"b: it is the same machine as a":   func(f *machine.Facts) { f.Hostname = "a" },
+		"": func(*machine.Facts) {},
+		"b: orch.service or its binary was not found": func(f *machine.Facts) { f.Unit = "" },
+		"b: the agent is not running":                 func(f *machine.Facts) { f.PID, f.Agent = 0, nil },
+		"b: the agent is not responding":              func(f *machine.Facts) { f.Agent = nil },
+		"b: node d is failed":                         func(f *machine.Facts) { f.Agent.Self = members[3] },
+		"b: not in the same cluster as a":             func(f *machine.Facts) { f.Cluster = "other" },
+		"b: same host as a":                           func(f *machine.Facts) { f.Hostname = "a" },
 	} {
 		all := []machine.Facts{member(0), member(1)}
 		change(&all[1])
@@ -85,8 +85,8 @@ func TestCompareTasks(t *testing.T) {
 		want   string // what has stopped, and what is not sure
 	}{
 		{func(*api.Task) {}, "[] []"},
-		{func(t *api.Task) { t.Restarts++ }, "[web.0 has started again] []"},
-		{func(t *api.Task) { t.Node, t.Attempt = "b", "web.0@2" }, "[web.0 has started again] []"},
+		{func(t *api.Task) { t.Restarts++ }, "[web.0 was restarted] []"},
+		{func(t *api.Task) { t.Node, t.Attempt = "b", "web.0@2" }, "[web.0 was restarted] []"},
 		{func(t *api.Task) { t.State, t.Reason = api.Failed, "exit 1" }, "[web.0 is failed: exit 1] []"},
 		{func(t *api.Task) { t.Unknown = "no answer" }, "[] [web.0 is unknown (no answer)]"},
 		{func(t *api.Task) { t.Health = "starting" }, "[] [web.0 is not healthy]"},

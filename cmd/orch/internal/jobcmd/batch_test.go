@@ -21,10 +21,10 @@ func withBatch() *clitest.Fake {
 
 func TestBatchWarnings(t *testing.T) {
 	for line, want := range map[string]string{
-		"run -d --type batch --restart on-failure:1 alpine":  "counts only the restarts on one node",
-		"run -d --type batch --max-parallel 2 alpine":        "--max-parallel concerns only updates",
+		"run -d --type batch --restart on-failure:1 alpine":  "limits restarts per node only",
+		"run -d --type batch --max-parallel 2 alpine":        "--max-parallel applies only to updates",
 		"run -d --restart on-failure:1 --max-parallel 2 app": "",
-		"update -d parts -e A=1":                             "starts the batch job parts over, which repeats 42 tasks",
+		"update -d parts -e A=1":                             "restarts batch job parts from the beginning, repeating 42 tasks",
 		"update -d parts --priority 5":                       "",
 	} {
 		got := clitest.Waited(t, withBatch(), line).Want(t, exit.Done, want)

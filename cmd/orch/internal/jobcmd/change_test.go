@@ -43,19 +43,19 @@ func TestChanges(t *testing.T) {
 			list(running, unwanted(other)), list(running)}, 0, "web\n", "web 1/1 running: 1 to stop",
 			"scale to 1 web", [2]time.Duration{300 * time.Millisecond, time.Second}},
 		"scale, no room": {"scale web=2", [][]api.Task{list(running, clitest.Because(clitest.Task(1, api.Pending, ""), "no room"))},
-			exit.Waiting, "", "web.1 no room\nThe job is kept",
+			exit.Waiting, "", "web.1 no room\nThe job will start",
 			"scale to 2 web", [2]time.Duration{0, time.Second}},
 		"stop": {"stop web", [][]api.Task{list(running), list(unwanted(running)), list(stopping), list(stopped)},
 			0, "web\n", "web.0 stopping on n1",
 			"stop web", [2]time.Duration{300 * time.Millisecond, time.Second}},
-		"stop takes too long": {"stop --timeout 3s web", [][]api.Task{list(stopping)}, exit.Waiting, "", "Not all stopped after 3s",
+		"stop takes too long": {"stop --timeout 3s web", [][]api.Task{list(stopping)}, exit.Waiting, "", "Timed out after 3s; the tasks are stopping",
 			"stop web", [2]time.Duration{3 * time.Second, 4 * time.Second}},
 		"stop detached": {"stop -d web", [][]api.Task{list(stopping)}, 0, "web\n", "stored on 3 nodes",
 			"stop web", [2]time.Duration{0, 0}},
 		"stop with a dead node": {"stop web", [][]api.Task{list(clitest.Task(0, api.Lost, "n1"))}, 0, "web\n",
-			"warning: web.0 was on n1, which is not alive",
+			"warning: web.0 was on n1, which is down",
 			"stop web", [2]time.Duration{0, time.Second}},
-		"rm": {"rm web", [][]api.Task{list(running), list(stopping), list(stopped)}, 0, "web\n", "web none left\n",
+		"rm": {"rm web", [][]api.Task{list(running), list(stopping), list(stopped)}, 0, "web\n", "web all tasks stopped\n",
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
 		"rm, made anew meanwhile": {"rm web", [][]api.Task{list(running), list(stopping), list(later)}, 0, "web\n", "",
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
@@ -65,7 +65,7 @@ func TestChanges(t *testing.T) {
 			"remove web, remove api", [2]time.Duration{0, time.Second}},
 		"restart": {"restart web", [][]api.Task{list(running), list(running), list(running), list(running), list(renewed)}, 0, "web\n", "",
 			"restart web", [2]time.Duration{300 * time.Millisecond, time.Second}},
-		"restart that never ends": {"restart --timeout 2s web", [][]api.Task{list(running)}, exit.Waiting, "", "Not as asked after 2s",
+		"restart that never ends": {"restart --timeout 2s web", [][]api.Task{list(running)}, exit.Waiting, "", "Timed out after 2s; the job continues",
 			"restart web", [2]time.Duration{2 * time.Second, 3 * time.Second}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -81,11 +81,11 @@ func TestChanges(t *testing.T) {
 func TestAJobThatIsStopped(t *testing.T) {
 	f := clitest.WithJobs(clitest.Steps(nil, nil, []api.Task{clitest.Task(0, api.Running, "n1")}), "web")
 	f.JobList[0].Status = &api.Status{State: api.JobStopped}
-	clitest.Waited(t, f, "scale web=1").Want(t, exit.Done, "web is stopped, and stays so")
+	clitest.Waited(t, f, "scale web=1").Want(t, exit.Done, "web remains stopped")
 	clitest.Waited(t, f, "restart web").Want(t, exit.Done, "web 1/1 running")
 	f = clitest.NewCluster(clitest.Steps([]api.Task{clitest.Task(0, api.Starting, "n1")}))
 	f.After = func(f *clitest.Fake) { f.JobList[0].Status = &api.Status{State: api.JobStopped} }
-	clitest.Waited(t, f, "run --name web nginx").Want(t, exit.Refused, "web was stopped by somebody meanwhile")
+	clitest.Waited(t, f, "run --name web nginx").Want(t, exit.Refused, "web was stopped by another client")
 }
 
 func TestDrainTellsHowItComesAlong(t *testing.T) {
@@ -136,7 +136,7 @@ func TestDrainThatTakesTooLong(t *testing.T) {
 		return []api.Task{left}, nil
 	}
 	got := clitest.Waited(t, f, "node drain home --timeout 2s")
-	if want := "\nhome still has web.0; it goes on draining. orch explain says why a task does not move; --force stops it\n  web.0 cannot move: no room\n"; got.Code != exit.Waiting ||
+	if want := "\nhome still has web.0; draining continues. Use --force to stop the tasks. To see why a task has not moved: orch explain TASK\n  web.0 cannot move: no room\n"; got.Code != exit.Waiting ||
 		!strings.HasSuffix(got.Err, want) {
 		t.Errorf("got %s, want exit %d and %q", got.Text(), exit.Waiting, want)
 	}
@@ -150,9 +150,9 @@ func TestDrainOfOldCopies(t *testing.T) {
 		serving bool
 		want    string
 	}{
-		{"node drain home --timeout 2s", true, "home still has web.0; it goes on draining. "},
-		{"node drain home --timeout 2s", false, "home is not empty yet; it goes on draining. "},
-		{"leave --timeout 2s", false, " is not empty yet; it goes on leaving. "},
+		{"node drain home --timeout 2s", true, "home still has web.0; draining continues. "},
+		{"node drain home --timeout 2s", false, "home is not empty yet; draining continues. "},
+		{"leave --timeout 2s", false, " is not empty yet; the node is still leaving. "},
 	} {
 		f := clitest.ExampleCluster()
 		f.Drains, f.Keeps = api.NodeDraining, true
@@ -175,9 +175,9 @@ func TestDrainLeavesData(t *testing.T) {
 		says string
 	}{
 		"node drain home": {exit.Waiting,
-			"home keeps web.0 with the data, and takes nothing else; --force stops what is left\n"},
+			"home accepts no new tasks, but keeps web.0 because of local data. Use --force to stop the remaining tasks\n"},
 		"node drain home --force --timeout 2s": {exit.Done, ""},
-		"leave":                                {exit.Waiting, "home still has web.0; it goes on leaving. --force does not wait; orch node resume self stays\n  web.0 stays, since home has its data\n"},
+		"leave":                                {exit.Waiting, "home still has web.0; the node is still leaving. Use --force to leave now. To cancel: orch node resume self\n  web.0 stays, since home has its data\n"},
 	} {
 		f := clitest.ExampleCluster()
 		f.Drains, f.Keeps = api.NodeDraining, true
@@ -212,9 +212,9 @@ func TestDrainThatIsOver(t *testing.T) {
 		code int
 		say  string
 	}{
-		api.NodeFailed: {exit.Failed, "home has failed before it was empty."},
+		api.NodeFailed: {exit.Failed, "home failed before it was drained."},
 		api.NodeLeft:   {exit.Done, "home has left the cluster"},
-		api.NodeReady:  {exit.Refused, "error: home was resumed by somebody meanwhile\nhint: orch node drain home"},
+		api.NodeReady:  {exit.Refused, "error: home was resumed by another client\nhint: to drain it again, run: orch node drain home"},
 	} {
 		for _, line := range []string{"node drain home --timeout 1m", "node drain home --timeout 1m --force"} {
 			f := clitest.ExampleCluster()
@@ -240,7 +240,7 @@ func TestLeaveIsForOneMachine(t *testing.T) {
 	f.NodeList[0].Self = true
 	f.VolumeList = []api.VolumeCopy{{Name: "pgdata", Node: f.NodeList[0].ID}, {Name: "other", Node: "elsewhere"}}
 	got := clitest.InTime(t, f, clitest.Setup{Env: env, Args: []string{"leave"}})
-	got.Want(t, exit.Done, "on this machine stay the volumes pgdata, with their data")
+	got.Want(t, exit.Done, "These volumes and their data remain on the host: pgdata")
 	if !slices.Equal(f.Endpoints, []string{"n1:7070"}) {
 		t.Errorf("leave asked %q, want n1 alone", f.Endpoints)
 	}
@@ -325,7 +325,7 @@ func TestRemoveWithValues(t *testing.T) {
 	if want := map[string]string{"shared": "y"}; got.Code != exit.Done || !maps.Equal(f.SecretValues, want) {
 		t.Errorf("got %s, and the secrets %q are left, want %q", got.Text(), f.SecretValues, want)
 	}
-	if len(f.VolumeList) != 1 || f.VolumeList[0].Name != "theirs" || !strings.Contains(got.Err, "theirs stays: it is external") {
+	if len(f.VolumeList) != 1 || f.VolumeList[0].Name != "theirs" || !strings.Contains(got.Err, "theirs is kept: it is external") {
 		t.Errorf("got %s, and the volumes %+v are left, want only the external one", got.Text(), f.VolumeList)
 	}
 }

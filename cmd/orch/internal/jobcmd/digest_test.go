@@ -16,11 +16,11 @@ func TestUpdateOfTheSameImage(t *testing.T) {
 		keeps        bool // the digest stays as it is
 	}{
 		{"update -d web --image nginx:1", "sha256:a",
-			"web has not changed: the registry has nothing new as nginx:1, or did not answer\n", false},
+			"web is unchanged: the registry has no newer image for nginx:1, or did not respond\n", false},
 		{"update -d web --image nginx:1", "",
-			"web has not changed. It is not known which image nginx:1 is now, so each node runs what it has of that name\n", false},
-		{"update -d web -e A=1", "sha256:a", "web has not changed: it was like this already\n", true},
-		{"update -d web -e A=1", "", "web has not changed: it was like this already\n", true},
+			"web is unchanged. The digest of nginx:1 is unknown, so each node runs its local image with that name\n", false},
+		{"update -d web -e A=1", "sha256:a", "web is up to date\n", true},
+		{"update -d web -e A=1", "", "web is up to date\n", true},
 	} {
 		f, _ := rollingWeb()
 		f.JobList[0].Digest = tt.digest

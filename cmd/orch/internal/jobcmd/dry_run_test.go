@@ -40,8 +40,8 @@ func TestWritesHeedThePlan(t *testing.T) {
 		{"update web -d -e A=b", previewing{data: other}, exit.Done, "", true},
 		{update, previewing{data: []api.PlanData{{Effect: api.CopiesEnded}}}, exit.Refused, "--copies 0", false},
 		{update, previewing{err: busy}, exit.Unreachable, "it is busy", false},
-		{update, previewing{}, exit.Done, "cannot say what becomes of the data", true},
-		{"run --like web -- ls", previewing{err: busy}, exit.NoExec, "cannot find out where the data of web are", false},
+		{update, previewing{}, exit.Done, "cannot predict the effect on data", true},
+		{"run --like web -- ls", previewing{err: busy}, exit.NoExec, "cannot locate the data of web", false},
 	} {
 		c.cluster.Fake = clitest.WithJobs(clitest.Steps(nil), "web")
 		c.cluster.JobList[0].Volumes = []api.Volume{{Type: "bind", Source: "/srv/web", Target: "/data"}}

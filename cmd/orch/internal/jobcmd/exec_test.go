@@ -13,7 +13,7 @@ import (
 func TestTaskByNode(t *testing.T) {
 	f := &clitest.Fake{NodeList: []api.Node{{ID: "12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo", Name: "n1"}}}
 	clitest.Orch(f, "exec", "agent.n1", "0").Want(t, exit.Done).WantCalls(t, `agent.QYhTNQdm ["0"] map[]`)
-	clitest.Orch(f, "exec", "agent.n2", "sh").Want(t, exit.NoExec, "is neither a job nor a task")
+	clitest.Orch(f, "exec", "agent.n2", "sh").Want(t, exit.NoExec, "invalid job or task name")
 }
 
 // The exit code is that of the command, and 125 for all errors of orch.
@@ -30,11 +30,11 @@ func TestExec(t *testing.T) {
 		{[]string{"web", "sh"}, errors.New("broken"), 125, "", "error: cannot run the command in web: broken\n", ""},
 		{[]string{"web", "sh"}, api.Errorf(api.NotRunning, "it is pending").
 			WithHint("wait"), 125, "", "error: cannot run the command in web: it is pending\nhint: wait\n", ""},
-		{[]string{"web"}, nil, 125, "", "error: a task or a command is missing: orch exec [flags] JOB|TASK CMD [ARG...]\nhint: orch exec --help shows how it is used\n", ""},
+		{[]string{"web"}, nil, 125, "", "error: missing task or command; usage: orch exec [flags] JOB|TASK CMD [ARG...]\nhint: for usage, run: orch exec --help\n", ""},
 		{[]string{"-it", "web", "sh"}, nil, 125, "",
-			"error: -t with -i needs a terminal, and stdin is none: leave out -t\nhint: orch exec --help shows how it is used\n", ""},
+			"error: stdin is not a terminal, which -it requires: omit -t\nhint: for usage, run: orch exec --help\n", ""},
 		{[]string{"--nosuch", "web", "sh"}, nil, 125, "",
-			"error: unknown flag: --nosuch\nhint: orch exec --help shows how it is used\n", ""},
+			"error: unknown flag: --nosuch\nhint: for usage, run: orch exec --help\n", ""},
 	} {
 		got := clitest.Orch(&clitest.Fake{Err: c.fails}, append([]string{"exec"}, c.words...)...)
 		got.Want(t, c.code).WantOut(t, c.out).WantErr(t, c.err).WantCalls(t, c.call)

@@ -50,7 +50,7 @@ func TestLastLinesAfterAJobWentBack(t *testing.T) {
 				f.JobList[0].RolledBack = &api.RolledBack{From: f.JobList[0].Generation, Reason: "web.0: exited with code 1"}
 			}
 			return clitest.AttemptAt(3, api.Running)
-		}), line).Want(t, exit.Failed, "panic of web.0@2", "went back")
+		}), line).Want(t, exit.Failed, "panic of web.0@2", "Rolled back")
 	}
 }
 

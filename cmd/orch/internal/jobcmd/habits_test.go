@@ -24,7 +24,7 @@ func TestReferencesToCompose(t *testing.T) {
 	f := inShop(t)
 	clitest.Orch(f, "ps").Want(t, exit.Done).WantErr(t, "")
 	clitest.Orch(f, "run", "-d", "--name", "wiki", "nginx").Want(t, exit.Done)
-	if got := clitest.Orch(f, "ps", "-q").Want(t, exit.Done, "project shop: orch compose ps\n"); !strings.Contains(got.Out, "wiki.0") {
+	if got := clitest.Orch(f, "ps", "-q").Want(t, exit.Done, "project shop only, run: orch compose ps\n"); !strings.Contains(got.Out, "wiki.0") {
 		t.Errorf("got\n%swant the task of wiki too", got.Transcript())
 	}
 	clitest.Orch(f, "ps", "-p", "shop").WantErr(t, "")
@@ -45,7 +45,7 @@ func TestReferencesToCompose(t *testing.T) {
 		clitest.Orch(f, command).Want(t, exit.Usage, "project shop: orch "+command+" -p shop\n").WantCalls(t, "")
 	}
 	for _, command := range []string{"up", "down", "config", "build", "pull"} {
-		clitest.Orch(f, command).Want(t, exit.Usage, "orch compose "+command+" ")
+		clitest.Orch(f, command).Want(t, exit.Usage, "orch compose "+command)
 	}
 	t.Chdir(t.TempDir())
 	clitest.Orch(f, "ps").WantErr(t, "")
@@ -111,7 +111,7 @@ exported=s3cret a#b "c" $d
 	f := clitest.NewCluster(nil)
 	got := clitest.Orch(f, "run", "-d", "--env-file", file, "nginx")
 	got.Want(t, exit.Done, "line 1: export", "line 2: spaces", "lines 3-4: quotes",
-		"line 6: what follows #", "line 7: ${", "line 8: there is no =")
+		"line 6: text after #", "line 7: ${", "line 8: missing =")
 	if strings.Contains(got.Err, "s3cret") || strings.Count(got.Err, "warning: --env-file "+file) != 6 {
 		t.Errorf("got\n%swant six warnings without a value", got.Err)
 	}

@@ -87,7 +87,7 @@ func TestLogsWithAText(t *testing.T) {
 	}
 	f, _, _ = writes(nil)
 	got = clitest.Orch(f, "logs", "--grep", "warn|err", "web.0")
-	got.Want(t, exit.Done).WantOut(t, "").WantErr(t, "no line has the text warn|err; --grep takes no regular expressions\n")
+	got.Want(t, exit.Done).WantOut(t, "").WantErr(t, "no lines contain warn|err; --grep does not support regular expressions\n")
 }
 
 // Older nodes cannot filter logs by project, so they are asked for its jobs by name.
@@ -124,11 +124,11 @@ func TestLogsThatCannotBeRead(t *testing.T) {
 	}{
 		{api.Errorf(api.NodeUnreachable, "node unreachable"), "logs web.0", exit.Error, "cannot read logs of web.0: node unreachable"},
 		{api.Errorf(api.JobNotFound, "no job is named nosuch"), "logs nosuch db", exit.NotFound, "cannot read logs of nosuch, db: no job"},
-		{nil, "logs", exit.Usage, "a job or task is missing"},
-		{nil, "logs web. db", exit.Usage, "neither a job nor a task"},
-		{nil, "logs web --grep " + strings.Repeat("x", api.MaxGrep+1), exit.Usage, "search for a part of it"},
+		{nil, "logs", exit.Usage, "missing job or task"},
+		{nil, "logs web. db", exit.Usage, "invalid job or task name"},
+		{nil, "logs web --grep " + strings.Repeat("x", api.MaxGrep+1), exit.Usage, "bytes; the limit is"},
 		{nil, "logs web --until soon", exit.Usage, "--until"},
-		{nil, "logs web -n -1", exit.Usage, "neither a number of lines nor all"},
+		{nil, "logs web -n -1", exit.Usage, "expected a number of lines, or all"},
 	} {
 		f, _, _ := writes(c.end)
 		clitest.Orch(f, strings.Fields(c.line)...).Want(t, c.code, c.says).WantOut(t, "")

@@ -20,9 +20,9 @@ func TestMove(t *testing.T) {
 		"move -d web.0 n2":             {exit.Done, "web.0\n", "", `move task web.0 to "n2"`},
 		"move web.0 n2 --without-data": {exit.Done, "web.0\n", "", `move task web.0 to "n2" without data`},
 		"move web.7 n2":                {exit.NotFound, "", "cannot move web.7", ""},
-		"move web n2":                  {exit.Usage, "", "a task is missing, as pg.0", ""},
-		"move":                         {exit.Usage, "", "a task is missing", ""},
-		"move web.0 a b":               {exit.Usage, "", `"b" is one word too many`, ""},
+		"move web n2":                  {exit.Usage, "", "expected a task, such as pg.0", ""},
+		"move":                         {exit.Usage, "", "expected a task", ""},
+		"move web.0 a b":               {exit.Usage, "", `unexpected argument "b"`, ""},
 	} {
 		f := clitest.WithJobs(clitest.Steps([]api.Task{clitest.Task(0, api.Running, "n1")}), "web")
 		clitest.Waited(t, f, line).Want(t, want.code, want.says).WantOut(t, want.out).WantCalls(t, want.did)

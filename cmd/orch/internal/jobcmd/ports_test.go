@@ -34,5 +34,5 @@ func TestPortsShowTheirAddress(t *testing.T) {
 // no machine has such an address.
 func TestPublishOnIsAnAddressOfThisMachine(t *testing.T) {
 	got := clitest.Call(clitest.NewCluster(nil), clitest.Setup{Args: []string{"start", "--data-dir", t.TempDir() + "/new", "--publish-on", "203.0.113.9"}})
-	got.Want(t, exit.Error, "--publish-on 203.0.113.9: this machine does not have that address (it has 127.0.0.1")
+	got.Want(t, exit.Error, "--publish-on 203.0.113.9: not an address of this host (available: 127.0.0.1")
 }

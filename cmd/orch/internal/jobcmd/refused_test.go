@@ -41,9 +41,9 @@ func TestRefusals(t *testing.T) {
 		{"rm nosuch", address, right, exit.NotFound, "cannot remove nosuch", "orch jobs"},
 		{"node drain nosuch", address, right, exit.NotFound, "cannot drain nosuch", "orch nodes"},
 		{"node resume nosuch", address, right, exit.NotFound, "cannot resume nosuch", "orch nodes"},
-		{"node rm nosuch", address, right, exit.NotFound, "cannot forget nosuch", "orch nodes"},
+		{"node rm nosuch", address, right, exit.NotFound, "cannot remove nosuch", "orch nodes"},
 		{"node rm vps1", address, right, exit.Refused, "node vps1 is alive", "orch node drain"},
-		{"run --name web nginx", address, right, exit.Refused, "cannot run web: the name is taken (version 4", "--name"},
+		{"run --name web nginx", address, right, exit.Refused, "cannot run web: the job already exists (version 4", "--name"},
 
 		{"ps", address, "wrong", exit.Forbidden, "cannot list tasks", "ORCH_TOKEN"},
 		{"ps", address, "", exit.Forbidden, "cannot list tasks", "ORCH_TOKEN"},
@@ -51,19 +51,19 @@ func TestRefusals(t *testing.T) {
 		{"rm web", address, "wrong", exit.Forbidden, "cannot remove web", "ORCH_TOKEN"},
 		{"ps", address, "a\nb", exit.Usage, "the token has a line break", "--help"},
 
-		{"ps", testkit.Nobody(t), right, exit.Unreachable, "no orch API can be reached", "is a node running there?"},
+		{"ps", testkit.Nobody(t), right, exit.Unreachable, "cannot connect to the orch API", "is the agent running?"},
 		{"run --name api nginx", testkit.Nobody(t), right, exit.Unreachable, "cannot run api", "orch start"},
 		{"rm web", testkit.Nobody(t), right, exit.Unreachable, "cannot remove web", "orch start"},
 		{"node drain vps1", testkit.Nobody(t), right, exit.Unreachable, "cannot drain vps1", "orch start"},
 		{"leave", testkit.Nobody(t), right, exit.Unreachable, "cannot leave", "orch start"},
 		{"ps", "/nosuch.sock", right, exit.Usage, "ORCH_API: ", "--help"},
-		{"ps", "unix:///nosuch.sock", right, exit.Unreachable, "no orch API can be reached", "orch start"},
+		{"ps", "unix:///nosuch.sock", right, exit.Unreachable, "cannot connect to the orch API", "orch start"},
 		{"ps", "vps1", right, exit.Usage, "ORCH_API: api address \"vps1\": the port is missing", "--help"},
 		{"ps", "vps1:99999", right, exit.Usage, "ORCH_API: ", "--help"},
 		{"ps", "http://", right, exit.Usage, "the host is missing", "--help"},
-		{"ps", "ftp://vps1:7070", right, exit.Usage, "only https, http and unix are spoken", "--help"},
-		{"ps", strings.TrimPrefix(stranger.URL, "http://"), right, exit.Error, "answers, but is not the API of orch", ""},
-		{"ps", strings.TrimPrefix(refusing.URL, "http://"), right, exit.Error, "not in the form of orch's API (is that its address?)", ""},
+		{"ps", "ftp://vps1:7070", right, exit.Usage, "the scheme must be https, http or unix", "--help"},
+		{"ps", strings.TrimPrefix(stranger.URL, "http://"), right, exit.Error, "responded, but is not an orch API", ""},
+		{"ps", strings.TrimPrefix(refusing.URL, "http://"), right, exit.Error, "unexpected response (is this the address of an orch API?)", ""},
 	} {
 		got := clitest.Call(nil, clitest.Setup{Env: map[string]string{"ORCH_API": c.api, "ORCH_TOKEN": c.token}, Args: strings.Fields(c.line)})
 		got.Want(t, c.code).WantOut(t, "")

@@ -21,9 +21,9 @@ func TestRestartOfATask(t *testing.T) {
 	}{
 		"restart web.0":         {exit.Refused, "cannot restart web.0: task web.0 is failed"},
 		"restart web.7":         {exit.NotFound, "cannot restart web.7"},
-		"restart":               {exit.Usage, "is missing"},
-		"restart web.0 Web":     {exit.Usage, "not the name of a job"},
-		"restart web.0 -o json": {exit.Usage, "orch inspect web.0 shows one"},
+		"restart":               {exit.Usage, "missing job name"},
+		"restart web.0 Web":     {exit.Usage, "invalid job name"},
+		"restart web.0 -o json": {exit.Usage, "run: orch inspect web.0"},
 	} {
 		clitest.Orch(cluster(api.Failed), strings.Fields(line)...).Want(t, want.code, want.says)
 	}

@@ -28,9 +28,9 @@ func TestRollBackForAPI(t *testing.T) {
 			fails       bool
 			says, image string
 		}{
-			{rest.Rollback{Job: "web", DryRun: true}, false, "dry run: web goes back to version 1, which changes image", "app:2"},
+			{rest.Rollback{Job: "web", DryRun: true}, false, "dry run: web would roll back to version 1, which changes image", "app:2"},
 			{rest.Rollback{Job: "web", Version: "--without-data"}, true, "error: cannot roll back web", "app:2"},
-			{rest.Rollback{Project: "shop", Release: 7, WithImage: []string{"db"}}, true, "no release 7\nhint: orch history -p shop", "app:2"},
+			{rest.Rollback{Project: "shop", Release: 7, WithImage: []string{"db"}}, true, "release 7 not found\nhint: to list the last 10 releases, run: orch history -p shop", "app:2"},
 			{rest.Rollback{Job: "web", Version: "1"}, false, "running", "app:1"},
 		} {
 			var stdout, stderr strings.Builder

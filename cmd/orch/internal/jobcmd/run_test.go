@@ -72,7 +72,7 @@ func TestRunWarnsOfPorts(t *testing.T) {
 		{Job: "web", Tasks: []api.ServiceTask{{Ready: true}}, Reason: "port 80 of this node cannot be opened"},
 		{Job: "other", Tasks: []api.ServiceTask{{Ready: true}}, Reason: "port 81 of this node cannot be opened"},
 	}
-	const want = "warning: web runs, but port 80 of this node cannot be opened\n"
+	const want = "warning: web is running, but port 80 of this node cannot be opened\n"
 	for flag, warns := range map[string]bool{"--ingress": true, "-p": false} {
 		got := clitest.InTime(t, f, clitest.Setup{Args: []string{"run", "--name", "web", flag, "80:80", "nginx"}})
 		if got.Code != 0 || strings.Contains(got.Err, want) != warns || strings.Contains(got.Err, "port 81") {
@@ -99,13 +99,13 @@ func TestRunIsRefused(t *testing.T) {
 		})
 	}
 	got := clitest.Orch(&clitest.Fake{JobList: []api.Job{taken}}, "run", "-o", "json", "--name", "web", "nginx")
-	got.Want(t, exit.Refused, `#job_exists","title":"the job exists","status":409,"detail":"the name is taken`)
+	got.Want(t, exit.Refused, `#job_exists","title":"the job already exists","status":409,"detail":"the job already exists`)
 }
 
 func TestRunIsInterrupted(t *testing.T) {
 	f := clitest.NewCluster(clitest.Steps([]api.Task{clitest.Task(0, api.Pulling, "home")}))
 	got := clitest.InTime(t, f, clitest.Setup{Interrupt: time.Second, Args: []string{"run", "--name", "web", "nginx"}})
-	got.Want(t, exit.Interrupted, "web goes on without being watched").WantOut(t, "")
+	got.Want(t, exit.Interrupted, "web continues in the background").WantOut(t, "")
 }
 
 func TestRunIsDrawnInPlaceOnATerminal(t *testing.T) {
@@ -135,7 +135,7 @@ func TestWaitingOutlastsAnAgentThatRestarts(t *testing.T) {
 	got := clitest.Waited(t, start(30), "run --name web nginx")
 	got.Want(t, exit.Done).WantOut(t, "web\n")
 	got = clitest.Waited(t, start(1000), "run --name web nginx")
-	got.Want(t, exit.Unreachable, "cannot watch web, which was accepted").WantTook(t, progress.Patience, 2*progress.Patience)
+	got.Want(t, exit.Unreachable, "cannot watch web (the change was accepted)").WantTook(t, progress.Patience, 2*progress.Patience)
 }
 
 func TestRunMakesAName(t *testing.T) {
@@ -155,8 +155,8 @@ func TestRunMakesAName(t *testing.T) {
 // they look like its own.
 func TestFlagsAfterTheImage(t *testing.T) {
 	for line, want := range map[string]string{
-		"run -d nginx --dry-run":          "warning: --dry-run after the image is part of the command: write flags of orch run before nginx\n",
-		"run -d nginx -n 3 --replicas=2":  "warning: -n and --replicas after the image is part of the command: write flags of orch run before nginx\n",
+		"run -d nginx --dry-run":          "warning: --dry-run after the image is passed to the container: put the flags of orch run before nginx\n",
+		"run -d nginx -n 3 --replicas=2":  "warning: -n and --replicas after the image is passed to the container: put the flags of orch run before nginx\n",
 		"run -d nginx -g daemon --debug":  "",
 		"run -d alpine ls -d":             "",
 		"run -d -- nginx -d":              "",

@@ -46,10 +46,10 @@ func TestLongEnvFile(t *testing.T) {
 // TestFilesThatAreNotText wants the line and the cause.
 func TestFilesThatAreNotText(t *testing.T) {
 	for _, c := range []struct{ flag, saved, want string }{
-		{"--env-file", "A=1\nDB_PASSWORD=Gr\xfc\xdfe\n", "line 2 is not text in UTF-8"},
-		{"-f", "{\"image\":\n\"nginx\",\"command\":[\"echo\",\"Cr\xe8me\"]}", "line 2 is not text in UTF-8"},
-		{"--env-file", strings.Repeat("A=1\n", 300_000), "it is larger than the limit of 1048576 bytes"},
-		{"-f", strings.Repeat(" ", 1<<20) + "{}", "it is larger than the limit of 1048576 bytes"},
+		{"--env-file", "A=1\nDB_PASSWORD=Gr\xfc\xdfe\n", "line 2 is not valid UTF-8"},
+		{"-f", "{\"image\":\n\"nginx\",\"command\":[\"echo\",\"Cr\xe8me\"]}", "line 2 is not valid UTF-8"},
+		{"--env-file", strings.Repeat("A=1\n", 300_000), "input exceeds the limit of 1048576 bytes"},
+		{"-f", strings.Repeat(" ", 1<<20) + "{}", "input exceeds the limit of 1048576 bytes"},
 	} {
 		file := clitest.Save(t, c.saved)
 		clitest.Orch(clitest.NewCluster(nil), "run", "-d", c.flag, file, "nginx").Want(t, exit.Usage, file+": "+c.want).WantCalls(t, "")

@@ -174,25 +174,25 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 // A flag of docker run that orch has no use for is ignored or refused as its key in a Compose file is.
 func TestRunSaysWhatItIgnores(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--dns 10.0.0.1 --dns 10.0.0.2":       "warning: --dns: ignored: tasks use the DNS servers of their machine\n",
+		"--dns 10.0.0.1 --dns 10.0.0.2":       "warning: --dns: ignored: tasks use the DNS servers of their node\n",
 		"--oom-kill-disable":                  "warning: --oom-kill-disable: ignored: a task that uses more",
-		"--log-driver gelf --log-opt a=b":     "warning: --log-driver gelf: ignored: the engine of each machine decides",
-		"--security-opt seccomp=unconfined":   "warning: --security-opt seccomp=unconfined: ignored: the task keeps the usual confinement",
-		"-v /a:/a:Z":                          "warning: -v with Z: ignored: orch changes no SELinux labels",
-		"--mount src=ab,dst=/a,volume-nocopy": "warning: --mount with volume-nocopy: ignored: a new volume begins with",
+		"--log-driver gelf --log-opt a=b":     "warning: --log-driver gelf: ignored: only json-file, local and none are supported",
+		"--security-opt seccomp=unconfined":   "warning: --security-opt seccomp=unconfined: ignored: the task keeps the default security settings",
+		"-v /a:/a:Z":                          "warning: -v with Z: ignored: orch does not change SELinux labels",
+		"--mount src=ab,dst=/a,volume-nocopy": "warning: --mount with volume-nocopy: ignored: a new volume is always populated",
 	} {
 		clitest.Orch(clitest.NewCluster(nil), strings.Fields("run -d "+flags+" nginx")...).Want(t, 0, want)
 	}
 	for flags, want := range map[string]string{
-		"--cgroupns host":                       "--cgroupns: not supported: the engine of each machine decides that",
+		"--cgroupns host":                       "--cgroupns: not supported: this is configured in each node's Docker engine",
 		"--mount src=a,dst=/a,volume-subpath=b": "volume-subpath: not supported: mount the whole volume",
 		"--mount dst=/a":                        "source=NAME is missing",
-		"--mount src=a,dst=/a,tmpfs-size=1m":    "the type volume has no tmpfs options",
-		"--mount type=bind,src=a,dst=/a":        "write an absolute path",
-		"--mount type=image,src=a,dst=/a":       "there are volume, bind and tmpfs",
-		"--mount src=a,dst=/a,size=1":           `"size" is none of`,
-		"--device example.test/disk=one":        "name a GPU",
-		"-p 80-82:80-81":                        "is not a port",
+		"--mount src=a,dst=/a,tmpfs-size=1m":    "type volume does not accept tmpfs options",
+		"--mount type=bind,src=a,dst=/a":        "must be an absolute path",
+		"--mount type=image,src=a,dst=/a":       "must be volume, bind or tmpfs",
+		"--mount src=a,dst=/a,size=1":           `unknown key "size"`,
+		"--device example.test/disk=one":        "expected a GPU",
+		"-p 80-82:80-81":                        "invalid port",
 	} {
 		clitest.Orch(clitest.NewCluster(nil), strings.Fields("run -d "+flags+" nginx")...).Want(t, exit.Usage, want)
 	}
@@ -226,7 +226,7 @@ func TestTokenAndAddresses(t *testing.T) {
 		t.Errorf("mistyped: got %s", got.Text())
 	}
 	got = clitest.Call(clitest.ExampleCluster(), clitest.Setup{Env: map[string]string{"ORCH_TOKEN_FILE": "/nosuch/token"}, Args: []string{"jobs"}})
-	got.Want(t, exit.Error, "the token of ORCH_TOKEN_FILE: /nosuch/token: no such file")
+	got.Want(t, exit.Error, "the token from ORCH_TOKEN_FILE: /nosuch/token: no such file")
 	got = clitest.Call(clitest.ExampleCluster(), clitest.Setup{Env: map[string]string{"ORCH_API": "n1"}, Args: []string{"jobs"}})
 	got.Want(t, exit.Usage, "ORCH_API: ")
 }

@@ -51,7 +51,7 @@ func TestExecWarnsOfUnreadInput(t *testing.T) {
 		env.Stdin, env.Stderr = c.stdin, &stderr
 		env.Connect = func([]string, string) (console.Client, error) { return &clitest.Fake{}, nil }
 		code := commands.Execute(t.Context(), env, []string{"exec", c.flag, "db.0", "0"})
-		if got := strings.Contains(stderr.String(), "orch exec -i passes it on"); got != c.warns || code != 0 {
+		if got := strings.Contains(stderr.String(), "orch exec -i to attach it"); got != c.warns || code != 0 {
 			t.Errorf("%s: got exit %d and %q, want 0 and a warning: %t", c.name, code, &stderr, c.warns)
 		}
 		if c.warns {

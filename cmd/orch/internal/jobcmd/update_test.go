@@ -93,7 +93,7 @@ func TestUpdateWatchesNewTasks(t *testing.T) {
 		all[1].Unproven = poll > 6 && poll < 9
 		return all, err
 	}
-	clitest.Waited(t, f, "update web --image nginx:2 --update-monitor 5s").Want(t, exit.Done, "2/2 running, 1 up to date: 1 new, watched for 5s\n")
+	clitest.Waited(t, f, "update web --image nginx:2 --update-monitor 5s").Want(t, exit.Done, "2/2 running, 1 up to date: 1 new, monitoring for 5s\n")
 }
 
 func TestUpdateSaysThatANewTaskIsUnhealthy(t *testing.T) {
@@ -207,7 +207,7 @@ func TestUpdateBesideAnother(t *testing.T) {
 	}{
 		"another field": {func(j *api.Job) { j.Replicas = 1 }, 0, "put web if 1-x, put web if 9-y", ""},
 		"the same field": {func(j *api.Job) { j.Image = "other" }, exit.Refused, "put web if 1-x",
-			"error: cannot update web: somebody else changed its image meanwhile (version 9)"},
+			"error: cannot update web: another client changed the job's image concurrently (version 9)"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			f, _ := rollingWeb()
@@ -277,7 +277,7 @@ func TestAdviceAfterAFailedUpdate(t *testing.T) {
 		got := clitest.Waited(t, f, "update web --image ngnix")
 		want := fmt.Sprintf("orch rollback web %d\n", before)
 		if goesBack {
-			want = "The job went back to its earlier version, since web.0: no such image."
+			want = "Rolled back to the previous version: web.0: no such image."
 		}
 		got.Want(t, exit.Failed, "web.0 failed on n1: no such image", want).WantTook(t, 0, time.Minute)
 	}
@@ -292,7 +292,7 @@ func TestUpdateThatTheRegistryRefuses(t *testing.T) {
 			return api.Written{Job: job, Disks: 3, Wanted: 3, Existed: existed, Refused: words}
 		}
 		got := clitest.Orch(f, "update", "-d", "web", "--image", "web:1")
-		if (got.Code == exit.Error) != existed || !strings.Contains(got.Err, words) || strings.Contains(got.Err, "nothing new") {
+		if (got.Code == exit.Error) != existed || !strings.Contains(got.Err, words) || strings.Contains(got.Err, "no newer image") {
 			t.Errorf("nothing changed: %v: got %s, want the words of the registry", existed, got.Text())
 		}
 	}
@@ -311,7 +311,7 @@ func TestUpdateThatFitsNowhere(t *testing.T) {
 		return []api.Task{stays, other}, nil
 	}
 	got := clitest.Waited(t, f, "update web -m 64g")
-	got.Want(t, exit.Waiting, "\n  web.0-1 cannot be replaced: no room\nWhat runs stays until a node fits.").WantTook(t, 0, time.Minute)
+	got.Want(t, exit.Waiting, "\n  web.0-1 cannot be replaced: no room\nExisting tasks keep running until a suitable node is available.").WantTook(t, 0, time.Minute)
 }
 
 func TestRunIfMatch(t *testing.T) {
@@ -365,5 +365,5 @@ func TestUpdateOfAJobWithCopies(t *testing.T) {
 		}
 	}
 	f, _ := rollingWeb()
-	clitest.Waited(t, f, "update web --max-pause 5s").Want(t, exit.Usage, "the job has none: add --copies 1").WantCalls(t, "")
+	clitest.Waited(t, f, "update web --max-pause 5s").Want(t, exit.Usage, "requires volume copies: add --copies 1").WantCalls(t, "")
 }

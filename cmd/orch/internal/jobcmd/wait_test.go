@@ -17,7 +17,7 @@ func TestWaitWarnsOfABatchJobThatMerelyRuns(t *testing.T) {
 	j.Type = api.BatchJob
 	j.Status = &api.Status{State: api.JobRunning}
 	f := &clitest.Fake{JobList: []api.Job{j}}
-	clitest.Orch(f, "wait", "fetch").Want(t, exit.Done, "not complete yet", "orch wait --for complete --timeout 0 fetch").WantOut(t, "fetch\n")
+	clitest.Orch(f, "wait", "fetch").Want(t, exit.Done, "is still running", "orch wait --for complete --timeout 0 fetch").WantOut(t, "fetch\n")
 }
 
 func TestRestoreOfTheManualOutlastsTheDefaultTimeout(t *testing.T) {

@@ -12,7 +12,7 @@ func TestWarnOfDays(t *testing.T) {
 		"0 3 1 * 1": false, "@daily": false, "": false} {
 		var said strings.Builder
 		warnOfDayFields(output.ReportTo(&said), schedule)
-		if strings.Contains(said.String(), "Cron would run it only") != want {
+		if strings.Contains(said.String(), "Cron would require both") != want {
 			t.Errorf("%q: got %q, want a warning: %v", schedule, said.String(), want)
 		}
 	}

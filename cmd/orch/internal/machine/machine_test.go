@@ -153,17 +153,17 @@ func TestSource(t *testing.T) {
 	}{
 		{"itself", "linux", "amd64", static, nil, static, ""},
 		{"itself beside other archives", "linux", "amd64", static, files{arm: archive}, static, ""},
-		{"not static", "linux", "amd64", dynamic, nil, nil, "is not static (CGO_ENABLED=0 builds one that is), so it needs " + amd},
-		{"another system", "darwin", "amd64", static, nil, nil, "is for darwin/amd64, so it needs " + amd},
+		{"not static", "linux", "amd64", dynamic, nil, nil, "is not statically linked (build with CGO_ENABLED=0), so " + amd + " is required"},
+		{"another system", "darwin", "amd64", static, nil, nil, "is for darwin/amd64, so " + amd + " is required"},
 		{"another processor", "linux", "arm64", static, files{}, nil, "/" + arm},
 		{"an archive", "darwin", "arm64", nil, files{arm: archive}, other, ""},
 		{"its checksum", "linux", "arm64", nil,
 			files{arm: archive, "checksums.txt": fmt.Appendf(nil, "\ufeff%X *%s\r\n", sha256.Sum256(archive), arm)}, other, ""},
 		{"a wrong checksum", "linux", "arm64", nil,
-			files{arm: archive, "checksums.txt": []byte("00  " + arm)}, nil, "not the one in checksums.txt"},
+			files{arm: archive, "checksums.txt": []byte("00  " + arm)}, nil, "does not match checksums.txt"},
 		{"cut short", "linux", "arm64", nil, files{arm: archive[:len(archive)-4]}, nil, "unexpected EOF"},
-		{"no program", "linux", "arm64", nil, files{arm: archiveOf(t, "bin/orch", other)}, nil, "no file orch at its top"},
-		{"a wrong name", "linux", "amd64", static, files{amd: archive}, nil, "its orch is not for linux/amd64"},
+		{"no program", "linux", "arm64", nil, files{arm: archiveOf(t, "bin/orch", other)}, nil, "no top-level file named orch"},
+		{"a wrong name", "linux", "amd64", static, files{amd: archive}, nil, "the binary in the archive is not for linux/amd64"},
 		{"another version", "linux", "amd64", static, files{"orch_0.5.0_linux_amd64.tar.gz": archive}, nil, "but not " + amd},
 	} {
 		s := Source{Version: api.Version{Version: "0.4.0", OS: c.os, Arch: "amd64"}, Self: filepath.Join(t.TempDir(), "orch")}

@@ -45,14 +45,14 @@ func TestEvents(t *testing.T) {
 		t.Errorf("as a list: %s", got.Text())
 	}
 	for line, want := range map[string]string{
-		"events -f -o json":                    "do not go together",
-		"events -o csv":                        "is none of table, json, ndjson",
-		"events --filter type=task.runing":     "the types are job.created",
+		"events -f -o json":                    "cannot be used together",
+		"events -o csv":                        "must be one of table, json, ndjson",
+		"events --filter type=task.runing":     "expected one of job.created",
 		"events --filter task=web":             "task=web",
-		"events --filter job=a --filter job=b": "can be given once",
-		"events --filter colour=red":           "is none of type, job, task, node",
+		"events --filter job=a --filter job=b": "can be given only once",
+		"events --filter colour=red":           "must be one of type, job, task, node",
 		"events --since yesterday":             "--since",
-		"events web":                           "takes no",
+		"events web":                           "unexpected argument",
 	} {
 		clitest.Orch(happened(), strings.Fields(line)...).Want(t, exit.Usage, want)
 	}

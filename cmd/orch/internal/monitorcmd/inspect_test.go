@@ -42,12 +42,12 @@ func TestInspectOfWhatIsNotThere(t *testing.T) {
 		t.Errorf("got %s, want what is there", got.Text())
 	}
 	got.Want(t, exit.NotFound,
-		"error: cannot inspect \"nosuch\": there is no job, task or node of that name\nhint: orch jobs",
-		`error: cannot inspect "a/b\x1b": there is no`)
+		"error: cannot inspect \"nosuch\": no such job, task or node\nhint: to list the names, run orch jobs",
+		`error: cannot inspect "a/b\x1b": no such`)
 	clitest.Orch(&clitest.Fake{Err: api.Errorf(api.VolumeNotFound, "no volume is named pgdata")}, "volume", "inspect", "pgdata").Want(t, exit.NotFound)
 	clitest.Orch(clitest.ExampleCluster(), "node", "inspect", "web").Want(t, exit.NotFound, "there is no node web").WantOut(t, "[]\n")
 	got = clitest.Orch(clitest.ExampleCluster(), strings.Fields("inspect web --format {{.Nmae}}")...)
-	got.Want(t, exit.Error, "there is no field .Nmae; there are .Name .Type")
+	got.Want(t, exit.Error, "unknown field .Nmae; available fields: .Name .Type")
 }
 
 // TestNamesOfLists tries other names of the commands that list things.

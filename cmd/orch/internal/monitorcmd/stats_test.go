@@ -40,7 +40,7 @@ func TestStatsSelects(t *testing.T) {
 
 func TestStatsOfAnOlderNode(t *testing.T) {
 	got := clitest.Orch(&clitest.Fake{Err: api.Errorf(api.NotFound, `there is nothing at "/v1/stats"`)}, "stats")
-	if got.Code == 0 || !strings.Contains(got.Err, "runs an older orch") {
+	if got.Code == 0 || !strings.Contains(got.Err, "runs an older version of orch") {
 		t.Errorf("got\n%swant an error that says that the node is older", got.Transcript())
 	}
 }

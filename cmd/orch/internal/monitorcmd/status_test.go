@@ -58,7 +58,7 @@ func TestStatus(t *testing.T) {
 	a := troubled()
 	clitest.CheckGolden(t, "status", a.run(t, "status").Want(t, exit.Failed).Out)
 	a.run(t, "status web").Want(t, exit.Usage, "orch ps web")
-	a.run(t, "status --dismiss web disk_low/n2").Want(t, exit.Usage, `"disk_low/n2" has no alert about a past event`)
+	a.run(t, "status --dismiss web disk_low/n2").Want(t, exit.Usage, `"disk_low/n2" has no alert that can be dismissed`)
 	a.run(t, "status --dismiss calc -o name").Want(t, exit.Failed, "dismissed: job calc").WantOut(t, "disk_low/n2\nrolled_back/web\n")
 	a.run(t, "status --dismiss -o name").Want(t, exit.Failed, "dismissed: job web").WantOut(t, "disk_low/n2\n")
 	a.list = nil
@@ -69,7 +69,7 @@ func TestStatus(t *testing.T) {
 func TestDataSetAsideAreDismissedOnlyByName(t *testing.T) {
 	a := troubled()
 	a.list[0] = api.Alert{ID: "data_set_aside/db.n1", Volume: "db.n1", Job: "web", Dismissible: true}
-	if got, want := a.run(t, "status").Out, "orch status --dismiss db.n1 keeps"; !strings.Contains(got, want) {
+	if got, want := a.run(t, "status").Out, "keep the volume and dismiss its alert: orch status --dismiss db.n1\n"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant %q", got, want)
 	}
 	a.run(t, "status --dismiss web -o name").WantOut(t, "data_set_aside/db.n1\nrun_failed/calc\n")
@@ -80,7 +80,7 @@ func TestDataSetAsideAreDismissedOnlyByName(t *testing.T) {
 func TestOnlyRelayIsDismissedOnlyByName(t *testing.T) {
 	a := troubled()
 	a.list[0] = api.Alert{ID: "only_relay/8Qm3vT4k", Kind: api.AlertOnlyRelay, Node: "vps1", Dismissible: true}
-	if got, want := a.run(t, "status").Out, "orch status --dismiss vps1 ends"; !strings.Contains(got, want) {
+	if got, want := a.run(t, "status").Out, "dismiss the alert: orch status --dismiss vps1\n"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant %q", got, want)
 	}
 	a.run(t, "status --dismiss -o name").WantOut(t, "only_relay/8Qm3vT4k\n")
@@ -107,10 +107,10 @@ func TestStatusFitsAScreen(t *testing.T) {
 func TestStatusOfANodeThatCannotTell(t *testing.T) {
 	a := troubled()
 	a.unknown = api.Errorf(api.NotFound, "no such path")
-	a.run(t, "status").Want(t, exit.Refused, "older orch", "orch check").WantOut(t, "")
+	a.run(t, "status").Want(t, exit.Refused, "older version of orch", "orch check").WantOut(t, "")
 	a.unknown = api.Errorf(api.NotReady, "it has just started")
 	a.run(t, "status").Want(t, exit.Unreachable, "just started").WantOut(t, "")
-	a.run(t, "check").Want(t, exit.Done, "warning: cannot tell what needs attention")
+	a.run(t, "check").Want(t, exit.Done, "warning: cannot read alerts")
 }
 
 func TestCheckListsAlerts(t *testing.T) {
@@ -169,7 +169,7 @@ func TestStatusNamesReceiversThatAreOff(t *testing.T) {
 	a := troubled()
 	a.list = nil
 	got := clitest.Call(muted{alerting: a}, clitest.Setup{Ctx: t.Context(), Args: []string{"status"}}).Want(t, exit.Done).Out
-	if want := "Notifications are off for ntfy: orch notify on"; !strings.Contains(got, want) {
+	if want := "Notifications are off for ntfy. To turn them on: orch notify on"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant %q", got, want)
 	}
 }

@@ -16,7 +16,7 @@ func TestParsePortPairs(t *testing.T) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 	for args, want := range map[string]string{
-		"0": "not a port", "65536": "not a port", "80:": "not a port", "http": "not a port", "-1:80": "not a port", ":": "not a port",
+		"0": "1 to 65535", "65536": "1 to 65535", "80:": "1 to 65535", "http": "1 to 65535", "-1:80": "1 to 65535", ":": "1 to 65535",
 		"53/udp": "only TCP", "127.0.0.1:80:80": "--address", "80 80:81": "given twice",
 	} {
 		if _, err := parsePortPairs(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
@@ -40,7 +40,7 @@ func TestListenLocally(t *testing.T) {
 			t.Errorf("it listens on %s, want port %d of loopback", at, taken)
 		}
 	}
-	if _, err := listenLocally(addresses, []portPair{{taken, 80}}); !strings.Contains(exit.Hint(err), "write :80") {
+	if _, err := listenLocally(addresses, []portPair{{taken, 80}}); !strings.Contains(exit.Hint(err), "use :80") {
 		t.Errorf("a port that is taken: %v, want a hint to take a free one", err)
 	}
 }

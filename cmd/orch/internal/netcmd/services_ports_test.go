@@ -10,7 +10,7 @@ import (
 
 // Each command that may give a job a port says on which nodes that is closed, also if no task answers yet.
 func TestChangesWarnOfClosedPorts(t *testing.T) {
-	const want = "warning: port 80 of n2, n3 does not lead to web: it is taken\nwarning: port 80 of n4 does not lead to web: it is forbidden\n"
+	const want = "warning: port 80 on n2, n3 is not forwarded to web: it is taken\nwarning: port 80 on n4 is not forwarded to web: it is forbidden\n"
 	for _, line := range []string{"update -d --ingress 80:8080 web", "scale -d web=2", "restart -d web"} {
 		f := clitest.ExampleCluster()
 		f.JobList[1].Ports = []api.Port{{Target: 8080, Published: 80, Protocol: "tcp", Mode: api.PortIngress}}

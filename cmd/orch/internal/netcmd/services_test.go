@@ -84,14 +84,14 @@ func TestFlagsForNamesAndPorts(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"-p mode=ingress,published=80 nginx":                            "target is missing",
-		"-p published=80,source=1 nginx":                                `"source" is none of mode, published`,
-		"-p mode=all,published=80,target=80 nginx":                      `the mode "all" is none of host, ingress`,
-		"-p mode=ingress,published=80,target=80,host_ip=10.0.0.1 nginx": "leave out the address",
-		"--ingress 10.0.0.1:80:80 nginx":                                "leave out the address",
-		"--ingress 80 nginx":                                            "write HOST:TARGET",
-		"--ingress 53:53/udp nginx":                                     "a udp port has mode host",
-		"--project Shop nginx":                                          `--project "Shop" is not the name of a project`,
-		"--needs db nginx":                                              "containers reach all services by name",
+		"-p published=80,source=1 nginx":                                `"source": must be one of mode, published`,
+		"-p mode=all,published=80,target=80 nginx":                      `invalid mode "all": must be host or ingress`,
+		"-p mode=ingress,published=80,target=80,host_ip=10.0.0.1 nginx": "omit the address",
+		"--ingress 10.0.0.1:80:80 nginx":                                "omit the address",
+		"--ingress 80 nginx":                                            "expected HOST:TARGET",
+		"--ingress 53:53/udp nginx":                                     "use host mode for udp",
+		"--project Shop nginx":                                          `invalid --project "Shop"`,
+		"--needs db nginx":                                              "containers already reach services by name",
 	} {
 		clitest.Orch(clitest.NewCluster(nil), append([]string{"run", "-d"}, strings.Fields(line)...)...).Want(t, exit.Usage, want)
 	}

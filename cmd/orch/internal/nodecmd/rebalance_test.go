@@ -39,7 +39,7 @@ func TestRebalance(t *testing.T) {
 	clitest.Orch(&clitest.Fake{TaskMoves: []api.TaskMove{clitest.MoveOf("web.4", api.MoveFailed, "code 3")}}, "rebalance").
 		Want(t, exit.Failed, "web.4: not moved to n3: code 3")
 	clitest.Orch(&clitest.Fake{TaskMoves: f.TaskMoves[:1], Err: errors.New("the connection broke")}, "rebalance").
-		Want(t, exit.Error, "the nodes finish the moves that have begun", "the connection broke")
+		Want(t, exit.Error, "Moves in progress will finish", "the connection broke")
 	clitest.Orch(&clitest.Fake{Err: api.Errorf(api.NotFound, "no such path"), OwnView: api.View{Name: "n1"}, Seen: true}, "rebalance").
 		Want(t, exit.Error, "upgrade orch on n1")
 }

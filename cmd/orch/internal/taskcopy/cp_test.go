@@ -99,13 +99,13 @@ func TestRules(t *testing.T) {
 		{from: "d/.", to: "dir", name: "dir/sub/g", has: "deep"},
 		{from: "d/.", to: "copy/", name: "copy/sub/g", has: "deep"},
 		{from: "dlink/", to: "dir", name: "dir/dlink/sub/g", has: "deep"},
-		{from: "none", to: ".", err: "there is no"},
-		{from: "f/", to: ".", err: "is no directory"},
-		{from: "f", to: "copy/", err: "there is no directory"},
-		{from: "f", to: "old/", err: "there is no directory"},
+		{from: "none", to: ".", err: "none: no such file or directory"},
+		{from: "f/", to: ".", err: "is not a directory"},
+		{from: "f", to: "copy/", err: "copy/ not found"},
+		{from: "f", to: "old/", err: "old/ not found"},
 		{from: "f", to: "no/copy", err: "no such file"},
-		{from: "d", to: "old", err: "is a file"},
-		{from: "link", to: "dir", err: "is not replaced by a file"},
+		{from: "d", to: "old", err: "cannot overwrite file"},
+		{from: "link", to: "dir", err: "cannot overwrite directory"},
 	} {
 		for _, direction := range []string{"download", "upload"} {
 			destination := tree(t, before)
@@ -189,7 +189,7 @@ func TestBrokenCopyKeepsTheOldFile(t *testing.T) {
 func TestNodeOfAnEarlierRelease(t *testing.T) {
 	old := remote{client: task{refusal: api.Errorf(api.UnknownField, "archive")}}
 	err := (&copier{}).download(t.Context(), old, "/f", t.TempDir())
-	if err == nil || !strings.Contains(err.Error(), "n1 runs an earlier release") {
+	if err == nil || !strings.Contains(err.Error(), "n1 runs an older version of orch") {
 		t.Errorf("got %v, want to hear of the release", err)
 	}
 }

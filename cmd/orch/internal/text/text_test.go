@@ -48,15 +48,15 @@ func TestReadFile(t *testing.T) {
 func TestNotText(t *testing.T) {
 	for name, c := range map[string]struct{ saved, want string }{
 		"Windows-1252": {"A=1\r\nPASSWORD=Gr\xfc\xdfe\r\n",
-			"line 2 is not text in UTF-8 or UTF-16, but perhaps in Windows-1252: save the file as UTF-8"},
-		"a program": {"\x7fELF\x02\x01\x01\x00\x00", "line 1 is not text, since it has a zero byte: save the file as UTF-8"},
+			"line 2 is not valid UTF-8 or UTF-16 (it may be Windows-1252): save the file as UTF-8"},
+		"a program": {"\x7fELF\x02\x01\x01\x00\x00", "line 1 contains a NUL byte: save the file as UTF-8"},
 		"UTF-16 without a mark": {encodeUTF16("PASSWORD", false)[2:],
-			"line 1 is not text, since it has a zero byte: save the file as UTF-8"},
+			"line 1 contains a NUL byte: save the file as UTF-8"},
 		"half a character": {encodeUTF16("A=1\nPASSWORD", false)[:15],
-			"line 2 is not text in UTF-8 or UTF-16, but perhaps in Windows-1252: save the file as UTF-8"},
+			"line 2 is not valid UTF-8 or UTF-16 (it may be Windows-1252): save the file as UTF-8"},
 		"half a pair": {encodeUTF16("🐳", false)[:4],
-			"line 1 is not text in UTF-8 or UTF-16, but perhaps in Windows-1252: save the file as UTF-8"},
-		"too large": {strings.Repeat("A=1\n", text.MaxSize/4) + "B", "it is larger than the limit of 1048576 bytes"},
+			"line 1 is not valid UTF-8 or UTF-16 (it may be Windows-1252): save the file as UTF-8"},
+		"too large": {strings.Repeat("A=1\n", text.MaxSize/4) + "B", "input exceeds the limit of 1048576 bytes"},
 	} {
 		got, err := text.Read(strings.NewReader(c.saved))
 		if err == nil || err.Error() != c.want || got != "" {

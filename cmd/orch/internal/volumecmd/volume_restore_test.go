@@ -27,7 +27,7 @@ func TestVolumeHistory(t *testing.T) {
 	f.VolumeList[1].Past, f.VolumeList[2].Past = nil, nil
 	clitest.Orch(f, "volume", "history", "pgdata").Want(t, exit.Done, "no copy that can be restored now")
 	f.VolumeList = []api.VolumeCopy{{Name: "pgdata", NodeName: "n1", Used: true, Jobs: []string{"pg"}}}
-	clitest.Orch(f, "volume", "history", "pgdata").Want(t, exit.Done, "pgdata has no copies", "orch update pg --copies 1")
+	clitest.Orch(f, "volume", "history", "pgdata").Want(t, exit.Done, "pgdata has no snapshots because it has no copies", "orch update pg --copies 1")
 	f.VolumeList[0].Reason = "has 0 of 1 copies of its data: there is no other node that could have it"
 	clitest.Orch(f, "volume", "history", "pgdata").Want(t, exit.Done, "orch volume ls")
 }

@@ -25,7 +25,7 @@ func TestVolumeVerify(t *testing.T) {
 	}}
 	clitest.Orch(f, "volume", "verify", "pgdata").Want(t, exit.Done).WantCalls(t, `verify pgdata on ""`).WantErr(t, `n3: read 10% of 10GiB
 n2: read 40% of 10GiB
-n2: checksums do not match for 2 files. What differs is fetched again:
+n2: checksums do not match for 2 files. Fetching the damaged data again:
   base/1
   base/2
 `).WantOut(t, `VOLUME  NODE  STATE     READ   DAMAGED  REASON
@@ -59,8 +59,8 @@ func TestVolumeVerifyFails(t *testing.T) {
 			exit.Failed, "base/1"},
 		"a copy cannot be read": {&clitest.Fake{Verified: []api.Verification{hasRead("n2", api.CopyUnverified, 0)}}, exit.Failed, ""},
 		"the answer ends early": {&clitest.Fake{Verified: []api.Verification{hasRead("n2", api.CopyReading, 3)}},
-			exit.Error, "before all copies were read"},
-		"there are no copies": {&clitest.Fake{Err: api.Errorf(api.VolumeNotFound, "volume pgdata has no copies")},
+			exit.Error, "before all copies were verified"},
+		"there are no copies": {&clitest.Fake{Err: api.Errorf(api.VolumeNotFound, "volume pgdata has no snapshots because it has no copies")},
 			exit.NotFound, "has no copies"},
 		"an earlier release": {&clitest.Fake{Err: api.Errorf(api.NotFound, "no such path"), OwnView: api.View{Name: "n1"}, Seen: true},
 			exit.Error, "upgrade orch on n1"},

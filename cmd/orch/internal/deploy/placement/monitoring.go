@@ -66,7 +66,7 @@ func (p *Planner) placeMonitoring(g Group, have []api.VolumeCopy, nodes []api.No
 	m := g.monitor()
 	why := strings.Join(m.Watches, ", ")
 	if at := p.firstElsewhere(have, nodes); at >= 0 {
-		p.report().Notef("%s mounts %s of %s, becausethe volume %s is there", m.Name, why, have[at].NodeName, have[at].Name)
+		p.report().Notef("%s mounts %s of %s, because the volume %s is there", m.Name, why, have[at].NodeName, have[at].Name)
 		return
 	}
 
