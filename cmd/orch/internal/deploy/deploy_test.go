@@ -121,7 +121,7 @@ func TestDeployChangesNothingAfterAnError(t *testing.T) {
 func TestDeployPrintsFaultsOnLines(t *testing.T) {
 	clitest.Shop(t, "services:\n  web: {image: \"nginx:1\", volumes: [\"${DATA}:/data\"]}\n")
 	testkit.Write(t, ".env.example", "DATA=./data\n")
-	runDeploy(t, clitest.ObedientCluster("")).Want(t, exit.Usage, "\nthere is no .env, which sets variables: cp .env.example .env")
+	runDeploy(t, clitest.ObedientCluster("")).Want(t, exit.Usage, "\nvariables are not set, because .env is missing: copy the example and fill in its values: cp .env.example .env")
 }
 
 func TestDeployLeavesJobsOfOthersAlone(t *testing.T) {

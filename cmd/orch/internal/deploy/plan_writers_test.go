@@ -113,5 +113,5 @@ func TestDeployThroughALink(t *testing.T) {
 		Drivers: []string{"docker"}, Allow: []string{api.AllowHostMounts}}}
 	f.Compose = map[string][]api.ComposeContainer{"self": {{Name: "shop-db-1", Project: "shop",
 		Volumes: []api.Volume{{Type: "bind", Source: filepath.Join(dir, "pg"), Target: "/data"}}}}}
-	runDeploy(t, f).Want(t, exit.Usage, "docker compose down")
+	runDeploy(t, f).Want(t, exit.Usage, "docker compose -p shop down --remove-orphans\n")
 }

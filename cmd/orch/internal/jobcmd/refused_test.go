@@ -63,7 +63,7 @@ func TestRefusals(t *testing.T) {
 		{"ps", "http://", right, exit.Usage, "the host is missing", "--help"},
 		{"ps", "ftp://vps1:7070", right, exit.Usage, "the scheme must be https, http or unix", "--help"},
 		{"ps", strings.TrimPrefix(stranger.URL, "http://"), right, exit.Error, "responded, but is not an orch API", ""},
-		{"ps", strings.TrimPrefix(refusing.URL, "http://"), right, exit.Error, "unexpected response (is this the address of an orch API?)", ""},
+		{"ps", strings.TrimPrefix(refusing.URL, "http://"), right, exit.Error, "unexpected response 404 Not Found (is this the address of an orch API?)", ""},
 	} {
 		got := clitest.Call(nil, clitest.Setup{Env: map[string]string{"ORCH_API": c.api, "ORCH_TOKEN": c.token}, Args: strings.Fields(c.line)})
 		got.Want(t, c.code).WantOut(t, "")

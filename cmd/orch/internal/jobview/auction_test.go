@@ -68,5 +68,5 @@ func TestTableShowsOffersToPreempt(t *testing.T) {
 
 	s := api.Sheet{Job: "web", Bids: []api.SheetBid{full("n1", "mail.0", .4), full("n2", "work.1", .3)}, Awards: []api.SheetRow{won}}
 	wantRows(t, s, 0, "n2 won 0.300 0.30 in place of work.1 (priority 0)", "n1 2nd 0.400 0.40 in place of mail.0 (priority 0)",
-		"award web.0@1 to n2 0.300 before n1 0.400, which would stop the last task of a service: accepted after 0 ms")
+		"award web.0@1 to n2 0.300 vs n1 0.400, which would stop the last task of a service: accepted after 0 ms")
 }
