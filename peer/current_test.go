@@ -45,7 +45,7 @@ func TestClusterReturnsOneByOne(t *testing.T) {
 			t.Errorf("got the waiting tasks %+v, want the two of n2", waiting)
 		}
 		for _, task := range waiting { // it is pending if n0 was killed before it had stored the placement, and else lost
-			const want = "node n0 has just started, and waits to hear from n2 until"
+			const want = "node n0 has just started and is waiting for n2 until"
 			if !strings.Contains(task.Reason, want) || strings.Contains(task.Reason, "n1") {
 				t.Errorf("%s has the reason %q, want %q, and nothing of n1", task.ID, task.Reason, want)
 			}

@@ -60,7 +60,7 @@ func TestHostileNode(t *testing.T) {
 		for first == "" {
 			first = <-said
 		}
-		if !strings.Contains(first, `"too_many"`) || !strings.Contains(first, "32 questions") {
+		if !strings.Contains(first, `"too_many"`) || !strings.Contains(first, "32 requests") {
 			t.Errorf("a node with too many open questions gets the answer %q", first)
 		}
 		answers("while one node has too many open questions")
@@ -73,7 +73,12 @@ func TestHostileNode(t *testing.T) {
 			if err := msgio.NewVarintWriter(s).WriteMsg([]byte(junk)); err != nil {
 				continue // the other side has closed the stream
 			}
-			_, _ = io.Copy(io.Discard, s) // until an error, or the end of the answer
+
+			response, _ := io.ReadAll(s) // until an error, or the end of the response
+			got := strings.Contains(string(response), `"unknown_op":true`)
+			if want := junk == `{"op":"nonsense"}`; got != want {
+				t.Errorf("request %.40q: got the response %q, want unknown_op to be %t", junk, response, want)
+			}
 		}
 		answers("after nonsense")
 
@@ -94,7 +99,7 @@ func TestHostileNode(t *testing.T) {
 				err = msgio.NewVarintWriter(s).WriteMsg(b)
 			}
 		})
-		c.Refused(api.NodeUnreachable, "its answer is over")(sane.Agent.NodeContainers(t.Context(), evil.Name))
+		c.Refused(api.NodeUnreachable, "the response exceeds")(sane.Agent.NodeContainers(t.Context(), evil.Name))
 		if endless > 200 {
 			t.Errorf("%d frames of an endless answer were read, want 200 at most", endless)
 		}
@@ -142,7 +147,7 @@ func TestFullTable(t *testing.T) {
 		for i := range 4 {
 			c.Submit(n, peertest.Service(fmt.Sprint("fill", i), 0))
 		}
-		c.Refused(api.TableFull, "8 records of 8")(n.Agent.Submit(t.Context(), peertest.Service("more", 0), api.WriteOptions{}))
+		c.Refused(api.TableFull, "8 of 8 records")(n.Agent.Submit(t.Context(), peertest.Service("more", 0), api.WriteOptions{}))
 		alarmed := func() bool { return strings.Contains(n.Alarms(), "table_full ") }
 		c.Within(10*time.Second, "the alarm is raised", peertest.Is(alarmed, true))
 		c.Scale(n, "web", 1)
@@ -159,7 +164,7 @@ func TestFullTable(t *testing.T) {
 			switch {
 			case e.Type == api.EventAlarmTable:
 				raised++
-			case e.Type == api.EventAlarmCleared && strings.Contains(e.Message, "has room again"):
+			case e.Type == api.EventAlarmCleared && strings.Contains(e.Message, "is no longer full"):
 				cleared++
 			}
 			return nil

@@ -47,7 +47,7 @@ func TestClusterAllTablesLost(t *testing.T) {
 								peertest.Running(size, "old", c.Nodes...)))
 						for _, n := range c.Nodes {
 							c.Holds("all nodes say so",
-								peertest.AllOf(peertest.Alarmed(c.Nodes, n, "table_lost", "containers and volumes stay"),
+								peertest.AllOf(peertest.Alarmed(c.Nodes, n, "table_lost", "Containers and volumes are left untouched"),
 									peertest.Alarmed([]*peertest.Node{n}, n, "table_lost", "delete "+n.DataDir+"/table.lost")))
 						}
 						c.Holds("there is an event", peertest.HasEvent(c.Nodes, api.EventAlarmTableLost))
@@ -120,7 +120,7 @@ func TestClusterTableComesBack(t *testing.T) {
 		blank.Start()
 		c.Pass(3 * time.Minute)
 		c.Holds("the container stays", peertest.AllOf(peertest.Running(1, "web", hurt),
-			peertest.Alarmed([]*peertest.Node{hurt, blank}, hurt, "table_lost", "table")))
+			peertest.Alarmed([]*peertest.Node{hurt, blank}, hurt, "table_lost", "cluster state")))
 
 		whole.Start()
 		c.Within(time.Minute, "the table is back",

@@ -46,7 +46,7 @@ func TestClusterOfOneReleaseMeetsTheNext(t *testing.T) {
 		fails := func(about string) {
 			t.Helper()
 			e := c.Refused(api.NewerRelease)(asked.Scale(t.Context(), "web", 9, api.WriteOptions{}))
-			if !strings.Contains(e.Detail, about) || !strings.Contains(e.Detail, "node n1 ") || e.Hint == "" {
+			if !strings.Contains(e.Detail, about) || !strings.Contains(e.Detail, "written by node n1") || e.Hint == "" {
 				t.Errorf("got the error %v (%s), want one that names %s and the node that wrote it", e, e.Hint, about)
 			}
 			c.Refused(api.NewerRelease)(asked.Stop(t.Context(), "web", api.WriteOptions{}))

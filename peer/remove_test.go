@@ -125,7 +125,7 @@ func TestClusterJoinWithoutToken(t *testing.T) {
 		c.Refused(api.JoinFailed, "cannot reach "+other.Address())(n.Agent.JoinCluster(ctx, joining))
 		c.Pass(time.Minute)
 		c.Did(n.Agent.RemoveNode(ctx, other.Name))
-		c.Refused(api.Invalid, "needs a token")(n.Agent.JoinCluster(ctx, joining))
+		c.Refused(api.Invalid, "requires a token")(n.Agent.JoinCluster(ctx, joining))
 	})
 }
 
@@ -150,13 +150,13 @@ func TestClusterMachineInstalledAnew(t *testing.T) {
 			c.Says(task, func(t api.Task) bool { return strings.Contains(t.Reason, want) })
 		}
 		c.Crash(old)
-		says("pg.0", "orch move pg.0 NODE starts it with them")
+		says("pg.0", "if you restore the data on another node, run: orch move pg.0 NODE")
 
 		anew := c.Add(peertest.EightCPUs)
 		anew.Configure = func(cfg *peer.Config) { cfg.Name = old.Name }
 		anew.Start()
-		says("pg.0", "orch move pg.0 n2 starts it with them, and then run orch deploy there")
-		says("site.0", "another node is called n2 now")
+		says("pg.0", "restore the data there, then run: orch move pg.0 n2; then run on that node: orch deploy")
+		says("site.0", "the name n2 now belongs to a new node")
 		if got, err := asked.Agent.Node(ctx, "n2"); err != nil || got.ID != anew.ID {
 			t.Errorf("the name stands for %s, %v, want the live node %s", got.ID, err, anew.ID)
 		}
@@ -165,7 +165,7 @@ func TestClusterMachineInstalledAnew(t *testing.T) {
 			t.Fatalf("removed %s, %v, want the dead node %s", got.ID, err, old.ID)
 		}
 		c.Refused(api.NodeAlive)(asked.Agent.RemoveNode(ctx, "n2"))
-		says("pg.0", "has left the cluster; another node is called n2 now")
+		says("pg.0", "has left the cluster; a new node is now named n2")
 		says("site.0", "orch deploy")
 
 		c.Did(asked.Agent.MoveTask(ctx, "pg.0", api.Moving{Node: "n2"}))

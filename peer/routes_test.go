@@ -78,7 +78,7 @@ func unsupportedRoutes(t *testing.T, service api.Service, view func() api.View) 
 				Detail string
 			}
 			testkit.Must(t, json.Unmarshal(w.Body.Bytes(), &problem))
-			lacksEngine := strings.HasSuffix(problem.Detail, "runs no containers") // the node's own method says so
+			lacksEngine := strings.HasSuffix(problem.Detail, "does not run containers") // the node's own method says so
 			if problem.Code == api.NotSupported && !lacksEngine {
 				found[id] = problem.Detail
 			}

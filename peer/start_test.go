@@ -116,7 +116,7 @@ func TestClusterRestartOfATask(t *testing.T) {
 		begun := c.Now()
 		task, err := asked.Agent.RestartTask(t.Context(), "web.1")
 		if err != nil || task.Attempt != "web.1@1" || task.State != api.Starting || task.Restarts != 1 ||
-			task.Reason != "restarted in place: asked to" {
+			task.Reason != "restarted in place: on request" {
 			t.Fatalf("restarting web.1: %+v, %v", task, err)
 		}
 		c.Refused(api.NotRunning)(asked.Agent.RestartTask(t.Context(), "web.1@1"))

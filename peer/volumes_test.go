@@ -43,7 +43,7 @@ func TestClusterTaskWaitsForALostVolume(t *testing.T) {
 		testkit.Must(t, n.Volumes.Prune("data"))
 		n.Start()
 		c.NoStarts(time.Minute, "without the volume")
-		if got, want := c.Why(n, "db.0"), "does not have its volume data"; !strings.Contains(got, want) {
+		if got, want := c.Why(n, "db.0"), "volume data no longer exists"; !strings.Contains(got, want) {
 			t.Errorf("got the reason %q, want one with %q", got, want)
 		}
 	})

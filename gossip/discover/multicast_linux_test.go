@@ -98,7 +98,7 @@ func TestFindOnLoopback(t *testing.T) {
 	answer(t, key, node("closed", "127.0.0.1:7071"), node("open", "127.0.0.1:7171"), node("hidden", "127.0.0.1:7271"))
 	find(t, key, "[{open 127.0.0.1:7171 true} {closed 127.0.0.1:7071 false}] <nil>")
 	_, err := discover.Find(t.Context(), foreign)
-	if !errors.Is(err, discover.ErrNobody) || !strings.Contains(err.Error(), "within 4s (asked through lo)") {
+	if !errors.Is(err, discover.ErrNobody) || !strings.Contains(err.Error(), "within 4s (queried on lo)") {
 		t.Errorf("with another key: %v, want %v", err, discover.ErrNobody)
 	}
 }
@@ -124,7 +124,7 @@ func TestPortIsTaken(t *testing.T) {
 	defer c.Close()
 	_, err = discover.Find(t.Context(), key)
 	for what, err := range map[string]error{"find": err, "answer": discover.Answer(t.Context(), key, nil)} {
-		if err == nil || !strings.Contains(err.Error(), "does another program keep port 5353/udp for itself?") {
+		if err == nil || !strings.Contains(err.Error(), "is another program using port 5353/udp exclusively?") {
 			t.Errorf("%s: got %v", what, err)
 		}
 	}
@@ -141,7 +141,7 @@ func TestFindFromOtherMachines(t *testing.T) {
 	if !inNetwork(t, "ip link set lo up; ip addr add 10.9.0.1/32 dev lo") {
 		return
 	}
-	const nobody = "found [] no node answered by mDNS"
+	const nobody = "found [] no node responded to mDNS"
 	var machines []*machine
 	for _, c := range []struct{ link, addr, want string }{
 		{"eth0", "10.0.0.%d/24", "found [{lan 10.0.0.1:7071 true} {vpn 10.0.0.1:7171 true} {six 10.0.0.1:7271 true}] <nil>"},

@@ -35,9 +35,9 @@ func TestPickAdvertise(t *testing.T) {
 		{"an interface", "wg0", "203.0.113.1", "203.0.113.7", ifaces, "10.8.0.2", "wg0, --advertise", ""},
 		{"an interface and a port", "wg0:8000", "", "", ifaces, "10.8.0.2", "wg0, --advertise", ""},
 		{"an engine on demand", "docker0", "", "", ifaces, "172.17.0.1", "docker0, --advertise", ""},
-		{"no such interface", "tun9", "", "", ifaces, "", "", "there are lo, docker0, eth0, wg0"},
+		{"no such interface", "tun9", "", "", ifaces, "", "", "available: lo, docker0, eth0, wg0"},
 		{"any address", "0.0.0.0", "", "", ifaces, "", "", "no other node can reach"},
-		{"bad port", "wg0:x", "", "", ifaces, "", "", "with or without :PORT"},
+		{"bad port", "wg0:x", "", "", ifaces, "", "", "with an optional :PORT"},
 	}
 	for _, tt := range tests {
 		var source netip.Addr
@@ -109,14 +109,14 @@ func TestAddressIsKept(t *testing.T) {
 			"100.64.0.2", "wg0, as before: the way to 100.64.0.1", false},
 		{"another address of the interface", presence.AdvertiseConfig{Stored: joined},
 			[]presence.NetInterface{lo, eth, iface("wg0", "100.64.0.77", "2001:db8::77")},
-			"100.64.0.77", "wg0, which had 100.64.0.2 before: the way to 100.64.0.1", false},
+			"100.64.0.77", "wg0, previously 100.64.0.2: the way to 100.64.0.1", false},
 		{"another name of the interface", presence.AdvertiseConfig{Stored: joined},
 			[]presence.NetInterface{lo, eth, iface("wg1", "100.64.0.2")},
 			"100.64.0.2", "wg1, as before: the way to 100.64.0.1", false},
 		{"the interface is not up yet", presence.AdvertiseConfig{Stored: joined}, []presence.NetInterface{lo, eth},
-			"192.168.1.9", "eth0, the default route, until wg0 is there again", true},
+			"192.168.1.9", "eth0, the default route, until wg0 is available again", true},
 		{"no interface is", presence.AdvertiseConfig{Stored: joined}, []presence.NetInterface{lo},
-			"100.64.0.2", "as before, though wg0 is not there now", true},
+			"100.64.0.2", "as before, though wg0 is currently unavailable", true},
 		{"a router in front", presence.AdvertiseConfig{Stored: router}, []presence.NetInterface{lo, eth},
 			"198.51.100.9", "as before: --advertise", false},
 		{"of an older release", presence.AdvertiseConfig{Stored: presence.Advertised{Addr: ip("100.64.0.2")}},
@@ -124,7 +124,7 @@ func TestAddressIsKept(t *testing.T) {
 			"100.64.0.2", "wg0, as before", false},
 		{"of an older release, and gone", presence.AdvertiseConfig{Stored: presence.Advertised{Addr: ip("100.64.0.3")}},
 			[]presence.NetInterface{lo, eth, vpn},
-			"192.168.1.9", "eth0, the default route, until 100.64.0.3 is there again", true},
+			"192.168.1.9", "eth0, the default route, until 100.64.0.3 is available again", true},
 	}
 	for _, tt := range tests {
 		source := ip("192.168.1.9") // of the default route, and on the way to every other host of the LAN

@@ -131,7 +131,7 @@ func TestCheckReachable(t *testing.T) {
 	bad := startMember(t, closed)
 	bad.join(t, helper)
 	err := bad.CheckReachable(t.Context(), helper.cfg.Host.ID())
-	want := "127.0.0.1 cannot reach this node at 127.0.0.1 (1/tcp refuses; the rest works): open TCP 1 or give --advertise"
+	want := "127.0.0.1 cannot reach this node at 127.0.0.1 (1/tcp refuses; the other ports work): open TCP 1 or set --advertise"
 	if fmt.Sprint(err) != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -163,7 +163,7 @@ func TestCheckReachableAsksABusyHelperAgain(t *testing.T) {
 	<-refused // one stream too many: the node is handling all others
 	soon, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	want := "127.0.0.1 did not say in time whether it reaches this node (is one of the two very busy?): try again: "
+	want := "timed out waiting for 127.0.0.1 to confirm that it can reach this node (either node may be overloaded; try again): "
 	if err := node.CheckReachable(soon, helper.cfg.Host.ID()); !strings.HasPrefix(fmt.Sprint(err), want) {
 		t.Errorf("with no time to wait: %v, want %s…", err, want)
 	}
@@ -191,10 +191,10 @@ func TestExplainDialback(t *testing.T) {
 	}{
 		{presence.DialbackResponse{GossipTCP: o, GossipUDP: o, PeerTCP: o}, "<nil>"},
 		{presence.DialbackResponse{GossipTCP: o, GossipUDP: u, PeerTCP: o},
-			"203.0.113.7 cannot reach this node at 192.168.1.9:7071/udp (tcp works): open UDP 7071 or give --advertise"},
+			"203.0.113.7 cannot reach this node at 192.168.1.9:7071/udp (tcp works): open UDP 7071 or set --advertise"},
 		{
 			presence.DialbackResponse{GossipTCP: o, GossipUDP: o, PeerTCP: r},
-			"(7072/tcp refuses; the rest works): open TCP 7072 or give --advertise",
+			"(7072/tcp refuses; the other ports work): open TCP 7072 or set --advertise",
 		},
 		{presence.DialbackResponse{GossipTCP: u, GossipUDP: u, PeerTCP: u},
 			"(7071/tcp does not answer, 7071/udp does not answer, 7072/tcp does not answer): open TCP 7071, UDP 7071, TCP 7072"},

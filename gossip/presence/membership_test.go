@@ -182,8 +182,8 @@ func TestJoinSaysWhy(t *testing.T) {
 			"cannot reach " + nobody + ": connection refused: is orch running there, and is " + port + " its gossip port?",
 		},
 		{"itself", s.gossipAddr(), presence.ErrUnreachable, "own address"},
-		{"not orch", web.Addr().String(), presence.ErrUnreachable, "is not orch's gossip, or the network loses large packets"},
-		{"no address", "a b", presence.ErrUnreachable, "want HOST or HOST:PORT"},
+		{"not orch", web.Addr().String(), presence.ErrUnreachable, "another program is listening there, or the network drops large packets"},
+		{"no address", "a b", presence.ErrUnreachable, "expected HOST or HOST:PORT"},
 	}
 	for _, tt := range tests {
 		start := time.Now()
@@ -308,7 +308,7 @@ func TestTwoMachinesWithOneKey(t *testing.T) {
 		addrs = append(addrs, n.gossipAddr())
 	}
 	for i, logged := range logs {
-		if got := logged("uses the key of this node"); !strings.Contains(got, addrs[1-i]) || !strings.Contains(got, "orch join PEER") {
+		if got := logged("is using this node's key"); !strings.Contains(got, addrs[1-i]) || !strings.Contains(got, "orch join PEER") {
 			t.Errorf("got %s, want the address %s and what to do", got, addrs[1-i])
 		}
 	}
@@ -321,7 +321,7 @@ func TestAloneSaysWhatToDo(t *testing.T) {
 	cfg.Seeds = []string{fmt.Sprintf("127.0.0.1:%d", memberPort(t))}
 	logged := logOf(&cfg)
 	startMember(t, cfg)
-	got := logged("this node is alone")
+	got := logged("cannot reach any known node")
 	for _, want := range []string{"connection refused", "7071 (TCP and UDP) and 7072 (TCP)", "orch join PEER"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q in it", got, want)
@@ -367,7 +367,7 @@ func TestReleasesTooFarApart(t *testing.T) {
 	if w, ok := old.VersionsOf("between"); !ok || w != (wire.Versions{Min: 1, Max: 2}) {
 		t.Errorf("the older one knows that the newer one speaks %v, %v, want 1 to 2", w, ok)
 	}
-	want := fmt.Sprintf("the versions of orch are too far apart: node %s speaks the protocol between nodes in the versions 1 to 1, node %s in 2 to 3: upgrade orch on node %s first",
+	want := fmt.Sprintf("the versions of orch are too far apart: node %s supports protocol versions 1 to 1, but node %s supports 2 to 3: upgrade orch on node %s first",
 		old.gossipAddr(), last.gossipAddr(), old.gossipAddr())
 	for _, door := range []*memberNode{old, between} {
 		began := time.Now()

@@ -74,7 +74,7 @@ func TestCheckBehindNAT(t *testing.T) {
 	failed := presence.ExplainDialback("203.0.113.7", members.Member{}, presence.DialbackResponse{})
 	server, home := startMember(t, memberWithRoutes(t, false)), startMember(t, memberWithRoutes(t, true))
 	home.join(t, server)
-	if note, err := home.CheckBehindNAT(failed); err != nil || !strings.Contains(note, "cannot relay") {
+	if note, err := home.CheckBehindNAT(failed); err != nil || !strings.Contains(note, "cannot act as a relay") {
 		t.Errorf("got %q, %v; want a note", note, err)
 	}
 	if _, err := home.CheckBehindNAT(presence.ErrUnreachable); !errors.Is(err, presence.ErrUnreachable) {

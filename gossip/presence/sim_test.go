@@ -272,7 +272,7 @@ func TestSimReachableByTCPOnly(t *testing.T) {
 		}
 		net.SetLoss(1)
 		got := fmt.Sprint(b.CheckReachable(t.Context(), a.cfg.Host.ID()))
-		want := "10.0.0.1 cannot reach this node at 10.0.0.2:7071/udp (tcp works): open UDP 7071 or give --advertise"
+		want := "10.0.0.1 cannot reach this node at 10.0.0.2:7071/udp (tcp works): open UDP 7071 or set --advertise"
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -229,7 +229,7 @@ func TestCheckReachableBehindUDPBlackHole(t *testing.T) {
 	node.join(t, helper)
 	start := time.Now()
 	got := fmt.Sprint(node.CheckReachable(t.Context(), helper.cfg.Host.ID()))
-	want := fmt.Sprintf("127.0.0.1 cannot reach this node at 127.0.0.1:%d/udp (tcp works): open UDP %[1]d or give --advertise",
+	want := fmt.Sprintf("127.0.0.1 cannot reach this node at 127.0.0.1:%d/udp (tcp works): open UDP %[1]d or set --advertise",
 		cfg.AdvertisePort)
 	if got != want {
 		t.Errorf("got %s, want %s", got, want)

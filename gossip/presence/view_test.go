@@ -13,7 +13,7 @@ func TestStatusNews(t *testing.T) {
 		"dead":      {ID: "b", Status: members.Failed},
 	}
 	for name, want := range map[string]string{
-		"reloaded": "member goes on with another boot", "successor": "member is alive", "dead": "member is failed",
+		"reloaded": "member has restarted", "successor": "member is alive", "dead": "member is failed",
 	} {
 		if got := statusNews(all[name], all); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)

@@ -137,7 +137,7 @@ func TestStreamLimitOfOnePeer(t *testing.T) {
 					said <- string(b)
 				}()
 			}
-			return strings.Contains(<-said, fmt.Sprintf("busy: %d streams at once with one peer", each))
+			return strings.Contains(<-said, fmt.Sprintf("busy: too many concurrent streams (limit: %d per peer", each))
 		})
 		a.unhurt(usage{1 << 20, base.heap})
 		for _, s := range held {

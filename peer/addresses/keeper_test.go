@@ -180,18 +180,18 @@ func TestAddSaysWhyNot(t *testing.T) {
 		own, _, _ := strings.Cut(h.Nodes[1].Address(), ":")
 		h.LAN.AddDevice(ip.Next())
 		for _, c := range [][2]string{
-			{own, "own address of node " + h.Nodes[1].Name},
+			{own, "already the address of node " + h.Nodes[1].Name},
 			{ip.Next().String(), peertest.DeviceMAC},
-			{"192.0.2.50", "not in that subnet"},
+			{"192.0.2.50", "not in the address's subnet"},
 			{"2001:db8::1", "IPv4"},
 			{"10.0.9.50/24", "prefix"},
-			{"224.0.0.1", "of a LAN"},
+			{"224.0.0.1", "usable on a LAN"},
 		} {
 			h.Refused(api.Invalid, c[1])(h.add(c[0]))
 			h.wantList("")
 		}
 		h.LAN.Split(h.Nodes[0])
-		h.Refused(api.Invalid, "do not hear each other")(h.add(ip.String()))
+		h.Refused(api.Invalid, "do not receive each other's ARP packets")(h.add(ip.String()))
 		h.wantList("")
 		h.Within(time.Second, "no holder", peertest.Is(func() int { return len(h.LAN.Holders(ip)) }, 0))
 	})
@@ -209,15 +209,15 @@ func TestNodesThatCannot(t *testing.T) {
 			return rpc.AddressRolesResponse{}, api.Errorf(api.BadRequest, "node n3 does not know the question")
 		})
 		h.Did(h.add(ip.String()))
-		const others = "n0 cannot has --no-domains; n1 cannot has --publish-on; " +
-			"n2 cannot is part of a lab, which leaves the machine's interfaces alone; n3 cannot runs an older orch"
+		const others = "n0 cannot runs with --no-domains; n1 cannot runs with --publish-on; " +
+			"n2 cannot is a lab node, which does not change the host's interfaces; n3 cannot runs an older version of orch"
 		h.wantList("n4 holds; " + others)
 
 		h.isCalm()
 		h.Crash(h.Nodes[4])
 		h.awaitAlert(time.Minute, api.AlertAddressUnheld, "orch address ls")
 		h.Refused(api.Invalid, "no node can hold")(h.add(ip.String()))
-		h.wantList(others + "; n4 unknown is away")
+		h.wantList(others + "; n4 unknown is unreachable")
 		h.Nodes[4].Start()
 		h.Within(time.Minute, "no alert", peertest.Is(h.alerts, ""))
 	})
@@ -238,13 +238,13 @@ func TestConflicts(t *testing.T) {
 	atHome(t, 2, func(h home) {
 		h.Did(h.add(ip.String()))
 		h.LAN.Split(h.Nodes[0])
-		h.awaitAlert(90*time.Second, api.AlertAddressConflict, "do not hear each other")
+		h.awaitAlert(90*time.Second, api.AlertAddressConflict, "do not receive each other's ARP packets")
 		h.LAN.Split()
 		h.Within(time.Minute, "no alert", peertest.Is(h.alerts, ""))
 		h.LAN.AddDevice(ip)
 		h.Crash(h.holder())
 		h.awaitAlert(30*time.Second, api.AlertAddressConflict, peertest.DeviceMAC)
-		h.awaitAlert(time.Minute, api.AlertAddressConflict, "no node does")
+		h.awaitAlert(time.Minute, api.AlertAddressConflict, "instead of a node")
 	})
 }
 

@@ -83,11 +83,11 @@ func TestTakeRefuses(t *testing.T) {
 		file, content string // the file is replaced, or removed if content is "-"
 		want          string
 	}{
-		{"secret", "-", "there is no cluster"},
+		{"secret", "-", "no cluster found"},
 		{identity.Table, "-", "is lost"},
 		{identity.Table, "", "is lost"},
 		{identity.Table, strings.Repeat("junk", 10000), "is lost"},
-		{identity.TableLost, "", "no member has given it back"},
+		{identity.TableLost, "", "has not been recovered from another node"},
 		{"table.former", "", "has not synced"},
 		{"clone", "", "is a clone"},
 	} {
@@ -120,7 +120,7 @@ func TestSaveReplacesOnlyABackupOfItsCluster(t *testing.T) {
 		{string(encoded(t, b, "")[:100]), "<nil>"},
 		{string(encoded(t, other, "sesame")), "another cluster"},
 		{string(encoded(t, b, "barley")), "passphrase is wrong"},
-		{"my notes", "no backup"},
+		{"my notes", "not a backup"},
 	} {
 		dir := testkit.MemoryDir(t)
 		path := filepath.Join(dir, "file")

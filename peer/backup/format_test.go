@@ -56,9 +56,9 @@ func TestDecode(t *testing.T) {
 		{"a greeting before an encrypted one", "\x1b[0m" + sealed, "open sesame", "<nil>"},
 		{"no passphrase", sealed, "", "--passphrase-file"},
 		{"wrong passphrase", sealed, "open barley", "the passphrase is wrong"},
-		{"later format", strings.Replace(plain, "1", "2", 1), "", "format 2, and this release of orch reads 1"},
-		{"empty", "", "", "no backup"},
-		{"no key", string(encoded(t, &Backup{}, "")), "", "it has no key"},
+		{"later format", strings.Replace(plain, "1", "2", 1), "", "format 2, but this version of orch reads format 1"},
+		{"empty", "", "", "not a backup"},
+		{"no key", string(encoded(t, &Backup{}, "")), "", "the cluster key is missing"},
 	} {
 		if _, err := Decode(strings.NewReader(c.content), c.passphrase); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: got %v, want %s", c.name, err, c.want)

@@ -46,11 +46,11 @@ func checkExample(t *testing.T, b *Backup) {
 		Unnamed: []Data{{Name: "/var/cache", Task: "cache.0", Node: "first"}},
 		Images:  []string{"app:1"}, Unheld: []string{"logs"}, Receivers: []string{"chat"},
 		Bound: []Binding{
-			{"cache", "unnamed volume at /var/cache on first"}, {"db", "volume pgdata on first"},
+			{"cache", "anonymous volume at /var/cache on first"}, {"db", "volume pgdata on first"},
 			{"files", "constraint node.id==" + string(second) + " (second)"}, {"files", "directory /srv/files on second"},
 		},
 		Tokens:  []api.Token{{Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}}},
-		LeftOut: []string{`"x/later": this release does not know such records`},
+		LeftOut: []string{`"x/later": record type is unknown to this version of orch`},
 	}
 	slices.Sort(want.Secrets)
 	if !reflect.DeepEqual(report, want) {
@@ -114,8 +114,8 @@ func TestRebuild(t *testing.T) {
 func TestWhyATaskWaits(t *testing.T) {
 	w, _, _ := rebuilt(t, example(t), newKey)
 	for name, want := range map[string]string{
-		"db":    "was on first before the restore: orch volume create pgdata --node NODE",
-		"files": "orch move files.0 NODE starts it with them",
+		"db":    "was on first before the restore; to adopt the volume on a node, run: orch volume create pgdata --node NODE",
+		"files": "once the data is on a node, run: orch move files.0 NODE",
 		"cache": "orch update cache -v NAME:/var/cache",
 	} {
 		j := w.Index.Jobs[name]
@@ -147,7 +147,7 @@ func TestWhatCannotBeRestoredIsNamed(t *testing.T) {
 	b.Records[i].Value = append([]byte(`{"later":true,`), b.Records[i].Value[1:]...)
 	w, _, report := rebuilt(t, b, newKey)
 	got := strings.Join(report.LeftOut, "\n")
-	for _, want := range []string{`"j/db": it has the field "later"`, `registry.example": no key`} {
+	for _, want := range []string{`"j/db": field "later" requires`, `registry.example": no cluster key`} {
 		if !strings.Contains(got, want) {
 			t.Errorf("left out: got %q, want %q in it", got, want)
 		}

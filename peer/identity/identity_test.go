@@ -314,7 +314,7 @@ func TestCorruptKey(t *testing.T) {
 			testkit.Write(t, file, b)
 			_, err := identity.Open(path)
 			if err == nil || errors.Is(err, identity.ErrInUse) || !strings.Contains(err.Error(), file) ||
-				!strings.Contains(err.Error(), "restore it") {
+				!strings.Contains(err.Error(), "restore the file") {
 				t.Errorf("got %v, want an error that names the file and says what to do", err)
 			}
 			if left, err := os.ReadFile(file); err != nil || string(left) != b {

@@ -204,7 +204,7 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 	named := slices.DeleteFunc(slices.Clone(spec.Access.Volumes), func(v api.Volume) bool { return !v.Named() })
 	for _, v := range named {
 		if _, err := e.VolumeFiles(ctx, v.Source); err != nil {
-			return c, fmt.Errorf("this node does not have its volume %s any more", v.Source)
+			return c, fmt.Errorf("volume %s no longer exists on this node", v.Source)
 		}
 	}
 	mounts, err := e.resolve(ctx, spec)

@@ -32,22 +32,23 @@ func TestAccessIsForTheNodeToAllow(t *testing.T) {
 		access api.Access
 		want   string // the end of the error
 	}{
-		{"privileged", nil, api.Access{Privileged: true}, "this node does not allow privileged (add that to its --allow or ORCH_ALLOW)"},
+		{"privileged", nil, api.Access{Privileged: true}, "this node does not allow privileged (missing from its --allow or ORCH_ALLOW)"},
 		{
 			"a namespace", []string{"privileged"}, api.Access{HostNamespaces: []string{"network"}},
-			"does not allow host-namespaces (add that to its --allow or ORCH_ALLOW)",
+			"does not allow host-namespaces (missing from its --allow or ORCH_ALLOW)",
 		},
 		{
 			"a device", nil, api.Access{Devices: []api.Device{{Source: "/dev/null", Target: "/dev/null", Permissions: "r"}}},
-			"does not allow devices (add that to its --allow or ORCH_ALLOW)",
+			"does not allow devices (missing from its --allow or ORCH_ALLOW)",
 		},
-		{"a mount", []string{"engine-socket"}, volume(dir), "does not allow host-mounts (add that to its --allow or ORCH_ALLOW)"},
+		{"a mount", []string{"engine-socket"}, volume(dir), "does not allow host-mounts (missing from its --allow or ORCH_ALLOW)"},
 		{
 			"the socket", []string{"host-mounts"}, volume(strings.TrimPrefix(r.cli.DaemonHost(), "unix://")),
-			"does not allow engine-socket (add that to its --allow or ORCH_ALLOW)",
+			"does not allow engine-socket (missing from its --allow or ORCH_ALLOW)",
 		},
-		{"all files", []string{"host-mounts"}, volume("/"), "does not allow engine-socket (add that to its --allow or ORCH_ALLOW)"},
-		{"a link to the socket", []string{"host-mounts"}, volume(link), "does not allow engine-socket (add that to its --allow or ORCH_ALLOW)"},
+		{"all files", []string{"host-mounts"}, volume("/"), "does not allow engine-socket (missing from its --allow or ORCH_ALLOW)"},
+		{"a link to the socket", []string{"host-mounts"}, volume(link),
+			"does not allow engine-socket (missing from its --allow or ORCH_ALLOW)"},
 		{"what is not there", []string{"host-mounts"}, volume(dir + "/nope"), "bind source path does not exist: " + dir + "/nope"},
 	} {
 		d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Allow: tt.allow})

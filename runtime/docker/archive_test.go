@@ -46,7 +46,7 @@ func TestArchive(t *testing.T) {
 	for h, err := entries.Next(); err == nil; h, err = entries.Next() {
 		got = append(got, h.Name)
 	}
-	if want := []string{"conf/", "conf/link"}; !slices.Equal(got, want) || !strings.Contains(said, `"/conf/password" is left out`) {
+	if want := []string{"conf/", "conf/link"}; !slices.Equal(got, want) || !strings.Contains(said, `skipping "/conf/password"`) {
 		t.Errorf("got %q and %q, want %q and a line about the secret", got, said, want)
 	}
 	if _, _, err := do(api.ArchiveGet, "/conf/password", nil); api.CodeOf(err) != api.Invalid {

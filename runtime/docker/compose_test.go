@@ -93,7 +93,7 @@ func TestComposeContainersOfASlowEngine(t *testing.T) {
 	inMemory(t, slow, func(t *testing.T, d *docker.Driver) {
 		testkit.Must(t, d.Check(t.Context()))
 		began := time.Now()
-		if _, err := d.ComposeContainers(t.Context()); !says(err, "does not answer") || time.Since(began) > 3*time.Second {
+		if _, err := d.ComposeContainers(t.Context()); !says(err, "is not responding") || time.Since(began) > 3*time.Second {
 			t.Errorf("got %v after %s, want within 3s that it does not answer", err, time.Since(began))
 		}
 	})

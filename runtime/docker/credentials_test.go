@@ -97,12 +97,12 @@ func TestCredentialHelpers(t *testing.T) {
 		{`"credHelpers":{"other.io":"test"}`, "known.io/a", "", ""},
 		{
 			`"credHelpers":{"known.io":"none"},` + store, "known.io/a", "",
-			"(no credentials: docker-credential-none, which docker's configuration names, is not in the PATH of the agent)",
+			"(no credentials: credential helper docker-credential-none from the Docker configuration was not found in the agent's PATH)",
 		},
-		{`"credsStore":"../test"`, "known.io/a", "", `(no credentials: "../test" does not name a credential helper)`},
+		{`"credsStore":"../test"`, "known.io/a", "", `(no credentials: invalid credential helper name "../test")`},
 		{store, "broken.io/a", "", "(no credentials: docker-credential-test: exit status 1: the keychain is locked unlock it)"},
-		{store, "words.io/a", "", "(no credentials: docker-credential-test did not answer with credentials in JSON, or its answer was too long)"},
-		{store, "endless.io/a", "", "or its answer was too long)"},
+		{store, "words.io/a", "", "(no credentials: the output of docker-credential-test is too long or is not valid credentials JSON)"},
+		{store, "endless.io/a", "", "is too long or is not valid credentials JSON)"},
 	} {
 		testkit.Write(t, filepath.Join(dir, "config.json"), "{"+tt.config+"}")
 		spec := f.spec()

@@ -197,7 +197,7 @@ func TestNoSuchImageOrProgram(t *testing.T) {
 		words       []string
 		pulls       bool
 	}{
-		"never":       {"localhost:1/none:v1", "never", []string{"localhost:1/none:v1 is not on this node", "never to pull"}, false},
+		"never":       {"localhost:1/none:v1", "never", []string{"localhost:1/none:v1 is not on this node", "policy is never"}, false},
 		"unreachable": {"localhost:1/none:v1", "missing", []string{"image localhost:1/none:v1: ", "connection refused"}, true},
 		"always":      {"localhost:1/none", "always", []string{"image localhost:1/none: ", "connection refused"}, true},
 		"no image":    {"", "missing", []string{"needs an image"}, false},
@@ -262,7 +262,7 @@ func TestForeignContainers(t *testing.T) {
 		}
 	}
 	if _, err := r.Start(t.Context(), r.spec("taken", "sleep"), nil); err == nil || errors.Is(err, runtime.ErrBusy) ||
-		!strings.Contains(err.Error(), "taken by a container that is not of orch") {
+		!strings.Contains(err.Error(), "in use by a container not managed by orch") {
 		t.Errorf("Start under a foreign name: %v, want words for it", err)
 	}
 	if list, err := r.List(t.Context()); err != nil || len(list) != 1 || list[0].ID != theirs.ID {

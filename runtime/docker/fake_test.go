@@ -311,7 +311,7 @@ func TestPull(t *testing.T) {
 	given, err = start(`{"errorDetail":{"message":"denied: requested access"},"error":"pull access denied for a/b"}`)
 	if err == nil ||
 		!strings.HasSuffix(err.Error(),
-			"image ghcr.io/a/b:v1: pull access denied for a/b (no credentials: docker-credential-nosuch, which docker's configuration names, is not in the PATH of the agent)") {
+			"image ghcr.io/a/b:v1: pull access denied for a/b (no credentials: credential helper docker-credential-nosuch from the Docker configuration was not found in the agent's PATH)") {
 		t.Errorf("Start: %v, want the registry's words and the helper", err)
 	}
 	if given.Username != "" {
@@ -321,11 +321,11 @@ func TestPull(t *testing.T) {
 	write(`{"auths":{"ghcr.io":{"auth":"dXNlcjpwYTpzcw=="}}}`)
 	given, err = start(`{"error":"denied: denied"}`)
 	if given.Username != "all" || !errors.Is(err, runtime.ErrRefused) ||
-		!strings.HasSuffix(err.Error(), "denied: denied (if the name is right, orch login ghcr.io lets all nodes have it)") {
+		!strings.HasSuffix(err.Error(), "denied: denied (check the image name; to give all nodes access, run: orch login ghcr.io)") {
 		t.Errorf("the registry refuses the login of the node, and then that of the cluster: the last was %+v, and Start: %v", given, err)
 	}
 	write(`{"auths":`) // of no use, and in nobody's way
-	if _, err = start(`{"status":"Pulling`); !says(err, "ended early") {
+	if _, err = start(`{"status":"Pulling`); !says(err, "was interrupted") {
 		t.Errorf("Start: %v, want that the pull ended early", err)
 	}
 }
@@ -487,7 +487,7 @@ func TestOddLogs(t *testing.T) {
 		"no text":    {frame(1, stamp+"a\n")[:8], nil, "ended early"},
 		"huge":       {"\x01\x00\x00\x00\xff\xff\xff\xff", nil, "frame of 4294967295 bytes"},
 		"odd stream": {frame(9, stamp+"a\n"), nil, "stream 9"},
-		"engine's":   {frame(3, "disk on fire"), nil, "the engine says: disk on fire"},
+		"engine's":   {frame(3, "disk on fire"), nil, "error from the docker engine: disk on fire"},
 		"two in long": {
 			frame(1, stamp+strings.Repeat("é", 10_000)+"\n"),
 			[]string{"stdout " + strings.Repeat("é", 8192) + "+ 1", "stdout " + strings.Repeat("é", 1808) + " 1"}, "",

@@ -108,7 +108,7 @@ func TestEngineHangs(t *testing.T) {
 			own.Go(func() {
 				begun := time.Now()
 				err := calls[what](context.Background())
-				if took := time.Since(begun); !says(err, "does not answer") || took > 10*time.Second {
+				if took := time.Since(begun); !says(err, "is not responding") || took > 10*time.Second {
 					t.Errorf("%s without a deadline took %s and said %v, want within 10s that it does not answer", what, took, err)
 				}
 			})

@@ -101,7 +101,7 @@ func TestFreezeWriters(t *testing.T) {
 	}
 	spec.Labels.Slot = 1
 	other := r.start(t, spec)
-	if _, err := frozen.Resume(); !says(err, "begun to write") {
+	if _, err := frozen.Resume(); !says(err, "started writing") {
 		t.Errorf("with one that came meanwhile: %v", err)
 	}
 	testkit.Must(t, d.Lease(t.Context(), []string{c.ID}, time.Now().Add(-time.Second)))

@@ -85,7 +85,7 @@ func TestHealthOutOfReach(t *testing.T) {
 	r, _ := secondRig(t, dockertest.SecondConfig{Machine: "m1"})
 	spec := r.spec("web", "serve", "8080")
 	spec.Check = api.Healthcheck{HTTP: ":8080/200", Interval: ready.Interval, Retries: 1}
-	const want = "its health cannot be checked: this node does not reach the networks of its docker engine; publish port 8080 with -p, or use --health-cmd"
+	const want = "the health check cannot run: this node cannot reach the networks of its docker engine; publish port 8080 with -p, or use --health-cmd"
 	if c := awaitHealth(t, r, r.start(t, spec).ID, ""); c.HealthReport != want {
 		t.Errorf("the report is %q, want %q", c.HealthReport, want)
 	}
@@ -113,11 +113,11 @@ func TestHealthByCommand(t *testing.T) {
 		"starting": {r.image, late, []string{"sleep"}, runtime.HealthStarting, ""},
 		"missing": {
 			r.image, api.Healthcheck{Test: []string{"CMD-SHELL", "true"}, Interval: ready.Interval, Retries: 1}, []string{"sleep"}, "",
-			"its health check cannot run: the image has no /bin/sh",
+			"the health check cannot run: the image has no /bin/sh",
 		},
 		"absent": {
 			r.image, api.Healthcheck{Test: []string{"CMD", "curl", "localhost"}}, []string{"sleep"}, "",
-			"its health check cannot run: the image has no curl",
+			"the health check cannot run: the image has no curl",
 		},
 		"image":    {checked, api.Healthcheck{}, []string{"sleep"}, runtime.Unhealthy, "open /other: no such file or directory"},
 		"replaced": {checked, ready, []string{"touch", "/ready", "sleep"}, runtime.Healthy, ""},

@@ -112,11 +112,11 @@ func TestOptionsThatTheNodeLacks(t *testing.T) {
 		"a user": {api.ContainerOptions{User: "nobody"}, "unable to find user nobody"},
 		"a GPU": {
 			api.ContainerOptions{GPUs: api.GPUs{Count: 1, Driver: "nobody"}},
-			"the docker engine of this node cannot give GPUs to containers",
+			"this node's docker engine cannot provide GPUs to containers",
 		},
 		"a high limit": {
 			api.ContainerOptions{Ulimits: map[string]api.Ulimit{"nofile": {Soft: 1 << 40, Hard: 1 << 40}}},
-			"a ulimit of this task is higher than the docker engine of this node can set: lower it",
+			"a ulimit of this task exceeds the maximum of this node's docker engine: lower the ulimit",
 		},
 	} {
 		spec := r.spec("web", "sleep")
@@ -146,9 +146,9 @@ func TestCapabilities(t *testing.T) {
 		{"admin", "capabilities", []string{"NET_ADMIN"}, nil, netAdmin},
 		{"raw", "net-raw", []string{"NET_RAW"}, nil, netRaw},
 		{"rawdrop", "net-raw", nil, []string{"NET_RAW"}, usual},
-		{"refused", "net-raw", []string{"NET_ADMIN"}, nil, "does not allow capabilities (add that to its --allow or ORCH_ALLOW)"},
-		{"norawadd", "capabilities", []string{"NET_RAW"}, nil, "does not allow net-raw (add that to its --allow or ORCH_ALLOW)"},
-		{"all", "", []string{"ALL"}, nil, "does not allow capabilities,net-raw (add that to its --allow or ORCH_ALLOW)"},
+		{"refused", "net-raw", []string{"NET_ADMIN"}, nil, "does not allow capabilities (missing from its --allow or ORCH_ALLOW)"},
+		{"norawadd", "capabilities", []string{"NET_RAW"}, nil, "does not allow net-raw (missing from its --allow or ORCH_ALLOW)"},
+		{"all", "", []string{"ALL"}, nil, "does not allow capabilities,net-raw (missing from its --allow or ORCH_ALLOW)"},
 	} {
 		d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Allow: strings.Fields(tt.allow)})
 		spec := r.spec(tt.what, "cat", "/proc/self/status")

@@ -24,7 +24,7 @@ func TestPrepare(t *testing.T) {
 		{"missing", "missing", false, `{"status":"done"}`, true, ""},
 		{"wanted anew", "always", true, `{"status":"done"}`, true, ""},
 		{"not to be had", "missing", false, `{"error":"manifest unknown"}`, true, "image ghcr.io/a/b:v1: manifest unknown"},
-		{"never to be pulled", "never", false, `{}`, false, "never to pull it"},
+		{"never to be pulled", "never", false, `{}`, false, "the pull policy is never"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t)

@@ -14,8 +14,8 @@ import (
 // elsewhere or have networks of their own.
 func TestReach(t *testing.T) {
 	const (
-		noNetwork = "this node does not reach the networks of its docker engine; publish port 80 with -p, or use --health-cmd"
-		noHost    = "the host network of the docker engine is not that of this node; use --health-cmd"
+		noNetwork = "this node cannot reach the networks of its docker engine; publish port 80 with -p, or use --health-cmd"
+		noHost    = "the docker engine does not share this node's host network; use --health-cmd"
 	)
 	published := []api.Port{{Target: 80, Published: 53, Protocol: "udp"}, {Target: 81, Published: 8081}, {Target: 80, Published: 8080}}
 	onAddress := []api.Port{{Target: 80, Published: 8080, HostIP: "10.0.0.9"}}

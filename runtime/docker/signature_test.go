@@ -53,7 +53,7 @@ func TestCopiedLabels(t *testing.T) {
 		}
 	}
 	spec.Labels.Epoch = 9
-	if _, err := r.Start(t.Context(), spec, nil); !says(err, "taken by a container that is not of orch") {
+	if _, err := r.Start(t.Context(), spec, nil); !says(err, "in use by a container not managed by orch") {
 		t.Errorf("Start under the name of a copy: %v, want words for it", err)
 	}
 	testkit.Must(t, r.cli.ContainerRename(t.Context(), task.ID, "mine-"+strings.ToLower(r.cluster)))

@@ -117,7 +117,7 @@ func TestFreeze(t *testing.T) {
 	resume, err = w.Freeze(t.Context(), []fence.Container{g.Container}, time.Second) // it has to stand still within that time
 	testkit.Must(t, err)
 	testkit.Await(t, "it does not go on when the time is over", func() bool { return !g.frozen(t) })
-	if _, err := resume(); err == nil || !strings.Contains(err.Error(), "by themselves") {
+	if _, err := resume(); err == nil || !strings.Contains(err.Error(), "resumed automatically") {
 		t.Errorf("the agent is not told of that: %v", err)
 	}
 	missing := fence.Container{ID: "missing"}

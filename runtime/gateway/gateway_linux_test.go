@@ -199,10 +199,10 @@ func TestBadRequests(t *testing.T) {
 	path := serve(t, time.Minute)
 	g := open(t, path)
 	for at, want := range map[string]string{
-		"127.77.1.2:80":      "not an address of the gateway",
-		"127.77.0.255:80":    "not an address of the gateway",
-		"[::1]:80":           "not an address of the gateway",
-		"[::ffff:7f4d:2]:80": "not an address of the gateway",
+		"127.77.1.2:80":      "invalid gateway address",
+		"127.77.0.255:80":    "invalid gateway address",
+		"[::1]:80":           "invalid gateway address",
+		"[::ffff:7f4d:2]:80": "invalid gateway address",
 		"127.77.0.2:0":       "port 0",
 	} {
 		if _, err := g.Listen(netip.MustParseAddrPort(at)); err == nil || !strings.Contains(err.Error(), want) {

@@ -43,10 +43,10 @@ func TestCheck(t *testing.T) {
 			"2 images",
 		},
 		"another image": {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest},
-			"it has the image " + hash(config)},
+			"found image " + hash(config)},
 		"another index": {
 			hash("other"), map[string]string{"c.json": config, "manifest.json": manifest, blob("other"): index, blob(list): list},
-			"it has the image",
+			"found image",
 		},
 		"a missing layer": {
 			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","Layers":["l.tar"]}]`}, "lacks layers",

@@ -266,8 +266,8 @@ func TestStartErrors(t *testing.T) {
 			"permission denied",
 		},
 		{"no command", func(s *runtime.Spec) { s.Command = nil }, "needs a command"},
-		{"image", func(s *runtime.Spec) { s.Image = "nginx" }, "no image"},
-		{"bad name", func(s *runtime.Spec) { s.Env = map[string]string{"A=B": ""} }, `"A=B" is not the name`},
+		{"image", func(s *runtime.Spec) { s.Image = "nginx" }, "does not support images"},
+		{"bad name", func(s *runtime.Spec) { s.Env = map[string]string{"A=B": ""} }, `invalid environment variable name "A=B"`},
 		{"bad value", func(s *runtime.Spec) { s.Env = map[string]string{"A": "\x00"} }, "the value of A has a NUL byte"},
 		{"bad word", func(s *runtime.Spec) { s.Command = []string{"sleep", "1\x00"} }, "invalid argument"},
 	} {
@@ -490,7 +490,7 @@ func TestOrphanIsWatchedAndStopped(t *testing.T) {
 		reason string
 	}{
 		{"wrapper killed", func(_ *process.Driver, c runtime.Container) error { return syscall.Kill(c.PID, syscall.SIGKILL) },
-			-1, "ended without leaving an exit code"},
+			-1, "exited with an unknown exit code"},
 		{"stopped", func(d *process.Driver, c runtime.Container) error { return d.Stop(context.Background(), c.ID, soon) },
 			143, "killed by signal 15"},
 		{"killed by stop", func(d *process.Driver, c runtime.Container) error { return d.Stop(context.Background(), c.ID, 0) },

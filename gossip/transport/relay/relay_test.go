@@ -93,7 +93,7 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: Offers = %t, want %t", tt.what, got, tt.want)
 		}
 	}
-	if err := connectVia(t.Context(), a, r, c); err == nil || !strings.Contains(err.Error(), "no direct connection with both") {
+	if err := connectVia(t.Context(), a, r, c); err == nil || !strings.Contains(err.Error(), "not directly connected to both") {
 		t.Errorf("a circuit to a node that is not connected: got %v, want the reason of the relay", err)
 	}
 }

@@ -46,7 +46,7 @@ func TestVerdicts(t *testing.T) {
 		tag     = "app:latest"
 		update  = "orch update web --image docker.io/library/app"
 		push    = "outdated orch image push docker.io/library/app on node "
-		notHere = "unknown no node that answers has an image of that name"
+		notHere = "unknown image not found on any reachable node"
 	)
 	type images = []catalog.Held
 	never, inProject := web(""), web("a")
@@ -64,7 +64,7 @@ func TestVerdicts(t *testing.T) {
 		"another digest":           {web("a"), images{held("n1", "1", 1, "@a")}, false, "b", "outdated " + update},
 		"no node says what it has": {web("a"), nil, true, "b", "outdated " + update},
 		"a project":                {inProject, nil, false, "b", "outdated orch deploy --pull, in the directory of project shop"},
-		"the registry is down":     {web("a"), images{held("n1", "1", 1, "@a")}, false, "", "unknown docker.io cannot be asked: down"},
+		"the registry is down":     {web("a"), images{held("n1", "1", 1, "@a")}, false, "", "unknown cannot query docker.io: down"},
 		"built, and then uploaded": {web("1"), images{held("n1", "1", 1, "app:latest @a")}, false, "a", "current"},
 		"no digest, pulled":        {web(""), images{held("n1", "1", 1, "app:latest @a web")}, false, "a", "current"},
 		"no digest, one task old": {web(""), images{held("n1", "1", 2, "@b web"), held("n2", "2", 1, "@a web")}, false, "b",

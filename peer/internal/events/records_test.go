@@ -108,10 +108,10 @@ func TestSlotEvents(t *testing.T) {
 			attemptOf(1, "a", 3, api.Starting, restarts(1), func(a *record.Assignment) {
 				a.SetReason(reason.New(reason.Restarted, "exited with code 3"))
 			}), false,
-			[]string{"task.exited web.0@1 on a: exited with code 3; started again in place (1)"}},
+			[]string{"task.exited web.0@1 on a: exited with code 3; restarted in place (1)"}},
 		{"restarted in place, and running before it was seen", attemptOf(1, "a", 2, api.Running),
 			attemptOf(1, "a", 4, api.Running, restarts(1), because("oom")), false,
-			[]string{"task.exited web.0@1 on a: oom; started again in place (1)", "task.running web.0@1 on a"}},
+			[]string{"task.exited web.0@1 on a: oom; restarted in place (1)", "task.running web.0@1 on a"}},
 		{"the health checks begin", attemptOf(1, "a", 2, api.Running),
 			attemptOf(1, "a", 3, api.Running, health(runtime.HealthStarting)), false,
 			[]string{}},
@@ -179,21 +179,22 @@ func TestJobEvents(t *testing.T) {
 		{"created after a removal", jobOf(7, 1, removed), jobOf(8, 1), []string{"job.created web created with 3 replicas"}},
 		{"scaled", jobOf(7, 1), jobOf(7, 2, five), []string{"job.updated web scaled from 3 to 5"}},
 		{"command changed, and restarted", jobOf(7, 1), jobOf(7, 2, changed),
-			[]string{"job.updated web to be restarted, its tasks changed"}},
+			[]string{"job.updated web restart requested, task configuration changed"}},
 		{"written without a change", jobOf(7, 1), jobOf(7, 2), []string{"job.updated web changed"}},
 		{"stopped", jobOf(7, 1), jobOf(7, 2, stopped), []string{"job.stopped web stopped"}},
-		{"started again", jobOf(7, 2, stopped), jobOf(7, 3), []string{"job.updated web wanted again"}},
+		{"started again", jobOf(7, 2, stopped), jobOf(7, 3), []string{"job.updated web started again"}},
 		{"changed while stopped", jobOf(7, 2, stopped), jobOf(7, 3, stopped, five), []string{"job.updated web scaled from 3 to 5"}},
 		{"removed", jobOf(7, 1), jobOf(7, 2, removed), []string{"job.removed web removed"}},
 		{"removed before it was seen", nil, jobOf(7, 2, removed), []string{"job.removed web removed"}},
 		{"removed twice", jobOf(7, 2, removed), jobOf(7, 3, removed), []string{}},
-		{"not removed, but gone from the table", jobOf(7, 1), nil, []string{"job.removed web taken out of the table, see alarm.set_aside"}},
+		{"not removed, but gone from the table", jobOf(7, 1), nil,
+			[]string{"job.removed web removed from the cluster state, see alarm.set_aside"}},
 		{"removed, and gone from the table", jobOf(7, 2, removed), nil, []string{}},
 		{"changed on both sides of a partition", jobOf(7, 2), jobOf(7, 2, other, five),
-			[]string{"job.conflict web two writes were made beside each other: that of node BBBBbbbb counts, that of node AAAAaaaa is void",
+			[]string{"job.conflict web concurrent writes: kept the write from node BBBBbbbb, discarded the write from node AAAAaaaa",
 				"job.updated web scaled from 3 to 5"}},
 		{"created on both sides of a partition", jobOf(7, 2), jobOf(9, 1, other),
-			[]string{"job.conflict web two writes were made beside each other: that of node BBBBbbbb counts, that of node AAAAaaaa is void",
+			[]string{"job.conflict web concurrent writes: kept the write from node BBBBbbbb, discarded the write from node AAAAaaaa",
 				"job.created web created with 3 replicas"}},
 	} {
 		got := events.Job(c.prev, c.next, dawn)
@@ -228,8 +229,8 @@ func TestNodeEvents(t *testing.T) {
 		{"restarted before it was seen to be gone", &ready, node("n2", "b2", api.NodeReady, ""), []string{"node.ready n2"}},
 		{"is back", &failed, ready, []string{"node.ready n2"}},
 		{"leaves", &ready, node("n2", "b1", api.NodeLeft, "removed by node X"), []string{"node.left n2: removed by node X"}},
-		{"isolated", &ready, isolated, []string{"node.isolated n2: sees none of the other nodes"}},
-		{"not isolated any more", &isolated, ready, []string{"node.ready n2: sees other nodes again"}},
+		{"isolated", &ready, isolated, []string{"node.isolated n2: cannot reach any other node"}},
+		{"not isolated any more", &isolated, ready, []string{"node.ready n2: can reach other nodes again"}},
 	} {
 		got, _ := c.next.Changed(c.prev, dawn)
 		wantLines(t, c.name, got, c.want...)

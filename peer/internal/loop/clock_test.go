@@ -39,7 +39,7 @@ func TestClusterClockOff(t *testing.T) {
 				clockIsOff(c, 90*time.Second, true, wrong)
 				c.Quiet(5*time.Minute, "while a clock is off")
 				e := c.Refused(api.ClockOff)(wrong.Agent.Submit(t.Context(), peertest.Service("new", 1), api.WriteOptions{}))
-				if !strings.Contains(e.Detail, "1h0m0s off") || e.Hint == "" || e.RetryAfter == 0 {
+				if !strings.Contains(e.Detail, "differs from the other nodes by 1h0m0s") || e.Hint == "" || e.RetryAfter == 0 {
 					t.Errorf("the refusal is %+v, want it to say how far the clock is off, what to do and when to retry", e)
 				}
 				c.Refused(api.ClockOff)(wrong.Agent.Put(t.Context(), peertest.Service("new", 1), api.WriteOptions{}))

@@ -28,7 +28,7 @@ func onHardware(n *peertest.Node, card byte) {
 
 // standsBack is true when n says that it is a clone of the agent of original, and runs nothing.
 func standsBack(n, original *peertest.Node) func() string {
-	words := "another agent runs with this node's key at " + original.Address()
+	words := "another agent is using this node's key at " + original.Address()
 	return peertest.AllOf(peertest.Alarmed([]*peertest.Node{n}, n, "clone", words), peertest.Running(0, "web", n))
 }
 
@@ -46,7 +46,7 @@ func TestClusterClone(t *testing.T) {
 		begun := c.Now()
 		clone.Start()
 		c.Within(15*time.Second, "the clone stands back", standsBack(clone, original))
-		named := peertest.AllOf(peertest.Alarmed(all, original, "clone", "the machine at "+clone.Address()),
+		named := peertest.AllOf(peertest.Alarmed(all, original, "clone", "the host at "+clone.Address()),
 			peertest.HasEvent(c.Nodes, api.EventAlarmClone))
 		c.Within(15*time.Second, "all nodes name it", named)
 		c.Refused(api.JoinFailed, "is a clone")(clone.Agent.JoinCluster(t.Context(),
@@ -105,7 +105,7 @@ func TestClusterCloneWhileOriginalRestarts(t *testing.T) {
 				original.Stop()
 				clone.Start()
 				c.Pass(50 * time.Second)
-				c.Refused(api.NotReady, "whether the node still lives at "+original.Address())(nil, clone.Agent.Ready(t.Context()))
+				c.Refused(api.NotReady, "whether the node is still running at "+original.Address())(nil, clone.Agent.Ready(t.Context()))
 				original.Start()
 				c.Within(20*time.Second, "the original goes on", peertest.AllOf(peertest.Ready(all), standsBack(clone, original)))
 				c.Pass(time.Minute)

@@ -115,7 +115,7 @@ func clusterUnknownTasks(t *testing.T, restarts bool) {
 			asked = others // the other one is not ready before it knows its containers
 		}
 		c.Says("pg.0", func(t api.Task) bool {
-			return t.State == api.Running && strings.Contains(t.Unknown, "Docker on "+owner.Name+" has not answered for") &&
+			return t.State == api.Running && strings.Contains(t.Unknown, "Docker on "+owner.Name+" has not responded for") &&
 				strings.Contains(t.Reason, t.Unknown)
 		})
 		c.Holds("pg is degraded, and says why", peertest.JobIs(asked, "pg", func(j api.Job) bool {

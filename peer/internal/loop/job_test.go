@@ -132,7 +132,7 @@ func TestClusterRestartInPlace(t *testing.T) {
 		for _, at := range c.Nodes {
 			task, err := at.Agent.Task(t.Context(), h.Labels.Task().String())
 			if err != nil || task.State != api.Starting || task.PID != 0 || task.Restarts != 0 || task.FinishedAt == nil ||
-				!strings.HasSuffix(task.Reason, ", restarts in 1s (1 of 3)") {
+				!strings.HasSuffix(task.Reason, ", restarting in 1s (1 of 3)") {
 				t.Errorf("half a second after the exit, %s says about the task: %+v, %v", at.Name, task, err)
 			}
 			job, err := at.Agent.Job(t.Context(), "web")

@@ -53,7 +53,8 @@ func TestClusterDataHasOneWriter(t *testing.T) {
 
 		c.Did(asked.Agent.DrainNode(t.Context(), owner.Name, api.Draining{}))
 		c.Says("pg.0", func(t api.Task) bool {
-			return t.State == api.Running && t.Home == owner.ID && strings.Contains(t.Stays, owner.Name+" has its data (/d/pg)") &&
+			return t.State == api.Running && t.Home == owner.ID &&
+				strings.Contains(t.Stays, owner.Name+" has the task's data (/d/pg)") &&
 				strings.Contains(t.Stays, "orch move pg.0 NODE")
 		})
 		// A draining node still runs new versions of the tasks whose data it has.
@@ -65,7 +66,8 @@ func TestClusterDataHasOneWriter(t *testing.T) {
 
 		c.Crash(owner)
 		c.Says("pg.0", func(t api.Task) bool {
-			return t.State == api.Lost && strings.Contains(t.Reason, owner.Name+" has its data (/d/pg), and has been away since 2000-") &&
+			return t.State == api.Lost &&
+				strings.Contains(t.Reason, owner.Name+" has the task's data (/d/pg) and has been unreachable since 2000-") &&
 				strings.Contains(t.Reason, "orch move pg.0 ")
 		})
 		c.NoStarts(time.Minute, "while the node with its data is away")
@@ -97,11 +99,12 @@ func TestClusterFindsDataAgain(t *testing.T) {
 		c.Says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == other.ID && t.Home == other.ID })
 
 		c.Crash(other)
-		c.Says("pg.0", func(t api.Task) bool { return strings.Contains(t.Reason, "has been away since") })
+		c.Says("pg.0", func(t api.Task) bool { return strings.Contains(t.Reason, "has been unreachable since") })
 		there := c.Rest(owner, other)[0]
 		refused := c.Refused(api.NotMovable)(owner.Agent.MoveTask(t.Context(), "pg.0", api.Moving{}))
-		for _, want := range []string{owner.Name + " has an old copy of its data (/d/pg), last used ",
-			"orch move pg.0 " + owner.Name + " starts it with that copy", "orch move pg.0 " + there.Name + " starts it without"} {
+		for _, want := range []string{owner.Name + " has an old copy of the task's data (/d/pg), last used ",
+			"to start with that data, run: orch move pg.0 " + owner.Name,
+			"without the data, run: orch move pg.0 " + there.Name} {
 			if !strings.Contains(refused.Detail+"; "+refused.Hint, want) {
 				t.Errorf("moving the task to any node, although one has old data: %v (%s), want %q", refused, refused.Hint, want)
 			}
@@ -190,7 +193,7 @@ func TestClusterFetchesBeforeItStops(t *testing.T) {
 			c.Did(c.Nodes[0].Agent.Put(t.Context(), wrong, api.WriteOptions{}))
 			c.Says(j.Name+".0", func(t api.Task) bool {
 				return strings.HasPrefix(t.Reason, api.NotYetReplaced) &&
-					strings.Contains(t.Reason, "fetches typo first (") && t.Stays == ""
+					strings.Contains(t.Reason, "is pulling typo first (") && t.Stays == ""
 			})
 			c.Says(j.Name+".0", func(t api.Task) bool { return t.State == api.Running && strings.Contains(t.Stays, "no such image") })
 			c.Pass(time.Minute)

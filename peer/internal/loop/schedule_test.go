@@ -117,7 +117,7 @@ func TestClusterScheduleOnce(t *testing.T) {
 		ask := c.Rest(taker)[0].Agent
 		c.NoStarts(5*time.Minute, "while the node that took the job is dead")
 		if j, err := ask.Job(t.Context(), "report"); err != nil ||
-			!strings.Contains(j.Status.Reason, "only node "+taker.Name+" may begin") {
+			!strings.Contains(j.Status.Reason, "only node "+taker.Name+" can start the next run") {
 			t.Errorf("the job is %+v, %v", j.Status, err)
 		}
 		c.Did(ask.RemoveNode(t.Context(), taker.Name))

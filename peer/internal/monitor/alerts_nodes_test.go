@@ -81,8 +81,8 @@ func TestClusterAlertOfDeadNode(t *testing.T) {
 		}
 		c.Holds("all is well", listOnly(c.Nodes))
 		c.Crash(dead)
-		one := listOnly(rest, "node_away node n2: node n2 does not answer, and has 40 tasks (web0, web1, web2 and 1 more): "+
-			"10 will not start elsewhere unless you decide so, 30 will start elsewhere when a node can take over [orch ps -f node=n2]")
+		one := listOnly(rest, "node_away node n2: node n2 is unreachable and has 40 tasks (web0, web1, web2 and 1 more): "+
+			"10 will not start elsewhere automatically, 30 will start elsewhere when a node is available [orch ps -f node=n2]")
 		c.Within(time.Minute, "the others name it", one)
 		keeps(c, 3*time.Minute, "it stays one alert", peertest.AllOf(one, sameAlerts(rest, attention(rest[0]))))
 
@@ -129,8 +129,8 @@ func TestClusterAlertOfLowDiskLasts(t *testing.T) {
 		keeps(c, 15*time.Second, "a tenth is free", listOnly(c.Nodes))
 		free(96)
 		c.Within(10*time.Second, "all name the disk", listOnly(c.Nodes,
-			"disk_low node n2: the disk of node n2 is nearly full: 96MiB of 1000MiB are free; docker system df and du there show what takes the room "+
-				"[orch volume ls -f node=n2]"))
+			"disk_low node n2: the disk of node n2 is nearly full: 96MiB of 1000MiB available; "+
+				"check usage on that node with du or docker system df [orch volume ls -f node=n2]"))
 		was := attention(low)
 		lasts := sameAlerts(rest, was)
 
@@ -170,8 +170,8 @@ func TestClusterAlertOfClock(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		wrong := c.Nodes[1]
 		wrong.SetClock(-10 * time.Hour)
-		named := listOnly(c.Nodes, "clock_off node n1: the clock of node n1 is about 10h0m off from the others, so it creates no jobs: "+
-			"set it on that machine [timedatectl set-ntp true]")
+		named := listOnly(c.Nodes, "clock_off node n1: the clock of node n1 is off by about 10h0m, so the node cannot create jobs: "+
+			"correct its clock [timedatectl set-ntp true]")
 		c.Within(90*time.Second, "all name the clock", named)
 		keeps(c, 3*time.Minute, "it lasts", sameAlerts(c.Nodes, attention(wrong)))
 
@@ -190,7 +190,7 @@ func TestClusterAlertOfCuts(t *testing.T) {
 		lone := c.Nodes[3]
 		c.Cut(lone, c.Nodes[0])
 		c.Cut(lone, c.Nodes[1])
-		named := listOnly(c.Nodes, "node_cut_off node n3: node n3 lives, and has no connection to n0, n1:")
+		named := listOnly(c.Nodes, "node_cut_off node n3: node n3 is up but has no connection to n0, n1:")
 		c.Within(3*time.Minute, "all name the node", named)
 		keeps(c, 2*time.Minute, "it lasts", named)
 		c.Heal()
@@ -198,9 +198,9 @@ func TestClusterAlertOfCuts(t *testing.T) {
 
 		c.Split([]*peertest.Node{lone})
 		c.Within(2*time.Minute, "each side says what it sees", peertest.AllOf(listOnly(c.Rest(lone), "node_away node n3"),
-			listOnly([]*peertest.Node{lone}, "node_away node n0: node n0 does not answer [orch nodes]", "node_away node n1",
+			listOnly([]*peertest.Node{lone}, "node_away node n0: node n0 is unreachable [orch nodes]", "node_away node n1",
 				"node_away node n2",
-				"node_cut_off node n3: node n3 reaches 0 of the 3 other members")))
+				"node_cut_off node n3: node n3 can reach 0 of the 3 other nodes")))
 		c.Heal()
 		c.Within(2*time.Minute, "all is well", listOnly(c.Nodes))
 	})
@@ -228,7 +228,7 @@ func TestClusterAlertOfVersions(t *testing.T) {
 		c.RestartAll()
 		c.Within(time.Minute, "all is well", listOnly(c.Nodes))
 		keeps(c, 2*time.Minute, "the day is not over", listOnly(c.Nodes))
-		const named = "versions_vary cluster: the members have run different versions for more than a day (test on n1"
+		const named = "versions_vary cluster: nodes have been running different versions for more than a day (test on n1"
 		c.Within(3*time.Minute, "the day is over", listOnly(c.Nodes, named))
 		late := c.Add(peertest.EightCPUs)
 		late.Start()
@@ -249,7 +249,7 @@ func TestClusterAlertsOfAlarms(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
 		all, bad := c.Nodes, c.Nodes[1]
 		bad.SetEngineFaults(peertest.EngineFaults{Hangs: true})
-		c.Within(2*time.Minute, "all name the engine", listOnly(all, "engine_down node n1: a driver of node n1 does not work (process: "))
+		c.Within(2*time.Minute, "all name the engine", listOnly(all, "engine_down node n1: a driver on node n1 is unavailable (process: "))
 		lasts := sameAlerts(all[:1], attention(all[0]))
 		bad.Stop()
 		keeps(c, 10*time.Second, "its agent is off", lasts)
@@ -261,7 +261,7 @@ func TestClusterAlertsOfAlarms(t *testing.T) {
 		clone := c.CopyOf(bad)
 		clone.Start()
 		c.Within(time.Minute, "all name the clone",
-			listOnly(all, "node_twin node n1: another agent has the key of node n1, at "+clone.Address()))
+			listOnly(all, "node_twin node n1: another agent is using the key of node n1 at "+clone.Address()))
 		c.Refused(api.NotReady, "is a clone")(clone.Agent.Alerts(t.Context()))
 		clone.Stop()
 		c.Nodes = all
@@ -293,8 +293,8 @@ func TestClusterAlertOfJobsSetAside(t *testing.T) {
 		c.Did(asked.Agent.RemoveNode(t.Context(), away.Name))
 		time.Sleep(c.Retention + 2*time.Minute)
 		c.RestartAll()
-		c.Within(2*time.Minute, "all name the job", listOnly(c.Nodes, "jobs_set_aside node n2: node n2 was away for long, "+
-			"and has set aside jobs that the others do not know: old [orch recover --node n2]"))
+		c.Within(2*time.Minute, "all name the job", listOnly(c.Nodes, "jobs_set_aside node n2: node n2 was down for a long time "+
+			"and has set aside jobs that are unknown to the other nodes: old [orch recover --node n2]"))
 		c.Did(asked.Agent.Restore(t.Context(), away.Name, api.Restoring{Job: "old"}, api.WriteOptions{}))
 		c.Want["old"] = 1
 		c.Within(time.Minute, "all is well", listOnly(c.Nodes))

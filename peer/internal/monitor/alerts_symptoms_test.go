@@ -19,8 +19,8 @@ func TestClusterAlertOfUnpluggedDrainedNode(t *testing.T) {
 		c.Did(c.Nodes[0].Agent.DrainNode(t.Context(), "n2", api.Draining{}))
 		c.Pass(10 * time.Second)
 		c.Crash(c.Nodes[2])
-		c.Within(time.Minute, "the others name it", listOnly(c.Live(), "node_away node n2: node n2 does not answer, "+
-			"and no task waits for it: see whether its machine is on, and has a network [orch node inspect n2]"))
+		c.Within(time.Minute, "the others name it", listOnly(c.Live(), "node_away node n2: node n2 is unreachable "+
+			"(no tasks are waiting for it): check its power and network [orch node inspect n2]"))
 	})
 }
 
@@ -33,12 +33,12 @@ func TestClusterAlertOfRunThatWaitsForADeadNode(t *testing.T) {
 		c.Crash(c.Nodes[2])
 		c.Within(time.Minute, "the others miss it", listOnly(c.Live(), "node_away"))
 		c.Did(c.Nodes[0].Agent.Put(t.Context(), backup, api.WriteOptions{}))
-		one := listOnly(c.Live(), "node_away node n2: node n2 does not answer; backup cannot run without it [orch nodes]")
+		one := listOnly(c.Live(), "node_away node n2: node n2 is unreachable; backup cannot run without this node [orch nodes]")
 		c.Within(2*time.Minute, "the others name the node and the job", one)
 		keeps(c, 150*time.Second, "it stays one alert", one)
 		c.Did(c.Nodes[0].Agent.Put(t.Context(), web, api.WriteOptions{}))
 		c.Within(time.Minute, "a service names the node",
-			listOnly(c.Live(), "node_away", "task_unserved job web: web.0 does not run: node n2 is away"))
+			listOnly(c.Live(), "node_away", "task_unserved job web: web.0 is not running: node n2 is unreachable"))
 	})
 }
 
@@ -55,8 +55,8 @@ func TestClusterAlertOfALineThatComesAndGoes(t *testing.T) {
 			c.Heal()
 			c.Pass(25 * time.Second)
 		}
-		trace := peertest.AllOf(listOnly(rest, "node_away node n2: this comes and goes ("),
-			listOnly(home, "node_cut_off node n2: this comes and goes ("))
+		trace := peertest.AllOf(listOnly(rest, "node_away node n2: flapping ("),
+			listOnly(home, "node_cut_off node n2: flapping ("))
 		c.Within(time.Minute, "both sides name the home", trace)
 		c.Pass(3 * time.Minute)
 		c.Holds("they still do", trace)
@@ -81,7 +81,8 @@ func TestClusterAlertOfATaskThatRunsTwice(t *testing.T) {
 		c.Script(fake.Behaviour{})
 		c.Did(old.Agent.DrainNode(t.Context(), old.Name, api.Draining{}))
 		keeps(c, 2*time.Minute, "it may be stopping", listOnly(c.Nodes))
-		c.Within(time.Minute, "all name it", listOnly(c.Nodes, "task_twice job web: web.0 runs twice: node "+old.Name+" has not stopped"))
+		c.Within(time.Minute, "all name it",
+			listOnly(c.Nodes, "task_twice job web: web.0 is running twice: node "+old.Name+" has not stopped"))
 		c.Crash(old)
 		old.Start()
 		c.Within(time.Minute, "a reboot has ended it", listOnly(c.Nodes))
@@ -116,6 +117,6 @@ func TestClusterCrashLoopIsOneSeries(t *testing.T) {
 		if len(owners) < 2 {
 			t.Errorf("the alert has named the nodes %v, want several", owners)
 		}
-		c.Holds("it is one alert", listOnly(c.Nodes, "task_crashing job web: web.0 ends again and again (exit code 3)"))
+		c.Holds("it is one alert", listOnly(c.Nodes, "task_crashing job web: web.0 keeps crashing (exit code 3)"))
 	})
 }

@@ -47,7 +47,7 @@ func TestClusterBidsCountUse(t *testing.T) {
 		c.Pass(2 * time.Minute)
 		c.Holds("a short shortage is no alert", listOnly(c.Nodes))
 		c.Within(2*time.Minute, "all name the node and the job", listOnly(c.Nodes,
-			"memory_low node n0: node n0 is short of memory: 74MiB of 1GiB are free; most is used by hog (950MiB) [orch stats -f node=n0]"))
+			"memory_low node n0: node n0 is low on memory: 74MiB of 1GiB available; top consumers: hog (950MiB) [orch stats -f node=n0]"))
 		c.RemoveJob(c.Nodes[0], "hog")
 		c.Within(time.Minute, "the alert ends", listOnly(c.Nodes))
 	})
@@ -67,7 +67,7 @@ func TestClusterHealsWithRealSize(t *testing.T) {
 		c.Crash(c.Nodes[0])
 		c.Within(2*time.Minute, "db heals where it fits", peertest.Running(1, "db", c.Nodes[2]))
 		c.Pass(30 * time.Second) // until no task is new
-		if got, want := peertest.LastAuction(t, c.Nodes[1], "db.0").Awards[0].Win(), "short of memory"; !strings.Contains(got, want) {
+		if got, want := peertest.LastAuction(t, c.Nodes[1], "db.0").Awards[0].Win(), "low on memory"; !strings.Contains(got, want) {
 			t.Errorf("got the reason %q, want %q in it", got, want)
 		}
 		c.Put(c.Nodes[1], unsized("next", 1, c.Nodes[2]), api.WriteOptions{})
@@ -191,7 +191,7 @@ func TestClusterCountsOtherPrograms(t *testing.T) {
 		desktop.Start()
 		c.Pass(4 * time.Minute)
 		c.Holds("all name the programs", listOnly(c.Nodes,
-			"memory_low node n1: node n1 is short of memory: 50MiB of 1GiB are free; most is used by programs outside orch (974MiB)"))
+			"memory_low node n1: node n1 is low on memory: 50MiB of 1GiB available; top consumers: programs outside orch (974MiB)"))
 		c.Run(time.Minute, unsized("new", 1, nil))
 		c.Holds("the node without tasks loses", peertest.Running(1, "new", c.Nodes[0]))
 	})

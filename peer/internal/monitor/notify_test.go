@@ -179,7 +179,7 @@ func TestClusterReceivers(t *testing.T) {
 		c.Did(n1.Agent.SwitchReceiver(ctx, "json", false))
 		c.Did(n1.Agent.SwitchReceiver(ctx, "json-2", false))
 		c.Did(n1.Agent.AddReceiver(ctx, api.ReceiverRequest{URL: hookURL + "/other", Format: api.ReceiverNtfy}))
-		c.Refused(api.Invalid, "another URL")(n1.Agent.AddReceiver(ctx, api.ReceiverRequest{URL: hookURL + "/third", Name: "json"}))
+		c.Refused(api.Invalid, "different URL")(n1.Agent.AddReceiver(ctx, api.ReceiverRequest{URL: hookURL + "/third", Name: "json"}))
 		if got, want := listed(), "json json hook.example off=true; json-2 ntfy hook.example off=false; "; got != want {
 			t.Errorf("the receivers are %q, want %q", got, want)
 		}

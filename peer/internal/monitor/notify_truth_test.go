@@ -93,7 +93,7 @@ func TestClusterHeartbeatStopsWhileNoMessageGetsOut(t *testing.T) {
 		c.Crash(c.Nodes[1])
 		before := beatsIn(4 * time.Minute)
 		during := beatsIn(8 * time.Minute)
-		if all, err := agent.Receivers(t.Context()); err != nil || !strings.Contains(all[0].Error, "no receiver takes messages") {
+		if all, err := agent.Receivers(t.Context()); err != nil || !strings.Contains(all[0].Error, "all alert receivers are failing") {
 			t.Errorf("got %+v, %v, want the reason why the heartbeat has stopped", all, err)
 		}
 		mended.Store(true)

@@ -40,6 +40,12 @@ func TestClusterKnowsServices(t *testing.T) {
 			if e, err := n.Agent.Explain(t.Context(), "mute"); err != nil || e.Service == nil || e.Service.Reason == "" {
 				t.Errorf("a node does not explain why nobody answers for a task without a port: %+v (%v)", e.Service, err)
 			}
+
+			portless, err := n.Agent.NamedService(t.Context(), "mute")
+			if err != nil || portless.Fault == "" || portless.Fault != portless.Reason || portless.LastRefusal != "" {
+				t.Errorf("got %+v (%v), want the whole reason as the fault, and no last refusal", portless, err)
+			}
+
 			c.Refused(api.JobNotFound)(n.Agent.NamedService(t.Context(), "shop"))
 			for _, h := range n.Containers() {
 				if ports := h.Labels.Ports; h.Labels.Job == "shop-db" && (len(ports) != 1 || ports[0].Published != 5000) {
@@ -80,8 +86,8 @@ func TestClusterPublishesOnAddresses(t *testing.T) {
 			}
 		}
 		for name, tt := range map[string]struct{ ip, why string }{
-			"second":   {"", "port 127.0.0.1:6379/tcp is taken by db.0"},
-			"anywhere": {"0.0.0.0", "port 0.0.0.0:6379/tcp is taken by"},
+			"second":   {"", "port 127.0.0.1:6379/tcp is in use by db.0"},
+			"anywhere": {"0.0.0.0", "port 0.0.0.0:6379/tcp is in use by"},
 			"far":      {"203.0.113.9", "has no address 203.0.113.9 to publish port 6379/tcp on"}, // on no machine
 		} {
 			c.Submit(n, redis(name, tt.ip))

@@ -134,7 +134,7 @@ func TestClusterLabels(t *testing.T) {
 		c.Kill(victim)
 		c.Within(time.Minute, "the dead node cannot be labelled", func() string {
 			_, err := asked.Agent.LabelNode(t.Context(), victim.Name, api.LabelChange{"a": nil})
-			if api.CodeOf(err) != api.NodeUnreachable || !strings.Contains(err.Error(), "it has to be back first") {
+			if api.CodeOf(err) != api.NodeUnreachable || !strings.Contains(err.Error(), "bring the node back online first") {
 				return fmt.Sprint(err)
 			}
 			return ""

@@ -91,7 +91,8 @@ func TestClusterExplainsWhatWaits(t *testing.T) {
 			peertest.Shows(c.Nodes, (*peertest.Agent).Explain, "big", func(e api.Explanation) bool {
 				return len(e.Tasks) == 2 && len(e.Refusals) == 1 && len(e.Refusals[0].Nodes) == 3 &&
 					slices.Equal(e.Refusals[0].Slots, []int{0, 1}) &&
-					e.Tasks[1].Task.Reason == "needs 64GiB; the best is n0 with 8GiB free of 8GiB (never fits on any node here)"
+					e.Tasks[1].Task.Reason == "needs 64GiB; the closest match is n0 with 8GiB free of 8GiB "+
+						"(exceeds the total capacity of every node)"
 			}),
 			peertest.JobIs(c.Nodes, "big", func(j api.Job) bool { return strings.HasPrefix(j.Status.Reason, "big.0: needs 64GiB; ") }),
 		))
@@ -125,7 +126,7 @@ func TestClusterSaysWhatServes(t *testing.T) {
 						return serves == ""
 					}
 					return s.Attempt+" on "+s.NodeName == serves &&
-						(task.State.Live() || strings.HasSuffix(task.Reason, "no such program; web.0@1 still runs on "+s.NodeName))
+						(task.State.Live() || strings.HasSuffix(task.Reason, "no such program; web.0@1 is still running on "+s.NodeName))
 				}),
 				peertest.JobIs(c.Nodes, "web", func(j api.Job) bool {
 					return j.Status.State == want.State && j.Status.Running == want.Running &&

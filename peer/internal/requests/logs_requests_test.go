@@ -68,13 +68,14 @@ func TestRequestLogCommands(t *testing.T) {
 		check("logs --requests blog.0", 0, "", "no requests found")
 		check("logs --requests nothing", 3, "", "nothing")
 		check("logs --requests -f -o json", 2, "", "ndjson")
-		check("logs blog -o json", 2, "", "needs --requests")
+		check("logs blog -o json", 2, "", "requires --requests")
 		check("domain logging", 0, "", "on\n")
 		check("domain logging loud", 2, "", "with-queries")
 		check("domain logging off", 0, "", "off\n")
 		forgetRequestLog(c.Nodes[1])
 		c.Crash(c.Nodes[2])
-		check("logs --requests", 0, "/p2", "the request log is off", c.Nodes[1].Name+": requests are missing (the node runs an older orch",
+		check("logs --requests", 0, "/p2", "the request log is off",
+			c.Nodes[1].Name+": requests are missing (the node runs an older version of orch",
 			c.Nodes[2].Name+": requests are missing (node unreachable)")
 	})
 }

@@ -267,7 +267,7 @@ func TestClusterLogsHaveALimit(t *testing.T) {
 		}
 		synctest.Wait()
 		_, _, err := readLogs(c, asked, api.LogOptions{Tail: -1}, "web.0")
-		want := fmt.Sprintf("node %s answers too much already (at most 32 questions and %d logs of one node at once", owner.Name,
+		want := fmt.Sprintf("node %s is too busy (limits: 32 requests and %d log streams per node", owner.Name,
 			rpc.MaxLogStreamsPerNode)
 		if api.CodeOf(err) != api.TooMany || !strings.Contains(err.Error(), want) {
 			t.Errorf("one log more than allowed: got %v, want %s", err, want)

@@ -95,7 +95,7 @@ func TestClusterRebalanceFails(t *testing.T) {
 	}{
 		"it does not start":         {behaviour: fake.Behaviour{StartErr: errors.New("no such file")}, says: "no such file"},
 		"it crashes":                {behaviour: fake.Behaviour{Ends: true, RunFor: 2 * time.Second, ExitCode: 3}, says: "code 3"},
-		"it ends, and has no retry": {behaviour: fake.Behaviour{Ends: true, RunFor: 2 * time.Second}, policy: "no", says: "has ended"},
+		"it ends, and has no retry": {behaviour: fake.Behaviour{Ends: true, RunFor: 2 * time.Second}, policy: "no", says: " stopped: "},
 		"it is never healthy":       {sick: true, says: "not ready"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -57,7 +57,7 @@ func TestClusterTokenAndTheFormThatRuns(t *testing.T) {
 		c.Pass(30 * time.Second)
 		for _, from := range c.Nodes {
 			c.Did(enter(t.Context(), from, "shop-ops"))
-			c.Refused(api.Forbidden, "needs privileged")(enter(ci, from, "shop-ops"))
+			c.Refused(api.Forbidden, "requires privileged")(enter(ci, from, "shop-ops"))
 		}
 		tame.Resources.CPUs = 10
 		c.Put(n, tame, o)
@@ -79,7 +79,7 @@ func TestClusterTokenAndARunInAnEarlierForm(t *testing.T) {
 		c.Says("shop-nightly.0", func(task api.Task) bool { return task.State == api.Running })
 		j.Privileged = false
 		c.Put(n, j, api.WriteOptions{})
-		c.Refused(api.Forbidden, "needs privileged")(enter(deployer(t), n, j.Name))
+		c.Refused(api.Forbidden, "requires privileged")(enter(deployer(t), n, j.Name))
 		c.RemoveJob(n, j.Name)
 		c.Settle(time.Minute, n)
 	})
@@ -92,7 +92,7 @@ func TestClusterTokenFeedsNoJobWithMore(t *testing.T) {
 		cron.Secrets, cron.Privileged = []api.SecretFile{{Secret: "shop_script"}}, true
 		testkit.Must(t, n.Agent.SetSecret(ci, "shop_script", []byte("date")))
 		c.Run(10*time.Second, cron)
-		c.Refused(api.Forbidden, "job shop-cron needs privileged")(nil, n.Agent.SetSecret(ci, "shop_script", []byte("id")))
+		c.Refused(api.Forbidden, "job shop-cron requires privileged")(nil, n.Agent.SetSecret(ci, "shop_script", []byte("id")))
 		c.Refused(api.Forbidden, "which shop-cron mounts")(n.Agent.Submit(ci,
 			inProject("shop", "shop-web", "shop_scripts"), api.WriteOptions{}))
 
@@ -108,8 +108,8 @@ func TestClusterTokenAndVolumesOfAnEngine(t *testing.T) {
 		c.Did(there.Engine.MakeVolume(t.Context(), api.Volume{Source: "shop_old", Options: bindOptions}, 0))
 		j := inProject("shop", "shop-web", "shop_old")
 		j.Constraints = []string{"node.hostname==" + there.Name}
-		c.Refused(api.Forbidden, "orch did not make")(n.Agent.Submit(ci, j, api.WriteOptions{}))
-		c.Refused(api.Forbidden, "orch did not make")(n.Agent.Plan(ci, j, true, api.WriteOptions{}))
+		c.Refused(api.Forbidden, "created outside orch")(n.Agent.Submit(ci, j, api.WriteOptions{}))
+		c.Refused(api.Forbidden, "created outside orch")(n.Agent.Plan(ci, j, true, api.WriteOptions{}))
 
 		there.Stop()
 		c.Pass(time.Minute)
@@ -117,7 +117,7 @@ func TestClusterTokenAndVolumesOfAnEngine(t *testing.T) {
 		c.Did(n.Agent.Restart(t.Context(), j.Name, api.WriteOptions{})) // so that an admin has written the last version
 		since := time.Now()
 		there.Start()
-		c.Says("shop-web.0", func(task api.Task) bool { return strings.Contains(task.Reason, "shows files of its node") })
+		c.Says("shop-web.0", func(task api.Task) bool { return strings.Contains(task.Reason, "exposes host files") })
 		c.WantStarts(since, 0, "a task with the volume of the engine")
 		c.RemoveJob(n, j.Name)
 		c.Settle(time.Minute, c.Nodes...)
@@ -131,7 +131,7 @@ func TestClusterTokenAndALenderThatComesLater(t *testing.T) {
 		guest.NetworkMode, vpn.HostNamespaces = "job:shop-vpn", []string{"network"}
 		c.Did(n.Agent.Submit(deployer(t), guest, api.WriteOptions{}))
 		c.Submit(n, vpn)
-		c.Says("shop-web.0", func(task api.Task) bool { return strings.Contains(task.Reason, "needs host-namespaces") })
+		c.Says("shop-web.0", func(task api.Task) bool { return strings.Contains(task.Reason, "requires host-namespaces") })
 		c.RemoveJob(n, guest.Name)
 		c.Settle(time.Minute, n)
 		c.Refused(api.Forbidden, "shares its network with shop-vpn")(n.Agent.Submit(deployer(t), guest, api.WriteOptions{}))
@@ -298,14 +298,14 @@ func TestClusterPortsOfOthers(t *testing.T) {
 		}
 		web := inProject("shop", "shop-web")
 		c.Run(time.Minute, web, with(inProject("ledger", "ledger-api"), 8443, api.PortIngress))
-		c.Refused(api.PortTaken, "belongs to ledger-api")(n.Agent.Put(deployer(t), with(web, 8443, api.PortIngress), o))
+		c.Refused(api.PortTaken, "already in use by ledger-api")(n.Agent.Put(deployer(t), with(web, 8443, api.PortIngress), o))
 		for _, port := range []int{7070, memnet.GossipPort, memnet.PeerPort} {
-			c.Refused(api.PortTaken, "of orch itself")(n.Agent.Put(t.Context(), with(web, port, api.PortIngress), o))
-			c.Refused(api.PortTaken, "of orch itself")(n.Agent.Put(deployer(t), with(web, port, api.PortIngress), o))
-			c.Refused(api.PortTaken, "of orch itself")(n.Agent.Put(t.Context(), with(web, port, "host"), o))
+			c.Refused(api.PortTaken, "reserved for orch")(n.Agent.Put(t.Context(), with(web, port, api.PortIngress), o))
+			c.Refused(api.PortTaken, "reserved for orch")(n.Agent.Put(deployer(t), with(web, port, api.PortIngress), o))
+			c.Refused(api.PortTaken, "reserved for orch")(n.Agent.Put(t.Context(), with(web, port, "host"), o))
 			outside := with(web, port, "host")
 			outside.Ports[0].HostIP = "192.0.2.1"
-			c.Refused(api.Forbidden, "of orch itself")(n.Agent.Put(deployer(t), outside, o))
+			c.Refused(api.Forbidden, "reserved for orch")(n.Agent.Put(deployer(t), outside, o))
 		}
 	})
 }

@@ -25,7 +25,7 @@ func TestClusterDoesNotKnowAfterAStart(t *testing.T) {
 		c.Within(20*time.Second, "the others are ready", peertest.Ready(rest))
 		c.Holds("the task is unknown", peertest.AllOf(
 			peertest.TaskIs(rest, "web.0", func(t api.Task) bool {
-				return t.State == api.Running && strings.HasPrefix(t.Unknown, "node "+off.Name+" is away")
+				return t.State == api.Running && strings.HasPrefix(t.Unknown, "node "+off.Name+" is unreachable")
 			}),
 			peertest.JobIs(rest, "web", func(j api.Job) bool { return j.Status.State == api.JobDegraded && j.Status.Running == 0 }),
 		))

@@ -30,13 +30,13 @@ func TestClusterTokenAndDeployedValues(t *testing.T) {
 		c.Run(10*time.Second, cron)
 		c.Did(n.SendValue(ci, "shop_script", []byte("date"), shop)) // as in a deploy that changes nothing
 		c.Did(n.Put(ci, cron, o))
-		c.Refused(api.Forbidden, "needs privileged")(n.SendValue(ci, "shop_script", []byte("id"), shop))
+		c.Refused(api.Forbidden, "requires privileged")(n.SendValue(ci, "shop_script", []byte("id"), shop))
 
 		web.Secrets = send("shop_script", "theirs", blog)
 		if got, err := n.Plan(ci, web, true, o); err != nil || got.Secrets[0].Version != cron.Secrets[0].Version {
 			t.Errorf("a job that names the value of another project: got %v and %v, want the current value", got.Secrets, err)
 		}
 		cron.Secrets = send("shop_script", "id", shop)
-		c.Refused(api.Forbidden, "needs privileged")(n.Put(ci, cron, o))
+		c.Refused(api.Forbidden, "requires privileged")(n.Put(ci, cron, o))
 	})
 }

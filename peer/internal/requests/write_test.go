@@ -178,7 +178,8 @@ func TestClusterUpdateWithFewMembers(t *testing.T) {
 		c.Within(time.Minute, "pg has its earlier form again, and web says why it does not", peertest.AllOf(
 			peertest.JobIs(left[1:], "pg", func(j api.Job) bool { return j.RolledBack != nil && j.Env["X"] == "" }),
 			peertest.JobIs(left[1:], "web", func(j api.Job) bool {
-				return j.RolledBack == nil && strings.Contains(j.Status.Reason, "only 2 of 5 members are alive: orch rollback web")
+				return j.RolledBack == nil && strings.Contains(j.Status.Reason,
+					"only 2 of 5 nodes are reachable; remove permanently lost nodes with orch node rm, or run: orch rollback web")
 			}),
 		))
 		c.Did(asked.Put(t.Context(), web, api.WriteOptions{}))

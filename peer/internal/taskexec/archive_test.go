@@ -40,6 +40,6 @@ func TestClusterArchive(t *testing.T) {
 			}
 		}
 		get.Command = []string{"ls"}
-		c.Refused(api.Invalid, "goes together only with stdin")(owner.Agent.Exec(t.Context(), "db", get, api.ExecClient{}))
+		c.Refused(api.Invalid, "can only be combined with stdin")(owner.Agent.Exec(t.Context(), "db", get, api.ExecClient{}))
 	})
 }

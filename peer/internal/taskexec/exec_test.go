@@ -38,11 +38,11 @@ func TestClusterExec(t *testing.T) {
 			code api.Code
 			text string
 		}{
-			{"web", api.AmbiguousName, "3 tasks of job web run"},
+			{"web", api.AmbiguousName, "3 tasks of job web are running"},
 			{"web.3", api.TaskNotFound, "job web has no task 3"},
-			{"web.0@2", api.NotRunning, "attempt web.0@2 does not run; the last one is web.0@1"},
+			{"web.0@2", api.NotRunning, "attempt web.0@2 is not running; the latest attempt is web.0@1"},
 			{"mail", api.JobNotFound, `"mail"`},
-			{"web.x", api.Invalid, "is not a task"},
+			{"web.x", api.Invalid, "invalid task"},
 		} {
 			if _, err := execIn(c, c.Nodes[1], want.name, "", "date"); api.CodeOf(err) != want.code ||
 				!strings.Contains(err.Error(), want.text) {
@@ -51,7 +51,7 @@ func TestClusterExec(t *testing.T) {
 		}
 		c.StopJob(c.Nodes[0], "db")
 		c.Settle(10*time.Second, c.Nodes...)
-		if e := c.Refused(api.NotRunning)(execIn(c, c.Nodes[2], "db.0", "", "date")); e.Hint != "orch restart db starts the job" {
+		if e := c.Refused(api.NotRunning)(execIn(c, c.Nodes[2], "db.0", "", "date")); e.Hint != "to start the job, run: orch restart db" {
 			t.Errorf("in a stopped task: got %#v, want how to start it", e)
 		}
 	})

@@ -94,10 +94,10 @@ func TestLines(t *testing.T) {
 		"OVER for job web after 3h 5m. It was: it fails": {Over: true, Lasted: 185 * time.Minute},
 		"OVER for job web after 2d 1h. It was: it fails": {Over: true, Lasted: 49 * time.Hour},
 
-		"CHANGED for job web, which still has an alert. One has ended. It was: it fails": {Over: true, Partly: true},
+		"CHANGED for job web, which still has an alert. One alert was resolved. It was: it fails": {Over: true, Partly: true},
 
-		past + "(came and went, last began Jan 2 12:00 UTC)": {Over: true, Times: 2, Lasted: time.Second},
-		past + "(began Jan 2 12:00 UTC as seen from node n2, and ended before this could be sent)": {
+		past + "(intermittent, last began Jan 2 12:00 UTC)": {Over: true, Times: 2, Lasted: time.Second},
+		past + "(began Jan 2 12:00 UTC as seen from node n2, resolved before a notification could be sent)": {
 			Over: true, Times: 1, Lasted: time.Minute, SeenBy: "n2",
 		},
 	} {
@@ -114,7 +114,7 @@ func TestAllClearOnlyIfNothingIsLeft(t *testing.T) {
 		got := ""
 		c := webhook.NewClient("", transport(func(r *http.Request) (*http.Response, error) {
 			b, err := io.ReadAll(r.Body)
-			got = fmt.Sprintf("%s %s %t", r.Header.Get("X-Title"), r.Header.Get("X-Tags"), strings.Contains(string(b), "go on: 10."))
+			got = fmt.Sprintf("%s %s %t", r.Header.Get("X-Title"), r.Header.Get("X-Tags"), strings.Contains(string(b), "active alerts: 10."))
 			return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
 		}))
 		m := webhook.Message{Items: []notifications.Item{{Over: true}}, Others: others}
@@ -203,15 +203,15 @@ func TestErrorsHaveNoURL(t *testing.T) {
 	defer secure.Close()
 	closed.Close()
 	for base, want := range map[string]string{
-		plain.URL + "/404":   "it answered 404 Not Found",
-		plain.URL + "/429":   "it answered 429 Too Many Requests",
-		plain.URL + "/302":   "it answered 302 Found, and orch follows no redirect",
-		plain.URL + "/abort": "it closed the connection without an answer",
-		secure.URL:           "its certificate",
-		closed.URL:           "it cannot be reached: connection refused",
-		"http://[":           "its URL is not valid",
+		plain.URL + "/404":   "the server responded 404 Not Found",
+		plain.URL + "/429":   "the server responded 429 Too Many Requests",
+		plain.URL + "/302":   "the server responded 302 Found, but orch does not follow redirects",
+		plain.URL + "/abort": "the server closed the connection without a response",
+		secure.URL:           "the server's certificate",
+		closed.URL:           "failed to connect: connection refused",
+		"http://[":           "invalid URL",
 
-		strings.Replace(plain.URL, "http", "https", 1): "it answers without TLS",
+		strings.Replace(plain.URL, "http", "https", 1): "the server responded without TLS",
 	} {
 		err := webhook.NewClient("", nil).Send(t.Context(), base+"/hunter2", api.ReceiverJSON, webhook.Message{})
 		if got := fmt.Sprint(err); !strings.HasPrefix(got, want) || strings.Contains(got, "hunter2") || strings.Contains(got, "127.") {
@@ -223,8 +223,8 @@ func TestErrorsHaveNoURL(t *testing.T) {
 func TestSilentAndUnknownHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for want, fail := range map[string]func(context.Context) error{
-			"it did not answer within 25s":            func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
-			"the name of its host cannot be resolved": func(context.Context) error { return &net.DNSError{Name: "hunter2.example"} },
+			"no response within 25s":       func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
+			"cannot resolve the host name": func(context.Context) error { return &net.DNSError{Name: "hunter2.example"} },
 		} {
 			c := webhook.NewClient("", transport(func(r *http.Request) (*http.Response, error) { return nil, fail(r.Context()) }))
 			if got := fmt.Sprint(c.Send(t.Context(), "https://hunter2.example", api.ReceiverNtfy, webhook.Message{})); got != want {

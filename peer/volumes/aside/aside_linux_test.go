@@ -17,7 +17,7 @@ import (
 // When the final Record fails, the data are already in the new volume. So Put must not fail, and has to try that Record even if its
 // context has ended.
 func TestLastRecordOfPut(t *testing.T) {
-	cases := map[string]error{"keeps the rows": nil, "does not say so: the disk is full": errors.New("the disk is full")}
+	cases := map[string]error{"contains the rows": nil, "could not be marked as complete: the disk is full": errors.New("the disk is full")}
 	for want, failure := range cases {
 		e := volumetest.NewEngine(t)
 		_, err := e.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)

@@ -220,12 +220,12 @@ func TestWriterThere(t *testing.T) {
 	a, b := newPair(t)
 	a.write(t, "rows", "1")
 	_, err := a.migrate(t.Context(), b, func() { b.SetWriters("someone") })
-	if err == nil || !strings.Contains(err.Error(), "container someone uses") || b.read(t) != "" {
+	if err == nil || !strings.Contains(err.Error(), "container someone is using") || b.read(t) != "" {
 		t.Errorf("with a container that uses the volume: %v; it has %q", err, b.read(t))
 	}
 	a.SetWriters("backup")
 	b.SetWriters()
-	if _, err = a.migrate(t.Context(), b, func() {}); err == nil || !strings.Contains(err.Error(), "container backup still writes") {
+	if _, err = a.migrate(t.Context(), b, func() {}); err == nil || !strings.Contains(err.Error(), "container backup is still writing") {
 		t.Errorf("with a container that writes to the original: %v", err)
 	}
 }

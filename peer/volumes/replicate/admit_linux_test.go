@@ -61,7 +61,7 @@ func TestWritesAfterAMoveAreSetAside(t *testing.T) {
 	last := updateFor(b)
 	last.Last = true
 	primary.SetWriters("other")
-	if _, err := primary.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other still writes") {
+	if _, err := primary.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other is still writing") {
 		t.Errorf("the last round ends with %v, want that it names the container", err)
 	}
 	primary.SetWriters()

@@ -185,7 +185,7 @@ func TestLongPauseSaysThatAllFilesAreRead(t *testing.T) {
 	primary.write(t, "db", "rows", "1")
 	short := updateFor(b)
 	short.MaxPause = 1
-	if _, err := primary.Update(t.Context(), short); err == nil || !strings.Contains(err.Error(), "each pause reads all files of db") {
+	if _, err := primary.Update(t.Context(), short); err == nil || !strings.Contains(err.Error(), "every pause must read all files of db") {
 		t.Errorf("got %v, want an error that says that all files are read", err)
 	}
 }

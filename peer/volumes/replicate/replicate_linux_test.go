@@ -271,7 +271,7 @@ func TestOnlyWhoIsToHaveACopyTakesIt(t *testing.T) {
 	primary.write(t, "db", "a", "one")
 	b.barred.Store(true)
 	out, _ := primary.Update(t.Context(), updateFor(b))
-	if why := out.Failed[b.Host.ID()]; why == nil || !strings.Contains(why.Error(), "not to have a copy") {
+	if why := out.Failed[b.Host.ID()]; why == nil || !strings.Contains(why.Error(), "does not expect a copy") {
 		t.Errorf("the first update ends with %v, want a refusal", why)
 	}
 	b.barred.Store(false)

@@ -135,7 +135,8 @@ func TestVerify(t *testing.T) {
 		"for a home that moves": {replica{damaged: rows}, false, api.CopyDamaged, ""},
 		"unreadable":            {replica{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
 		"on a disk that fails": {
-			replica{damaged: rows, failing: true, primary: healthyPrimary}, true, api.CopyDamaged, `"rows" differs after the repair`,
+			replica{damaged: rows, failing: true, primary: healthyPrimary}, true, api.CopyDamaged,
+			`"rows" is still damaged after the repair`,
 		},
 		"whose home is away":     {replica{damaged: rows, primary: away}, true, api.CopyDamaged, "n1 is away"},
 		"whose home cannot send": {replica{damaged: rows, primary: full}, true, api.CopyDamaged, "no room"},

@@ -44,7 +44,7 @@ func TestConnect(t *testing.T) {
 		{api.Healthcheck{HTTP: "example.org:80/ready"}, open, ""},
 		{api.Healthcheck{HTTP: "[::1]:80/ready"}, open, "GET [::1]:80/ready: 418 (Host: [::1])"},
 		{api.Healthcheck{HTTP: ":80/slow"}, open, "GET :80/slow: context deadline exceeded"},
-		{api.Healthcheck{HTTP: ":80/rude"}, open, "GET :80/rude: it closed the connection without an answer"},
+		{api.Healthcheck{HTTP: ":80/rude"}, open, "GET :80/rude: the server closed the connection without a response"},
 		{api.Healthcheck{HTTP: ":80/ready"}, closed, "GET :80/ready: connection refused"},
 		{api.Healthcheck{TCP: ":80"}, open, ""},
 		{api.Healthcheck{TCP: ":80"}, closed, "connect to :80: connection refused"},

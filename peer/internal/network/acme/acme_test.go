@@ -64,12 +64,12 @@ func TestCheck(t *testing.T) {
 	}
 	for records, want := range map[string]string{
 		"192.0.2.1":           "",
-		"":                    "the DNS has no address for shop.test",
+		"":                    "no DNS address found for shop.test",
 		"10.0.0.1":            "only private addresses",
-		"192.0.2.1 192.0.2.2": "another server than this cluster answers on port 80 of 192.0.2.2",
+		"192.0.2.1 192.0.2.2": "a server outside this cluster responds on port 80 of 192.0.2.2",
 		"192.0.2.3":           "redirects",
 		"192.0.2.1 192.0.2.4": "port 80 of 192.0.2.4 is closed",
-		"192.0.2.1 192.0.2.5": "port 80 of 192.0.2.5 does not answer",
+		"192.0.2.1 192.0.2.5": "port 80 of 192.0.2.5 is not responding",
 	} {
 		c := Checker{
 			Account: ours,

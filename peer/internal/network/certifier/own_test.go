@@ -47,7 +47,7 @@ func TestWhyLessTrusted(t *testing.T) {
 	}{
 		"renewed":           {public, public, ""},
 		"without its chain": {public, &acme.Bundle{Certificate: public.Certificate}, "its chain is missing"},
-		"private":           {public, private, "does not know"},
+		"private":           {public, private, "this node does not trust"},
 		"private again":     {private, private, ""},
 		"self-signed":       {private, selfSigned, "self-signed"},
 		"self-signed again": {selfSigned, selfSigned, ""},

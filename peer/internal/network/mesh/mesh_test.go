@@ -210,7 +210,7 @@ func TestTaskThatDoesNotAnswer(t *testing.T) {
 	n.Set([]api.NamedService{db}, nil)
 	testkit.Await(t, "a reset", func() bool { return n.call(shop, "db", 5432) == "reset" })
 	s := n.Stats()["shop-db"]
-	if want := "shop-db.0@1 on n1 does not answer on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Recovered {
+	if want := "shop-db.0@1 on n1 is not responding on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Recovered {
 		t.Errorf("%d refusals, the last for %q, and it answers: %t; want 1 for %q", s.Refused, s.Refusal, s.Recovered, want)
 	}
 	f.start("shop-db.0@1", 5432)
@@ -406,7 +406,7 @@ func TestIngress(t *testing.T) {
 	testkit.Must(t, err)
 	n.Set([]api.NamedService{web}, nil)
 	testkit.Await(t, "a fault", func() bool { return len(n.Stats()["shop-web"].ListenErrors) == 1 })
-	if got := n.Stats()["shop-web"].ListenErrors[0]; !strings.Contains(got, "another program uses it") {
+	if got := n.Stats()["shop-web"].ListenErrors[0]; !strings.Contains(got, "already in use by another program") {
 		t.Errorf("the fault is %q, want one that says that another program uses the port", got)
 	}
 	testkit.Must(t, taken.Close())
@@ -491,7 +491,7 @@ func TestGreedyClient(t *testing.T) {
 		t.Errorf("a client with all connections gets %q for the next one, want a reset", got)
 	}
 	testkit.Await(t, "the reason", func() bool {
-		return n.Stats()["shop-web"].Refusal == "this node carries 4 connections, which is its limit, and 127.0.0.2 has most of them"
+		return n.Stats()["shop-web"].Refusal == "this node has reached its limit of 4 connections, most of them from 127.0.0.2"
 	})
 	c, err = from("127.0.0.3")
 	if got, want := talk(c, err, "hello"), "shop-web.0@1 hello"; got != want {
@@ -584,7 +584,7 @@ func TestLocal(t *testing.T) {
 	if got, want := call(), "reset"; got != want {
 		t.Errorf("before there is a db: got %q, want %q", got, want)
 	}
-	if got, want := n.Stats()["db.shop"].Refusal, "no service has the name db in the project shop"; got != want {
+	if got, want := n.Stats()["db.shop"].Refusal, "service db not found in project shop"; got != want {
 		t.Errorf("the reason is %q, want %q", got, want)
 	}
 	table := []api.NamedService{service("shop", "db", []int{5432, 9000}, task("shop-db.0@1", "n2", 5432, 9000))}

@@ -45,7 +45,7 @@ func TestHead(t *testing.T) {
 	for _, c := range []struct{ image, password, want string }{
 		{"open", "", digest}, {"bearer", "right", digest}, {"basic", "right", digest},
 		{"bearer", "wrong", "refused"}, {"bearer", "", "refused"}, {"basic", "wrong", "refused"}, {"basic", "", "refused"},
-		{"open:2", "", "it has no such tag"}, {"busy", "", "its rate limit is reached"}, {"mute", "", "no answer"},
+		{"open:2", "", "tag not found"}, {"busy", "", "rate limit exceeded"}, {"mute", "", "no answer"},
 	} {
 		var credentials Credentials
 		credentials.UseLogins(func(registry string) (api.Login, bool) {

@@ -20,7 +20,7 @@ tests:
           - exp_labels: {severity: critical, orch_cluster: c, kind: node_away, about: node n3, node: n3}
             exp_annotations:
               summary: "node n3 needs attention: node_away"
-              description: orch status says what is wrong, and which command helps.
+              description: For details and a suggested fix, run orch status.
       - {eval_time: 20m, alertname: OrchNodeNotScraped}
       - {eval_time: 20m, alertname: OrchClusterUnreachable}
       - {eval_time: 20m, alertname: OrchNoTargets}
@@ -36,8 +36,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, orch_cluster: c}
             exp_annotations:
-              summary: No node that Prometheus asks answers for cluster c
-              description: Its alerts are not known meanwhile. The page Targets of Prometheus has the error.
+              summary: Prometheus cannot scrape any node of cluster c
+              description: The cluster's alerts are unavailable. See the Targets page in Prometheus for the error.
 
   - name: the list of targets was never read
     interval: 1m
@@ -50,7 +50,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: Prometheus has no targets of orch
+              summary: Prometheus has no orch targets
               description: Check the address, the token and the certificate in http_sd_configs.
 
   - name: a node runs an older release
@@ -66,8 +66,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, orch_cluster: c, node: n2}
             exp_annotations:
-              summary: Node n2 is alive, and gives no metrics
-              description: It may run an older orch. orch nodes -o wide lists the versions.
+              summary: Node n2 is up but cannot be scraped
+              description: The node may run an older version of orch. To list versions, run orch nodes -o wide.
 
   - name: one disk fills up, and one is low and steady
     interval: 1m
@@ -85,7 +85,7 @@ tests:
           - exp_labels: {severity: warning, orch_cluster: c, node: n1, disk: /var/lib/docker}
             exp_annotations:
               summary: The disk with /var/lib/docker on node n1 will be full within a day
-              description: docker system df, on that machine, shows what takes the room.
+              description: To see what is using the space, run docker system df on that node.
 
   - name: one task stays near its limit
     interval: 1m
@@ -103,4 +103,4 @@ tests:
           - exp_labels: {severity: warning, orch_cluster: c, node: n1, job_name: web, task: web.0}
             exp_annotations:
               summary: Task web.0 has used more than 90% of its memory limit for 15 minutes
-              description: orch stats web.0 shows what it uses now.
+              description: To see current usage, run orch stats web.0.
