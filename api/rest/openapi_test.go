@@ -23,12 +23,12 @@ var requestHeaders = map[string]struct {
 	about  string
 }{
 	"If-Match": {object{"type": "string"},
-		"ETags, or * for any; if the job has none of them, the answer is 412 and nothing changes"},
-	"If-None-Match": {object{"type": "string"}, "with *, the answer is 412 if there is a job of that name"},
+		"ETags, or * for any; if the job has none of them, the response is 412 and nothing changes"},
+	"If-None-Match": {object{"type": "string"}, "with *, the response is 412 if there is a job of that name"},
 	"Orch-Format": {object{"type": "integer", "minimum": 1},
 		"the newest data format that the client knows; 1 if it is missing. With 1, these fields keep their values in the job where the request leaves them empty, since the client may not know them: host_ip of a port, scratch, user, working_dir, entrypoint, hostname, extra_hosts, init, read_only, tmpfs, ulimits, cap_add, cap_drop, healthcheck, secrets and needs. So does digest if image is the same"},
 	"Orch-Digest": {object{"type": "string", "enum": []string{"keep"}},
-		"with keep, a digest that is missing or empty stays so, and no registry is asked"},
+		"with keep, a digest that is missing or empty is left unresolved, and no registry is queried"},
 	"Idempotency-Key": {object{"type": "string", "maxLength": 255},
 		"identifies the request; a request that is sent again with the same key, to any node, is carried out only once"},
 }
@@ -101,7 +101,7 @@ func exampleJob() api.Job {
 	job.ID, job.Generation, job.ETag, job.CreatedAt, job.UpdatedAt, job.Coordinator = "web-1767355200000",
 		4, "4-9f3ac1d2", noon, noon, nodeA
 	job.Template = "63fa53092e2f"
-	job.Status = &api.Status{State: api.JobDegraded, Wanted: 3, Running: 2, Pending: 1, Reason: "web.2: no room"}
+	job.Status = &api.Status{State: api.JobDegraded, Wanted: 3, Running: 2, Pending: 1, Reason: "web.2: no capacity"}
 	return job
 }
 
@@ -174,7 +174,7 @@ func describe(t *testing.T) object {
 		"openapi": "3.0.3",
 		"info": object{
 			"title": "orch", "version": "1", "license": object{"name": "MIT"},
-			"description": "A container scheduler without a master: any node answers any request. Lists are plain arrays, and headers have what applies to the answer as a whole. " +
+			"description": "A container scheduler without a master: any node answers any request. Lists are plain arrays, and metadata about the response is in its headers. " +
 				"Within /v1, fields are only added, so ignore those that you do not know. Errors are problems (RFC 9457), and programs can rely on their code. After a 5xx a write may have happened: retry with the same Idempotency-Key to find out.",
 		},
 		"servers":  []any{object{"url": "/"}},
@@ -183,7 +183,7 @@ func describe(t *testing.T) object {
 		"components": object{
 			"schemas": s.named, "responses": problems, "headers": headers(),
 			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer",
-				"description": "orch token --api prints it on a node; not needed on loopback"}},
+				"description": "not required on loopback; to print the token, run on a node: orch token --api"}},
 		},
 	}
 }
@@ -289,15 +289,15 @@ func answers(s schemas, rt rest.Route) object {
 	switch {
 	case rt.Status == http.StatusCreated:
 		responses["201"] = answer("created", "Location")
-		responses["200"] = answer("the job was there already")
+		responses["200"] = answer("the job already exists")
 	case rt.Status == http.StatusAccepted:
-		responses["202"] = answer("started; it goes on in the background")
+		responses["202"] = answer("started; continues in the background")
 	case rt.Status == http.StatusSwitchingProtocols:
 		responses["101"] = object{"description": webSocket}
 		if rt.ID == "forwardPort" {
 			responses["101"] = object{"description": portSocket}
 		}
-		responses["200"] = answer("only for HEAD: there is such a task")
+		responses["200"] = answer("only for HEAD: the task exists")
 	default:
 		responses["200"] = answer("done")
 	}
@@ -329,7 +329,7 @@ func unchanged() object {
 	for _, name := range []string{"ETag", "Orch-Node", "Orch-Revision", "Orch-View"} {
 		h[name] = object{"$ref": "#/components/headers/" + name}
 	}
-	return object{"description": "the answer is still the one in If-None-Match", "headers": h}
+	return object{"description": "the ETag still matches If-None-Match", "headers": h}
 }
 
 // headers returns the descriptions of the headers of answers.
@@ -337,15 +337,15 @@ func headers() object {
 	all := object{}
 	for name, about := range map[string]string{
 		"Accept":           "the media type that a body must have",
-		"Allow":            "the methods that the path has",
-		"ETag":             "the version of the job; for other answers, the same as Orch-Revision",
+		"Allow":            "the methods that the path supports",
+		"ETag":             "the version of the job; for other responses, the same as Orch-Revision",
 		"Link":             "the next page, if there are more than limit",
 		"Location":         "the path of the job",
 		"Orch-Durable":     "how many nodes have the write on disk, and how many must have it for it to be safe: 3/3",
-		"Orch-Existed":     "true if nothing was written, because the job was like this already",
-		"Orch-Node":        "the node that answers: vps1;id=8Qm3vT4k",
-		"Orch-Refused":     "what the registry says, with percent signs as in a URL, if it wants another login for the image",
-		"Orch-Revision":    "changes whenever something that the answer shows changes; can be sent in If-None-Match",
+		"Orch-Existed":     "true if nothing was written, because the job was already up to date",
+		"Orch-Node":        "the responding node: vps1;id=8Qm3vT4k",
+		"Orch-Refused":     "the registry's error message, percent-encoded, if the image requires a different login",
+		"Orch-Revision":    "changes whenever the content of the response changes; can be sent in If-None-Match",
 		"Orch-View":        "how much of the cluster that node sees: alive=2, known=3, synced, isolated",
 		"Retry-After":      "how many seconds to wait before trying again",
 		"WWW-Authenticate": "Bearer",

@@ -25,7 +25,7 @@ func TestDocs(t *testing.T) {
 // commandsPage is the help of each command and topic. It is the same on every machine.
 func commandsPage(root *cobra.Command) string {
 	var b strings.Builder
-	b.WriteString("# The commands of orch\n\nThis is what `orch help` prints; `make docs` writes it here.\n")
+	b.WriteString("# The commands of orch\n\nThis page is generated from `orch help` by `make docs`.\n")
 	describe(&b, root)
 	return b.String()
 }
