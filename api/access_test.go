@@ -54,10 +54,11 @@ func TestLacks(t *testing.T) {
 	for _, tt := range []struct{ needs, allowed, want string }{
 		{"", "", ""},
 		{"privileged", "host-mounts,privileged", ""},
-		{"privileged", "host-mounts", "does not allow privileged (add that to its --allow or ORCH_ALLOW)"},
+		{"privileged", "host-mounts", "does not allow privileged (missing from its --allow or ORCH_ALLOW)"},
 		{"no-network-volumes", "privileged", ""},
-		{"no-network-volumes", "no-network-volumes,privileged", "allows no volumes on NFS and CIFS (its --allow or ORCH_ALLOW has no-network-volumes)"},
-		{"devices,host-mounts,privileged", "host-mounts", "does not allow devices,privileged (add that to its --allow or ORCH_ALLOW)"},
+		{"no-network-volumes", "no-network-volumes,privileged",
+			"does not allow NFS or CIFS volumes (its --allow or ORCH_ALLOW includes no-network-volumes)"},
+		{"devices,host-mounts,privileged", "host-mounts", "does not allow devices,privileged (missing from its --allow or ORCH_ALLOW)"},
 	} {
 		if got := api.Lacks(strings.Split(tt.needs, ","), strings.Split(tt.allowed, ",")); got != tt.want {
 			t.Errorf("%q of %q: got %q, want %q", tt.needs, tt.allowed, got, tt.want)

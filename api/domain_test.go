@@ -16,20 +16,20 @@ func TestParseDomain(t *testing.T) {
 		"www.example.org,redirect=Example.org": "www.example.org,redirect=example.org authority",
 		"wiki.lan/":                            "wiki.lan cluster",
 		"*.dev.localhost":                      "*.dev.localhost cluster",
-		"plan":                                 "no authority",
-		"nas.local":                            "no authority",
+		"plan":                                 "no certificate authority",
+		"nas.local":                            "no certificate authority",
 		"nas,http":                             "nas,http none",
 		"*.example.org":                        "wildcard",
 		"a.*.example.org":                      "letters, digits",
-		"https://example.org":                  "without a scheme",
-		"example.org:8080/api":                 "comes last",
-		"example.org:0":                        "comes last",
-		"a.org,b.org":                          "each name by itself",
+		"https://example.org":                  "must not include a scheme",
+		"example.org:8080/api":                 "must come last",
+		"example.org:0":                        "must come last",
+		"a.org,b.org":                          "each domain separately",
 		"bücher.example":                       "Punycode",
-		"192.0.2.1":                            "no domain",
-		"example.org/api/*":                    "includes all that is below",
+		"192.0.2.1":                            "cannot be an IP address",
+		"example.org/api/*":                    "the path is a prefix",
 		"example.org,cert=/etc/ssl/a.pem":      "not a file",
-		"example.org,cert=a,http":              "has no certificate",
+		"example.org,cert=a,http":              "http and cert cannot be combined",
 		"example.org,redirect=example.org":     "another name",
 		"":                                     "letters, digits",
 	} {
@@ -74,8 +74,8 @@ func TestDomainsOfAJob(t *testing.T) {
 	batch, publishing := with("a.example.org"), with("a.example.org")
 	batch.Type, publishing.Ports = api.BatchJob, []api.Port{{Published: 80, Target: 80}}
 	for want, bad := range map[string]api.Job{
-		"given twice": with("a.lan/x", "a.lan/x/:81"), "the same options": with("a.lan", "a.lan/x,http"),
-		"batch job": batch, "also publishes": publishing, "to each other": with("a.lan,redirect=b.lan", "b.lan,redirect=a.lan"),
+		"given twice": with("a.lan/x", "a.lan/x/:81"), "the same cert and http options": with("a.lan", "a.lan/x,http"),
+		"batch job": batch, "the job's published ports": publishing, "to each other": with("a.lan,redirect=b.lan", "b.lan,redirect=a.lan"),
 	} {
 		if got := fmt.Sprintf("%+v", bad.Validate()); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)

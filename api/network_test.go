@@ -41,10 +41,10 @@ func TestFindService(t *testing.T) {
 		code api.Code
 		hint string
 	}{
-		"db":       {api.AmbiguousName, "write one of db.blog, db.shop"},
+		"db":       {api.AmbiguousName, "use one of db.blog, db.shop"},
 		"db.other": {api.JobNotFound, "did you mean db.blog?"},
 		"apis":     {api.JobNotFound, "did you mean api.default?"},
-		"x":        {api.JobNotFound, "orch services lists them"},
+		"x":        {api.JobNotFound, "to list services, run: orch services"},
 	} {
 		var e *api.Error
 		if _, err := api.FindService(all, name); !errors.As(err, &e) || e.Code != want.code || !strings.Contains(e.Hint, want.hint) {
@@ -60,11 +60,11 @@ func TestNeeds(t *testing.T) {
 		want  string // "" if the job is valid
 	}{
 		"a process":     {procJob(), []string{"db", "shop-cache"}, ""},
-		"a container":   {webJob(), []string{"db"}, "needs: containers reach all services by name"},
-		"no name":       {procJob(), []string{"db", "db.shop"}, `needs/1: "db.shop" is not the name of a service`},
+		"a container":   {webJob(), []string{"db"}, "needs: only applies to the process driver"},
+		"no name":       {procJob(), []string{"db", "db.shop"}, `needs/1: invalid service name "db.shop"`},
 		"one variable":  {procJob(), []string{"my-db", "my_db"}, "needs/1: my-db and my_db would both set the variable MY_DB_HOST"},
 		"a digit first": {procJob(), []string{"2db"}, "needs/0: 2db would set the variable 2DB_HOST"},
-		"too many":      {procJob(), strings.Split(strings.Repeat("x ", 65), " ")[:65], "needs: at most 64"},
+		"too many":      {procJob(), strings.Split(strings.Repeat("x ", 65), " ")[:65], "needs: must have at most 64"},
 	} {
 		tt.job.Needs = tt.needs
 		if err := tt.job.Validate(); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {

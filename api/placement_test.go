@@ -34,7 +34,7 @@ func TestConstraints(t *testing.T) {
 		"node.platform.arch==amd64":     "",
 		"node.platform.arch!=x86_64":    "does not meet the constraint node.platform.arch!=x86_64 (is amd64)",
 		"node.platform.arch == aarch64": "does not meet the constraint node.platform.arch==aarch64 (is amd64)",
-		"node.moon==full":               "does not know the constraint node.moon==full",
+		"node.moon==full":               "does not support the constraint node.moon==full",
 	} {
 		job := webJob()
 		job.Constraints = []string{"node.platform.os!=plan9", constraint}
@@ -45,7 +45,7 @@ func TestConstraints(t *testing.T) {
 }
 
 func TestPlacementIsChecked(t *testing.T) {
-	const there = "there are node.labels.KEY, node.hostname, node.id, node.platform.os and node.platform.arch"
+	const there = "expected node.labels.KEY, node.hostname, node.id, node.platform.os or node.platform.arch"
 	constraint := func(s string) func(*api.Job) { return func(j *api.Job) { j.Constraints = []string{s} } }
 	for _, tt := range []struct {
 		change func(*api.Job)
@@ -54,17 +54,17 @@ func TestPlacementIsChecked(t *testing.T) {
 		{constraint("node.labels.zone == eu"), ""},
 		{constraint("node.labels.zone=eu"), "has no operator"},
 		{constraint("zone"), "has no operator"},
-		{constraint("node.labels.zone=="), "no value"},
-		{constraint("node.labels.zone===eu"), "two operators"},
-		{constraint("node.labels.a==b!=c"), "two operators"},
-		{constraint("node.labels.==eu"), "is no label key"},
-		{constraint("node.labels.-x==eu"), "is no label key"},
+		{constraint("node.labels.zone=="), "must have one operator and a value"},
+		{constraint("node.labels.zone===eu"), "must have one operator and a value"},
+		{constraint("node.labels.a==b!=c"), "must have one operator and a value"},
+		{constraint("node.labels.==eu"), "invalid label key"},
+		{constraint("node.labels.-x==eu"), "invalid label key"},
 		{constraint("node.role==manager"), there},
 		{constraint("engine.labels.os==linux"), there},
 		{constraint("node.id==" + strings.Repeat("x", 257)), "longer than 256"},
 		{func(j *api.Job) { j.Constraints = slices.Repeat([]string{"node.id!=x"}, 33) }, "at most 32"},
 		{func(j *api.Job) { j.SpreadOver = "rack" }, ""},
-		{func(j *api.Job) { j.SpreadOver = "a b" }, "is not the key of a node label"},
+		{func(j *api.Job) { j.SpreadOver = "a b" }, "is not a valid node label key"},
 		{func(j *api.Job) { j.MaxPerNode = 1 }, ""},
 		{func(j *api.Job) { j.MaxPerNode = -1 }, "must be from 0"},
 	} {

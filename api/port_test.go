@@ -75,28 +75,28 @@ func TestPortsOnAddresses(t *testing.T) {
 		says   string
 	}{
 		"a name":           {func(j *api.Job) { j.Ports = []api.Port{on("localhost")} }, "#/ports/0/host_ip", "not an IP address"},
-		"a link's address": {func(j *api.Job) { j.Ports = []api.Port{on("fe80::1")} }, "#/ports/0/host_ip", "one link only"},
-		"a zone":           {func(j *api.Job) { j.Ports = []api.Port{on("fd00::1%eth0")} }, "#/ports/0/host_ip", "one link only"},
+		"a link's address": {func(j *api.Job) { j.Ports = []api.Port{on("fe80::1")} }, "#/ports/0/host_ip", "link-local address"},
+		"a zone":           {func(j *api.Job) { j.Ports = []api.Port{on("fd00::1%eth0")} }, "#/ports/0/host_ip", "link-local address"},
 		"one address twice": {func(j *api.Job) { j.Ports = []api.Port{on("::1"), on("0:0::1")} }, "#/ports/1/published",
 			"[::1]:80/tcp is published twice"},
 		"all addresses, one": {func(j *api.Job) { j.Ports = []api.Port{on(""), on("127.0.0.1")} }, "#/ports/1/published",
 			"127.0.0.1:80/tcp is published twice"},
 		"a process": {func(j *api.Job) { *j = procJob(); j.Ports = []api.Port{on("127.0.0.1")} }, "#/ports/0/host_ip",
-			"opens its ports on the node itself"},
+			"listens directly on the host"},
 		"the node's network": {func(j *api.Job) { j.HostNamespaces, j.Ports = []string{"network"}, []api.Port{on("127.0.0.1")} },
-			"#/ports/0/host_ip", "opens its ports on the node itself"},
+			"#/ports/0/host_ip", "listens directly on the host"},
 		"ingress on one address": {func(j *api.Job) {
 			j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress", HostIP: "10.0.0.1"}}
-		}, "#/ports/0/host_ip", "leave out the address, or write"},
+		}, "#/ports/0/host_ip", "omit the address, or use"},
 		"ingress by udp": {func(j *api.Job) {
 			j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress",
 				Protocol: "udp"}}
-		}, "#/ports/0/protocol", "a udp port has mode host"},
+		}, "#/ports/0/protocol", "use host mode for udp"},
 		"ingress of a process": {func(j *api.Job) { *j = procJob(); j.Ports = []api.Port{{Published: 80, Mode: "ingress"}} },
-			"#/ports/0/mode", "opens its ports on the node itself"},
+			"#/ports/0/mode", "listens directly on the host"},
 		"ingress of a batch job": {func(j *api.Job) {
 			j.Type, j.Ports = api.BatchJob, []api.Port{{Target: 80, Published: 80, Mode: "ingress"}}
-		}, "#/ports/0/mode", "only services"},
+		}, "#/ports/0/mode", "a batch job cannot have ingress ports"},
 		"one port on its node and on all": {func(j *api.Job) {
 			j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress"},
 				on("127.0.0.1")}
@@ -203,13 +203,13 @@ func TestExposeRefuses(t *testing.T) {
 		many = append(many, fmt.Sprint(1000+2*port, "/udp"))
 	}
 	for want, ports := range map[string][]string{
-		`"0/udp" is not a port`:       {"0/udp"},
-		`"db/udp" is not a port`:      {"53/udp", "db/udp"},
-		`"53/sctp" is not a port`:     {"53/sctp"},
-		`"9-8/udp" is not a port`:     {"9-8/udp"},
-		`"1-65536/udp" is not a port`: {"1-65536/udp"},
-		"at most 256 UDP ports":       {"1000-1256/udp"},
-		"as a range":                  many,
+		`invalid port "0/udp"`:       {"0/udp"},
+		`invalid port "db/udp"`:      {"53/udp", "db/udp"},
+		`invalid port "53/sctp"`:     {"53/sctp"},
+		`invalid port "9-8/udp"`:     {"9-8/udp"},
+		`invalid port "1-65536/udp"`: {"1-65536/udp"},
+		"at most 256 UDP ports":      {"1000-1256/udp"},
+		"as a range":                 many,
 	} {
 		j := api.NewJob()
 		if err := j.Expose(ports); err == nil || !strings.Contains(err.Error(), want) || j.Labels[api.LabelExpose] != "" {

@@ -41,14 +41,14 @@ func TestJobsThatCannotHaveCopies(t *testing.T) {
 		says   string
 	}{
 		"too many":         {func(j *api.Job) { j.Copies = 6 }, "copies", "from 0 to 5"},
-		"global":           {func(j *api.Job) { j.Type = api.GlobalJob }, "copies", "each node has volumes of its own"},
+		"global":           {func(j *api.Job) { j.Type = api.GlobalJob }, "copies", "separate volumes on each node"},
 		"once":             {func(j *api.Job) { j.Type, j.Restart.Policy = api.BatchJob, "no" }, "copies", "at most once"},
 		"without a volume": {func(j *api.Job) { j.Volumes = nil }, "copies", "no named volume"},
 		"only scratch":     {func(j *api.Job) { j.Scratch = []string{"/data"} }, "copies", "no named volume"},
 		"with options": {func(j *api.Job) { j.Volumes[0].Options = map[string]string{"type": "tmpfs"} }, "copies",
 			"driver or options"},
 		"with a directory": {func(j *api.Job) { j.Volumes = append(j.Volumes, api.Volume{Source: "/srv", Target: "/srv"}) }, "copies",
-			"no directories"},
+			"host directories cannot have copies"},
 		"too often":         {func(j *api.Job) { j.CopyEvery = api.Duration(time.Second) }, "copy_every", "from 10s"},
 		"too long a pause":  {func(j *api.Job) { j.MaxPause = api.Duration(time.Hour) }, "max_pause", "to 1m"},
 		"too soon at fault": {func(j *api.Job) { j.FailoverAfter = api.Duration(30 * time.Second) }, "failover_after", "at least 1m"},

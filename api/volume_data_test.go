@@ -80,8 +80,8 @@ func TestScratchNamesAMount(t *testing.T) {
 	j := api.NewJob()
 	j.Name, j.Image, j.Volumes = "web", "x", []api.Volume{{Source: "/d", Target: "/cache"}}
 	for dir, want := range map[string]string{
-		"/cache": "", "/other": "nothing is mounted at /other", "cache": "is not the path of a mount", "/": "is not the path of a mount",
-		"/cache/": "is not an absolute path",
+		"/cache": "", "/other": "nothing is mounted at /other", "cache": "must be a mount path", "/": "must be a mount path",
+		"/cache/": "must be an absolute path",
 	} {
 		j.Scratch = []string{dir}
 		if err := j.Validate(); (err == nil) != (want == "") || err != nil && !faultSays(err, want) {

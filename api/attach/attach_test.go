@@ -159,7 +159,7 @@ func TestFlood(t *testing.T) {
 			<-ctx.Done()
 			return api.ExecEnd{}, ctx.Err()
 		})
-		if err == nil || !strings.Contains(err.Error(), "more input than the node takes") {
+		if err == nil || !strings.Contains(err.Error(), "more input than the node can buffer") {
 			t.Errorf("got %v, want that there is too much input", err)
 		}
 	})

@@ -151,11 +151,11 @@ func TestHeadline(t *testing.T) {
 	shows(t, newShop(), "", "Nothing needs attention.")
 	shows(t, crashing(), "", "1 alert<", "1 thing needs attention.", `href="?job=shop-db">job shop-db<`, "2030-01-02 03:04:05",
 		"it ends &#34;&gt;&lt;script", "<code>orch logs &#34;&gt;&lt;script")
-	shows(t, large{}, "", "It is not known what needs attention.")
+	shows(t, large{}, "", "Alerts are unavailable.")
 
 	s := newShop()
 	s.fault = api.Errorf(api.NotReady, "this node does not know the cluster yet")
-	shows(t, s, "", "It is not known what needs attention.", "This node does not know the cluster yet.")
+	shows(t, s, "", "Alerts are unavailable.", "This node does not know the cluster yet.")
 
 	s = newShop()
 	s.task.Task.State = api.Failed // only the list decides
@@ -209,7 +209,7 @@ func TestLastLines(t *testing.T) {
 	shows(t, s, "?job=shop-db", "Last lines of", "no config", "<h2>Tasks")
 
 	s.logs = map[string][]string{"shop-db.0@1": {strings.Repeat("€", 2000)}}
-	shows(t, s, "?task=shop-db.0", "It has written nothing.")
+	shows(t, s, "?task=shop-db.0", "No output.")
 	s.task.History = []api.Attempt{{Attempt: "shop-db.0@1", Ended: "failed"}, {Attempt: "shop-db.0@2"}}
 	shows(t, s, "?task=shop-db.0", `Last lines of <a href="?logs=shop-db.0%401">`, "<pre>"+strings.Repeat("€", 333)+"\uFFFD…\n")
 

@@ -254,7 +254,7 @@ func TestReleases(t *testing.T) {
 	shows(t, newDeployed(), "?project=shop", "Release 3", `ok">current`, "&lt;script", "(db:3)", "Release 2", `bad">failed`, "Release 1",
 		`data-release="1" data-with-data="db"`)
 	lacks(t, newDeployed(), "?project=shop", `data-release="2"`, `data-release="3"`)
-	shows(t, newShop(), "?project=shop", "shop-db", "This node keeps no releases of projects.")
+	shows(t, newShop(), "?project=shop", "shop-db", "This node does not support project releases.")
 }
 
 // withImageVolume is a shop whose database has no mounts, and keeps its data in a VOLUME of its image.
@@ -312,9 +312,9 @@ func TestOutdatedImages(t *testing.T) {
 	d := newDeployed()
 	d.image = api.JobImage{Job: "shop-db", Image: "db:3", State: api.ImageOutdated, Source: "docker.io", Hint: "orch update shop-db"}
 	shows(t, d, "", "job-shop-db", "image outdated")
-	shows(t, d, "?job=shop-db", "The tag db:3 means another image", "docker.io", "<code>orch update shop-db</code>")
+	shows(t, d, "?job=shop-db", "The tag db:3 now points to a different image", "docker.io", "<code>orch update shop-db</code>")
 	d.image = api.JobImage{Job: "shop-db", State: api.ImageUnknown, Reason: "docker.io does not answer"}
-	shows(t, d, "?job=shop-db", "not known whether the image is outdated: docker.io does not answer.")
+	shows(t, d, "?job=shop-db", "Cannot check whether the image is outdated: docker.io does not answer.")
 	lacks(t, d, "", "outdated")
 }
 
@@ -324,7 +324,7 @@ func TestCanaries(t *testing.T) {
 	d.job = d.versions[0]
 	d.job.Status.State = api.JobUpdating
 	shows(t, d, "", "1 update to promote", `data-do="promote"`, "<i>canary</i>", `busy">canary`)
-	shows(t, d, "?job=shop-db", `"tag">canary`, "at its canaries")
+	shows(t, d, "?job=shop-db", `"tag">canary`, "paused at canary")
 }
 
 func TestProgressOfABatchJob(t *testing.T) {

@@ -105,9 +105,9 @@ func TestEventsRefused(t *testing.T) {
 		"follow=maybe":     "follow=maybe is neither true nor false",
 		"task=web":         "task=web is not a task",
 		"job=a&job=b":      "the parameter job is given 2 times",
-		"upto=1h":          `the parameter "upto" is not known here`,
+		"upto=1h":          `unknown parameter "upto"`,
 		"until=tomorrow":   "until=tomorrow is not a time",
-		"limit=0":          "limit=0 is not a whole number from 1",
+		"limit=0":          "limit=0 must be a positive integer",
 	} {
 		res, body := ask(t, request(t, "GET", srv.URL+"/v1/events?"+query, ""))
 		var p rest.Problem

@@ -181,7 +181,7 @@ func TestForwardByOlderNode(t *testing.T) {
 	}))
 	defer old.Close()
 	if err := dial(t, "", old.URL).CheckForward(t.Context(), "web", 80); api.CodeOf(err) != api.NotSupported ||
-		!strings.Contains(err.Error(), "older orch") {
+		!strings.Contains(err.Error(), "older version of orch") {
 		t.Errorf("got %v, want that the node runs an older orch", err)
 	}
 }

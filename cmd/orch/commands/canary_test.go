@@ -129,7 +129,7 @@ configs:
 		o.orch("scale shop-proxy=3", exit.Done)
 		o.orch("promote -p shop", exit.Done)
 		o.runs("shop-each", "v2 v2 v2")
-		o.orch(deploy+v2, exit.Done, "has not changed")
+		o.orch(deploy+v2, exit.Done, "is up to date")
 		o.orch(deploy+v1, exit.Done)
 		o.runs("shop-web", "v1* v2 v2")
 		o.runs("shop-each", "v1 v1 v1")

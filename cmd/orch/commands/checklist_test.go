@@ -39,11 +39,11 @@ func TestChangesWarnOnlyOfWhatTheySet(t *testing.T) {
 		{Name: "nfs", Shared: true},
 	}
 
-	clitest.Waited(t, f, "update -d web -v a:/a -v b:/b --replicas 2").Want(t, exit.Done, "the volume a is on n1 and b is on n2")
+	clitest.Waited(t, f, "update -d web -v a:/a -v b:/b --replicas 2").Want(t, exit.Done, "volume a is on n1 and b is on n2")
 	clitest.Waited(t, f, "update -d web -v nfs:/data").Want(t, exit.Done)
-	clitest.Waited(t, f, "scale -d web=1").Want(t, exit.Done, "two programs may write")
+	clitest.Waited(t, f, "scale -d web=1").Want(t, exit.Done, "both may write")
 
-	if got := clitest.Waited(t, f, "update -d web -e A=1").Want(t, exit.Done); strings.Contains(got.Err, "two programs may write") {
+	if got := clitest.Waited(t, f, "update -d web -e A=1").Want(t, exit.Done); strings.Contains(got.Err, "both may write") {
 		t.Errorf("got\n%swant no warning about the volume", got.Transcript())
 	}
 }

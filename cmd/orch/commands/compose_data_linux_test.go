@@ -77,7 +77,7 @@ func TestMoveDoesNotStopATaskThatCannotStartThere(t *testing.T) {
 
 		since := r.Now()
 		for _, task := range []string{"db.0", "reader.0"} {
-			r.run("move "+task+" n1").Want(t, exit.Refused, "db.0 mounts directories of n0", "stop db")
+			r.run("move "+task+" n1").Want(t, exit.Refused, "db.0 mounts host directories on n0", "stop db")
 		}
 		r.run("move shop-web.0 n1").Want(t, exit.Refused, "n1 does not meet the constraint")
 		r.Pass(time.Minute)

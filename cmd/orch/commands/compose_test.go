@@ -106,7 +106,7 @@ services:
 			code := commands.Run(ctx, commands.Call{Args: strings.Fields(compose + want.line), Stdout: &out, Stderr: &errs, Dial: dial})
 			timer.Stop()
 			interrupt()
-			if strings.Contains(errs.String(), "without being watched") {
+			if strings.Contains(errs.String(), "in the background") {
 				t.Errorf("%s: got\n%swant no word of a deploy that was cut short", want.line, errs.String())
 			}
 			clitest.Result{Line: want.line, Code: code, Out: out.String(), Err: errs.String()}.Want(t, want.code).WantOut(t, want.out)

@@ -25,7 +25,7 @@ func TestComposeNamesItsContextOnce(t *testing.T) {
 			var errs strings.Builder
 			call := commands.Call{Args: strings.Fields(step.line), Environ: []string{home}, Stderr: &errs, Dial: dial}
 			code := commands.Run(t.Context(), call)
-			if got := strings.Count(errs.String(), "changing the cluster of context prod (first:7070)\n"); code != 0 || got != step.notices {
+			if got := strings.Count(errs.String(), "Using context \"prod\" (first:7070)\n"); code != 0 || got != step.notices {
 				t.Errorf("%s: got exit code %d and\n%swant 0, and %d notices", step.line, code, errs.String(), step.notices)
 			}
 		}

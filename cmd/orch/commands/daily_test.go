@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -99,7 +100,8 @@ volumes: {uploads: {}}
 		if got := r.do("MODE=ro deploy", exit.Done, "all replicas of web run on one node").Err; strings.Contains(got, "each deploy") {
 			t.Errorf("got\n%swant no warning about a step that only reads", got)
 		}
-		if got := r.do("MODE=ro TAG=2 deploy", exit.Done).Err; strings.Contains(got, "downtime") || strings.Contains(got, "stops first,") {
+		got := r.do("MODE=ro TAG=2 deploy", exit.Done).Err
+		if strings.Contains(got, "downtime") || strings.Contains(got, " first, because") {
 			t.Errorf("got\n%swant neither a second warning nor a stop", got)
 		}
 	})
@@ -135,7 +137,7 @@ func TestRollbackAfterADeployThatChangedNothing(t *testing.T) {
 		r.do("TAG=1 deploy", exit.Done)
 		r.do("TAG=2 deploy", exit.Done)
 		r.do("TAG=bad deploy", exit.Failed)
-		r.do("rollback -p shop", exit.Done, "shop already runs release 2", "orch rollback -p shop 1")
+		r.do("rollback -p shop", exit.Done, "shop is already running release 2", "orch rollback -p shop 1")
 		r.wantReleases("3:failed 2:current 1:replaced")
 	})
 }
@@ -151,4 +153,18 @@ func TestReleaseNamesItsCommitAndTheUserOfCI(t *testing.T) {
 			t.Errorf("got\n%swant ann and the subject", got)
 		}
 	})
+}
+
+func TestUpdateKeepsACommandThatIsAlsoAServiceName(t *testing.T) {
+	clitest.Shop(t, "services: {web: {image: web}, nginx: {image: nginx}}")
+	f := clitest.ObedientCluster("")
+	clitest.Waited(t, f, "deploy -d").Want(t, exit.Done)
+
+	clitest.Waited(t, f, "update web -- nginx").Want(t, exit.Done)
+
+	job, err := f.Job(t.Context(), "shop-web")
+	testkit.Must(t, err)
+	if got, want := strings.Join(job.Command, " "), "nginx"; got != want {
+		t.Errorf("got the command %q, want %q", got, want)
+	}
 }

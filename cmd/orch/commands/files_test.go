@@ -87,8 +87,8 @@ func TestVersionHasItsFiles(t *testing.T) {
 		p.deploy("one").Want(t, exit.Done)
 		p.deploy("one", "--dry-run").Want(t, exit.Done, "unchanged shop-proxy")
 		p.deploy("typo", "--dry-run").Want(t, exit.Done, "update shop-proxy: secrets")
-		p.deploy("typo").Want(t, exit.Failed, "| read typo", "went back")
-		p.run("rollback shop-proxy").Want(t, exit.Done, "has gone back to version 1 by itself")
+		p.deploy("typo").Want(t, exit.Failed, "| read typo", "Rolled back")
+		p.run("rollback shop-proxy").Want(t, exit.Done, "rolled back to version 1 automatically")
 		p.run("restart shop-proxy").Want(t, exit.Done)
 		p.has("one", "shop-proxy")
 
@@ -99,10 +99,10 @@ func TestVersionHasItsFiles(t *testing.T) {
 
 		p.deploy("typo 2", "-d").Want(t, exit.Done)
 		p.deploy("typo 3").Want(t, exit.Failed)
-		p.run("rollback shop-proxy").Want(t, exit.Done, "by itself")
+		p.run("rollback shop-proxy").Want(t, exit.Done, "already rolled back")
 
 		p.run("scale shop-proxy=3").Want(t, exit.Done)
-		p.deploy("one").Want(t, exit.Done, "shop-proxy is scaled from 3 down to 1")
+		p.deploy("one").Want(t, exit.Done, "Scaling shop-proxy down from 3 to 1")
 	})
 }
 
@@ -119,7 +119,7 @@ func TestDeployedSecretKeepsItsName(t *testing.T) {
 	withFileProject(t, 1, sharedSecret, func(t *testing.T, p *fileProject) {
 		p.deploy("one").Want(t, exit.Done)
 		p.run("run --name other --replicas 1 --secret shop_conf app").Want(t, exit.Done)
-		p.deploy("typo").Want(t, exit.Failed, "shop-web is left as it is")
+		p.deploy("typo").Want(t, exit.Failed, "Skipped shop-web")
 		p.run("jobs --format {{.Name}}={{.Generation}}").WantOut(t, "other=1\nshop-proxy=3\nshop-web=1\n")
 
 		p.deploy("two", "proxy").Want(t, exit.Done, "shop-web is not part of this deploy")
@@ -130,7 +130,7 @@ func TestDeployedSecretKeepsItsName(t *testing.T) {
 
 		testkit.Must(t, p.Nodes[0].Agent.SetSecret(t.Context(), "shop_conf", []byte("by hand")))
 		p.has("by hand", "shop-proxy", "shop-web", "other")
-		p.run("rollback shop-proxy 1").Want(t, exit.Done, "secret shop_conf was set since, and is not set back")
+		p.run("rollback shop-proxy 1").Want(t, exit.Done, "secret shop_conf changed after that version and is not rolled back")
 		p.has("by hand", "shop-proxy")
 		p.deploy("one").Want(t, exit.Done)
 		p.run("rollback shop-proxy").Want(t, exit.Done)
@@ -158,7 +158,7 @@ func TestFilesSurviveRotation(t *testing.T) {
 		p.Want["shop-proxy"] = 1
 		p.Settle(time.Minute, p.Nodes...)
 		p.dial = p.Nodes[0].Agent.ServeAPI()
-		p.deploy("two").Want(t, exit.Done, "has not changed")
+		p.deploy("two").Want(t, exit.Done, "is up to date")
 		p.run("rollback shop-proxy").Want(t, exit.Done)
 		p.has("one", "shop-proxy")
 	})
@@ -169,12 +169,12 @@ func TestFilesBeforeAndAfterUpgrade(t *testing.T) {
 		upgraded := p.dial
 		p.dial = p.Nodes[0].Agent.ServeReleasedAPI()
 		p.deploy("zero").Want(t, exit.Done)
-		p.deploy("typo").Want(t, exit.Failed, "| read typo", "node n0 runs an earlier release")
+		p.deploy("typo").Want(t, exit.Failed, "| read typo", "node n0 runs an older version")
 		p.deploy("one").Want(t, exit.Done, "2 of 2 services changed")
 
 		p.dial = upgraded
 		since := p.Now()
-		p.deploy("one").Want(t, exit.Done, "has not changed")
+		p.deploy("one").Want(t, exit.Done, "is up to date")
 		p.WantStarts(since, 0, "the first deploy after the upgrade")
 		p.deploy("two").Want(t, exit.Done)
 		p.run("rollback shop-web").Want(t, exit.Done)
@@ -189,8 +189,8 @@ func TestRollbackBringsNoFailedValueAgain(t *testing.T) {
 		testkit.Must(t, p.Nodes[0].Agent.SetSecret(t.Context(), "shop_conf", []byte("typo"))) // as a deploy does beside a node of 0.4.0
 		wentBack := func(j api.Job) bool { return j.RolledBack != nil }
 		p.Within(2*time.Minute, "the job goes back", peertest.JobIs(p.Nodes, "shop-proxy", wentBack))
-		p.run("rollback -p shop 1").Want(t, exit.Refused, "with which it has failed")
-		p.run("rollback -p shop 2").Want(t, exit.Done, "proxy has gone back by itself")
+		p.run("rollback -p shop 1").Want(t, exit.Refused, "that made it fail")
+		p.run("rollback -p shop 2").Want(t, exit.Done, "proxy was already rolled back automatically")
 		p.has("two", "shop-proxy")
 	})
 }

@@ -49,7 +49,7 @@ func TestNoRollbackRemovesAGuard(t *testing.T) {
 				r.do("TAG=1 deploy", exit.Done)
 				r.do("OPTIONS=,sticky,allow=private "+tt.deploy, tt.code)
 				if tt.back != "" {
-					r.do(tt.back, exit.Done, "keeps the guards")
+					r.do(tt.back, exit.Done, "keeps the current guards")
 				}
 				r.wantWeb("app:1 [shop.lan,allow=private]")
 				r.do("TAG=1 deploy", exit.Done)
@@ -68,8 +68,8 @@ func TestPasswordsFromAComposeSecret(t *testing.T) {
 		r.do(as("first")+"TAG=1 deploy --dry-run", exit.Done)
 		r.wantWords("secret ls --format {{.Name}}", "")
 		r.do(as("first")+"TAG=1 deploy", exit.Done)
-		r.do(as("first")+"TAG=1 deploy", exit.Done, "shop has not changed")
-		r.do(as("other")+"TAG=1 deploy", exit.Done, "secret shop_users has changed", "0 of 1 service changed")
+		r.do(as("first")+"TAG=1 deploy", exit.Done, "shop is up to date")
+		r.do(as("other")+"TAG=1 deploy", exit.Done, "Secret shop_users changed", "0 of 1 service changed")
 		r.do(as("second")+"TAG=2 deploy", exit.Done)
 		r.do("rollback -p shop", exit.Done)
 		r.wantWeb("app:1 [shop.lan,auth=shop_users]")
@@ -78,7 +78,7 @@ func TestPasswordsFromAComposeSecret(t *testing.T) {
 			t.Errorf("got a secret of %d bytes and %v, want the second one, of %d", s.Size, err, want)
 		}
 		r.do("secret rm shop_users", exit.Refused, "used by shop-web")
-		r.do("TAG=1 deploy", exit.Done, "warning: with this deploy, shop.lan is no longer guarded by auth=shop_users")
+		r.do("TAG=1 deploy", exit.Done, "warning: with this deploy, shop.lan is no longer protected by auth=shop_users")
 	})
 }
 
@@ -106,14 +106,15 @@ func TestUpdateNamesLostGuards(t *testing.T) {
 
 func TestJobWithOnlyDomains(t *testing.T) {
 	withReleases(t, 1, "", func(_ *testing.T, r *releaseRig) {
-		r.do("run --name nas --domain nas.lan", exit.Usage, "image is missing")
+		r.do("run --name nas --domain nas.lan", exit.Usage, "missing image")
 		r.do("run --name nas --domain nas.lan,to=nas", exit.Usage, "needs a URL")
-		r.do("run --name nas --domain nas.lan,to=http://192.0.2.1", exit.Done, "needs no task", "serving https://nas.lan")
+		r.do("run --name nas --domain nas.lan,to=http://192.0.2.1", exit.Done, "no tasks needed", "serving https://nas.lan")
 		r.do("update nas --domain nas.lan,to=http://192.0.2.2,allow=private", exit.Done)
 		r.wantWords("domain ls --format {{.State}}", "ready")
 		r.do("scale nas=1", exit.Usage, "only domains")
 		r.do("status", exit.Done)
-		r.do("run -d --name files --domain nas.lan/files app:1", exit.Done, "warning: nas.lan/files of files has the guards of nas")
+		r.do("run -d --name files --domain nas.lan/files app:1", exit.Done,
+			"warning: nas.lan/files of files inherits the access rules of nas")
 		r.do("domain ls", exit.Done, "warning: nas.lan/files")
 		r.do("run --name door --domain box.lan,to=http://192.0.2.2,allow=private", exit.Done)
 		r.do("update -d files --domain box.lan/files", exit.Done)

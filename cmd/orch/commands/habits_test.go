@@ -39,14 +39,14 @@ func TestStopTimeoutOfOneCommand(t *testing.T) {
 			o.Pass(30 * time.Second)
 		}
 		o.orch("stop -t 2h web", exit.Usage, "from 0s to 1h")
-		o.orch("restart -t 1 web.0", exit.Usage, "-t is for jobs")
+		o.orch("restart -t 1 web.0", exit.Usage, "-t applies only to jobs")
 	})
 }
 
 func TestStartOnACopyIsNamed(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		const run = "run --wait --name db -v data:/data --copies 2 v1"
-		if got := o.orch(run, exit.Done).Err; strings.Contains(got, "from a copy") {
+		if got := o.orch(run, exit.Done).Err; strings.Contains(got, "from a snapshot") {
 			t.Errorf("got\n%swant no word of a copy", got)
 		}
 		o.Pass(100 * time.Second)
@@ -55,7 +55,7 @@ func TestStartOnACopyIsNamed(t *testing.T) {
 		o.Crash(home)
 		o.orch("rm -d db", exit.Done)
 		o.Pass(time.Minute)
-		o.orch(run, exit.Done, "warning: db.0: started from a copy of 20")
+		o.orch(run, exit.Done, "warning: db.0: started from a snapshot taken at 20")
 	})
 }
 
@@ -63,9 +63,9 @@ func TestExecChoosesATask(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		o.orch("run --name web --replicas 3 v1", exit.Done)
 		o.orch("exec web id", exit.Done, "using web.0, the first of 3").WantOut(t, "id\n")
-		o.orch("exec --index 4 web id", exit.NoExec, "the last task of web is 3")
-		o.orch("exec --index 1 web.1 id", exit.NoExec, "leave out --index")
-		o.orch("exec nosuch id", exit.NoExec, "no job is named")
+		o.orch("exec --index 4 web id", exit.NoExec, "the highest index of web is 3")
+		o.orch("exec --index 1 web.1 id", exit.NoExec, "omit --index")
+		o.orch("exec nosuch id", exit.NoExec, `job "nosuch" not found`)
 		for _, index := range []string{"1", "2", "3"} { // on this node and on others
 			o.orch("exec -dit --index "+index+" web wait", exit.Done).WantOut(t, "").WantErr(t, "")
 		}

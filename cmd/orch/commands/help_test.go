@@ -37,7 +37,7 @@ func TestHelp(t *testing.T) {
 	}
 	first := clitest.Orch(&clitest.Fake{}).Out
 	for _, want := range []string{"orch: containers on your machines, with no master.\n", "  orch run --name web",
-		"\nAGENT", "\nNODES", "\nJOBS", "\nLOOK", "exit-codes"} {
+		"\nAgent on this host:", "\nCluster management:", "\nJobs and projects:", "\nMonitoring and troubleshooting:", "exit-codes"} {
 		if !strings.Contains(first, want) {
 			t.Errorf("the first screen lacks %q:\n%s", want, first)
 		}

@@ -49,11 +49,11 @@ func TestOverHTTP(t *testing.T) {
 		t.Errorf("filtered: got %s", got.Text())
 	}
 	clitest.Call(nil, clitest.Setup{Env: env, Args: strings.Fields("run --name web --stable 0 nginx")}).Want(t, exit.Refused,
-		"the name is taken (version 4")
+		"the job already exists (version 4")
 	got := clitest.Call(nil, clitest.Setup{Env: env, Args: strings.Fields("ps nosuch")})
-	got.Want(t, exit.NotFound, "error: cannot list tasks: there is no job nosuch\nhint: orch jobs")
+	got.Want(t, exit.NotFound, "error: cannot list tasks: there is no job nosuch\nhint: to list jobs, run: orch jobs")
 	env["ORCH_TOKEN"] = "wrong"
 	clitest.Call(nil, clitest.Setup{Env: env, Args: []string{"jobs"}}).Want(t, exit.Forbidden)
 	clitest.Call(nil, clitest.Setup{Env: env, Args: []string{"--api", testkit.Nobody(t), "jobs"}}).Want(t, exit.Unreachable,
-		"hint: is a node running there?")
+		"hint: is the agent running?")
 }

@@ -31,7 +31,7 @@ func TestImagesOfWholeNodes(t *testing.T) {
 		for _, line := range []string{"run --name web app:1", "run --name db db:2", "run --name fixed app@" + hash("a")} {
 			orch(line).Want(t, exit.Done)
 		}
-		orch("image outdated -q").Want(t, exit.Done, "2 jobs checked, and none is outdated").WantOut(t, "")
+		orch("image outdated -q").Want(t, exit.Done, "2 jobs checked, all up to date").WantOut(t, "")
 		orch("images").WantOut(t, `REPOSITORY  TAG  IMAGE ID      CREATED  SIZE  NODES     JOBS
 app         1    111111111111  1h ago   1MiB  n0,n1,n2  fixed,web
 `)
@@ -42,7 +42,7 @@ app         1    111111111111  1h ago   1MiB  n0,n1,n2  fixed,web
 		registry.Digests = map[string]string{"app:1": hash("b")}
 		c.Pass(5 * time.Second)
 		orch("image outdated").Want(t, exit.Waiting, "to update web: orch update web --image app:1\n",
-			"cannot tell whether db is outdated: docker.io cannot be asked").
+			"cannot tell whether db is outdated: cannot query docker.io").
 			WantOut(t, `JOB  IMAGE  STATE     RUNNING       LATEST        SOURCE
 db   db:2   unknown   dddddddddddd  -             docker.io
 web  app:1  outdated  aaaaaaaaaaaa  bbbbbbbbbbbb  docker.io
@@ -54,7 +54,7 @@ web  app:1  outdated  aaaaaaaaaaaa  bbbbbbbbbbbb  docker.io
 
 		c.Crash(c.Nodes[2])
 		c.Pass(time.Minute)
-		orch("image ls --format {{.Nodes}}").Want(t, exit.Done, "warning: node n2 is away, so its images are left out").
+		orch("image ls --format {{.Nodes}}").Want(t, exit.Done, "warning: node n2 is down, so its images are not listed").
 			WantOut(t, "[n0 n1]\n")
 	})
 }

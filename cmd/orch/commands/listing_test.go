@@ -72,7 +72,7 @@ func TestRemoteNamesCannotDriveTheTerminal(t *testing.T) {
 	if !strings.Contains(got.Out, `vps1\x1b[2J\u202e\n *`) {
 		t.Errorf("got %q, want the name with escapes", got.Out)
 	}
-	got.Want(t, exit.Done, "sees none of the other nodes (it knows 3)")
+	got.Want(t, exit.Done, "cannot reach any other node (3 known)")
 }
 
 func TestVersion(t *testing.T) {

@@ -43,7 +43,7 @@ func TestLoginServiceIsCheckedOnItsPort(t *testing.T) {
 		r.wantWords("ps shop-login --format {{.Image}}", "login:4180")
 
 		r.do("LISTENS=9 PORT=9 deploy", exit.Done)
-		r.do("LISTENS=9 PORT=9 deploy", exit.Done, "shop has not changed")
+		r.do("LISTENS=9 PORT=9 deploy", exit.Done, "shop is up to date")
 
 		r.do("LISTENS=9 deploy", exit.Done)
 		r.Pass(time.Minute)
@@ -170,8 +170,8 @@ services:
 
 		r.file = web
 		visit(r.do("deploy", exit.Done), http.StatusForbidden)
-		r.do("deploy --prune --dry-run", exit.Done, "shop.lan/admin is no longer guarded")
-		visit(r.do("deploy --prune", exit.Done, "shop.lan/admin is no longer guarded"), http.StatusPermanentRedirect)
+		r.do("deploy --prune --dry-run", exit.Done, "shop.lan/admin is no longer protected")
+		visit(r.do("deploy --prune", exit.Done, "shop.lan/admin is no longer protected"), http.StatusPermanentRedirect)
 	})
 }
 
@@ -181,6 +181,6 @@ func TestPruneWarnsOfAnInheritedGuard(t *testing.T) {
 		r.do(deploy, exit.Done)
 		r.file, _, _ = strings.Cut(r.file, "  web:")
 		r.do(deploy, exit.Done)
-		r.do(deploy+" --prune", exit.Done, "shop.lan/api is no longer guarded by allow=192.0.2.1")
+		r.do(deploy+" --prune", exit.Done, "shop.lan/api is no longer protected by allow=192.0.2.1")
 	})
 }

@@ -22,14 +22,14 @@ func TestLossOfANodeIsForetold(t *testing.T) {
 			t.Errorf("got\n%swant no line about a loss, since there is room", got)
 		}
 		o.orch("run --name work --reserve-cpu 2 -n 10 v1", exit.Done)
-		prints("status", "If "+node+" died, tasks of shop, work would have no room")
+		prints("status", "If "+node+" failed, tasks of shop, work would not fit")
 		prints("explain --without "+node, "shop.0 down room")
 
 		began := o.Now()
 		o.orch("update shop --priority 10", exit.Done)
 		o.WantStarts(began, 0, "a change of the priority")
-		prints("explain --without "+node, "shop.0 moves - tasks of a lower priority make room")
-		prints("explain --without "+node, "preempted room likely to be stopped")
+		prints("explain --without "+node, "shop.0 moves - lower-priority tasks are preempted")
+		prints("explain --without "+node, "preempted room likely to be preempted")
 		o.orch("rollback shop", exit.Done)
 		prints("explain --without "+node, "shop.0 down room")
 

@@ -36,10 +36,10 @@ func TestIsolateAndOpen(t *testing.T) {
 		o.orch("deploy -p shop "+clitest.Save(t, shopWithNetworks), exit.Done, "the networks of shop are not enforced")
 		o.orch("run --name blog v1", exit.Done)
 		began := o.Now()
-		o.answers("explain blog --to db.shop", exit.Done, "only because the cluster is open")
+		o.answers("explain blog --to db.shop", exit.Done, "only because network isolation is off")
 		o.answers("network isolate --dry-run", exit.Done, "would lose its egress: shop-db ", "would lose its egress: shop-side")
 		o.orch("network isolate", exit.Usage, "--yes")
-		o.orch("network create proxy", exit.Usage, "needs no networks made")
+		o.orch("network create proxy", exit.Usage, "networks are managed automatically")
 		o.orch("network ls", exit.Done, "the cluster is open")
 
 		o.orch("network isolate --yes", exit.Done)
@@ -53,7 +53,7 @@ func TestIsolateAndOpen(t *testing.T) {
 		o.answers("explain blog --to db.shop", exit.Refused, "blog (default_default) shares no network with shop-db (shop_back)")
 		o.answers("explain shop-web.0 --to side", exit.Done, "shop-web may connect to shop-side: both are on shop_back")
 		o.answers("explain shop-side", exit.Done, "no egress", "shop_back by job shop-db")
-		o.orch("explain blog --to nothing", exit.NotFound, "no service")
+		o.orch("explain blog --to nothing", exit.NotFound, `service "nothing" not found`)
 		o.orch("update blog --network shop_back", exit.Done)
 		o.answers("explain blog --to db", exit.Done, "both are on shop_back")
 		o.answers("explain blog", exit.Done, "no egress")
@@ -64,7 +64,7 @@ func TestIsolateAndOpen(t *testing.T) {
 		o.Crash(o.Nodes[2])
 		time.Sleep(time.Minute)
 		o.orch("network open", exit.Done)
-		o.orch("network isolate --yes", exit.Refused, o.Nodes[2].Name+" does not answer")
+		o.orch("network isolate --yes", exit.Refused, o.Nodes[2].Name+" is not responding")
 		o.orch("network ls", exit.Done, "the cluster is open")
 	})
 }
@@ -104,7 +104,7 @@ func TestFailedRestartKeepsTheChangeBeforeIt(t *testing.T) {
 				o.Play(func(runtime.Spec) fake.Behaviour {
 					return fake.Behaviour{Ends: true, RunFor: time.Second / 2, ExitCode: 1}
 				})
-				o.orch("restart r", exit.Failed, "went back")
+				o.orch("restart r", exit.Failed, "Rolled back")
 				o.answers("jobs --format {{.Replicas}}/{{range(.Labels)}}{{.}}/{{end}}", exit.Done, want)
 			})
 		})
@@ -113,19 +113,19 @@ func TestFailedRestartKeepsTheChangeBeforeIt(t *testing.T) {
 
 func TestChangesOfEgressAreNamed(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
-		o.answers("network isolate --yes", exit.Done, "only after a deploy with this release")
+		o.answers("network isolate --yes", exit.Done, "must be deployed again for internal networks")
 		unmarked := strings.Replace(shopWithNetworks, "internal: true", "", 1)
 		file := clitest.Save(t, unmarked)
 		o.orch("deploy -p shop "+file, exit.Done)
 		testkit.Write(t, file, shopWithNetworks)
 		o.orch("deploy -p shop "+file, exit.Done, "shop-db has lost its egress", "shop-side has lost")
-		o.orch("rollback -p shop 1", exit.Done, "shop-db has gained egress")
+		o.orch("rollback -p shop 1", exit.Done, "shop-db can now reach the LAN")
 
 		o.orch("run --name edge --network proxy v1", exit.Done)
 		o.orch("run --name mark --network proxy -l orch.internal-networks=proxy v1", exit.Done, "edge has lost its egress")
-		o.orch("update edge --network proxy,out", exit.Done, "edge has gained")
+		o.orch("update edge --network proxy,out", exit.Done, "edge can now reach")
 		o.orch("rollback edge", exit.Done, "edge has lost")
-		o.orch("stop mark", exit.Done, "edge has gained")
+		o.orch("stop mark", exit.Done, "edge can now reach")
 		o.orch("network open", exit.Done)
 		if got := o.orch("restart mark", exit.Done).Err; strings.Contains(got, "egress") {
 			t.Errorf("got %q, want no warning in an open cluster", got)
@@ -150,7 +150,7 @@ func TestExplainToKnowsNames(t *testing.T) {
 			o.answers("explain shop-db --to "+outside, exit.Refused, "shop-db has no egress")
 		}
 		o.orch("explain shop-db --to webb.shop", exit.NotFound, "did you mean")
-		o.answers("explain shop-web --to blog", exit.Refused, "open to all", "ingress port 8080, domain blog.lan")
+		o.answers("explain shop-web --to blog", exit.Refused, "still reachable by any job", "ingress port 8080, domain blog.lan")
 	})
 }
 

@@ -27,7 +27,7 @@ services:
 		o.Pass(2 * time.Minute)
 		o.WantStarts(began, 1, "the one-off command")
 		got := o.orch("status -o json", exit.Failed).Out
-		for _, want := range []string{"waits for node " + off.Name, "it alone may begin the runs of shop-bills"} {
+		for _, want := range []string{"is waiting for unreachable node " + off.Name, "no other node can start the runs of shop-bills"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("got\n%swant an alert with %q", got, want)
 			}
@@ -61,7 +61,7 @@ services:
 		o.Restart(o.OwnerOf("shop-report.0"))
 		o.Pass(time.Until(began.Add(35 * time.Second)))
 		o.orch("ps shop-report --format {{.State}}", exit.Done).WantOut(t, "failed\n")
-		if got := o.orch("status", exit.Failed).Out; !strings.Contains(got, "was stopped at its time limit") {
+		if got := o.orch("status", exit.Failed).Out; !strings.Contains(got, "exceeded its time limit and was stopped") {
 			t.Errorf("got\n%swant an alert that names the limit", got)
 		}
 		o.runs("shop-report", "v1")

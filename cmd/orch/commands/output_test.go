@@ -183,7 +183,7 @@ func TestWatchWarnsOnce(t *testing.T) {
 	f := clitest.NewCluster(clitest.Steps([]api.Task{clitest.Task(0, api.Running, "home")}))
 	f.OwnView.Isolated = true
 	got := watched(t, f, false, "ps -w -q")
-	if n := strings.Count(got.Err, "sees none of the other nodes"); n != 2 || got.Out != "web.0\n" {
+	if n := strings.Count(got.Err, "cannot reach any other node"); n != 2 || got.Out != "web.0\n" {
 		t.Errorf("got %s, want to be warned at the beginning and the end", got.Text())
 	}
 }
@@ -191,7 +191,7 @@ func TestWatchWarnsOnce(t *testing.T) {
 func TestUnsyncedNodesAreTold(t *testing.T) {
 	f := clitest.ExampleCluster()
 	f.OwnView.Synced = false
-	clitest.Orch(f, "jobs").Want(t, exit.Done, "warning: vps1 has started and not yet heard from another node")
+	clitest.Orch(f, "jobs").Want(t, exit.Done, "warning: vps1 has not synced with another node since it started")
 }
 
 // With -o json, errors are JSON as well.
@@ -200,8 +200,8 @@ func TestErrorsAreProblemsInJSON(t *testing.T) {
 		"ps -o json nosuch":         `"status":404,"detail":"there is no job nosuch","instance":"","code":"job_not_found"`,
 		"rm -o ndjson nosuch":       `"status":404,"detail":"there is no job nosuch","instance":"","code":"job_not_found"`,
 		"ps --format json nosuch":   `"status":404,"detail":"there is no job nosuch","instance":"","code":"job_not_found"`,
-		"ps -w -o json":             `"status":400,"detail":"-w and -o json do not go together: one document is one answer (-o ndjson has one a line)","instance":"","code":"bad_request"`,
-		"jobs -o json -f colour=no": `"status":400,"detail":"the filter \"colour\" is none of type, status, project, label","instance":"","code":"bad_request"`,
+		"ps -w -o json":             `"status":400,"detail":"-w and -o json cannot be used together; use -o ndjson to stream JSON","instance":"","code":"bad_request"`,
+		"jobs -o json -f colour=no": `"status":400,"detail":"invalid filter \"colour\": must be one of type, status, project, label","instance":"","code":"bad_request"`,
 	} {
 		got := clitest.Orch(clitest.ExampleCluster(), strings.Fields(line)...)
 		if got.Out != "" || got.Code == 0 || !strings.Contains(got.Err, want) || !json.Valid([]byte(got.Err)) {

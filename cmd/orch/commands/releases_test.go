@@ -122,36 +122,37 @@ func (r *releaseRig) wantAlert(want string) {
 
 func TestFailedReleaseAndTheWayBack(t *testing.T) {
 	withReleases(t, 1, releasedShop, func(t *testing.T, r *releaseRig) {
-		r.do("rollback -p shop", exit.NotFound, "no project")
-		r.do("TAG=1 deploy", exit.Done, "shop runs release 1\n")
-		r.do("TAG=1 deploy", exit.Done, "shop runs release 1\n")
-		r.do("rollback -p shop", exit.NotFound, "no earlier good release")
-		r.do("TAG=2 USER=ann deploy", exit.Done, "orch rollback -p shop 1 goes back")
+		r.do("rollback -p shop", exit.NotFound, `project "shop" not found`)
+		r.do("TAG=1 deploy", exit.Done, "shop is running release 1\n")
+		r.do("TAG=1 deploy", exit.Done, "shop is running release 1\n")
+		r.do("rollback -p shop", exit.NotFound, "no earlier successful release")
+		r.do("TAG=2 USER=ann deploy", exit.Done, "To undo: orch rollback -p shop 1")
 		got := r.do("TAG=bad deploy", exit.Failed).Err
-		want := "release 3 of shop has failed\n  release 3: migrate, worker\n  release 2: web\norch rollback -p shop 2 goes back\n"
+		want := "release 3 of shop failed\n  release 3: migrate, worker\n  release 2: web\nTo undo: orch rollback -p shop 2\n"
 		if !strings.HasSuffix(got, want) {
 			t.Errorf("got\n%swant at its end\n%s", got, want)
 		}
-		r.wantAlert("shop was left between releases (release 2: web; release 3: worker); the last good one is 2 | orch rollback -p shop 2")
+		r.wantAlert("shop is only partly deployed (release 2: web; release 3: worker); " +
+			"the last good release is 2 | orch rollback -p shop 2")
 		if got := r.do("history -p shop", exit.Done).Out; !strings.Contains(got, "ann@") || !strings.Contains(got, "web, worker: app:2") {
 			t.Errorf("got\n%swant who has deployed which tag", got)
 		}
-		r.do("rollback -p shop 3", exit.Usage, "never run as a whole")
-		r.do("rollback -p shop 9", exit.NotFound, "no release 9")
+		r.do("rollback -p shop 3", exit.Usage, "never fully deployed")
+		r.do("rollback -p shop 9", exit.NotFound, "release 9 not found")
 		r.do("rollback -p shop --dry-run", exit.Done, "update shop-worker: image")
 		r.wantReleases("3:failed 2:current 1:replaced")
 
 		since := r.Now()
-		r.do("rollback -p shop", exit.Done, "migrate is not run again", "shop runs release 4 (back to 2)")
+		r.do("rollback -p shop", exit.Done, "migrate is not run again", "shop is running release 4 (rollback to 2)")
 		r.WantStarts(since, 1, "the rollback of worker")
 		r.wantImages("app:bad app:2 app:2")
 		r.wantAlert("")
 		r.do("status", exit.Done)
-		r.do("rollback -p shop", exit.Done, "release 5 (back to 1)")
+		r.do("rollback -p shop", exit.Done, "release 5 (rollback to 1)")
 
 		r.do("update shop-worker --image app:fix", exit.Done)
 		r.do("scale shop-web=2", exit.Done)
-		r.do("TAG=bad deploy --atomic", exit.Failed, "shop runs release 8 (back to 6)")
+		r.do("TAG=bad deploy --atomic", exit.Failed, "shop is running release 8 (rollback to 6)")
 		r.wantImages("app:bad app:1 app:1 app:fix")
 	})
 }
@@ -161,8 +162,8 @@ func TestSecondDeployWaits(t *testing.T) {
 		a := r.begin(t.Context(), r.dials[1], "TAG=slow USER=ann deploy")
 		time.Sleep(6 * time.Second)
 		r.do("TAG=2 deploy --timeout 2s", exit.Waiting, "nothing was changed")
-		r.do("TAG=2 deploy", exit.Done, "waiting for the deploy of shop that ann@", "runs release 2")
-		a().Want(t, exit.Done, "runs release 1")
+		r.do("TAG=2 deploy", exit.Done, "Waiting for another deploy of shop, started by ann@", "is running release 2")
+		a().Want(t, exit.Done, "is running release 1")
 		r.wantImages("app:2 app:2 app:2")
 
 		a = r.begin(t.Context(), r.dials[1], "TAG=3 deploy") // at the same instant
@@ -192,12 +193,12 @@ func TestInterruptedAndKilledDeploys(t *testing.T) {
 			if got := wait(); !kills {
 				got.Want(t, exit.Interrupted, "release 2 of shop is incomplete\n  release 2: migrate, worker\n  release 1: web\n")
 			}
-			r.wantAlert(fmt.Sprintf("shop was left between releases (release %d: web; release %d: worker); "+
-				"the last good one is %[1]d | orch rollback -p shop %[1]d", good, good+1))
+			r.wantAlert(fmt.Sprintf("shop is only partly deployed (release %d: web; release %d: worker); "+
+				"the last good release is %[1]d | orch rollback -p shop %[1]d", good, good+1))
 			if took := time.Since(died); took > 30*time.Second || kills != (took > 15*time.Second) {
 				t.Errorf("killed %t: the lock has ended after %s", kills, took)
 			}
-			r.do("rollback -p shop", exit.Done, "waiting for shop-migrate")
+			r.do("rollback -p shop", exit.Done, "Waiting for shop-migrate")
 			r.wantImages("app:slow app:1 app:1")
 		}
 		r.wantReleases("5:current 4:interrupted 3:replaced 2:interrupted 1:replaced")
@@ -207,7 +208,7 @@ func TestInterruptedAndKilledDeploys(t *testing.T) {
 func TestRollbackEndsAFailingMigration(t *testing.T) {
 	withReleases(t, 1, releasedShop, func(_ *testing.T, r *releaseRig) {
 		r.do("TAG=1 deploy", exit.Done)
-		r.do("TAG=typo deploy --atomic", exit.Failed, "shop-migrate is stopped", "shop runs release 3 (back to 1)")
+		r.do("TAG=typo deploy --atomic", exit.Failed, "Stopped shop-migrate", "shop is running release 3 (rollback to 1)")
 		r.NoStarts(time.Minute, "after the rollback")
 		if got, want := r.do("history -p shop", exit.Done).Out, "web, worker: app:typo (not deployed)"; !strings.Contains(got, want) {
 			t.Errorf("got\n%swant %q in it", got, want)
@@ -215,15 +216,15 @@ func TestRollbackEndsAFailingMigration(t *testing.T) {
 		r.do("TAG=2 deploy", exit.Done)
 		r.wantImages("app:2 app:2 app:2")
 		r.do("TAG=typo deploy --timeout 5s", exit.Waiting)
-		r.do("TAG=2 deploy", exit.Done, "release 6 (back to 4)", "orch rollback -p shop 3 goes back")
+		r.do("TAG=2 deploy", exit.Done, "release 6 (rollback to 4)", "To undo: orch rollback -p shop 3")
 	})
 }
 
 func TestDeployWaitsForAnEarlierMigration(t *testing.T) {
 	withReleases(t, 1, releasedShop, func(t *testing.T, r *releaseRig) {
 		r.do("TAG=slow deploy --timeout 2s", exit.Waiting)
-		r.do("TAG=2 deploy --timeout 2s", exit.Waiting, "shop-migrate has not ended")
-		r.do("TAG=2 deploy", exit.Done, "waiting for shop-migrate")
+		r.do("TAG=2 deploy --timeout 2s", exit.Waiting, "shop-migrate has not finished")
+		r.do("TAG=2 deploy", exit.Done, "Waiting for shop-migrate")
 		if slices.ContainsFunc(r.History(), func(e peertest.Entry) bool { return e.Event == fake.Stopping }) {
 			t.Error("got a stop of the migration, want none")
 		}
@@ -234,7 +235,7 @@ func TestDeployWaitsForAnEarlierMigration(t *testing.T) {
 		wait := r.begin(t.Context(), r.dials[0], "TAG=3 deploy --timeout 20s")
 		time.Sleep(2 * time.Second)
 		r.do("stop -d shop-migrate", exit.Done)
-		wait().Want(t, exit.Done, "orch stop shop-migrate ends it")
+		wait().Want(t, exit.Done, "To stop: orch stop shop-migrate")
 		r.wantImages("app:3 app:3 app:3")
 	})
 }
@@ -254,18 +255,18 @@ services:
 
 		wait := r.begin(t.Context(), r.dials[0], "TAG=3 deploy")
 		time.Sleep(time.Second)
-		r.do("promote -p shop", exit.Refused, "waiting for the deploy", "other canaries")
+		r.do("promote -p shop", exit.Refused, "Waiting for another deploy", "the canaries of shop have changed")
 		wait().Want(t, exit.Done)
 
 		r.Play(func(s runtime.Spec) fake.Behaviour {
 			return fake.Behaviour{Ends: s.Image == "app:3", RunFor: time.Second / 2, ExitCode: 1}
 		})
-		r.do("promote -p shop", exit.Failed, "shop-front is left as it is",
-			"release 3 of shop has failed\n  release 3: front (canaries only)\n  release 1: web\n")
+		r.do("promote -p shop", exit.Failed, "Skipped shop-front",
+			"release 3 of shop failed\n  release 3: front (canaries only)\n  release 1: web\n")
 		r.do("promote -p shop web", exit.Refused, "shop-web has no canaries")
 
 		r.do("TAG=4 deploy", exit.Done)
-		r.do("promote -p shop", exit.Done, "shop runs release 4\n  release 4: front, web\n")
+		r.do("promote -p shop", exit.Done, "shop is running release 4\nTo undo: orch rollback -p shop 1\n")
 		r.do("TAG=5 deploy", exit.Done)
 		r.do("stop shop-front", exit.Done)
 		r.do("promote -p shop", exit.Done, "release 5: front (stopped), web\n")
@@ -277,9 +278,9 @@ func TestReleasesSpareWhatWasDoneByHand(t *testing.T) {
 	withReleases(t, 1, file, func(t *testing.T, r *releaseRig) {
 		r.do("TAG=1 deploy", exit.Done)
 		r.do("TAG=2 N=2 deploy", exit.Done)
-		r.do("rollback -p shop", exit.Done, "web is scaled from 2 back to 1")
+		r.do("rollback -p shop", exit.Done, "Scaling web from 2 back to 1")
 		r.do("scale shop-web=3", exit.Done)
-		r.do("rollback -p shop 1", exit.Done, "web keeps the scale 3")
+		r.do("rollback -p shop 1", exit.Done, "web stays scaled to 3")
 
 		r.do("run -d --name other app:1", exit.Done)
 		r.do("run -d --name report --like shop-web report", exit.Done)
@@ -308,14 +309,14 @@ func TestDeployEndsWhenItLosesTheLock(t *testing.T) {
 		time.Sleep(api.ProjectLockTime)
 		r.Did(r.Nodes[0].Agent.LockProject(t.Context(), "shop", api.LockRequest{Deploy: "otherone", Action: api.LockTake, By: "bob"}))
 		cutOff.Store(false)
-		a().Want(t, exit.Refused, "a deploy by bob has taken over shop")
+		a().Want(t, exit.Refused, "a deploy by bob took the lock of shop")
 		r.wantWords("jobs -q", "shop-migrate")
 	})
 }
 
 func TestUnwatchedReleases(t *testing.T) {
 	withReleases(t, 1, releasedShop, func(_ *testing.T, r *releaseRig) {
-		r.do("TAG=1 deploy -d", exit.Done, "release 1 of shop goes on without being watched")
+		r.do("TAG=1 deploy -d", exit.Done, "release 1 of shop continues in the background")
 		r.Pass(10 * time.Second)
 		r.do("TAG=bad deploy -d --atomic", exit.Usage)
 		r.do("TAG=bad deploy -d", exit.Done)
@@ -335,10 +336,11 @@ func TestDeploysOnBothSidesOfAPartition(t *testing.T) {
 		r.do("TAG=1 deploy", exit.Done)
 		r.Split(r.Nodes[:1], r.Nodes[1:])
 		r.Pass(time.Minute)
-		r.do("TAG=2 deploy worker", exit.Done, "runs release 2")
-		r.begin(t.Context(), r.dials[1], "TAG=3 deploy web")().Want(t, exit.Done, "runs release 2")
+		r.do("TAG=2 deploy worker", exit.Done, "is running release 2")
+		r.begin(t.Context(), r.dials[1], "TAG=3 deploy web")().Want(t, exit.Done, "is running release 2")
 		r.Heal()
-		r.wantAlert("shop was left between releases (release 2: worker; release 3: web); the last good one is 3 | orch rollback -p shop 3")
+		r.wantAlert("shop is only partly deployed (release 2: worker; release 3: web); " +
+			"the last good release is 3 | orch rollback -p shop 3")
 		r.do("rollback -p shop 3", exit.Done)
 		r.wantAlert("")
 	})
@@ -357,7 +359,7 @@ services:
 		r.do("TAG=2 deploy --prune", exit.Done)
 		r.do("update shop-db --copies 1", exit.Done)
 		const hint = "rollback -p shop 1 --with-image db"
-		r.do("rollback -p shop", exit.Done, "db stays as it is, with db:2", "shop-www is stopped", hint)
+		r.do("rollback -p shop", exit.Done, "db is not rolled back and keeps db:2", "Stopped shop-www", hint)
 		r.wantImages("db:2 app:1")
 		r.do("rollback -p shop 1", exit.Refused, "nothing was changed", hint)
 		r.do(hint+"x", exit.Usage, `no service "dbx"`)
@@ -371,7 +373,7 @@ func TestTenReleasesAreKept(t *testing.T) {
 	withReleases(t, 1, file, func(t *testing.T, r *releaseRig) {
 		r.do("run --name shop-web --project shop app:1", exit.Done) // as 0.4.0 has left it
 		r.do("history -p shop", exit.Done, "no releases yet")
-		r.do("TAG=2 deploy", exit.Done, "orch rollback -p shop 1 goes back")
+		r.do("TAG=2 deploy", exit.Done, "To undo: orch rollback -p shop 1")
 		for tag := 3; tag <= 11; tag++ {
 			r.do(fmt.Sprintf("TAG=%d deploy", tag), exit.Done)
 		}
@@ -389,7 +391,7 @@ func TestTenReleasesAreKept(t *testing.T) {
 				t.Errorf("the table still has the specification %v", k)
 			}
 		}
-		r.do("TAG=1 deploy", exit.Done, "shop runs release 1\n")
+		r.do("TAG=1 deploy", exit.Done, "shop is running release 1\n")
 	})
 }
 
@@ -407,10 +409,10 @@ services:
 		const template = "jobs --format {{.Template}}"
 		r.do("CONF=1 USER=ann deploy", exit.Done)
 		first := r.do(template, exit.Done).Out
-		r.do("CONF=2 deploy --canary 1", exit.Done, "release 2 of shop waits at its canaries")
+		r.do("CONF=2 deploy --canary 1", exit.Done, "release 2 of shop is paused at the canary")
 		r.wantReleases("2:canary 1:current")
 		r.wantAlert("")
-		r.do("rollback -p shop", exit.Done, "release 3 (back to 1)")
+		r.do("rollback -p shop", exit.Done, "release 3 (rollback to 1)")
 		r.do("CONF=3 deploy --canary 1", exit.Done)
 		r.do("promote -p shop", exit.Done)
 		r.wantReleases("4:current 3:replaced 2:interrupted 1:replaced")
@@ -429,8 +431,8 @@ func TestDeployThroughANodeWithoutReleases(t *testing.T) {
 	withReleases(t, 1, releasedShop, func(_ *testing.T, r *releaseRig) {
 		r.dials[0] = r.Nodes[0].Agent.ServeReleasedAPI()
 		r.do("TAG=1 deploy", exit.Done, "this deploy is not recorded")
-		r.do("TAG=2 deploy --atomic", exit.Usage, "nothing was changed", "keeps no releases")
-		r.do("rollback -p shop", exit.Usage, "keeps no releases")
+		r.do("TAG=2 deploy --atomic", exit.Usage, "nothing was changed", "does not support project releases")
+		r.do("rollback -p shop", exit.Usage, "does not support project releases")
 		r.wantImages("app:1 app:1 app:1")
 	})
 }
@@ -457,7 +459,7 @@ func TestRollbackAfterImagesWerePruned(t *testing.T) {
 		r.dials[0] = r.Nodes[0].Agent.ServeAPI()
 		r.do("TAG=1 deploy", exit.Done)
 		r.do("TAG=2 deploy", exit.Done)
-		r.do("rollback -p shop", exit.NotFound, "nothing was changed", "needs the image app:1 of web")
+		r.do("rollback -p shop", exit.NotFound, "nothing was changed", "requires the image app:1 of web")
 		r.wantWords("history -p shop --format {{.Number}}{{.Missing}}", "2[] 1[app:1]")
 	})
 }

@@ -28,8 +28,8 @@ func TestCommandsAwaitKeptRoom(t *testing.T) {
 		work.Type = api.BatchJob
 		o.Submit(o.node, work)
 		o.Pass(5 * time.Second)
-		const kept = "awaits room on n0, which keeps it free"
-		o.orch("run --name huge --reserve-cpu 5 v1", exit.Waiting, "never fits")
+		const kept = "waiting for capacity on n0, which is reserving it"
+		o.orch("run --name huge --reserve-cpu 5 v1", exit.Waiting, "total capacity")
 		o.orch("run --name big --reserve-cpu 3 v1", exit.Done, kept)
 		o.orch("rm big", exit.Done)
 		o.Pass(6 * time.Second)
@@ -47,8 +47,8 @@ func TestCommandsEndBehindLongBatchTasks(t *testing.T) {
 		work.Type = api.BatchJob
 		o.Submit(o.node, work)
 		o.Pass(5 * time.Second)
-		const kept = "awaits room on n0, which keeps it free as other tasks end"
-		o.orch("run --name a --timeout 0 v1", exit.Waiting, kept, "The job is kept")
+		const kept = "waiting for capacity on n0, which is reserving it as other tasks finish"
+		o.orch("run --name a --timeout 0 v1", exit.Waiting, kept, "The job will start")
 		o.Says("a.0", func(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsRoom })
 		o.orch("run --name b --timeout 5s v1", exit.Waiting, kept)
 		o.orch("deploy -p shop "+clitest.Save(t, "services: {app: {image: v1}}"), exit.Waiting, kept)
@@ -90,7 +90,7 @@ func TestBarePriorityNamesTheUse(t *testing.T) {
 		o.Play(func(s runtime.Spec) fake.Behaviour {
 			return fake.Behaviour{Memory: api.Bytes(1+s.Labels.Slot)*100<<20 + 1}
 		})
-		o.orch("run --name web -n 2 --priority 1 v1", exit.Done, "201MiB at the moment", "orch update web --reserve-memory 201m")
+		o.orch("run --name web -n 2 --priority 1 v1", exit.Done, "currently 201MiB", "orch update web --reserve-memory 201m")
 	})
 }
 
@@ -104,11 +104,11 @@ func TestCommandsAwaitPreemptedRoom(t *testing.T) {
 		began := time.Now()
 		o.Script(fake.Behaviour{PullTakes: 10 * time.Second})
 		o.orch("run --name shop --priority 10 --reserve-cpu 2 --pull always v2", exit.Done,
-			"awaits room on n0, which fetches v2", "in place of work.2")
+			"waiting for capacity on n0, which is pulling v2", "in place of work.2")
 		o.Says("work.3", func(task api.Task) bool { return task.State == api.Pending && task.CreatedAt.After(began) })
 
 		o.Script(fake.Behaviour{PullErr: errors.New("no such image")})
-		o.orch("run --name typo --priority 10 --reserve-cpu 2 --pull always v3", exit.Waiting, "no such image", "The job is kept")
+		o.orch("run --name typo --priority 10 --reserve-cpu 2 --pull always v3", exit.Waiting, "no such image", "The job will start")
 	})
 }
 
@@ -116,7 +116,7 @@ func TestUpdateSaysHowToGetRoom(t *testing.T) {
 	onFourCPUs(t, func(_ *testing.T, o *operator) {
 		o.orch("run --name db --priority 10 --reserve-cpu 1.9 -v data:/data v1", exit.Done)
 		o.orch("run --name work --reserve-cpu 1 -n 2 v1", exit.Done)
-		o.orch("update db --reserve-cpu 2.5", exit.Waiting, "an update does not preempt", "orch stop db, then orch restart db")
+		o.orch("update db --reserve-cpu 2.5", exit.Waiting, "updates do not preempt", "orch stop db && orch restart db")
 		o.orch("stop db", exit.Done)
 		o.orch("restart db", exit.Done)
 		o.Says("db.0", func(task api.Task) bool { return task.State == api.Running && task.Resources.CPUs == 2500 })

@@ -197,7 +197,7 @@ func TestTaskWithAnAnonymousVolumeHealsElsewhere(t *testing.T) {
 		r.must(composeIn(t, "\nservices: {web: {image: web, volumes: [/app/node_modules]}}") + "up -d")
 		node, _ := r.mounted("shop-web.0", "/app/node_modules")
 
-		const fate = "it starts without its data in /app/node_modules"
+		const fate = "the task starts without its data in /app/node_modules"
 		if got := r.must("explain -o json --without " + r.Nodes[node].Name).Out; !strings.Contains(got, fate) {
 			t.Errorf("got the forecast %s, want %q in it", got, fate)
 		}

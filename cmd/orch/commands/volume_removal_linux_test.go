@@ -41,7 +41,7 @@ func TestRemovalKeepsTheVolumesOfOneOffCommands(t *testing.T) {
 				if strings.Contains(dryRun.Err, "volume rm backups shop") || strings.Contains(dryRun.Err, "backups on n0 is deleted") {
 					t.Errorf("got\n%swant that backups stays", dryRun.Err)
 				}
-				r.must(removal, "volume backups stays", "volume shop_dumps stays")
+				r.must(removal, "volume backups is kept", "volume shop_dumps is kept")
 				r.wantVolumes("backups shop_dumps")
 			})
 		})
@@ -56,7 +56,7 @@ func TestDownByNameDeletesWhatWasCreatedForTheProject(t *testing.T) {
 		r.must(compose + "up -d")
 		r.must(compose + "down")
 
-		r.must("compose -p shop down -v", "volume shop_data is removed")
+		r.must("compose -p shop down -v", "volume shop_data removed")
 		r.wantVolumes("archive shop_notes")
 	})
 }
@@ -66,10 +66,10 @@ func TestDownWithAFileDeletesWhatItsServicesMount(t *testing.T) {
 	before, after := composeIn(t, shopWithAllKinds), composeIn(t, shopWithData)
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must(before + "up -d")
-		r.must(before+"down -v web", "volume shop_data stays: shop-db uses it")
+		r.must(before+"down -v web", "volume shop_data is kept: in use by shop-db")
 		r.wantVolumes("archive fixed shop-db_cache shop_data")
 
-		r.must(after+"down -v", "volume fixed stays")
+		r.must(after+"down -v", "volume fixed is kept")
 		r.wantVolumes("archive fixed")
 
 		r.must("compose -p shop down -v")
@@ -88,11 +88,11 @@ volumes: {fixed: {name: fixed}, backups: {name: backups}}
 		r.must(shop + "up -d")
 		r.must(shop + "down")
 		r.must(blog + "up -d")
-		r.must(blog+"down -v", "volume fixed stays: it belongs to project shop")
+		r.must(blog+"down -v", "volume fixed is kept: it belongs to project shop")
 		r.must("run --name look -v fixed:/fixed look")
-		r.must("rm --volumes look", "volume fixed stays: it belongs to project shop")
+		r.must("rm --volumes look", "volume fixed is kept: it belongs to project shop")
 
-		r.must(shop+"down -v", "volume backups stays")
+		r.must(shop+"down -v", "volume backups is kept")
 		r.wantVolumes("backups")
 	})
 }
@@ -125,8 +125,9 @@ volumes: {data: }
 
 				for _, removal := range []string{"rm -p shop --volumes", compose + "down -v", "compose -p shop down -v"} {
 					r.must(compose + "up -d")
-					got := r.must(removal, "volume shop_data stays: it was adopted")
-					if strings.Contains(got.Err, "shop_data is removed") || len(r.volumes()) != before {
+					got := r.must(removal, "volume shop_data is kept: it was adopted")
+					saysRemoved := strings.Contains(got.Err, "Removed volume shop_data") || strings.Contains(got.Err, "shop_data removed")
+					if saysRemoved || len(r.volumes()) != before {
 						t.Fatalf("%s: got\n%sand %+v, want all %d entries", removal, got.Err, r.volumes(), before)
 					}
 				}

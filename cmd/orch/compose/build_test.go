@@ -62,7 +62,7 @@ func TestImageWithoutSource(t *testing.T) {
 	p := read(t, write(t, "compose.yaml", "services:\n  web: {image: \"registry.example.com/web:1\", build: .}\n"), compose.Source{})
 	s := compose.Make(p).Services[0]
 	if s.Build != nil || s.Job.Pull == "never" || len(p.Warnings) != 1 ||
-		!strings.Contains(p.Warnings[0], "so registry.example.com/web:1 is used as it is") {
+		!strings.Contains(p.Warnings[0], "using image registry.example.com/web:1 without building") {
 		t.Errorf("got the build %v, pull %q and the warnings %q", s.Build, s.Job.Pull, p.Warnings)
 	}
 }

@@ -16,7 +16,7 @@ func TestOptionsOfDomains(t *testing.T) {
 		`[{name: a.lan, allow: []}]`:                                 "allow has no value",
 		`[{name: a.lan, auth: }]`:                                    "auth has no value",
 		`[{name: a.lan, auth: ""}]`:                                  "needs a value",
-		`[{name: a.lan, alow: private}]`:                             "none of the options",
+		`[{name: a.lan, alow: private}]`:                             "unknown option",
 		`[{name: a.lan, sticky: cookie}]`:                            "true or false",
 	} {
 		plan := planOf(t, "services: {a: {image: x, x-orch-domains: "+value+"}}")

@@ -40,12 +40,13 @@ func TestKeysForFlags(t *testing.T) {
 
 func TestWrongKeysForFlags(t *testing.T) {
 	for keys, want := range map[string]string{
-		"x-orch-health-http: /ready":                       `6: services.db.x-orch-health-http: "/ready" is not a port and a path`,
-		"x-orch-health-tcp: 5432":                          `6: services.db.x-orch-health-tcp: "5432" is not a port`,
-		"x-orch-start-timeout: soon":                       `6: services.db.x-orch-start-timeout: "soon" is not a length of time`,
+		"x-orch-health-http: /ready": `6: services.db.x-orch-health-http: invalid value "/ready": ` +
+			"expected a port and path",
+		"x-orch-health-tcp: 5432":                          `6: services.db.x-orch-health-tcp: invalid value "5432": expected a port`,
+		"x-orch-start-timeout: soon":                       `6: services.db.x-orch-start-timeout: invalid duration "soon"`,
 		"x-orch-start-timeout: 0":                          "6: services.db.x-orch-start-timeout: must be from 1s",
-		"x-orch-pack: tightly":                             `6: services.db.x-orch-pack: "tightly" is neither true nor false`,
-		"x-orch-copy-every: 15s":                           "6: services.db.x-orch-copy-every: ignored: it is about copies",
+		"x-orch-pack: tightly":                             `6: services.db.x-orch-pack: invalid value "tightly": expected true or false`,
+		"x-orch-copy-every: 15s":                           "6: services.db.x-orch-copy-every: ignored: the service has no copies",
 		"x-orch-copies: 1\n    x-orch-copy-every: 1s":      "7: services.db.x-orch-copy-every: must be from 10s",
 		"x-orch-copies: 1\n    x-orch-failover-after: 10s": "7: services.db.x-orch-failover-after: must be at least 1m",
 	} {

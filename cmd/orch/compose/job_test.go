@@ -107,7 +107,7 @@ func TestSchedule(t *testing.T) {
 	if job := plan.Services[0].Job; job.Type != api.BatchJob || job.Schedule != "0 3 * * *" || job.TimeZone != "Europe/Berlin" {
 		t.Errorf("got %+v", job)
 	}
-	if len(plan.Findings) != 1 || !strings.Contains(plan.Findings[0].String(), "only a batch job has a schedule") {
+	if len(plan.Findings) != 1 || !strings.Contains(plan.Findings[0].String(), "only a batch job can have a schedule") {
 		t.Errorf("got %v, want one fault", plan.Findings)
 	}
 }
@@ -145,7 +145,7 @@ func TestDomainPassesALogin(t *testing.T) {
 		"labels: [traefik.http.routers.a.middlewares=sso@file]":                    false,
 	} {
 		plan := planOf(t, "services: {a: {image: x, "+keys+"}}")
-		got := slices.ContainsFunc(plan.Findings, func(f compose.Finding) bool { return strings.Contains(f.Text, "no login") })
+		got := slices.ContainsFunc(plan.Findings, func(f compose.Finding) bool { return strings.Contains(f.Text, "bypass the proxy") })
 		if got != want {
 			t.Errorf("%s: got %v, want a warning: %t", keys, plan.Findings, want)
 		}
@@ -167,8 +167,8 @@ func TestDomains(t *testing.T) {
 	if got := plan.Services[0].Job.Domains; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	for _, want := range []string{"without a space after the colon", "[blog.example.org/blog:2368, example.org/blog:2368]",
-		"x-orch-domain: ignored: orch has no key", "deploy.x-orch-domains: ignored: it belongs directly below one of the services"} {
+	for _, want := range []string{"no space after the colon", "[blog.example.org/blog:2368, example.org/blog:2368]",
+		"x-orch-domain: ignored: unknown key", "deploy.x-orch-domains: ignored: this key must be set directly on one of the services"} {
 		if !slices.ContainsFunc(plan.Findings, func(f compose.Finding) bool { return strings.Contains(f.String(), want) }) {
 			t.Errorf("got %v, want %q", plan.Findings, want)
 		}

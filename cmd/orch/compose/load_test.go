@@ -108,13 +108,13 @@ func TestRawVariables(t *testing.T) {
 func TestErrorsSayWhere(t *testing.T) {
 	for what, tt := range map[string]struct{ content, want string }{
 		"a tab": {"services:\n  web:\n\timage: x\n",
-			"compose.yaml:3: YAML takes no tab at the beginning of a line: write spaces"},
+			"compose.yaml:3: YAML does not allow tabs for indentation; use spaces"},
 		"a misspelt key": {"services:\n  web:\n    image: x\n    comand: y\n",
-			"compose.yaml:4: services.web.comand: Compose files have no such key"},
+			"compose.yaml:4: services.web.comand: unknown key"},
 		"one further down": {"services:\n  web:\n    image: x\n    deploy:\n      replica: 2\n",
-			"compose.yaml:5: services.web.deploy.replica: Compose files have no such key"},
+			"compose.yaml:5: services.web.deploy.replica: unknown key"},
 		"no services": {"web:\n  image: x\n",
-			"compose.yaml:1: web: Compose files have no such key at the top. Services are below services:"},
+			"compose.yaml:1: web: unknown key at the top level; services belong under services:"},
 		"a value of a kind": {"services:\n  web:\n    image: x\n    ports: 80\n", "compose.yaml:4: services.web.ports: must be a list"},
 		"a circle": {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, depends_on: [a]}\n",
 			"dependency cycle detected: a -> b -> a"},
@@ -122,9 +122,9 @@ func TestErrorsSayWhere(t *testing.T) {
 		"a word as a limit": {"services:\n  web:\n    image: x\n    cpus: many\n",
 			`compose.yaml:4: services.web.cpus: "many" is not a number`},
 		"true as text": {"services:\n  web:\n    image: x\n    command: true\n",
-			"compose.yaml:4: services.web.command: must be a list or text. Text such as true or 5 is written in quotes"},
+			"compose.yaml:4: services.web.command: must be a list or a string; quote values such as true or 5"},
 		"a lone $": {"services:\n  web:\n    image: x\n    command: echo ${A\n",
-			"compose.yaml:4: services.web.command: a $ that begins no variable is written $$"},
+			"compose.yaml:4: services.web.command: a literal $ must be escaped as $$"},
 		"a port": {"services:\n  web:\n    image: x\n    ports:\n      - 80:80\n      - http:80\n",
 			"compose.yaml:6: services.web.ports.1: invalid hostPort: http"},
 		"an unset variable": {"services:\n  web:\n    image: x\n    volumes:\n      - ${DATA}:/data\n",
@@ -135,13 +135,13 @@ func TestErrorsSayWhere(t *testing.T) {
 			"compose.yaml:2: services.web: refers to undefined volume data"},
 		"a fault beside it": {"services:\n  a: {image: x, volumes: ['data@copy:/data:ro']}\n  b: {image: x, networks: [back]}\nvolumes: {data: {}}\n", "compose.yaml:3: services.b: refers to undefined network back"},
 		"another profile": {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, profiles: [debug]}\n",
-			"compose.yaml:2: services.a: it depends on b, which runs only with --profile debug"},
+			"compose.yaml:2: services.a: depends on b, which requires --profile debug"},
 		"a name for three": {"services:\n  web:\n    image: x\n    scale: 3\n    container_name: shop\n",
 			"compose.yaml:2: services.web: can't set container_name and scale"},
 		"no project name": {"name: ${SHOP}\nservices:\n  web:\n    image: x\n",
-			"write name: shop at the top of the file, or use -p shop"},
+			"add name: shop at the top of the file, or use -p shop"},
 		"a health check": {"services:\n  a: {image: x}\n  b: {image: x, healthcheck: {test: [curl, localhost]}}\n",
-			"compose.yaml:3: services.b.healthcheck.test: a list begins with CMD, CMD-SHELL or NONE"},
+			"compose.yaml:3: services.b.healthcheck.test: the list must start with CMD, CMD-SHELL or NONE"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			_, err := load(t, write(t, "compose.yaml", tt.content), compose.Source{})
@@ -155,7 +155,7 @@ func TestErrorsSayWhere(t *testing.T) {
 // TestMissingEnv has projects with an example of the file that sets their variables.
 func TestMissingEnv(t *testing.T) {
 	const port, file = "    ports: [\"${PORT}:80\"]\n", "    env_file: [{path: .env}]\n"
-	const sets = "there is no .env, which sets variables: cp .env.example .env, and set the values in it"
+	const sets = "variables are not set, because .env is missing: copy the example and fill in its values: cp .env.example .env"
 	for what, tt := range map[string]struct {
 		content, example string
 		want             []string // in the error, or the warnings if there is none
@@ -164,9 +164,11 @@ func TestMissingEnv(t *testing.T) {
 		"a variable in need": {"    command: ${DO:?say what}\n", ".env.example",
 			[]string{"compose.yaml:4: services.web.command: required variable DO is missing a value: say what\n" + sets}},
 		"the file": {file, "example.env",
-			[]string{"compose.yaml:4: services.web.env_file.0: there is no file .env: cp example.env .env, and set the values in it"}},
+			[]string{"compose.yaml:4: services.web.env_file.0: file not found: .env: " +
+				"copy the example and fill in its values: cp example.env .env"}},
 		"a file of its own": {"    env_file: prod.env\n", "prod.env.sample",
-			[]string{"compose.yaml:4: services.web.env_file: there is no file prod.env: cp prod.env.sample prod.env, and set the values in it"}},
+			[]string{"compose.yaml:4: services.web.env_file: file not found: prod.env: " +
+				"copy the example and fill in its values: cp prod.env.sample prod.env"}},
 		"no example":            {port, "README", []string{`"PORT" variable is not set`}},
 		"nothing that is unset": {"", ".env.example", nil},
 	} {
@@ -196,7 +198,7 @@ func TestNoFile(t *testing.T) {
 		t.Errorf("got %v, want the names that were looked for", err)
 	}
 	if _, err := load(t, t.TempDir(), compose.Source{Files: []string{"shop.yaml"}}); err == nil ||
-		!strings.Contains(err.Error(), "there is no file") {
+		!strings.Contains(err.Error(), "file not found") {
 		t.Errorf("got %v, want that there is no such file", err)
 	}
 }

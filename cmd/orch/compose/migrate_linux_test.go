@@ -34,7 +34,7 @@ func TestMountPointDoesNotMove(t *testing.T) {
 			put(t, filepath.Join(dir, "compose.yaml"), "services:\n  db: {image: db, "+strings.ReplaceAll(tt.service, "DIR", dir)+"\n",
 				0o644)
 			got := compose.Make(read(t, dir, compose.Source{})).Refused()
-			if want := "write that: " + dir + "/disk/data"; tt.refused && (len(got) != 1 || !strings.Contains(fmt.Sprint(got), want)) {
+			if want := "that instead: " + dir + "/disk/data"; tt.refused && (len(got) != 1 || !strings.Contains(fmt.Sprint(got), want)) {
 				t.Errorf("refused: %v, want only %q", got, want)
 			}
 			if !tt.refused && len(got) > 0 {

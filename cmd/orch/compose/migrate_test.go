@@ -17,7 +17,7 @@ func TestMoving(t *testing.T) {
 		{"a directory", `["./data:/data"]`, `[]`, ""},
 		{"with a file in it that is copied", `["./data:/data", "./data/app.conf:/etc/app.conf:ro"]`, `[]`, ""},
 		{"that another service mounts too", `["./data:/data"]`, `["./data:/backup:ro"]`, ""},
-		{"two directories, of which one has the other", `["./data:/data"]`, `["./data/more:/more"]`, "data/more, which is mounted too"},
+		{"two directories, of which one has the other", `["./data:/data"]`, `["./data/more:/more"]`, "data/more are nested"},
 		{"a file that programs write", `["./data/app.db:/app.db"]`, `[]`, "app.db is a file"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -68,8 +68,8 @@ func TestMovingNames(t *testing.T) {
 // The advice to use a named volume instead would be wrong, and one error is enough for two directories.
 func TestMovingIsRefusedOnce(t *testing.T) {
 	for volumes, want := range map[string]string{
-		`["./data:/data", "./data/more:/more"]`: "lie in each other",
-		`["./data/more:/more", "./data:/data"]`: "lie in each other",
+		`["./data:/data", "./data/more:/more"]`: "are nested",
+		`["./data/more:/more", "./data:/data"]`: "are nested",
 		`["./data/app.db:/app.db"]`:             "is a file",
 	} {
 		dir := t.TempDir()
@@ -97,7 +97,7 @@ func TestCopiesOfTheProjectDirectoryGetAWarning(t *testing.T) {
 		put(t, filepath.Join(dir, "compose.yaml"), "services:\n  db: {image: db, "+strings.ReplaceAll(service, "DIR", dir)+"\n", 0o644)
 		testkit.Must(t, os.Symlink(dir, filepath.Join(dir, "../link")))
 		plan := compose.Make(read(t, dir, compose.Source{}))
-		if got := fmt.Sprint(plan.Findings); strings.Contains(got, "is empty on this machine") != warns || len(plan.Refused()) > 0 {
+		if got := fmt.Sprint(plan.Findings); strings.Contains(got, "will be emptied on this host") != warns || len(plan.Refused()) > 0 {
 			t.Errorf("%s: got %s; want no refusal, and a warning: %t", service, got, warns)
 		}
 	}

@@ -23,7 +23,7 @@ func TestPathsOnTheNode(t *testing.T) {
 		"/mnt/media":           "/mnt/media",
 		"/var/log":             "/var/log",
 		"bound":                "/srv/shop/bound",
-		"~/no-such-media":      "~ is your home on this machine, and unknown on n1",
+		"~/no-such-media":      "cannot expand ~ on n1",
 	} {
 		dir := filepath.Join(t.TempDir(), "shop")
 		testkit.Must(t, os.Mkdir(dir, 0o755))
@@ -39,7 +39,7 @@ volumes: {bound: {driver_opts: {type: none, o: bind, device: ./bound}, driver: l
 		v := plan.Services[0].Job.Volumes[0]
 		got := strings.Replace(cmp.Or(v.Directory(), v.Source), dir, "HERE", 1)
 		if refused := plan.Refused(); len(refused) > 0 {
-			got, _, _ = strings.Cut(refused[0].Text, ":")
+			got, _, _ = strings.Cut(refused[0].Text, ";")
 		}
 		if got != want {
 			t.Errorf("%s: got %s, want %s", source, got, want)
@@ -51,13 +51,13 @@ func TestParseNodeDir(t *testing.T) {
 	for text, want := range map[string]string{
 		"n1:/srv//a b/":                       "n1:/srv/a b",
 		"":                                    "",
-		"n1":                                  "is not NODE:DIR",
-		"n1:~/shop":                           "is not NODE:DIR",
-		":/srv":                               "is not NODE:DIR",
-		"self:/srv":                           "write its name",
-		"n1:/":                                "belongs to the system",
+		"n1":                                  "expected NODE:DIR",
+		"n1:~/shop":                           "expected NODE:DIR",
+		":/srv":                               "expected NODE:DIR",
+		"self:/srv":                           "put a node name",
+		"n1:/":                                "is a system path",
 		"n1:/srv/\n":                          "control characters",
-		"n1:/srv/" + strings.Repeat("a", 190): "more than 190 bytes",
+		"n1:/srv/" + strings.Repeat("a", 190): "longer than 190 bytes",
 	} {
 		dir, err := compose.ParseNodeDir(text)
 		if err == nil && dir.String() != want || err != nil && (want == "" || !strings.Contains(err.Error(), want)) {

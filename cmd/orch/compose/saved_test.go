@@ -48,8 +48,8 @@ var usesOfVariables = map[string][]string{
 func TestVariablesKeepTheirValues(t *testing.T) {
 	for what, tt := range map[string]struct{ content, a, b, warning string }{
 		"CRLF and a mark":     {"\ufeffA=geheim\r\nB=2\r\n", "geheim", "2", ""},
-		"Latin-1":             {"A=1\nB=geheim\xfc\n", "1", "geheim\xfc", ":2: not UTF-8"},
-		"Latin-1 in two rows": {"A='geheim\ngr\xfcn'\nB=2\n", "geheim\ngr\xfcn", "2", ":2: not UTF-8"},
+		"Latin-1":             {"A=1\nB=geheim\xfc\n", "1", "geheim\xfc", ":2: invalid UTF-8"},
+		"Latin-1 in two rows": {"A='geheim\ngr\xfcn'\nB=2\n", "geheim\ngr\xfcn", "2", ":2: invalid UTF-8"},
 		"Latin-1 in comments": {"# gr\xfcn\nA=1 # gr\xfcn\nB=2\n", "1", "2", ""},
 		"CR":                  {"A=geheim\rB=2\r", "geheim\rB=2", "", ":1: a CR alone does not end the line"},
 		"CR after a comment":  {"# keys\rA=geheim\rB=2\r", "", "", ":1: a CR alone does not end the line"},
@@ -115,10 +115,10 @@ func TestLaterVariablesWin(t *testing.T) {
 func TestErrorsInVariablesHideValues(t *testing.T) {
 	for what, tt := range map[string]struct{ content, want string }{
 		"an open quote":     {"A=1\nB=\"geheim\nC=3\n", ":2: the value has no closing quote"},
-		"no name":           {"# keys\nA=1\ngeheim!\n", ":3: write NAME=VALUE"},
-		"a fence":           {"```env\nA=geheim\n```\n", ":1: write NAME=VALUE"},
-		"a $":               {"A=1\nB=geheim${\n", ":2: a $ that begins no variable"},
-		"appended UTF-16":   {"A=1\n" + asPowerShell("B=geheim\n")[2:], ": line 2 is not text"},
+		"no name":           {"# keys\nA=1\ngeheim!\n", ":3: expected NAME=VALUE"},
+		"a fence":           {"```env\nA=geheim\n```\n", ":1: expected NAME=VALUE"},
+		"a $":               {"A=1\nB=geheim${\n", ":2: escape a literal $"},
+		"appended UTF-16":   {"A=1\n" + asPowerShell("B=geheim\n")[2:], ": line 2 contains a NUL byte"},
 		"a fault in UTF-16": {asPowerShell("A=1\nB='geheim\n"), ":2: the value has no closing quote"},
 	} {
 		for name, files := range usesOfVariables {
@@ -177,8 +177,8 @@ services:
 	}
 	var places []string
 	for _, w := range p.Warnings {
-		place, rest, _ := strings.Cut(w, " does not arrive as it is written")
-		places = append(places, place)
+		place, rest, _ := strings.Cut(w, " is altered")
+		places = append(places, strings.Replace(place, "the value of ", "", 1))
 		if strings.Contains(rest, "123") || strings.Contains(rest, "83") || strings.Contains(rest, "geheim") {
 			t.Errorf("the warning %q has a value", w)
 		}
@@ -193,17 +193,18 @@ services:
 func TestSlipsAreNamed(t *testing.T) {
 	const web = "services:\n  web:\n    image: x\n"
 	for what, tt := range map[string]struct{ content, want string }{
-		"a fence":           {"```yaml\n" + web + "```\n", ":1: this line is a code fence"},
-		"the last fence":    {web + "```\n", ":4: this line is a code fence"},
-		"a fence of tildes": {"~~~yaml\n" + web + "~~~\n", ":1: this line is a code fence"},
-		"a tab":             {web + "\tuser: x\n", ":4: YAML takes no tab"},
-		"a Latin-1 comment": {web + "# gr\xfcn\n", ": line 4 is not text in UTF-8"},
-		"colours":           {web + "    user: \x1b[0mx\n", ":4: YAML takes no control characters"},
-		"a conflict":        {web + "<<<<<<< HEAD\n    user: a\n=======\n    user: b\n>>>>>>> main\n", ":4: this line marks a conflict"},
-		"an @":              {web + "    x-orch-schedule: @daily\n", ":4: write a value that begins with"},
+		"a fence":           {"```yaml\n" + web + "```\n", ":1: this line is a Markdown code fence"},
+		"the last fence":    {web + "```\n", ":4: this line is a Markdown code fence"},
+		"a fence of tildes": {"~~~yaml\n" + web + "~~~\n", ":1: this line is a Markdown code fence"},
+		"a tab":             {web + "\tuser: x\n", ":4: YAML does not allow tabs"},
+		"a Latin-1 comment": {web + "# gr\xfcn\n", ": line 4 is not valid UTF-8"},
+		"colours":           {web + "    user: \x1b[0mx\n", ":4: YAML does not allow control characters"},
+		"a conflict": {web + "<<<<<<< HEAD\n    user: a\n=======\n    user: b\n>>>>>>> main\n",
+			":4: this line is a merge conflict marker"},
+		"an @": {web + "    x-orch-schedule: @daily\n", ":4: a value that starts with"},
 		"no-break spaces": {"services:\n\u00a0\u00a0web:\n\u00a0\u00a0\u00a0\u00a0image: x\n    user: x\n",
-			":2: this line has no-break spaces"},
-		"one after a key": {web + "    user:\u00a0x\n    init: true\n", ":4: this line has no-break spaces"},
+			":2: this line contains non-breaking spaces"},
+		"one after a key": {web + "    user:\u00a0x\n    init: true\n", ":4: this line contains non-breaking spaces"},
 	} {
 		for name, files := range map[string][]string{
 			"compose.yaml": nil,
@@ -222,7 +223,7 @@ func TestSlipsAreNamed(t *testing.T) {
 
 func TestNoBreakSpaceThatParses(t *testing.T) {
 	_, err := load(t, write(t, "compose.yaml", "services:\n  web:\n    image:\u00a0x\n"), compose.Source{})
-	if want := "compose.yaml:3: this line has no-break spaces"; !strings.HasPrefix(fmt.Sprint(err), want) {
+	if want := "compose.yaml:3: this line contains non-breaking spaces"; !strings.HasPrefix(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

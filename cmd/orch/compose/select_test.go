@@ -48,7 +48,7 @@ secrets: {key: {environment: HOME}, cert: {environment: HOME}}
 		if secrets := len(got.Values); (secrets == 1) != slices.Contains(kept, "web") {
 			t.Errorf("%s: got %d secrets", c.names, secrets)
 		}
-		if err := got.Select([]string{"wbe"}); err == nil || !strings.Contains(err.Error(), "it has "+strings.Join(kept, ", ")) {
+		if err := got.Select([]string{"wbe"}); err == nil || !strings.Contains(err.Error(), "services of shop: "+strings.Join(kept, ", ")) {
 			t.Errorf("got %v, want that there is no wbe", err)
 		}
 	}

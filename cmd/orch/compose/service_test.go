@@ -82,7 +82,7 @@ func TestServices(t *testing.T) {
 
 func TestCopiesAreNotWritten(t *testing.T) {
 	plan := planOf(t, "services:\n  backup:\n    image: x\n    volumes:\n      - data@copy:/data\nvolumes: {data: {}}\n")
-	want := "compose.yaml:5: services.backup.volumes.0: tasks can only read a copy: write data@copy:/data:ro, or read_only: true"
+	want := "compose.yaml:5: services.backup.volumes.0: a copy must be mounted read-only: use data@copy:/data:ro, or read_only: true"
 	if got := plan.Refused(); len(got) != 1 || got[0].String() != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
