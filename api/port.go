@@ -86,7 +86,7 @@ func ParseHostIP(s string) (netip.Addr, error) {
 	case err != nil:
 		return ip, fmt.Errorf("%.80q is not an IP address", s)
 	case ip.Zone() != "" || ip.Is6() && ip.IsLinkLocalUnicast():
-		return ip, fmt.Errorf("Docker cannot publish on the link-local address %.80s", s)
+		return ip, fmt.Errorf("cannot publish on the link-local address %.80s", s)
 	}
 	return ip.Unmap(), nil
 }

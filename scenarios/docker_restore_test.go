@@ -52,7 +52,7 @@ func TestDockerRestore(t *testing.T) {
 	a.shows(ctx, "orch volume ls", `(?s)data +b .*copy, \d+s old.*mail +b .*copy, \d+s old`)
 	saved := a.types(ctx, "cd /var/lib && "+recipe(t, "backup.md", "Back up the cluster", 1))
 	says(t, "the backup", saved.stderr, "8 jobs, 1 secret", "volume data, on a, with a copy on b", "directory /var/lib/files of files.0",
-		"unnamed volume at /data of cache.0", "image tiny:1")
+		"anonymous volume at /data of cache.0", "image tiny:1")
 
 	rehearse(ctx, t, a)
 

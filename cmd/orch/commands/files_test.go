@@ -130,7 +130,7 @@ func TestDeployedSecretKeepsItsName(t *testing.T) {
 
 		testkit.Must(t, p.Nodes[0].Agent.SetSecret(t.Context(), "shop_conf", []byte("by hand")))
 		p.has("by hand", "shop-proxy", "shop-web", "other")
-		p.run("rollback shop-proxy 1").Want(t, exit.Done, "secret shop_conf changed after that version and is not rolled back")
+		p.run("rollback shop-proxy 1").Want(t, exit.Done, "secret shop_conf changed after the target version and is not rolled back")
 		p.has("by hand", "shop-proxy")
 		p.deploy("one").Want(t, exit.Done)
 		p.run("rollback shop-proxy").Want(t, exit.Done)

@@ -87,10 +87,10 @@ func TestUpdateNamesLostGuards(t *testing.T) {
 		r.do("run -d --name web app:1", exit.Done)
 		r.do("run -d --name other --domain b.lan,allow=private --domain a.lan/pub,allow=all app:1", exit.Done)
 		for _, tt := range []struct{ from, to, want string }{
-			{"a.lan,allow=private", "a.lan:80", "a.lan is no longer guarded by allow=private"},
-			{"a.lan/admin,allow=private", "a.lan,allow=all", "a.lan/admin is no longer guarded by allow=private"},
-			{"a.lan,allow=private", "a.lan/x", "a.lan/x is no longer guarded by allow=private"},
-			{"a.lan,allow=private,forward-auth=other:80", "a.lan,allow=private", "a.lan is no longer guarded by forward-auth=other:80"},
+			{"a.lan,allow=private", "a.lan:80", "a.lan is no longer protected by allow=private"},
+			{"a.lan/admin,allow=private", "a.lan,allow=all", "a.lan/admin is no longer protected by allow=private"},
+			{"a.lan,allow=private", "a.lan/x", "a.lan/x is no longer protected by allow=private"},
+			{"a.lan,allow=private,forward-auth=other:80", "a.lan,allow=private", "a.lan is no longer protected by forward-auth=other:80"},
 			{"a.lan,allow=private", "a.lan,allow=192.0.2.1", ""},
 			{"a.lan,allow=private", "c.lan,allow=private", ""},
 			{"b.lan/x,allow=private", "b.lan/x", ""},
@@ -118,7 +118,7 @@ func TestJobWithOnlyDomains(t *testing.T) {
 		r.do("domain ls", exit.Done, "warning: nas.lan/files")
 		r.do("run --name door --domain box.lan,to=http://192.0.2.2,allow=private", exit.Done)
 		r.do("update -d files --domain box.lan/files", exit.Done)
-		r.do("rm door", exit.Done, "warning: box.lan/files is no longer guarded by allow=private")
+		r.do("rm door", exit.Done, "warning: box.lan/files is no longer protected by allow=private")
 		r.do("rm files", exit.Done)
 		r.do("stop nas", exit.Done)
 		r.wantWords("domain ls --format {{.State}}", "idle")

@@ -43,7 +43,7 @@ func (s *State) openClaims() {
 		err = json.Unmarshal(b, &noted)
 	}
 	if err != nil || noted == nil {
-		s.Log.WithError(err).Warn("the list of this node's containers cannot be read; all containers with its labels count as its own")
+		s.Log.WithError(err).Warn("cannot read the saved list of containers; adopting all containers that have this node's labels")
 		return
 	}
 	s.claims.noted = noted

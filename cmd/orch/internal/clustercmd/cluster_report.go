@@ -26,7 +26,7 @@ func printBackup(report output.Reporter, cluster string, r *backup.Report, encry
 		lacks = append(lacks, fmt.Sprintf("directory %s of %s, on %s", d.Name, d.Task, d.Node))
 	}
 	for _, d := range r.Unnamed {
-		lacks = append(lacks, fmt.Sprintf("unnamed volume at %s of %s, on %s", d.Name, d.Task, d.Node))
+		lacks = append(lacks, fmt.Sprintf("anonymous volume at %s of %s, on %s", d.Name, d.Task, d.Node))
 	}
 	for _, image := range r.Images {
 		lacks = append(lacks, "image "+image+", not known to be in a registry")

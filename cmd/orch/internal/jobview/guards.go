@@ -46,7 +46,7 @@ func warnOfLostGuards(ctx context.Context, report output.Reporter, c console.Cli
 	now, _ := c.Jobs(ctx) // an error must not fail a write that has succeeded
 
 	for _, lost := range LostGuards(slices.Concat(now, before), now) {
-		report.Warnf("%s is no longer guarded by %s", lost.Path, lost.Guards)
+		report.Warnf("%s is no longer protected by %s", lost.Path, lost.Guards)
 	}
 }
 
