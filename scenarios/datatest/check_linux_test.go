@@ -168,7 +168,8 @@ func (c *cluster) wasTaken(on *machine, had holding, listed []api.VolumeCopy) bo
 		return true
 	}
 	return slices.ContainsFunc(c.events(api.EventVolumeHistory), func(e api.Event) bool {
-		return e.NodeName == on.Name && e.Time.After(had.read.Add(-time.Minute)) && strings.Contains(e.Message, "its copy becomes a volume")
+		return e.NodeName == on.Name && e.Time.After(had.read.Add(-time.Minute)) &&
+			strings.Contains(e.Message, "this copy is becoming the primary")
 	})
 }
 

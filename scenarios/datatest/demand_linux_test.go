@@ -123,7 +123,7 @@ func TestRollbackKeepsCopies(t *testing.T) {
 }
 
 func TestRemovedKeyKeepsCopies(t *testing.T) {
-	for _, source := range []string{"store", "./data"} {
+	for source, hint := range map[string]string{"store": "To delete them", "./data": "to delete the copies"} {
 		t.Run(source, func(t *testing.T) {
 			inYear(t, setup{machines: 3}, func(y *year) {
 				deploy := func(key string) *call {
@@ -133,7 +133,7 @@ func TestRemovedKeyKeepsCopies(t *testing.T) {
 				deploy(", x-orch-copies: 1").want(0)
 				name := y.viewOf(y.asked()).volumes[0].Name
 				y.wantCopies(name, 1)
-				deploy("").want(0, "copies", "ends them")
+				deploy("").want(0, "copies", hint)
 				y.wantCopies(name, 1)
 			})
 		})
@@ -161,7 +161,7 @@ func TestOnlyFreshCopyIsNotSpare(t *testing.T) {
 		y.expect("a copy is spare", func() bool {
 			y.watch()
 			return slices.ContainsFunc(y.viewOf(y.asked()).volumes, func(e api.VolumeCopy) bool {
-				return strings.Contains(e.Reason, "one more than")
+				return strings.Contains(e.Reason, "extra copy beyond")
 			})
 		})
 	})

@@ -111,7 +111,7 @@ func TestCopyThatIsAwayIsNotSpareBesideAnOldOne(t *testing.T) {
 		y.do("orch stop a")
 		y.do("boot %s", old)
 		y.do("kill %s", fresh)
-		if listed := y.do("orch volume ls"); listed.says("one more than") {
+		if listed := y.do("orch volume ls"); listed.says("extra copy beyond") {
 			y.report(checkScript, "got %q, want no advice to remove a copy", &listed.out)
 		}
 		old.Volumes.Outsiders.Clear()
@@ -191,7 +191,7 @@ func TestMoveToItsOwnNodeSaysThatTheDrainGoesOn(t *testing.T) {
 			orch node drain m2
 			orch move a.0 m2 -d
 			orch node drain m1 -d`)
-		y.do("orch move a.0 m1").want(0, "orch node resume m1 keeps it there")
+		y.do("orch move a.0 m1").want(0, "to keep it there, run: orch node resume m1")
 		y.wantOn("a", y.named("m3"))
 	})
 }
@@ -201,7 +201,7 @@ func TestNoFailoverIsPromisedToANodeThatDrains(t *testing.T) {
 		to := y.runCopied(y.named("m1"))
 		y.do("orch node drain %s", to).want(0)
 		y.do("crash m1")
-		y.wantAlert(api.AlertNodeAway, "will not start elsewhere unless")
+		y.wantAlert(api.AlertNodeAway, "will not start elsewhere automatically")
 		y.wantAlert(api.AlertTaskUnserved, "orch node resume "+to.Name)
 		y.do("orch node resume %s", to).want(0)
 		y.wantOn("a", to)
@@ -218,7 +218,7 @@ func TestCopiesFollowAnIdleVolumeThatFailedOverAndMovedBack(t *testing.T) {
 		y.wantOn("a", to)
 		y.wantCopies("vc", 1) // on the third machine
 		y.do("boot m1")
-		y.wantAlert(api.AlertDataSetAside, "of volume vc")
+		y.wantAlert(api.AlertDataSetAside, "from volume vc")
 		y.do("orch move c.0 m1").want(0)
 		y.wantCopies("vc", 2)
 	})

@@ -47,7 +47,7 @@ func (y *year) takeEmpty() {
 		orch run --name db -v va:/va db:1
 		orch stop db
 		prune m1 va`)
-	y.do("orch volume create va --node m1").want(0, "it was made empty")
+	y.do("orch volume create va --node m1").want(0, "created empty")
 }
 
 // wantHeld ends the year unless db waits for that reason, with an alert.
@@ -74,9 +74,9 @@ func TestGateHoldsATaskUntilItsVolumeIsFilled(t *testing.T) {
 		y.must(os.Mkdir(filepath.Join(y.named("m1").Volumes.DirOf("va"), "base"), 0o755))
 		y.do("orch move db.0 m1").want(0)
 		y.do("orch restart db -d")
-		y.wantHeld("had data before, and is empty")
+		y.wantHeld("had data but is now empty")
 		y.do("orch run --name fetch --type batch -v va:/va -d fetch sleep 60")
-		y.wantHeld("waits until job fetch has filled")
+		y.wantHeld("waiting for job fetch to fill")
 		y.wantAlert(api.AlertTaskUnserved, "job fetch")
 		y.wantOn("db", y.named("m1"))
 	})
@@ -98,10 +98,10 @@ func TestGateHoldsATaskAfterAFailedFill(t *testing.T) {
 				fails.Store(true)
 				y.play(tt.fails)
 				y.do("orch run --name other --type batch -v va:/va other:1 sleep 1").want(0)
-				y.do("orch run --name later -v va:/va --timeout 5s later:1").want(5, "before it had filled")
+				y.do("orch run --name later -v va:/va --timeout 5s later:1").want(5, "before it finished filling")
 				y.do("orch restart db -d")
-				y.wantHeld("before it had filled")
-				y.do("orch move db.0 m1").want(4, "before it had filled")
+				y.wantHeld("before it finished filling")
+				y.do("orch move db.0 m1").want(4, "before it finished filling")
 				y.do("wait 5m") // the pause between auctions must not have grown
 				fails.Store(false)
 				y.do("%s", tt.mends).want(0)
@@ -121,7 +121,7 @@ func TestVolumeCopiedByHandMovesOn(t *testing.T) {
 		_, err := by.MakeVolume(y.t.Context(), api.NamedVolume("va", ""), 0)
 		y.must(err)
 		y.must(os.WriteFile(filepath.Join(by.DirOf("va"), "by hand"), nil, 0o600))
-		y.do("orch move a.0 m2").want(0, "uses that as it is")
+		y.do("orch move a.0 m2").want(0, "uses the existing data there")
 		y.do("orch move a.0 m3").want(0, "copies its data")
 		y.do("orch restart a").want(0)
 		_, err = os.Stat(filepath.Join(y.named("m3").Volumes.DirOf("va"), "by hand"))
@@ -135,8 +135,8 @@ func TestContainerOnACopyIsNamed(t *testing.T) {
 		to.Volumes.Outsiders.Store("va", "shell")
 		y.wantAlert(api.AlertCopyBlocked, "container shell on "+to.Name)
 		y.do("crash m1")
-		y.wantAlert(api.AlertTaskUnserved, "takes over only when it can run the task: container shell")
-		y.do("orch ps --no-trunc").want(0, "would refuse the task (container shell")
+		y.wantAlert(api.AlertTaskUnserved, "failover is blocked until that node can run the task: container shell")
+		y.do("orch ps --no-trunc").want(0, "cannot run the task (container shell")
 		to.Volumes.Outsiders.Clear()
 		y.wantOn("a", to)
 		y.wantNoAlert(api.AlertCopyBlocked)
@@ -151,7 +151,7 @@ func TestNoMoveIsAdvisedToANodeThatWouldRefuse(t *testing.T) {
 		y.wantCopies("va", 1)
 		y.do("crash m2")
 		y.do("wait 90s")
-		y.do("orch ps --no-trunc a").want(0, "would refuse the task (b.0 has port 5003 there)")
+		y.do("orch ps --no-trunc a").want(0, "cannot run the task (b.0 is using port 5003 on that node)")
 		y.do("orch rm b")
 		y.do("orch ps --no-trunc a").want(0, "orch move a.0 m1")
 	})
@@ -163,7 +163,7 @@ func TestStuckVolumeHasAnAlert(t *testing.T) {
 		y.do("orch stop a")
 		for _, steps := range [][2]string{{"orch move a.0 m1 -d", "orch move a.0 m2"}, {"orch node drain m2", "orch node resume m2"}} {
 			y.play(steps[0])
-			y.wantAlert(api.AlertMoveStuck, "volume va, which a needs, does not leave m2")
+			y.wantAlert(api.AlertMoveStuck, "volume va, used by a, cannot move off m2")
 			y.play(steps[1])
 			y.wantNoAlert(api.AlertMoveStuck)
 		}
@@ -179,7 +179,7 @@ func TestDataOfAReplacementAreNamed(t *testing.T) {
 			isolate m3`)
 		y.wantOn("redis", y.named("m2"))
 		y.do("boot m3")
-		y.wantAlert(api.AlertDataLeft, "data on m3. What it wrote to /data on m2 meanwhile is in volume orch-redis-")
+		y.wantAlert(api.AlertDataLeft, "data on m3. The other instance's writes to /data on m2 are in volume orch-redis-")
 		y.do("orch status --dismiss")
 		y.do("orch status").want(6, "ran twice")
 		y.do("orch status --dismiss redis")
@@ -227,7 +227,7 @@ func TestImmutableFileOnAFormerHomeHasAnAlert(t *testing.T) {
 		}
 		defer func() { y.must(chattr(0)) }()
 		y.do("orch move a.0 m2").want(0)
-		y.wantAlert(api.AlertCopyBlocked, "va on m1, which its tasks have left, cannot become a copy")
+		y.wantAlert(api.AlertCopyBlocked, "va on m1, a former primary, cannot be converted to a copy")
 		y.do("orch volume ls --no-trunc -f job=a").want(0, "fixed")
 		y.must(chattr(0))
 		y.wantCopies("va", 1)

@@ -55,7 +55,7 @@ func TestAdviceSaysThatAHomeWithoutALeaseMayStillWrite(t *testing.T) {
 	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
 		primary := c.primary()
 		primary.isolate()
-		c.wantMessage("first make sure that " + primary.Name + " is off")
+		c.wantMessage("first make sure that " + primary.Name + " is powered off")
 	})
 }
 
@@ -103,7 +103,7 @@ func TestNobodyIsAdvisedToRemoveANewerCopy(t *testing.T) {
 		c.must(c.orch("rm db"))
 		c.must(c.run(1))
 		c.awaitTask()
-		c.wantMessage("one more than --copies 1")
+		c.wantMessage("extra copy beyond --copies 1")
 		c.setBackBehindReplicas()
 		if got := c.advice(); slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "volume rm") }) {
 			c.fail("the advice is %q, want none that removes a copy", got)
@@ -225,7 +225,7 @@ func TestNoMoveStopsATaskOnAFullDisk(t *testing.T) {
 		setFree := func(free int64) { primary.Agent.SetDisk(world.Disk{Free: free, Size: 10 << 30}) }
 		setFree(0)
 		c.must(c.orch("move db.0 %s", next))
-		c.wantMessage("make a little room there first")
+		c.wantMessage("free some space on that node first")
 		if c.writer() != primary {
 			c.fail("the task runs on %v, want %s", c.writer(), primary)
 		}
@@ -239,7 +239,7 @@ func TestCopyWithoutItsDiskSaysSo(t *testing.T) {
 		holder := c.holders()[0]
 		holder.loseDisk()
 		c.bringBack(holder)
-		c.wantMessage("the directory of data does not exist there: mount its disk")
+		c.wantMessage("the directory of data does not exist on the node: mount its disk")
 	})
 }
 
@@ -252,7 +252,7 @@ func TestLostVolumePutsTheOthersInDoubt(t *testing.T) {
 		c.writeAndReplicate()
 		primary.setBack(true)
 		c.bringBack(primary)
-		c.wantMessage("its other volumes (data) are not copied meanwhile, and are old if that machine was set back")
+		c.wantMessage("copying of the other volumes (data) is paused, and they are outdated if the host was rolled back")
 	})
 }
 

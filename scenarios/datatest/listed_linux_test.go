@@ -30,7 +30,7 @@ func (c *cluster) wantFault(m *machine, text string, shown bool) {
 
 func TestTimelineThatCannotBeSavedIsShown(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		const text = "cannot be noted what the copies have"
+		const text = "failed to record the state of the copies"
 		unblock := c.primary().blockNote("orch-timeline")
 		c.wantFault(c.primary(), text, true)
 		c.writeAndReplicate()
@@ -41,7 +41,7 @@ func TestTimelineThatCannotBeSavedIsShown(t *testing.T) {
 
 func TestDemotionThatKeepsFailingIsShown(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		const text = "cannot become a copy"
+		const text = "cannot convert the data left by the volume's tasks into a copy"
 		old, to := c.primary(), c.holders()[0]
 		unblock := old.blockNote("orch-follows")
 		c.must(c.orch("move %s %s", task, to))

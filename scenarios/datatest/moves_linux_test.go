@@ -33,7 +33,7 @@ func TestMoveBringsVolumesTogether(t *testing.T) {
 			t.Run(flags+to, func(t *testing.T) {
 				inYear(t, setup{machines: 3}, func(y *year) {
 					y.apart(flags)
-					y.do("orch move a.0").want(4, "name the node")
+					y.do("orch move a.0").want(4, "specify a target node")
 					y.do("orch move a.0 %s", to).want(0, "copies its data")
 					y.wantHome(to, "va", "vb")
 					y.wantOn("a", y.named(to))
@@ -48,7 +48,7 @@ func TestMoveTakesACopyOnlyOfWhatIsAway(t *testing.T) {
 		y.apart("--copies 2 --copy-every 10s --failover-after 1m ")
 		y.do("crash m1")
 		y.do("wait 20s")
-		y.do("orch move a.0 m3 -d").want(0, "has a copy", "copies its data")
+		y.do("orch move a.0 m3 -d").want(0, "in the copy on", "copies its data")
 		y.wantOn("a", y.named("m3"))
 	})
 }
@@ -85,7 +85,7 @@ func TestMoveOfAStoppedJobSaysWhyItFails(t *testing.T) {
 	inYear(t, setup{machines: 3}, func(y *year) {
 		y.do("orch run --name a -v va:/va --constraint node.hostname==m1 a:1")
 		y.do("orch stop a")
-		y.do("orch move a.0 m2").want(5, "constraint", "orch move a.0 m1 keeps it")
+		y.do("orch move a.0 m2").want(5, "constraint", "to cancel the move, run: orch move a.0 m1")
 		y.do("orch move a.0 m1").want(0, "stays on m1")
 	})
 }
@@ -94,7 +94,7 @@ func TestNewJobWaitsForItsData(t *testing.T) {
 	inYear(t, setup{machines: 3}, func(y *year) {
 		y.do("orch volume create va --node m1")
 		y.do("orch run --name a -v va:/va --constraint node.hostname!=m1 a:1").want(5, "orch move a.0 NODE")
-		y.wantAlert(api.AlertTaskUnserved, "m1 has its volume va")
+		y.wantAlert(api.AlertTaskUnserved, "m1 has volume va")
 		y.do("orch move a.0 m2").want(0)
 	})
 }

@@ -38,9 +38,9 @@ func TestDeployRefusesARenamedProjectWhoseDataHaveMoved(t *testing.T) {
 					wait 15s
 					orch rm -p shop
 					rename shop prod`)
-				y.deployDB("prod", key, "").want(4, "shop/data are on m2", "--without-data")
-				y.deployDB("prod", "", "").want(4, "shop/data are on m2", "--without-data")
-				y.deployDB("prod", key, " --without-data --dry-run").want(0, "would start with what m1 has")
+				y.deployDB("prod", key, "").want(4, "shop/data is on m2", "--without-data")
+				y.deployDB("prod", "", "").want(4, "shop/data is on m2", "--without-data")
+				y.deployDB("prod", key, " --without-data --dry-run").want(0, "would start with the data on m1")
 				y.do("rename prod shop")
 				y.deployDB("shop", key, "").want(0)
 				y.wantOn("shop-db", y.named("m2"))
@@ -54,7 +54,7 @@ func TestCopiesForAMovedDirectoryBeginWithItsNewestData(t *testing.T) {
 		y.deployDB("shop", "", "").want(0)
 		y.do("orch move shop-db.0 m2").want(0)
 		refused := y.deployDB("shop", ", x-orch-copies: 0", "")
-		refused.want(4, "are on m2", "--without-data")
+		refused.want(4, "is on m2", "--without-data")
 		y.do("%s", regexp.MustCompile(`orch volume create [^;]*`).FindString(refused.out.String())).want(0)
 		y.deployDB("shop", ", x-orch-copies: 0", "").want(0)
 		y.wantOn("shop-db", y.named("m2"))
@@ -74,12 +74,13 @@ func TestRollbackRefusesADirectoryThatHasMoved(t *testing.T) {
 func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 	inYear(t, setup{machines: 2}, func(y *year) {
 		y.runCopied(y.named("m1"))
-		y.do("orch run --dry-run --name b -v va:/va -v vb:/vb b:1").want(0, "b.0 goes on with volume va on m1", "a new volume vb")
-		y.do("orch update a --dry-run --copies 0").want(0, "va loses 1 of its copies on m2")
+		y.do("orch run --dry-run --name b -v va:/va -v vb:/vb b:1").
+			want(0, "b.0 keeps using volume va on m1", "volume vb (created if missing)")
+		y.do("orch update a --dry-run --copies 0").want(0, "va will lose 1 of its copies on m2")
 		y.do("orch update a --dry-run -v vb:/va").want(0, "no longer uses volume va", "va keeps its copies on m2")
 		y.do("orch move a.0 m2 --dry-run").want(0, "copies its data to m2")
-		y.do("orch move a.0 --dry-run").want(4, "name the node")
-		y.do("orch rm a --dry-run").want(0, "volume va on m1 stays")
+		y.do("orch move a.0 --dry-run").want(4, "specify a target node")
+		y.do("orch rm a --dry-run").want(0, "volume va on m1 is kept")
 		y.do("orch rm a --volumes --dry-run").want(0, "volume va on m1 is deleted", "the copy of va on m2 is deleted")
 		y.do("orch volume rm va --node m2 --dry-run").want(0, "the copy of va on m2 is deleted")
 		y.do("orch volume rm va --dry-run").want(1, "is used by a")
@@ -88,11 +89,11 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 
 		y.do("orch run --name b -v vb:/vb --constraint node.hostname==m1 b:1").want(0)
 		y.do("orch update b -v vc:/vb").want(0, "warning: b.0 no longer uses volume vb, which stays on m1")
-		y.do("orch rollback b --dry-run").want(0, "goes on with volume vb", "no longer uses volume vc")
+		y.do("orch rollback b --dry-run").want(0, "keeps using volume vb", "no longer uses volume vc")
 
 		y.do("crash m1")
 		y.do("wait 30s")
-		y.do("orch move a.0 --dry-run").want(0, "of which m2 has a copy")
+		y.do("orch move a.0 --dry-run").want(0, "in the copy on m2")
 		y.do("orch move b.0 m2 --dry-run").want(0, "starts without the data of volume vc on m1")
 		y.do("orch node rm m2 --dry-run").want(4, "only a failed node")
 		y.do("orch node rm m1 --dry-run").want(0, "volume vc on m1 has no copy")
@@ -107,8 +108,8 @@ func TestReplacingAJobEndsCopiesOnlyByANumber(t *testing.T) {
 		y.do("orch run --name a --if-match * -v va:/va a:2").want(0, "a keeps --copies 1")
 		y.wantCopies("va", 1)
 		y.do("orch run --name b -v va:/va:ro b:1").want(0)
-		y.do("orch update b --copies 0").want(0, "since a asks for 1")
-		y.do("orch run --name a --if-match * -v va:/va --copies 0 a:2").want(0, "loses 1 of its copies")
+		y.do("orch update b --copies 0").want(0, "because a requests 1")
+		y.do("orch run --name a --if-match * -v va:/va --copies 0 a:2").want(0, "will lose 1 of its copies")
 		y.wantCopies("va", 0)
 	})
 }

@@ -345,7 +345,7 @@ func (c *cluster) checkAdvice(line string) {
 		return v.Copy && v.Shows != nil && m.reachable() && !m.drained &&
 			c.model.doubted[m].IsZero() && c.model.seen[place{on: m, name: volume}].latest() != nil
 	})
-	away := strings.Contains(strings.Join(c.messages(), "\n"), "bring that machine back") // is no command, and comes first
+	away := strings.Contains(strings.Join(c.messages(), "\n"), "bring the node back") // is no command, and comes first
 	if len(whole) > 0 && len(c.said) == 0 && !away && strings.Contains(line, "--without-data") {
 		c.fail("the first advice is orch %s, although %v has a whole copy", line, whole)
 	}
@@ -394,7 +394,7 @@ func (c *cluster) mend() {
 func (c *cluster) clearDirectories() {
 	for _, m := range c.machines {
 		dir := filepath.Join(m.disk(), volume)
-		if own := m.Volumes.DirOf(volume); own != "" && strings.Contains(strings.Join(c.messages(), "\n"), own+" has other data there") {
+		if own := m.Volumes.DirOf(volume); own != "" && strings.Contains(strings.Join(c.messages(), "\n"), own+" contains other data") {
 			dir = own
 		}
 		if left, _ := read(dir); m.removed && len(left) > 0 && len(m.Volumes.Users(volume, false)) == 0 && m != c.primary() {

@@ -31,8 +31,8 @@ func TestOldHomeThatCannotFollowHasAnAlertAndNoReader(t *testing.T) {
 		y.do("boot m1")
 		y.expect("m1 is a copy", func() bool { return len(y.copiesOf("va")) == 2 })
 		y.do("orch run --name backup --type batch --constraint node.hostname==m1 -v va@copy:/in:ro --timeout 10s backup:1 sleep 1").
-			want(5, "no whole copy")
-		y.wantAlert(api.AlertCopyMissing, "container shell uses volume vb")
+			want(5, "no complete copy")
+		y.wantAlert(api.AlertCopyMissing, "container shell is using volume vb")
 		y.named("m1").Volumes.Outsiders.Clear()
 		y.wantAlert(api.AlertDataSetAside, "on m1")
 		y.do("orch wait --for complete backup").want(0)
@@ -62,12 +62,12 @@ func TestOldHomeWithAVolumeInTheWayKeepsItsLateWrites(t *testing.T) {
 		y.do("orch volume rm vb --node m1").want(0)
 		y.wantAlert(api.AlertDataSetAside, "on m1")
 		y.wantCopies("vb", 2)
-		y.do("orch volume ls").want(0, "orch volume rm va --node m2 removes it")
+		y.do("orch volume ls").want(0, "to remove it, run: orch volume rm va --node m2")
 	})
 }
 
 func TestRemovedCopyOfAnOldHomeKeepsItsLateWrites(t *testing.T) {
-	for maker, whileAway := range map[string]string{"orch": "so it is set aside", "user": "leaves its data"} {
+	for maker, whileAway := range map[string]string{"orch": "so it is set aside", "user": "its data is kept"} {
 		t.Run(maker, func(t *testing.T) {
 			inYear(t, setup{machines: 3}, func(y *year) {
 				old := y.named("m1")

@@ -59,7 +59,7 @@ func TestLeftoverOfAMoveIsCalledUnchanged(t *testing.T) {
 		y.must(os.Remove(filepath.Join(y.named("m2").Volumes.OwnDir("va"), string(paths.LineageFile)))) // as an earlier release has none
 		y.do("orch update a --copies 1 --copy-every 10s")
 		y.wantCopies("va", 1)
-		y.do("orch volume ls --no-trunc").want(0, "unchanged since a move copied all of it")
+		y.do("orch volume ls --no-trunc").want(0, "unchanged since it was fully copied during a move")
 	})
 }
 

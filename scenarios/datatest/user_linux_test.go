@@ -129,7 +129,7 @@ func (c *cluster) orch(format string, args ...any) error {
 func (c *cluster) move(id string, m api.Moving) error {
 	if old := c.writer(); old != nil && !old.reachable() {
 		j, err := c.service().Job(c.t.Context(), job)
-		if err != nil || j.Copies == 0 || strings.Contains(strings.Join(c.messages(), "\n"), "make sure that "+old.Name+" is off") {
+		if err != nil || j.Copies == 0 || strings.Contains(strings.Join(c.messages(), "\n"), "make sure that "+old.Name+" is powered off") {
 			old.crash()
 		}
 	}
@@ -150,7 +150,7 @@ func (c *cluster) move(id string, m api.Moving) error {
 	if strings.Contains(t.Moves, "damaged or missing") {
 		c.model.allow(leave{damaged: true})
 	}
-	if strings.Contains(t.Moves, "uses that as it is") { // as for data that were copied by hand
+	if strings.Contains(t.Moves, "uses the existing data there") { // as for data that were copied by hand
 		c.model.allow(leave{other: true})
 	}
 	return err

@@ -79,7 +79,7 @@ func (y *year) failedOver(s doubt) bool {
 		return false // no current copy was empty
 	}
 	return slices.ContainsFunc(y.events(api.EventVolumeMoved), func(e api.Event) bool {
-		announces := strings.HasPrefix(e.Message, fmt.Sprintf("volume %s on %s is used from now on", s.of.volume, e.NodeName))
+		announces := strings.HasPrefix(e.Message, fmt.Sprintf("volume %s on %s is now in use", s.of.volume, e.NodeName))
 		return announces && e.NodeName != s.was.home.Name && e.Time.After(s.was.since) && s.was.home.troubled(e.Time, e.Time)
 	})
 }

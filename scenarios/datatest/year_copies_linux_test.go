@@ -107,7 +107,7 @@ func (y *year) checkCurrent(d *data, v view) {
 		y.report(checkStalled, "a copy of %s is not updated, although all machines are well", d.key)
 	}
 	for _, e := range current {
-		if strings.Contains(e.Reason, "one more than") && len(y.upToDate(d, v, d.patience())) == 1 {
+		if strings.Contains(e.Reason, "extra copy beyond") && len(y.upToDate(d, v, d.patience())) == 1 {
 			y.report(checkAdvised, "the only current copy of %s is listed with %q", d.key, e.Reason)
 		}
 	}

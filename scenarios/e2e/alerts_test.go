@@ -25,7 +25,7 @@ func TestAttention(t *testing.T) {
 		j.Ports, j.Constraints = []api.Port{{Published: port}}, []string{"node.hostname==" + n.Name}
 	})
 	submit(ctx, t, n, "other", []string{"sleep", "1000"}, 1)
-	const allWell, unknown = "Nothing needs attention.", "It is not known what needs attention."
+	const allWell, unknown = "Nothing needs attention.", "Alerts are unavailable."
 
 	t.Run("ports are links", func(t *testing.T) {
 		const link = `document.querySelector("#job-shop-web .mono a")?.href === "http://%s:%d/"`

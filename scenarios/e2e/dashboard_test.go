@@ -48,7 +48,7 @@ func TestPage(t *testing.T) {
 		testkit.Must(t, lab.KillHost(ctx, nodes[2]))
 		for _, tab := range tabs {
 			tab.show()
-			tab.await(fmt.Sprintf(`document.getElementById("node-%s").innerText.includes("does not answer")`, nodes[2].ID()))
+			tab.await(fmt.Sprintf(`document.getElementById("node-%s").innerText.includes("not responding")`, nodes[2].ID()))
 			tab.await(`document.querySelector("[id^=alert-node_away] a")?.search === "?node=n3"`)
 			tab.await(fmt.Sprintf(
 				`!document.querySelector("#node-%s [id^='task-web.']") && document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`, nodes[2].ID()))

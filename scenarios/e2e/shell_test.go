@@ -45,12 +45,12 @@ func TestShell(t *testing.T) {
 		tab.enter(`echo "$TEXT"; printf '10%%\r\033[1mall\033[0m done\n'`)
 		tab.reads("#shell pre", nasty+"\nall done\n")
 		tab.enter(`sh -c 'seq 30000; exec sleep 1000'`) // more than the window keeps
-		tab.await(`/^.earlier output is left out.\n2\d{4}\n[^]*\n30000\n$/.test(document.querySelector("#shell pre").textContent)`)
+		tab.await(`/^.earlier output omitted.\n2\d{4}\n[^]*\n30000\n$/.test(document.querySelector("#shell pre").textContent)`)
 		tab.click(`#shell [data-key="3"]`)
 		tab.await(`/[$#] $/.test(document.querySelector("#shell pre").textContent)`)
 		tab.picture("shell")
 		tab.enter("exit 3")
-		tab.reads("#shell [role=status]", "exit code 3")
+		tab.reads("#shell [role=status]", "exited with code 3")
 		tab.await(`!document.cookie && location.search === "?task=web.0" && !document.querySelector("#shell img")`)
 	})
 	t.Run("not from another origin", func(t *testing.T) {

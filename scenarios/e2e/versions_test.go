@@ -56,7 +56,7 @@ func TestWayBack(t *testing.T) {
 		tab.reads("#ask .command", "orch rollback -p shop 1")
 		hasPassword(t, "hunter2")
 		tab.click("#ask .main:enabled")
-		tab.reads("#ask .output", "shop runs release 3 (back to 1)")
+		tab.reads("#ask .output", "shop is running release 3 (rollback to 1)")
 		tab.reads("#ask", "Done.")
 		hasPassword(t, "hunter1")
 		tab.do(`document.querySelector("#ask").close(); go("?project=shop")`)
@@ -65,7 +65,7 @@ func TestWayBack(t *testing.T) {
 	t.Run("a job goes back to a version", func(t *testing.T) {
 		tab := signedIn(t, deployer("bob"), "?job=shop-web")
 		tab.click(`#versions [data-version="2"]`)
-		tab.reads("#ask .output", "shop-web goes back to version 2")
+		tab.reads("#ask .output", "shop-web would roll back to version 2")
 		tab.click("#ask .main:enabled")
 		tab.reads("#ask", "Done.")
 		hasPassword(t, "hunter2")
@@ -76,7 +76,7 @@ func TestWayBack(t *testing.T) {
 		tab.await(`document.querySelector("#versions")`)
 		tab.do(`actions.rollback({ job: "shop-web", version: "--help" })`)
 		tab.reads("#ask .output", "error: cannot roll back shop-web")
-		tab.reads("#ask [role=alert]", "has not succeeded")
+		tab.reads("#ask [role=alert]", "The dry run failed")
 	})
 	t.Run("a phone shows the state of each version", func(t *testing.T) {
 		tab := signedIn(t, api.TokenRequest{Name: "reader", Role: api.ReadRole}, "?job=shop-web")
@@ -111,7 +111,7 @@ func TestWayBack(t *testing.T) {
 	})
 	t.Run("logs of another project are refused", func(t *testing.T) {
 		tab := signedIn(t, api.TokenRequest{Name: "blog", Role: api.DeployRole, Projects: []string{"blog"}}, "?logs=shop-web")
-		tab.reads("#lines", "token blog is for blog")
+		tab.reads("#lines", "token blog is limited to blog")
 		tab.await(`document.querySelector("#broken").hidden`)
 	})
 }

@@ -21,7 +21,7 @@ func TestVolumes(t *testing.T) {
 	n, name := cluster.Nodes()[0], filepath.Base(cluster.Dir())+"-data"
 	tab := openTab(t, browser, "http://"+n.APIAddr()+"/")
 	tab.do(`document.querySelector("nav [href='?volumes']").click()`)
-	tab.reads("main", "No volume yet")
+	tab.reads("main", "No volumes yet")
 
 	_, err := n.Service().CreateVolume(ctx, api.VolumeCreation{Name: name})
 	testkit.Must(t, err)

@@ -24,10 +24,10 @@ func TestPick(t *testing.T) {
 	}
 	for target, want := range map[string]string{
 		"n4, n2":                           "n4 n2",
-		"n9":                               "there is no node n9, only n1, n2, n3, n5, n4",
+		"n9":                               "node n9 not found (nodes: n1, n2, n3, n5, n4)",
 		"the node that was asked":          "n1",
 		"the coordinator of web":           "n3",
-		"the coordinator of db":            "so its coordinator is not known",
+		"the coordinator of db":            "the coordinator of db is unknown",
 		"the  node with most tasks of web": "n2",
 		"the node with most tasks of db":   "no node has a task of db now",
 		"the node with fewest tasks of web, in turn": "n5",
@@ -35,8 +35,8 @@ func TestPick(t *testing.T) {
 		"all":               "n1 n2 n3 n5",
 		"the rest":          "n2 n5",
 		"all that are down": "n4",
-		"any 5":             "needs 5 nodes, and 4 are up",
-		"all but four":      "is no node now",
+		"any 5":             "requires 5 nodes, but only 4 are up",
+		"all but four":      "matches no node",
 	} {
 		parsed, err := experiment.ParseTarget(target)
 		testkit.Must(t, err)

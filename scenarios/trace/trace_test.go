@@ -53,9 +53,9 @@ func TestRead(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"":                           "it has no rows",
-		"name,cpus,memory\n":         "no rows below the names",
-		"name,cores\na,1\n":          "it has the columns name, cores, and needs others",
+		"":                           "the file has no rows",
+		"name,cpus,memory\n":         "no rows after the header",
+		"name,cores\na,1\n":          "required columns are missing (found name, cores)",
 		"cpus,memory\n1,1GiB\nx,1\n": "line 3: ",
 		"cpus,memory\n0,1GiB\n":      "line 2: a node needs cpus and memory",
 	} {

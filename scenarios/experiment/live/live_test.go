@@ -85,7 +85,7 @@ func TestErrors(t *testing.T) {
 	}
 	_, err = try(t.Context(), t, "  - kill: n9\n")
 	var step *live.StepError
-	if !errors.As(err, &step) || step.Step.Line != 3 || !strings.Contains(err.Error(), "no node n9") {
+	if !errors.As(err, &step) || step.Step.Line != 3 || !strings.Contains(err.Error(), "node n9 not found") {
 		t.Errorf("kill n9: got %v, want a StepError of line 3", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)

@@ -46,7 +46,7 @@ func TestReports(t *testing.T) {
 		"runs.csv":    "6,0,,,0.5,inf,",
 		"table.tex":   `50\% of \$x\_1 \& a|b \textbackslash{}input\{x\}`,
 		"README.md":   `50% of $x\_1 &amp; a\|b`,
-		"report.html": "Not as expected: repaired.p90 &lt; 5s. It is never.",
+		"report.html": "Not as expected: repaired.p90 &lt; 5s. Measured: never.",
 		"figure.svg":  "never</text>",
 	} {
 		before[name] = read(name)
@@ -81,7 +81,7 @@ func TestReports(t *testing.T) {
 }
 
 func TestReadRefuses(t *testing.T) {
-	if _, err := results.Read(t.TempDir()); err == nil || !strings.Contains(err.Error(), "is not the folder of a result") {
+	if _, err := results.Read(t.TempDir()); err == nil || !strings.Contains(err.Error(), "is not a results directory") {
 		t.Errorf("an empty folder: got %v", err)
 	}
 	_, dir := sample(t, hostile, 1)
@@ -101,7 +101,7 @@ func TestFigures(t *testing.T) {
 	if got := few.Figures()[0].Interval(); got != "-" {
 		t.Errorf("two runs have the interval %q, want none", got)
 	}
-	if w := strings.Join(few.Warnings(), "\n"); !strings.Contains(w, "Too few runs: 2 of") {
+	if w := strings.Join(few.Warnings(), "\n"); !strings.Contains(w, "Too few runs: a combination has only 2.") {
 		t.Errorf("two runs have the warnings %q, want one that they are too few", w)
 	}
 }

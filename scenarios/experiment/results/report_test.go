@@ -15,9 +15,9 @@ func TestReportsNameFaultAndProfile(t *testing.T) {
 	fallback.Text = results.FrozenInstead
 
 	for want, fault := range map[string]results.Event{
-		"Fault: kill (crash":                                  lab(2, results.LabKill, "n1"),
-		"Fault: unplug (power cut)":                           lab(2, results.LabUnplug, "n1"),
-		"Fault: freeze instead of unplug (measures only Serf": fallback,
+		"Fault: kill (crash":        lab(2, results.LabKill, "n1"),
+		"Fault: unplug (power cut)": lab(2, results.LabUnplug, "n1"),
+		"Fault: freeze instead of unplug (measures only the gossip": fallback,
 	} {
 		r, dir := sample(t, "question: x?\nsteps: [unplug: n1]\n")
 		testkit.Must(t, r.Add(dir, results.Run{Number: 1, Profile: "lan", Events: whole(fault, lab(9, results.LabEnd))}))
