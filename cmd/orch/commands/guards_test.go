@@ -97,7 +97,7 @@ func TestUpdateNamesLostGuards(t *testing.T) {
 		} {
 			r.do("update -d web --domain "+tt.from, exit.Done)
 			said := r.do("update -d web --domain "+tt.to, exit.Done).Err
-			if got := strings.Join(regexp.MustCompile(`\S+ is no longer guarded.*`).FindAllString(said, -1), "; "); got != tt.want {
+			if got := strings.Join(regexp.MustCompile(`\S+ is no longer protected.*`).FindAllString(said, -1), "; "); got != tt.want {
 				t.Errorf("%s to %s: got %q, want %q", tt.from, tt.to, got, tt.want)
 			}
 		}
