@@ -41,8 +41,8 @@ func (a AskHigher) String() string {
 	return fmt.Sprintf("ask %d higher ranks about %s%v", len(a.Higher), a.Job, a.Slots)
 }
 
-// Release asks the owner of a slot to stop its task, so that the slot can be placed again. The owner does so if its record still
-// has that epoch and it knows no later version of the job.
+// Release asks a slot's owner to stop its task, so that the slot can be placed again. The owner complies only if its assignment still has
+// the given epoch and it knows of no newer version of the job.
 type Release struct {
 	Key   record.SlotKey
 	Epoch uint64

@@ -18,8 +18,8 @@ func (c Container) Key() record.SlotKey {
 	return record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Incarnation, Slot: c.Labels.Slot}
 }
 
-// LeftNetworkOf reports whether the sidecar c is not in the network namespace that its network owner has now, as after a restart
-// of the owner. If the driver does not name the namespaces, that is taken to be so if c started before the owner.
+// LeftNetworkOf reports whether this sidecar container is no longer in the owner's network namespace, as happens when the owner restarts.
+// If the driver does not identify namespaces, a sidecar that started before the owner is assumed to have lost the network.
 func (c *Container) LeftNetworkOf(owner *Container) bool {
 	switch {
 	case c.Network != "" && owner.Network != "":
@@ -30,22 +30,22 @@ func (c *Container) LeftNetworkOf(owner *Container) bool {
 	return c.StartedAt.Before(owner.StartedAt)
 }
 
-// Listing is what the drivers have said about the containers of a node. It never changes.
+// A Listing is an immutable list of a node's containers, as reported by its drivers.
 type Listing struct {
 	Containers []Container
-	Unlisted   map[string]bool // the drivers that did not respond: their containers are those of the listing before
+	Unlisted   map[string]bool // the drivers that did not respond: their containers come from the previous listing
 	At         time.Time       // when the drivers were asked; zero before the first listing
 }
 
 // Complete reports whether all drivers have listed their containers.
 func (l Listing) Complete() bool { return !l.At.IsZero() && len(l.Unlisted) == 0 }
 
-// BySlot groups containers by their slots. The caller must not change the lists, since most are subslices of all.
+// BySlot groups containers by slot. The caller must not modify the returned slices, because most share memory with the input.
 func BySlot(all []Container) map[record.SlotKey][]Container {
 	out := make(map[record.SlotKey][]Container, len(all))
 	for i := range all {
 		if k := all[i].Key(); out[k] == nil {
-			out[k] = all[i : i+1 : i+1]
+			out[k] = all[i : i+1 : i+1] // the limited capacity keeps append from overwriting the input
 		} else {
 			out[k] = append(out[k], all[i])
 		}
@@ -53,8 +53,8 @@ func BySlot(all []Container) map[record.SlotKey][]Container {
 	return out
 }
 
-// ContainerOf returns the local container that runs attempt a, or nil. Usually that container was created for the attempt's epoch.
-// If the node already ran an up-to-date container when it won the slot, the attempt reuses that container and ends when it exits.
+// ContainerOf returns the local container that runs the assignment's task, or nil. Usually that container was created for the assignment's
+// epoch. If the node already ran an up-to-date container when it won the slot, the assignment reuses that container and ends when it exits.
 func ContainerOf(a *record.Assignment, containers []Container) *Container {
 	var reused *Container
 	for i := range containers {

@@ -30,7 +30,7 @@ type BecomeAwarder struct {
 
 func (a BecomeAwarder) String() string { return "take over " + a.Job }
 
-// RollBack gives a job its previous version again, since a task of the current one has failed.
+// RollBack restores a job's previous version after a task of the current version has failed.
 type RollBack struct {
 	Job  string
 	ETag string // of the job version that failed; nothing happens if the job has changed since
@@ -44,7 +44,7 @@ type BeginRun struct {
 	Job  string
 	ETag string // of the job's current version; nothing happens if the job has changed since
 	Due  time.Time
-	Skip bool // skip this run, since the one before still goes on
+	Skip bool // skip this run, since the previous one is still running
 }
 
 func (a BeginRun) String() string {
@@ -55,7 +55,7 @@ func (a BeginRun) String() string {
 	return fmt.Sprintf("on schedule: %s %s of %s", verb, a.Job, a.Due.Format(time.RFC3339))
 }
 
-// ResetTimer makes the next run of a scheduled job the first one after From. It mends what a wrong clock has written, and begins
+// ResetTimer reschedules a job's next run to the first scheduled time after From. It repairs a timer that a wrong clock has set, and starts
 // no run.
 type ResetTimer struct {
 	Job  string
@@ -67,9 +67,9 @@ func (a ResetTimer) String() string {
 	return fmt.Sprintf("on schedule: run %s next after %s", a.Job, a.From.Format(time.RFC3339))
 }
 
-// FollowSecrets makes a job use the current values of its secrets. A job names the version of each secret that its tasks have.
-// When a secret gets another value, the job's coordinator writes the new version into the job, and the tasks are replaced as
-// after any other change. So there is no second way to update tasks, and a job that has missed a change gets it later.
+// FollowSecrets updates a job to the current versions of its secrets. When a secret changes, the job's coordinator writes the new version
+// into the job, which triggers a normal update of its tasks. This avoids a second update mechanism, and lets a job catch up on a change
+// that it missed.
 type FollowSecrets struct {
 	Job  string
 	ETag string // of the job version with the outdated secrets; nothing happens if the job has changed since

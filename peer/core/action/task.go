@@ -16,8 +16,8 @@ type Start struct {
 	Key      record.SlotKey
 	Epoch    uint64
 	Restarts int    // how often the task has restarted in this epoch, this start included
-	Why      string // why the task ended, if this is a restart
-	Crashed  bool   // the task ended unasked, and the restart policy starts it again
+	Why      string // why the task exited, if this is a restart
+	Crashed  bool   // the task exited unexpectedly, and the restart policy starts it again
 	Earlier  bool   // Epoch is that of the old instance, which serves the slot since later attempts have failed
 }
 
@@ -28,10 +28,10 @@ type ElsewhereError struct{ Why *reason.Reason }
 
 func (e ElsewhereError) Error() string { return e.Why.String() }
 
-// Stop ends a container of this node.
+// Stop stops a container on this node.
 type Stop struct {
 	Container Container
-	Grace     time.Duration // how long the task has to end by itself before it is killed
+	Grace     time.Duration // how long the task has to exit before it is killed
 	Why       *reason.Reason
 }
 
@@ -50,8 +50,7 @@ type RecordPin struct {
 
 func (a RecordPin) String() string { return "keep the data of " + a.Key.String() }
 
-// Report writes what this node observes of one of its attempts into the record of the slot. The fields after Kind change
-// nothing if they are zero.
+// Report writes the observed state of a local task to its assignment. The fields after Kind are ignored if they are zero.
 type Report struct {
 	Key       record.SlotKey
 	Epoch     uint64
@@ -59,7 +58,7 @@ type Report struct {
 	Reason    string
 	Kind      reason.Kind // of Reason; see [Report.Because]
 	Container *runtime.Container
-	Ended     time.Time // when the task ended, if it is to be started again later
+	Ended     time.Time // when the task exited, if it is to be started again later
 	Failed    bool      // the attempt counts as one more failure of the slot
 	Declined  bool      // the award was not accepted
 	Proven    bool      // the task has run for long enough after an update to count as good
@@ -69,7 +68,7 @@ type Report struct {
 	NoPlatform bool
 }
 
-// Because returns the report with why as its reason: both the sentence and its kind.
+// Because returns a copy of the report with Reason and Kind set from the given reason.
 func (a Report) Because(why *reason.Reason) Report {
 	a.Reason, a.Kind = why.String(), why.Kind()
 	return a
@@ -79,12 +78,12 @@ func (a Report) String() string {
 	return strings.TrimSuffix(fmt.Sprintf("report %s@%d %s: %s", a.Key, a.Epoch, a.State, a.Reason), ": ")
 }
 
-// Serve records which old instance on this node serves a slot whose last attempt has ended, or that none does any more.
+// Serve records which old instance on this node, if any, keeps serving a slot after the slot's latest attempt has ended.
 type Serve struct {
 	Key       record.SlotKey
 	Epoch     uint64     // of the attempt that has ended
 	Container *Container // the old instance that serves the slot; nil if none does
-	Restart   bool       // the old instance has ended, and is to be started again
+	Restart   bool       // the old instance has exited, and is to be started again
 }
 
 func (a Serve) String() string {
