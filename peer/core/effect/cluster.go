@@ -9,7 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 )
 
-// Store writes records to the table, and to the disks of as many nodes as make a write safe, or as can be reached.
+// Store writes records to the table, and to the disks of enough nodes to make the write durable. If too few nodes are reachable, it writes
+// to all that are.
 type Store struct {
 	Records []gossip.Record
 
@@ -42,6 +43,5 @@ type DryAuction struct {
 	Result bidding.Result
 }
 
-// Withdraw leaves the gossip of the cluster, and removes what the engine has for the node itself, such as its network. It is a
-// step of leaving the cluster.
+// Withdraw leaves gossip and removes the node's own resources, such as its network, from the engine. It is one step of leaving the cluster.
 type Withdraw struct{}

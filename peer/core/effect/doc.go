@@ -1,6 +1,6 @@
 // Package effect lists the operations that the core asks of the world outside it: the container engine, the disk, and other nodes.
 // A flow (package flow) yields one effect after the other. A real node executes them with its drivers and RPCs, and the simulator
-// with engines that it plays, so both run the same flows.
+// with simulated engines, so both run the same flows.
 //
 // These rules hold for all effects:
 //

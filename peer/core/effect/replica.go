@@ -8,52 +8,53 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// UpdateReplicas takes a snapshot of volumes whose primaries this node has, and sends it to their replicas on other nodes.
+// UpdateReplicas takes a snapshot of volumes whose primaries this node has, and sends it to their copies on other nodes.
 type UpdateReplicas struct {
 	Volumes  []string // the volumes of one group
-	Jobs     []string // the jobs whose tasks may start on the replicas' nodes, which get their images
+	Jobs     []string // the jobs whose tasks may start on the copies' nodes, which get their images
 	To       []api.NodeID
 	MaxPause time.Duration // for how long tasks may be paused at most to take the snapshot
 
 	SnapshotTime time.Time             // the instant of the snapshot
-	Failed       map[api.NodeID]string // why a node's replicas did not get the snapshot
-	// Refused are nodes without a complete replica that have no room for one, or somebody else's data in a volume of that name.
+	Failed       map[api.NodeID]string // why a node's copies did not get the snapshot
+	// Refused lists nodes that rejected their first complete copy, because they lack disk space or have unrelated data under the same
+	// volume name.
 	Refused []api.NodeID
-	// Newer are nodes whose replicas have data that this node never sent, and were left alone.
+	// Newer are nodes whose copies have data that this node never sent, and were left alone.
 	Newer        []api.NodeID
-	Incarnations map[api.NodeID]map[string]int64 // the incarnation of each replica, by node and volume name
+	Incarnations map[api.NodeID]map[string]int64 // the incarnation of each copy, by node and volume name
 }
 
-// VerifyReplicas has the nodes On check their replicas of the volumes against the checksums. It fails if a replica is damaged.
+// VerifyReplicas asks the listed nodes to check their copies of the volumes against the checksums. It fails if a copy is damaged.
 type VerifyReplicas struct {
 	Volumes []string
 	On      []api.NodeID
 }
 
-// ReadSnapshotTime finds out of which instant this node's replicas of a volume group have the data.
+// ReadSnapshotTime reads the time of the snapshot that this node's copies of a volume group contain.
 type ReadSnapshotTime struct {
 	Volumes []string
 
-	SnapshotTime time.Time // zero if one of the replicas is incomplete
-	Damaged      bool      // files of a replica are missing, or known to differ from their checksums
+	SnapshotTime time.Time // zero if one of the copies is incomplete
+	Damaged      bool      // files of a copy are missing, or known to differ from their checksums
 }
 
-// ReplicaState says how fit one node's replicas of a volume group are to be promoted.
+// ReplicaState describes how suitable one node's copies of a volume group are for promotion.
 type ReplicaState struct {
-	SnapshotTime time.Time // the instant of the replicas' data, exact to the ms; zero if one is incomplete
-	Room         bool      // the node has room for the group's tasks
+	SnapshotTime time.Time // the instant of the copies' data, exact to the ms; zero if one is incomplete
+	Room         bool      // the node has capacity for the group's tasks
 	Damaged      bool      // files are missing, or known to differ from their checksums
-	Promoting    bool      // the node is about to promote its replicas, so one with older replicas has to wait
+	Promoting    bool      // the node is about to promote its copies, so one with older copies has to wait
 }
 
-// Compare returns a positive number if a is the better one to promote, and a negative one if b is. Newer data win, and then a
-// node with room for the tasks.
+// Compare returns a positive number if the receiver is the better copy to promote, and a negative number if the argument is. The newer
+// snapshot wins. In a tie, a node with capacity for the tasks wins.
 func (a ReplicaState) Compare(b ReplicaState) int {
-	room := map[bool]int{true: 1}
-	return cmp.Or(cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()), room[a.Room]-room[b.Room])
+	score := map[bool]int{true: 1}
+	return cmp.Or(cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()), score[a.Room]-score[b.Room])
 }
 
-// AskReplicas asks other nodes for the state of their replicas of the volumes.
+// AskReplicas asks other nodes for the state of their copies of the volumes.
 type AskReplicas struct {
 	Volumes []string
 	At      []api.NodeID
@@ -61,17 +62,17 @@ type AskReplicas struct {
 	Found map[api.NodeID]ReplicaState // the state at each node that responded
 }
 
-// PromoteReplicas turns a node's replicas of the volumes into plain volumes that tasks can write to, unless they are damaged. It
+// PromoteReplicas turns a node's copies of the volumes into plain volumes that tasks can write to, unless they are damaged. It
 // is idempotent.
 type PromoteReplicas struct {
 	Volumes []string
-	On      api.NodeID // the node with the replicas; "" for this node
-	Damaged bool       // a user wants the replicas even if they are damaged
+	On      api.NodeID // the node with the copies; "" for this node
+	Damaged bool       // a user wants the copies even if they are damaged
 
 	SnapshotTime time.Time // the instant of the promoted data
 }
 
-// DemoteVolumes turns former primaries on this node into replicas, in place. It is idempotent.
+// DemoteVolumes turns former primaries on this node into copies, in place. It is idempotent.
 type DemoteVolumes struct {
 	Volumes []string
 	Left    time.Time // when the tasks left the volumes
@@ -84,10 +85,10 @@ type DemoteVolumes struct {
 type LeaseRequest struct {
 	Volume   string       `json:"volume"`
 	Stamp    gossip.Stamp `json:"stamp"`           // the stamp of the primary's volume record, as the sender has it
-	Failover bool         `json:"takes,omitempty"` // the sender has a replica, and wants to promote it
+	Failover bool         `json:"takes,omitempty"` // the sender has a copy, and wants to promote it
 }
 
-// RequestLeases sends lease requests to the voters To, which respond with [volumes.Manager.Grant].
+// RequestLeases sends lease requests to the listed voters, which respond with [volumes.Manager.Grant].
 type RequestLeases struct {
 	To       []api.NodeID
 	Requests []LeaseRequest

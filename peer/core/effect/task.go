@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Queue waits until the flow may start a task. Only a few flows do that at once: the next one may when this one has run its
-// container, or is over.
+// Queue waits until the flow may start a task, which limits the number of concurrent starts. A flow gives up its place when it has started
+// its container or has finished.
 type Queue struct{}
 
 // Fetch pulls the images that a task needs, so that [Run] needs no registry.
@@ -19,7 +19,7 @@ type Fetch struct {
 	Spec        runtime.Spec
 }
 
-// Join adds to Spec what a task needs to join the network in which it reaches the services of its project.
+// Join adds the settings to Spec that connect a task to the network on which it reaches its project's services.
 type Join struct {
 	Job  api.Job
 	Spec *runtime.Spec
@@ -58,8 +58,8 @@ type EndAll struct{ Containers []action.Container }
 // List asks the drivers for this node's containers, and passes them to [core.Machine.SetContainers].
 type List struct{}
 
-// RunHooks runs commands in a container, one after the other. It fails with the first that does not exit with 0, or when Within has
-// passed. The error names the command, and has the end of its output.
+// RunHooks runs commands in a container, in order. It fails as soon as a command exits with a nonzero status or the Within timeout expires.
+// The error names the command and includes the end of its output.
 type RunHooks struct {
 	Container action.Container
 	Hooks     []api.Hook

@@ -15,10 +15,10 @@ type Locate struct {
 	Driver string
 	Paths  []string
 
-	Shared []string // those of Paths that are not local to this machine
+	Shared []string // the paths that are not local to this machine
 }
 
-// FindMounts finds out on which file systems host directories are.
+// FindMounts looks up the mount point of each host directory.
 type FindMounts struct {
 	Driver string
 	Dirs   []string
@@ -26,7 +26,7 @@ type FindMounts struct {
 	At map[string]string // the mount point of each directory
 }
 
-// SaveMounts saves on this machine's disk on which file systems the data of tasks were seen, as [core.Mounts.Mounted] returns it.
+// SaveMounts saves the result of [core.Mounts.Mounted] to the local disk. It records the file systems on which task data was seen.
 type SaveMounts struct{}
 
 // AskEngine finds out the id of this node's container engine, and passes it to [core.Core.SetEngine].
@@ -37,15 +37,15 @@ type FindVolumes struct {
 	Driver string
 	Names  []string
 
-	Lost []string // those of Names that the engine does not have
+	Lost []string // the volumes that the engine does not have
 }
 
 // InspectVolumes checks whether volumes of this node still exist, and what is mounted below them. A primary that has lost its
-// data must be no source for replication or migration.
+// data must not be a source for replication or migration.
 type InspectVolumes struct {
 	Volumes []string
 
-	Lost   []string            // those of Volumes that the engine does not have
+	Lost   []string            // the volumes that the engine does not have
 	Mounts map[string][]string // the mount points below each volume that exists, sorted; nil for one that has none
 }
 
@@ -66,16 +66,16 @@ type MakeVolume struct {
 	Made runtime.Volume // the volume that the engine has now, new or not
 }
 
-// DeleteVolume deletes a named volume with its replica data and snapshots, if the engine's volume of that name has that
+// DeleteVolume deletes a named volume with its copy data and snapshots, if the engine's volume of that name has that
 // incarnation.
 type DeleteVolume struct {
 	Name        string
 	Incarnation int64
-	// Unfinished says that no user asked for the removal. If the volume has complete data after all, these are set aside.
+	// Unfinished says that no user asked for the removal. If the volume has complete data after all, that data is set aside.
 	Unfinished bool
 }
 
-// DeleteOf returns the effect that executes the action a.
+// DeleteOf returns the effect that executes a Discard action.
 func DeleteOf(a action.Discard) DeleteVolume {
 	return DeleteVolume{a.Volume.Name, a.Incarnation, a.Unfinished}
 }
@@ -87,19 +87,19 @@ type MigrateVolumes struct {
 	Jobs        []string         // the jobs whose tasks follow the volumes: the target gets what they need
 	To          api.NodeID
 	Outdated    []string // volumes of which the target has outdated data to set aside, see [volumes.OutdatedOn]
-	HasReplicas bool     // the target has replicas of all volumes, and needs only what has changed since
+	HasReplicas bool     // the target has copies of all volumes, and needs only what has changed since
 	Chosen      bool     // a user has named the target
-	Last        bool     // the final pass: nothing writes any more, and afterwards the target has all data
+	Last        bool     // the final pass: nothing writes anymore, and afterwards the target has all data
 
 	Unnamed map[string]runtime.TaskVolume // by their names here, the volumes that become unnamed volumes of tasks on the target
-	InUse   []string                      // volumes to which tasks that stay here go on writing
+	InUse   []string                      // volumes to which tasks that stay here keep writing
 
 	Unprepared bool // the target could not fetch what the tasks need; it is valid after an error
 
 	Incarnations map[string]int64 // the incarnation that each volume has on the target
 	Existing     []string         // volumes of these names that the target had already, and that stay as they are
 	SnapshotTime time.Time        // the instant of the data on the target, if HasReplicas and Last are set
-	// Newer says that the target's replicas have data that this node never sent, and were left alone. It is valid after an error
+	// Newer says that the target's copies have data that this node never sent, and were left alone. It is valid after an error
 	// too.
 	Newer bool
 }
