@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// PreemptionRules say which running tasks may be stopped to make room for one of a higher priority.
+// PreemptionRules decide which running tasks may be stopped to free capacity for a task with a higher priority.
 type PreemptionRules struct {
 	facts      preemptionFacts
 	index      *index.Index
@@ -26,7 +26,7 @@ type PreemptionRules struct {
 	bug        planted.Bug
 }
 
-// preemptionFacts is what [PreemptionRules] ask of a [world.World].
+// preemptionFacts is the part of [world.World] that [PreemptionRules] use.
 type preemptionFacts interface {
 	AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet
 	Condition(j *record.Job, k record.SlotKey) world.Condition
@@ -38,13 +38,13 @@ type preemptionFacts interface {
 	WhyMove(j *record.Job, a *record.Assignment) *reason.Reason
 }
 
-// Preemption returns the PreemptionRules for the cluster that w shows.
+// Preemption returns the PreemptionRules for the given view of the cluster.
 func Preemption(w *world.World) PreemptionRules {
 	return PreemptionRules{facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.Slots, bug: w.Bug}
 }
 
-// MayPreempt reports whether other tasks may be stopped for the next attempt at slot k of j: nothing serves the slot, or its task has to
-// leave its node. So the spare task of an update or a rebalance stops none.
+// MayPreempt reports whether other tasks may be stopped to place the slot. That is allowed only if no instance serves the slot, or if its
+// task must leave its node. The extra instance started by an update or a rebalance therefore never preempts.
 func (r PreemptionRules) MayPreempt(j *record.Job, k record.SlotKey) bool {
 	if r.facts.Condition(j, k) == world.Served {
 		return r.facts.WhyMove(j, r.slotRecord(k)) != nil
@@ -52,8 +52,8 @@ func (r PreemptionRules) MayPreempt(j *record.Job, k record.SlotKey) bool {
 	return r.facts.Earlier(j, k) == nil
 }
 
-// Victims returns what each node may stop for a task of spec, the youngest first, since those have done the least work.
-// [bidding.ChooseVictims] picks from them.
+// Victims returns, by node, the tasks that may be stopped to free capacity for the given job. The newest tasks come first, because they
+// have done the least work. [bidding.ChooseVictims] picks from the result.
 func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim {
 	var attempts []*record.Assignment
 	if !r.outranksAny(spec) {
@@ -71,6 +71,8 @@ func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim 
 	slices.SortFunc(attempts, func(a, b *record.Assignment) int {
 		return cmp.Or(b.AcceptedAt.Compare(a.AcceptedAt), b.Key.Compare(a.Key))
 	})
+
+	// A task and its sidecars can only stop together, so they form a single victim.
 	groups := map[*record.Assignment][]*record.Assignment{}
 	follows := map[*record.Assignment]bool{} // sidecars that stop together with their network owner
 	for _, a := range attempts {
@@ -93,15 +95,15 @@ func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim 
 	return victims
 }
 
-// NodeByPreempting returns a node that has room to replace a, a running attempt of j, only if it stops victims, or "". It reads
-// Index.Reserved, so the world must not be a snapshot.
+// NodeByPreempting returns a node that could run the replacement of a running task, but only by preempting other tasks. It returns "" if
+// there is none. It reads Index.Reserved, so the world must not be a snapshot.
 func (r PreemptionRules) NodeByPreempting(j *record.Job, a *record.Assignment) api.NodeID {
 	need := j.ForSlot(a.Key.Slot).Spec.Resources
 	victims := r.Victims(&j.Spec)
 	for _, id := range slices.Sorted(maps.Keys(victims)) {
 		n := r.facts.Node(id)
 		free := n.Capacity.Sub(r.index.Reserved[id].Resources)
-		if id == a.Owner() {
+		if id == a.Owner() { // the replaced task frees its own resources
 			free = free.Add(j.SpecFor(a).Resources)
 		}
 		if r.facts.Suits(n, j, a.Key) && !need.Fits(free) && need.Fits(free.Add(bidding.RoomOf(victims[id]...))) {
@@ -111,7 +113,8 @@ func (r PreemptionRules) NodeByPreempting(j *record.Job, a *record.Assignment) a
 	return ""
 }
 
-// outranksAny reports whether spec outranks some job. In a cluster without priorities, no task has to be examined.
+// outranksAny reports whether the given job may preempt any other job. It lets callers skip examining tasks in a cluster that does not use
+// priorities.
 func (r PreemptionRules) outranksAny(spec *api.Job) bool {
 	if r.index == nil {
 		return false
@@ -124,27 +127,30 @@ func (r PreemptionRules) outranksAny(spec *api.Job) bool {
 	return false
 }
 
-// outranks reports whether tasks of j may be stopped for one of spec.
-func (r PreemptionRules) outranks(spec *api.Job, j *record.Job) bool {
-	lower := j.Spec.Priority < spec.Priority || j.Spec.Priority == spec.Priority && r.bug == planted.PreemptsEquals
+// outranks reports whether the preemptor may stop tasks of the victim job. The victim must have a lower priority. Global, at-most-once and
+// unreadable jobs are never preempted, nor is the job whose network the preemptor joins.
+func (r PreemptionRules) outranks(preemptor *api.Job, victim *record.Job) bool {
+	// Only the simulator sets planted bugs.
+	lower := victim.Spec.Priority < preemptor.Priority || victim.Spec.Priority == preemptor.Priority && r.bug == planted.PreemptsEquals
 	if !lower {
 		return false
 	}
-	name := j.Spec.Name
-	needed := name == spec.Name || name == spec.NetworkOf()
-	return !needed && !j.Lifecycle().Global && !j.Lifecycle().AtMostOnce && r.index.CanRead(name)
+	name := victim.Spec.Name
+	needed := name == preemptor.Name || name == preemptor.NetworkOf()
+	return !needed && !victim.Lifecycle().Global && !victim.Lifecycle().AtMostOnce && r.index.CanRead(name)
 }
 
-// givesWay reports whether a task of spec may have the room of a, an attempt of j that has not ended. A task whose volumes are on their
-// way to another node is left to that migration.
-func (r PreemptionRules) givesWay(j *record.Job, a *record.Assignment, spec *api.Job) bool {
+// givesWay reports whether the preemptor may take the capacity of an unfinished task, given by its job and assignment. A task whose volumes
+// are migrating is not preempted.
+func (r PreemptionRules) givesWay(j *record.Job, a *record.Assignment, preemptor *api.Job) bool {
+	// A task that is already stopping for good frees its capacity regardless of priority.
 	if a.State == api.Stopping && (a.Preempted() || !j.Wants(a.Key.Slot)) {
 		return true
 	}
-	return r.outranks(spec, j) && !a.Unreadable && a.Migration == ""
+	return r.outranks(preemptor, j) && !a.Unreadable && a.Migration == ""
 }
 
-// sidecarsBeside returns the attempts that use the network of a on its node.
+// sidecarsBeside returns the assignments of the unfinished sidecars that share the given task's node and network.
 func (r PreemptionRules) sidecarsBeside(a *record.Assignment) (sidecars []*record.Assignment) {
 	for _, k := range r.facts.SidecarSlots(r.index.Jobs[a.Key.Job], a.Key) {
 		if s := r.slotRecord(k); s != nil && s.Owner() == a.Owner() && !s.State.Final() {
@@ -154,7 +160,7 @@ func (r PreemptionRules) sidecarsBeside(a *record.Assignment) (sidecars []*recor
 	return sidecars
 }
 
-// victimOf describes attempts that stop together.
+// victimOf combines tasks that must stop together into one preemption candidate.
 func (r PreemptionRules) victimOf(attempts []*record.Assignment) bidding.Victim {
 	v := bidding.Victim{Priority: -api.MaxPriority, Leaving: true}
 	for _, a := range attempts {
@@ -163,6 +169,8 @@ func (r PreemptionRules) victimOf(attempts []*record.Assignment) bidding.Victim 
 		v.Tasks = append(v.Tasks, bidding.Claim{
 			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: a.Epoch(), Resources: j.SpecFor(a).Resources,
 		})
+
+		// Tasks that are already stopping add nothing to the cost of preemption.
 		if a.State != api.Stopping {
 			v.Leaving = false
 			v.Priority = max(v.Priority, j.Spec.Priority)
@@ -176,10 +184,10 @@ func (r PreemptionRules) victimOf(attempts []*record.Assignment) bidding.Victim 
 	return v
 }
 
-// isLastTask reports whether a is the task that the service j loses last if its node preempts. That is its oldest, unless another node
-// has one.
+// isLastTask reports whether preempting the assignment would take its service down. A node preempts its newest tasks first, so this is true
+// for the service's oldest task on the node, unless the service also runs on another node.
 func (r PreemptionRules) isLastTask(j *record.Job, a *record.Assignment) bool {
-	if j.Lifecycle().Batch || r.bug == planted.PreemptsLastTasks {
+	if j.Lifecycle().Batch || r.bug == planted.PreemptsLastTasks { // only the simulator plants bugs
 		return false
 	}
 
@@ -193,15 +201,15 @@ func (r PreemptionRules) isLastTask(j *record.Job, a *record.Assignment) bool {
 	return true
 }
 
-// AnyHasRoom reports whether gossip shows some node that could take slot k of j and has room for it, or may make room.
+// AnyHasRoom reports whether, according to gossip, some suitable node has enough capacity for the slot or could free it by preemption.
 func (r PreemptionRules) AnyHasRoom(j *record.Job, k record.SlotKey) bool {
 	var victims map[api.NodeID][]bidding.Victim
 	if r.MayPreempt(j, k) {
 		victims = r.Victims(&j.Spec)
 	}
 	for _, n := range r.nodes {
-		room := n.Free.Add(bidding.RoomOf(victims[n.ID]...))
-		if j.Spec.Resources.Fits(room) && r.facts.Suits(n, j, k) {
+		available := n.Free.Add(bidding.RoomOf(victims[n.ID]...))
+		if j.Spec.Resources.Fits(available) && r.facts.Suits(n, j, k) {
 			return true
 		}
 	}

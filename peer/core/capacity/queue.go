@@ -14,11 +14,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Each job has its own coordinator, so no node owns a queue of all waiting tasks. But every node sees them in the table, puts them into the
-// same order, and gives each the same seat: the node whose capacity is meant for it. Coordinators auction the tasks that have a seat, and
-// bidders keep a seat from the tasks behind it. Nodes whose tables differ may disagree for a moment, which costs only time.
+// Each job has its own coordinator, so no node owns a queue of all waiting tasks. Instead, every node reads the waiting tasks from the
+// table, sorts them in the same order, and gives each the same seat. A seat is capacity on one node that is set aside for the task.
+// Coordinators auction the tasks that have a seat, and bidders do not give that capacity to tasks further back. Nodes whose tables differ
+// may briefly disagree, which only causes a delay.
 
-// QueueRules put the waiting tasks of all jobs into one order, and give each its seat.
+// QueueRules sort the waiting tasks of all jobs into one queue, and set capacity aside for them in that order.
 type QueueRules struct {
 	facts      queueFacts
 	index      *index.Index
@@ -30,7 +31,7 @@ type QueueRules struct {
 	preemption PreemptionRules
 }
 
-// queueFacts is what [QueueRules] ask of a [world.World].
+// queueFacts is the part of [world.World] that [QueueRules] use.
 type queueFacts interface {
 	AppendAwaitingNode(slots []int, j *record.Job, limit int) []int
 	AwaitsNode(j *record.Job, k record.SlotKey) bool
@@ -42,7 +43,7 @@ type queueFacts interface {
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
 
-// Queueing returns the QueueRules for the cluster that w shows.
+// Queueing returns the QueueRules for the given view of the cluster.
 func Queueing(w *world.World) QueueRules {
 	return QueueRules{
 		facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, slotRecord: w.Slots, changed: w.Changed, bug: w.Bug,
@@ -50,7 +51,7 @@ func Queueing(w *world.World) QueueRules {
 	}
 }
 
-// maxWaiters limits the waiters of one job, and the seats of all, and so the work for one tick or bid.
+// maxWaiters limits both the queued tasks per job and the total number of seats, which bounds the work for one tick or bid.
 const maxWaiters = 256
 
 // A Class orders the waiting tasks of one priority. The lowest comes first.
@@ -65,7 +66,7 @@ const (
 	ClassBatch                    // other batch work, which projects share
 )
 
-// ClassOf returns the class of the tasks of spec, without regard to whether the service is down.
+// ClassOf returns the queue class of a job's tasks. It does not check whether a service is down, so it never returns ClassDown.
 func ClassOf(spec *api.Job) Class {
 	switch kind := record.LifecycleOf(spec); {
 	case kind.Global:
@@ -85,14 +86,15 @@ type Waiter struct {
 	Class Class
 	Seat  Seat
 
-	// For ClassBatch: the share of the cluster that its project has before it starts, and when that project last started a task.
+	// For ClassBatch: the project's share of the cluster before this task starts, and when the project last started a task.
 	share     float64
 	lastStart int64
 
 	last bool // it comes after the others of its priority and class
 }
 
-// Compare is negative if t comes before other. Jobs of the same millisecond are ordered by a hash, so that no name is ever favoured.
+// Compare returns a negative number if this waiter comes before the other one. Jobs created in the same millisecond are ordered by a hash,
+// so that names early in the alphabet have no advantage.
 func (t *Waiter) Compare(other *Waiter) int {
 	order := cmp.Or(
 		cmp.Compare(other.Job.Spec.Priority, t.Job.Spec.Priority),
@@ -118,20 +120,22 @@ type Queue struct {
 	ready map[string]bool    // the jobs of which a waiter has a seat that is ready
 }
 
-// Queue returns the queue of the named jobs, which are those with unserved slots. It reads Index.Reserved, so the world must not be a
-// snapshot.
+// Queue builds the queue for the named jobs, which should be all jobs with unserved slots. It reads Index.Reserved, so the world must not
+// be a snapshot.
 func (r QueueRules) Queue(jobs []string) *Queue { return r.queue(jobs, "") }
 
-// QueueForBid is like [QueueRules.Queue], for a bid or an award of the job named own. That job is about to choose its node, so if it is
-// down, it leaves the other services that are down their choice. It is never skipped.
-func (r QueueRules) QueueForBid(jobs []string, own string) *Queue {
-	if _, listed := slices.BinarySearch(jobs, own); !listed {
-		jobs = append(slices.Clip(jobs), own)
+// QueueForBid is like [QueueRules.Queue], but for deciding a bid or an award for bidJob, which is never skipped. That job is about to
+// choose its node. If it is down, it is queued behind the other services that are down, so that it does not take a node that they need.
+func (r QueueRules) QueueForBid(jobs []string, bidJob string) *Queue {
+	if _, listed := slices.BinarySearch(jobs, bidJob); !listed {
+		jobs = append(slices.Clip(jobs), bidJob)
 	}
-	return r.queue(jobs, own)
+	return r.queue(jobs, bidJob)
 }
 
-func (r QueueRules) queue(jobs []string, own string) *Queue {
+// queue collects the waiting slots of the jobs, sorts them, and sets capacity aside for them in order. See [QueueRules.QueueForBid] for
+// bidJob, which may be "".
+func (r QueueRules) queue(jobs []string, bidJob string) *Queue {
 	q := &Queue{first: make(map[string]*Waiter, len(jobs)), ready: map[string]bool{}}
 	var slots []int // one buffer for all jobs, since each tick and bid makes a queue
 	for _, name := range jobs {
@@ -141,32 +145,32 @@ func (r QueueRules) queue(jobs []string, own string) *Queue {
 		}
 
 		slots = r.facts.AppendAwaitingNode(slots[:0], j, maxWaiters)
-		if len(slots) == 0 || name != own && r.IsSkipped(j.Slot(slots[0])) {
+		if len(slots) == 0 || name != bidJob && r.IsSkipped(j.Slot(slots[0])) {
 			continue
 		}
 
 		waiters := r.waitersOf(j, slots)
-		waiters[0].last = name == own && waiters[0].Class == ClassDown
+		waiters[0].last = name == bidJob && waiters[0].Class == ClassDown
 		q.first[name] = waiters[0]
 		q.Waiters = append(q.Waiters, waiters...)
 	}
 
 	slices.SortFunc(q.Waiters, (*Waiter).Compare)
-	if r.bug != planted.SharesNoBatchCapacity && r.shareBetweenProjects(q.Waiters) {
+	if r.bug != planted.SharesNoBatchCapacity && r.shareBetweenProjects(q.Waiters) { // only the simulator plants bugs
 		slices.SortStableFunc(q.Waiters, (*Waiter).Compare)
 	}
 
 	q.Overflows = r.seatAll(q.Waiters)
-	for _, t := range q.Waiters {
-		if t.Seat.Ready {
-			q.ready[t.Key.Job] = true
+	for _, waiter := range q.Waiters {
+		if waiter.Seat.Ready {
+			q.ready[waiter.Key.Job] = true
 		}
 	}
 	return q
 }
 
-// IsUncontested reports whether the named job is in the queue, every waiter has free capacity, and the node has no seat that the job would
-// have to leave to a more urgent one.
+// IsUncontested reports whether a queued job can use the node without delaying other work. That requires that every waiting task fits into
+// free capacity, and that none of the node's capacity is set aside for another, more urgent job. It returns false if the job is not queued.
 func (q *Queue) IsUncontested(job string, node api.NodeID) bool {
 	own := q.first[job]
 	if own == nil {
@@ -174,17 +178,17 @@ func (q *Queue) IsUncontested(job string, node api.NodeID) bool {
 	}
 
 	seatable := q.Waiters[:min(len(q.Waiters), maxWaiters)]
-	return !slices.ContainsFunc(seatable, func(t *Waiter) bool {
-		isMoreUrgent := t.Job.Spec.Priority > own.Job.Spec.Priority || t.Class <= ClassDown
-		return !t.Seat.Fits || t.Seat.Node == node && t.Key.Job != job && isMoreUrgent
+	return !slices.ContainsFunc(seatable, func(waiter *Waiter) bool {
+		isMoreUrgent := waiter.Job.Spec.Priority > own.Job.Spec.Priority || waiter.Class <= ClassDown
+		return !waiter.Seat.Fits || waiter.Seat.Node == node && waiter.Key.Job != job && isMoreUrgent
 	})
 }
 
 // Blocks reports whether the named job waits in the queue, and none of its tasks can have capacity now.
 func (q *Queue) Blocks(job string) bool { return q.first[job] != nil && !q.ready[job] }
 
-// First returns the foremost waiter of j. For a job that is not in the queue, as during an update, it returns one that stands for the
-// job's place in the order.
+// First returns the job's first waiter in the queue. If the job is not queued, as during an update, it returns a placeholder that sorts
+// where the job would.
 func (q *Queue) First(j *record.Job) *Waiter {
 	if t := q.first[j.Spec.Name]; t != nil {
 		return t
@@ -192,13 +196,14 @@ func (q *Queue) First(j *record.Job) *Waiter {
 	return &Waiter{Job: j, Key: j.Slot(0), Class: ClassOf(&j.Spec)}
 }
 
-// IsSkipped reports whether the queue goes on without slot k and its job, since it has left free capacity unused.
+// IsSkipped reports whether the queue is temporarily ignoring the slot and its job, because the slot did not use the free capacity that was
+// set aside for it.
 func (r QueueRules) IsSkipped(k record.SlotKey) bool {
 	v := r.facts.VacancyOf(k)
 	return v != nil && r.now.Before(v.SkippedUntil)
 }
 
-// waitersOf returns the waiters for these slots of j. There is at least one slot.
+// waitersOf returns a queue entry for each of the job's given slots. There must be at least one slot.
 func (r QueueRules) waitersOf(j *record.Job, slots []int) []*Waiter {
 	class := ClassOf(&j.Spec)
 	waiters := make([]*Waiter, len(slots))
@@ -206,32 +211,36 @@ func (r QueueRules) waitersOf(j *record.Job, slots []int) []*Waiter {
 		waiters[i] = &Waiter{Job: j.ForSlot(slot), Key: j.Slot(slot), Class: class}
 	}
 
+	// One task is enough to bring a service back, so only the first is urgent.
 	if class == ClassService && r.facts.IsDown(j) {
 		waiters[0].Class = ClassDown
 	}
 	return waiters
 }
 
-// mayStart reports whether j has all that it needs, except a node.
+// mayStart reports whether the job has everything that it needs to start, apart from a node to run on.
 func (r QueueRules) mayStart(j *record.Job) bool {
 	hasNoAwarder := j.Lifecycle().AtMostOnce && !r.facts.Node(j.Awarder.Node).IsAwarderOf(j)
 	return !hasNoAwarder && r.facts.WhyNoSecret(j) == nil
 }
 
-// IsInQueue reports whether slot k of j would start if a node took it, and its last attempt has not failed.
+// IsInQueue reports whether the slot is waiting only for a node, and its last attempt has not failed.
 func (r QueueRules) IsInQueue(j *record.Job, k record.SlotKey) bool {
 	a := r.slotRecord(k)
 	return (a == nil || a.State != api.Failed) && r.facts.AwaitsNode(j, k) && r.mayStart(j)
 }
 
-// A projectLoad is what the batch tasks of a project have of the cluster. Jobs without a project count as one.
+// A projectLoad is the cluster capacity used by one project's batch tasks. All jobs without a project count as a single project.
 type projectLoad struct {
 	reserved  api.Resources
 	lastStart int64 // in Unix ms
 }
 
-// shareBetweenProjects gives each batch waiter the share of the cluster that its project will have when its turn comes, by the scarcer
-// resource. Sorting by that interleaves the projects. The waiters have to be sorted by age. It reports whether there are several projects.
+// shareBetweenProjects prepares fair sharing of batch capacity between projects. For each waiting batch task, it computes the fraction of
+// the cluster's CPU or memory, whichever is larger, that the project will hold when the task's turn comes. Sorting by that fraction
+// interleaves the projects.
+//
+// The waiters must be sorted by age. If fewer than two projects are waiting, it changes nothing and returns false.
 func (r QueueRules) shareBetweenProjects(waiters []*Waiter) bool {
 	loads := map[string]*projectLoad{}
 	for _, t := range waiters {
@@ -262,7 +271,7 @@ func (r QueueRules) shareBetweenProjects(waiters []*Waiter) bool {
 	return true
 }
 
-// addBatchLoads adds the batch tasks of the table to the loads of their projects.
+// addBatchLoads fills in each listed project's load: the resources reserved by its live batch tasks, and when it last started one.
 func (r QueueRules) addBatchLoads(loads map[string]*projectLoad) {
 	for name, slots := range r.index.Slots {
 		j := r.index.Jobs[name]

@@ -11,14 +11,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// ReserveFor is how long a node reserves its capacity for a waiter while batch tasks end. One of them may run for days, so the node then
-// takes other tasks for as long, before it tries again.
+// ReserveFor is how long a node holds capacity for a waiting task while batch tasks finish. A batch task may run for days, so the node then
+// accepts other tasks for the same period before it reserves again.
 const ReserveFor = 10 * time.Minute
 
-// UnusedLimit is how long a waiter may leave free capacity unused. Its coordinator may be old, stale or absent.
+// UnusedLimit is how long a waiting task may leave its free capacity unused before the queue skips it. That can happen if the job's
+// coordinator is outdated, stale or unreachable.
 const UnusedLimit = 30 * time.Second
 
-// A Seat is the capacity that is meant for a waiter. The auction may still choose another node.
+// A Seat is capacity on one node that is set aside for a waiting task. The auction may still choose another node.
 type Seat struct {
 	Node  api.NodeID    // "" if the waiter has no seat
 	Fits  bool          // the capacity is free
@@ -26,11 +27,11 @@ type Seat struct {
 	Held  api.Resources // the part that is free already
 }
 
-// seating gives seats to waiters, one after the other.
+// seating tracks the remaining capacity while seats are assigned to waiting tasks in queue order.
 type seating struct {
 	rules   QueueRules
-	free    map[api.NodeID]api.Resources // what the seats so far leave; negative where one counts on tasks to end
-	most    api.Resources                // no node has more free
+	free    map[api.NodeID]api.Resources // capacity not yet assigned; negative if a seat relies on tasks exiting
+	most    api.Resources                // an upper bound on any node's free capacity
 	seated  map[jobOnNode]int
 	rights  map[*record.Job][]string // what the tasks of a job need of --allow
 	coming  map[int]*comingRoom      // by the priority of the waiter
@@ -42,13 +43,13 @@ type jobOnNode struct {
 	node api.NodeID
 }
 
-// comingRoom is the capacity that a waiter can count on beyond what is free, by node.
+// comingRoom is the capacity on each node that is in use now, but that a waiting task can expect to become available.
 type comingRoom struct {
 	preemptible map[api.NodeID]api.Resources
 	ending      map[api.NodeID]api.Resources // the preemptible tasks, batch tasks and those that are stopping
 }
 
-// seatAll sets the seats of the waiters, which are sorted. It reports whether it has stopped at maxWaiters seats.
+// seatAll sets capacity aside for the waiters, which must be in queue order. It reports whether it stopped early at maxWaiters seats.
 func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 	if len(waiters) == 0 {
 		return false
@@ -68,19 +69,19 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 	s.updateMost()
 
 	seats := 0
-	for _, t := range waiters {
+	for _, waiter := range waiters {
 		if seats == maxWaiters {
 			return true
 		}
-		if s.seat(t) {
+		if s.seat(waiter) {
 			seats++
 		}
 	}
 	return false
 }
 
-// takeAwarded takes the capacity of the tasks that run at most once and whose awards are being recorded. They wait no more, and the table
-// does not count them for their nodes yet.
+// takeAwarded subtracts the resources of at-most-once tasks whose awards are still being recorded. These tasks have left the queue, but the
+// table does not count them against their nodes yet.
 func (s *seating) takeAwarded() {
 	r := s.rules
 	for name, slots := range r.index.Slots {
@@ -97,6 +98,7 @@ func (s *seating) takeAwarded() {
 	}
 }
 
+// updateMost recomputes the largest amounts of CPU and memory that are free on any node.
 func (s *seating) updateMost() {
 	s.most = api.Resources{}
 	for _, free := range s.free {
@@ -104,12 +106,13 @@ func (s *seating) updateMost() {
 	}
 }
 
-// seat sets the seat of t, and reports whether there is one.
-func (s *seating) seat(t *Waiter) bool {
-	need := t.Job.Spec.Resources
+// seat sets capacity aside for a waiting task, and reports whether it found any. It tries free capacity first, then capacity that the task
+// may preempt, and finally capacity that other tasks will free when they exit.
+func (s *seating) seat(waiter *Waiter) bool {
+	need := waiter.Job.Spec.Resources
 	var node api.NodeID
 	if need.Fits(s.most) {
-		node = s.bestNode(t, nil)
+		node = s.bestNode(waiter, nil)
 		if node == "" {
 			s.updateMost() // spares the later waiters a search that would fail too
 		}
@@ -117,81 +120,89 @@ func (s *seating) seat(t *Waiter) bool {
 
 	fits := node != ""
 
-	if !fits && len(s.comingFor(t).preemptible) > 0 {
-		node = s.bestNode(t, s.comingFor(t).preemptible)
+	if !fits && len(s.comingFor(waiter).preemptible) > 0 {
+		node = s.bestNode(waiter, s.comingFor(waiter).preemptible)
 	}
 
 	ready := node != ""
 
 	if !ready {
-		node = s.reserve(t)
+		node = s.reserve(waiter)
 	}
-	if node == "" || !fits && s.rules.pausesReserving(t.Key) {
+
+	// A task that has held a node for too long lets other tasks through for a while.
+	if node == "" || !fits && s.rules.pausesReserving(waiter.Key) {
 		return false
 	}
 
 	free := s.free[node].Max(api.Resources{})
 	held := api.Resources{CPUs: min(need.CPUs, free.CPUs), Memory: min(need.Memory, free.Memory)}
-	t.Seat = Seat{Node: node, Fits: fits, Ready: ready, Held: held}
+	waiter.Seat = Seat{Node: node, Fits: fits, Ready: ready, Held: held}
 
 	s.free[node] = s.free[node].Sub(need)
-	s.seated[jobOnNode{t.Key.Job, node}]++
+	s.seated[jobOnNode{waiter.Key.Job, node}]++
 	return true
 }
 
-// reserve returns the node that keeps its capacity for t while other tasks end, or "". Repairs may each have one. Of all other waiters
-// only the first may, so that smaller tasks can use the remaining nodes.
-func (s *seating) reserve(t *Waiter) api.NodeID {
-	isRepair := t.Class <= ClassDown
-	if !isRepair && (s.hasHead || s.rules.bug == planted.ReservesNoNode) || len(s.comingFor(t).ending) == 0 {
+// reserve picks a node that will hold its capacity for the waiter while other tasks exit, or returns "". Every urgent waiter (a global
+// task, or the first task of a service that is down) may reserve a node. Only one other waiter may, so that smaller tasks can use the
+// remaining nodes.
+func (s *seating) reserve(waiter *Waiter) api.NodeID {
+	isUrgent := waiter.Class <= ClassDown
+	// Only the simulator sets planted bugs.
+	if !isUrgent && (s.hasHead || s.rules.bug == planted.ReservesNoNode) || len(s.comingFor(waiter).ending) == 0 {
 		return ""
 	}
 
-	node := s.bestNode(t, s.comingFor(t).ending)
-	s.hasHead = s.hasHead || node != "" && !isRepair
+	node := s.bestNode(waiter, s.comingFor(waiter).ending)
+	s.hasHead = s.hasHead || node != "" && !isUrgent
 	return node
 }
 
-// pausesReserving reports whether slot k has had capacity reserved for so long that other tasks get their turn.
+// pausesReserving reports whether the slot's reservation is suspended to let other tasks through. A waiting slot alternates between
+// reserving and pausing, for [ReserveFor] each.
 func (r QueueRules) pausesReserving(k record.SlotKey) bool {
 	v := r.facts.VacancyOf(k)
 	return v != nil && !v.ReservedSince.IsZero() && r.now.Sub(v.ReservedSince).Abs()%(2*ReserveFor) >= ReserveFor
 }
 
-// bestNode returns a node on which t fits once it has the coming capacity too, or "". It is the one that has most of what t needs free. So
-// a node that has begun to reserve its capacity stays the choice.
-func (s *seating) bestNode(t *Waiter, coming map[api.NodeID]api.Resources) (best api.NodeID) {
-	need := t.Job.Spec.Resources
+// bestNode returns a node on which the waiter fits once the expected capacity is added to the free capacity, or "". It prefers the node
+// where most of the needed resources are already free, so a node that has begun to hold capacity remains the choice.
+func (s *seating) bestNode(waiter *Waiter, expected map[api.NodeID]api.Resources) (best api.NodeID) {
+	need := waiter.Job.Spec.Resources
 	var bestCovered float64
 	var bestTie uint64
 	for id, free := range s.free {
-		if !need.Fits(free.Add(coming[id])) {
+		if !need.Fits(free.Add(expected[id])) {
 			continue
 		}
 
-		covered, tie := bidding.Covered(need, free), world.Rendezvous(t.Key.Job, id)
+		covered, tie := bidding.Covered(need, free), world.Rendezvous(waiter.Key.Job, id)
 		isBetter := best == "" || cmp.Or(cmp.Compare(covered, bestCovered), cmp.Compare(tie, bestTie)) > 0
-		if isBetter && s.suits(s.rules.nodes[id], t) {
+		if isBetter && s.suits(s.rules.nodes[id], waiter) {
 			best, bestCovered, bestTie = id, covered, tie
 		}
 	}
 	return best
 }
 
-// suits reports whether the table shows nothing but capacity that would keep n from taking t.
-func (s *seating) suits(n *world.Node, t *Waiter) bool {
-	r, j := s.rules, t.Job
-	if !r.facts.Suits(n, j, t.Key) || api.Lacks(s.rightsOf(j), n.Allow) != "" || r.facts.WhyPortTaken(n, j) != nil {
+// suits reports whether the node could run the waiting task according to the table, ignoring free capacity.
+func (s *seating) suits(n *world.Node, waiter *Waiter) bool {
+	r, j := s.rules, waiter.Job
+	if !r.facts.Suits(n, j, waiter.Key) || api.Lacks(s.rightsOf(j), n.Allow) != "" || r.facts.WhyPortTaken(n, j) != nil {
 		return false
 	}
-	most := j.Spec.MaxPerNode
+
+	// Only one task per node can bind a host port. A limit of 0 means no limit.
+	limit := j.Spec.MaxPerNode
 	if len(j.Spec.HostPorts()) > 0 {
-		most = 1
+		limit = 1
 	}
-	return most == 0 || s.tasksOf(j, n.ID) < most
+	return limit == 0 || s.tasksOf(j, n.ID) < limit
 }
 
-// rightsOf returns what a node must allow for the tasks of j. The result is cached, since computing it copies the whole job.
+// rightsOf returns the permissions that a node must allow for the job's tasks. The result is cached, because computing it copies the whole
+// job.
 func (s *seating) rightsOf(j *record.Job) []string {
 	rights, known := s.rights[j]
 	if !known {
@@ -201,7 +212,7 @@ func (s *seating) rightsOf(j *record.Job) []string {
 	return rights
 }
 
-// tasksOf counts the tasks of j that a node has, or has seats for.
+// tasksOf counts the job's live tasks on a node, plus its waiting tasks that have a seat there.
 func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
 	count := s.seated[jobOnNode{j.Spec.Name, id}]
 	for _, a := range s.rules.index.Slots[j.Spec.Name] {
@@ -212,18 +223,19 @@ func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
 	return count
 }
 
-// comingFor returns the capacity that t can count on.
-func (s *seating) comingFor(t *Waiter) *comingRoom {
-	priority := t.Job.Spec.Priority
+// comingFor returns the capacity that the waiter can expect to become available. The result is cached by priority.
+func (s *seating) comingFor(waiter *Waiter) *comingRoom {
+	priority := waiter.Job.Spec.Priority
 	if s.coming[priority] == nil {
 		s.coming[priority] = s.rules.comingRoom(priority)
 	}
 	return s.coming[priority]
 }
 
-// comingRoom returns the capacity that a task of that priority can count on.
+// comingRoom adds up, by node, the capacity that a task with the given priority can gain by preempting other tasks or by waiting for them
+// to exit.
 func (r QueueRules) comingRoom(priority int) *comingRoom {
-	room := &comingRoom{preemptible: map[api.NodeID]api.Resources{}, ending: map[api.NodeID]api.Resources{}}
+	expected := &comingRoom{preemptible: map[api.NodeID]api.Resources{}, ending: map[api.NodeID]api.Resources{}}
 	spec := &api.Job{Priority: priority}
 	preempts := r.preemption.outranksAny(spec)
 
@@ -237,28 +249,28 @@ func (r QueueRules) comingRoom(priority int) *comingRoom {
 
 			givesWay := r.preemption.givesWay(j, a, spec)
 			if givesWay && preempts {
-				room.preemptible[a.Owner()] = room.preemptible[a.Owner()].Add(j.SpecFor(a).Resources)
+				expected.preemptible[a.Owner()] = expected.preemptible[a.Owner()].Add(j.SpecFor(a).Resources)
 			}
 			if givesWay || j.Lifecycle().Batch {
-				room.ending[a.Owner()] = room.ending[a.Owner()].Add(j.SpecFor(a).Resources)
+				expected.ending[a.Owner()] = expected.ending[a.Owner()].Add(j.SpecFor(a).Resources)
 			}
 		}
 	}
-	return room
+	return expected
 }
 
-// HasEndingTasks reports whether a node has tasks whose capacity a task of j can count on.
+// HasEndingTasks reports whether the node has tasks that will exit by themselves, or that the job may preempt.
 func (r QueueRules) HasEndingTasks(node api.NodeID, j *record.Job) bool {
 	_, has := r.comingRoom(j.Spec.Priority).ending[node]
 	return has
 }
 
-// LacksOnlyCapacity reports whether some node could take slot k of j if it had no other tasks.
+// LacksOnlyCapacity reports whether some node could run the slot if that node had no other tasks.
 func (r QueueRules) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
 	return r.FitsBeside(j, k, nil)
 }
 
-// FitsBeside reports whether some node could take slot k of j if it had only the given reservations.
+// FitsBeside reports whether some node could run the slot if only the given resources were reserved on each node.
 func (r QueueRules) FitsBeside(j *record.Job, k record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
 	for id, n := range r.nodes {
 		fits := j.Spec.Resources.Fits(n.Capacity.Sub(reserved[id]))

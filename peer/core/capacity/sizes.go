@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// SizeRules say how much memory a task counts as in an auction, and whether bids may count measured use at all.
+// SizeRules estimate a task's memory use for an auction, and decide whether bids may take measured use into account.
 type SizeRules struct {
 	facts      sizeFacts
 	nodes      map[api.NodeID]*world.Node
@@ -16,18 +16,18 @@ type SizeRules struct {
 	bug        planted.Bug
 }
 
-// sizeFacts is what [SizeRules] ask of a [world.World].
+// sizeFacts is the part of [world.World] that [SizeRules] use.
 type sizeFacts interface {
 	WorkingSetOf(j *record.Job) api.Bytes
 }
 
-// Sizes returns the SizeRules for the cluster that w shows.
+// Sizes returns the SizeRules for the given view of the cluster.
 func Sizes(w *world.World) SizeRules {
 	return SizeRules{facts: w, nodes: w.Nodes, slotRecord: w.Slots, bug: w.Bug}
 }
 
-// CountsUse reports whether scores count the memory in use. They do not while a node runs release 0.4.0 or an earlier one, which bids by
-// reservations alone and would win every auction.
+// CountsUse reports whether bids take measured memory use into account. They do not while any live node runs version 0.4.0 or older,
+// because such a node bids by reservations alone and would win every auction.
 func (r SizeRules) CountsUse() bool {
 	for _, n := range r.nodes {
 		if n.Alive && !n.CanRead(api.FormatFive) {
@@ -57,13 +57,15 @@ func (r SizeRules) KnowsUse() bool {
 	return false
 }
 
-// SizeOf returns the memory that the task of a slot of j counts as, wherever it runs: the greater of its reservation and its working set.
+// SizeOf returns how much memory the slot's task is assumed to need on any node: the greater of its reservation and its expected working
+// set.
 func (r SizeRules) SizeOf(j *record.Job, slot int) api.Bytes {
 	j = j.ForSlot(slot)
 	return max(j.Spec.Resources.Memory, r.ExpectedWorkingSet(j, slot))
 }
 
-// SizeInCall returns [bidding.Call.Size] for slots of j. Bids are for any of the slots, so the largest counts.
+// SizeInCall returns the [bidding.Call.Size] for an auction of the given slots. A bid applies to any of the slots, so the largest size is
+// used.
 func (r SizeRules) SizeInCall(j *record.Job, slots []int) (size api.Bytes) {
 	if !r.CountsUse() {
 		return 0
@@ -74,10 +76,10 @@ func (r SizeRules) SizeInCall(j *record.Job, slots []int) (size api.Bytes) {
 	return size
 }
 
-// ExpectedWorkingSet returns what the next attempt at a slot of j will use, within the job's limit: as much as the last one or, in a new
-// slot, as the job's other tasks.
+// ExpectedWorkingSet estimates the memory use of the slot's next task, capped at the job's limit. The estimate is the use of the slot's
+// previous task or, for a new slot, the mean of the job's other tasks.
 func (r SizeRules) ExpectedWorkingSet(j *record.Job, slot int) (expected api.Bytes) {
-	if r.bug == planted.ForgetsSizes {
+	if r.bug == planted.ForgetsSizes { // only the simulator plants bugs
 		return 0
 	}
 	if a := r.slotRecord(j.Slot(slot)); a != nil && a.Accepted() {
