@@ -11,28 +11,28 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// This file says which anonymous volumes a task has, and where they are. Package policy says when they leave their node, and
-// anonymous_shared.go which other tasks mount them.
+// This file finds a task's anonymous volumes and the node that stores them. Package policy decides when they migrate, and
+// anonymous_shared.go finds the other tasks that mount them.
 
-// Storage lists all storage of slot k of j, sorted by path: what the job specifies, and the anonymous volumes that the task has or
-// shares with another task.
+// Storage lists everything that the slot's task stores data in, sorted by path. That includes the mounts in the job's spec, the task's own
+// anonymous volumes, and the anonymous volumes that it shares with other tasks.
 func (w *World) Storage(j *record.Job, k record.SlotKey) []api.Storage {
 	all := j.Spec.Storage(k.Slot)
-	add := func(s api.Storage) {
+	addOrReplace := func(s api.Storage) {
 		all = slices.DeleteFunc(all, func(specified api.Storage) bool { return specified.Path == s.Path })
 		all = append(all, s)
 	}
 
 	if own := w.AnonymousOf(j, k); own != nil {
 		for _, v := range own.Volumes {
-			add(v.Storage())
+			addOrReplace(v.Storage())
 		}
 	}
 	for _, shared := range w.SharedWith(j, k) {
 		for _, v := range shared.Volumes {
 			s := v.Storage()
 			s.ReadOnly = shared.ReadOnly
-			add(s)
+			addOrReplace(s)
 		}
 	}
 
@@ -40,8 +40,10 @@ func (w *World) Storage(j *record.Job, k record.SlotKey) []api.Storage {
 	return all
 }
 
-// RecordsAnonymous reports whether the table records the anonymous volumes of the task of spec with that index. Those of a global job
-// never leave their nodes, and those of a one-off command end with it. The tasks of a batch job share theirs on each node.
+// RecordsAnonymous reports whether the table tracks the anonymous volumes of the job's task in the given slot.
+//
+// Global jobs are not tracked, because their volumes never leave their nodes. Nor are one-off commands, whose volumes are removed with
+// them. The tasks of a batch job share their volumes on each node, so only slot 0 is tracked, unless the job is a pre_start step.
 func RecordsAnonymous(spec *api.Job, slot int) bool {
 	kind := record.LifecycleOf(spec)
 	if kind.Global || spec.Labels[api.LabelLike] != "" {
@@ -50,10 +52,10 @@ func RecordsAnonymous(spec *api.Job, slot int) bool {
 	return !kind.Batch || slot == 0 || IsStep(spec)
 }
 
-// IsStep reports whether spec is a step of pre_start, whose anonymous volumes are those of its service.
+// IsStep reports whether the job is a pre_start step. Such a step uses the anonymous volumes of the service that it prepares.
 func IsStep(spec *api.Job) bool { return spec.Labels[api.LabelPreStartOf] != "" }
 
-// AnonymousOf returns the anonymous volumes with which slot k of j goes on, or nil if it has none.
+// AnonymousOf returns the recorded anonymous volumes that the slot's task mounts and will keep using, or nil if there are none.
 func (w *World) AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet {
 	if j == nil || IsStep(&j.Spec) {
 		return nil
@@ -61,10 +63,10 @@ func (w *World) AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSe
 	return w.AnonymousFor(&j.Spec, k).Only(func(v record.AnonymousVolume) bool { return !v.Idle && j.Spec.Keeps(v.Storage()) })
 }
 
-// AnonymousFor returns the anonymous volumes that a container of spec at slot k can inherit, whether or not it mounts them. It returns
+// AnonymousFor returns the anonymous volumes that a new container in the slot can inherit, whether or not the spec mounts them. It returns
 // nil if there are none.
 func (w *World) AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousSet {
-	if w.Anonymous == nil || w.Bug == planted.ForgetsAnonymous {
+	if w.Anonymous == nil || w.Bug == planted.ForgetsAnonymous { // only the simulator plants bugs
 		return nil
 	}
 
@@ -74,12 +76,14 @@ func (w *World) AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousS
 		return nil
 	}
 
-	// A node of an earlier release may have run the task since, and has recorded nothing.
+	// Ignore the record if the task has since run on another node. Older versions of orch do that without updating the record.
 	a := w.Slots(owner)
 	if a != nil && a.Owner() != set.Node && !a.StartedAt.IsZero() && set.Predates(a) {
 		return nil
 	}
 
+	// A volume with a name of its own lasts until it is removed. Any other belongs to one incarnation of the job. Incarnation 0 means that
+	// a pre_start step created the volume before its service existed.
 	return set.Only(func(v record.AnonymousVolume) bool {
 		if v.Named {
 			return w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: set.Engine}).Exists()
@@ -88,8 +92,8 @@ func (w *World) AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousS
 	})
 }
 
-// AnonymousOwner returns the slot under which the anonymous volumes of slot k of spec are recorded. That is k, except for a step of
-// pre_start. The incarnation is 0 if the step's service does not exist yet.
+// AnonymousOwner returns the slot under which a task's anonymous volumes are recorded. That is normally the task's own slot, but a
+// pre_start step uses the matching slot of its service. If that service does not exist yet, the returned key has incarnation 0.
 func (w *World) AnonymousOwner(spec *api.Job, k record.SlotKey) record.SlotKey {
 	if !IsStep(spec) {
 		return k
@@ -102,11 +106,11 @@ func (w *World) AnonymousOwner(spec *api.Job, k record.SlotKey) record.SlotKey {
 	return record.SlotKey{Job: name, Slot: k.Slot}
 }
 
-// UnrecordedPaths lists the paths at which the attempt a of j has anonymous volumes, as far as the slot's own record and the job tell. That
-// is all there is to go by if a node of an earlier release has run the task.
+// UnrecordedPaths lists the container paths of a task's anonymous volumes, using only the assignment and the job's spec. It is the fallback
+// for tasks that ran under an older version of orch, which wrote no separate record of anonymous volumes.
 func (w *World) UnrecordedPaths(j *record.Job, a *record.Assignment) []string {
 	paths := a.AnonymousPaths()
-	if a.StartedAt.IsZero() || w.Bug == planted.ForgetsAnonymous {
+	if a.StartedAt.IsZero() || w.Bug == planted.ForgetsAnonymous { // only the simulator plants bugs
 		return paths
 	}
 
@@ -118,7 +122,8 @@ func (w *World) UnrecordedPaths(j *record.Job, a *record.Assignment) []string {
 	return paths
 }
 
-// IsWithinReach reports whether a task of j can still count on the node and the engine that have set.
+// IsWithinReach reports whether a set of anonymous volumes still counts as available to the job. It does not if its node is considered
+// dead, or if the job's driver has been broken on that node for [DriverGrace].
 func (w *World) IsWithinReach(j *record.Job, set *record.AnonymousSet) bool {
 	n := w.Node(set.Node)
 	lostAt, lost := n.LostDrivers[j.Spec.Driver]
@@ -128,7 +133,8 @@ func (w *World) IsWithinReach(j *record.Job, set *record.AnonymousSet) bool {
 	return n.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone
 }
 
-// IsUnwelcome reports whether n drains or leaves, or the placement rules of j keep slot k off it.
+// IsUnwelcome reports whether the slot should not run on the node, because the node is draining or leaving, or because the job's placement
+// rules exclude it.
 func (w *World) IsUnwelcome(j *record.Job, k record.SlotKey, n *Node) bool {
 	if a := w.Slots(k); a != nil && a.Owner() == n.ID {
 		return n.Moving() || w.WhyMisplaced(j, a) != nil
@@ -136,7 +142,8 @@ func (w *World) IsUnwelcome(j *record.Job, k record.SlotKey, n *Node) bool {
 	return n.Moving() || w.WhyMisfit(j, n) != nil
 }
 
-// anonymousHolder returns the node with set, the anonymous volumes of slot k of j, if the next attempt should be there, and else nil.
+// anonymousHolder returns the node that stores the slot's anonymous volumes, if the slot's next task should run there. It returns nil if
+// the volumes were abandoned or are unavailable, or if the slot has to leave that node.
 func (w *World) anonymousHolder(j *record.Job, k record.SlotKey, set *record.AnonymousSet) *Holders {
 	if set.GivenUp || !w.IsWithinReach(j, set) || w.IsUnwelcome(j, k, w.Node(set.Node)) {
 		return nil
@@ -144,7 +151,7 @@ func (w *World) anonymousHolder(j *record.Job, k record.SlotKey, set *record.Ano
 	return &Holders{Nodes: []api.NodeID{set.Node}, Why: w.DescribeAnonymous(set)}
 }
 
-// DescribeAnonymous says, for users, which node has set.
+// DescribeAnonymous returns a message for users that names the node which stores the set of anonymous volumes.
 func (w *World) DescribeAnonymous(set *record.AnonymousSet) *reason.Reason {
 	return reason.New(reason.HasData, w.NameOf(set.Node), reason.List(set.Paths()))
 }

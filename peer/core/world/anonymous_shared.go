@@ -8,27 +8,30 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A step of pre_start mounts the anonymous volumes of its service, and a job with volumes_from those of the first task of each job that
-// it names. Like a sidecar, such a task runs on the node of the other one.
+// Two kinds of task mount another task's anonymous volumes. A pre_start step mounts the volumes of its service. A job with volumes_from
+// mounts the volumes of the first task of each job that it names. Like a sidecar, such a task must run on the same node as the task that
+// owns the volumes.
 
-// A SharedSet is the anonymous volumes that a task mounts of another one.
+// A SharedSet is a set of anonymous volumes that one task mounts and another task owns.
 type SharedSet struct {
 	*record.AnonymousSet
 	Owner    record.SlotKey
 	ReadOnly bool
 }
 
-// SharesAnonymous reports whether tasks of spec may mount the anonymous volumes of other tasks.
+// SharesAnonymous reports whether the job's tasks may mount the anonymous volumes of other tasks.
 func SharesAnonymous(spec *api.Job) bool {
 	return IsStep(spec) || spec.Labels[api.LabelVolumesFrom] != ""
 }
 
-// SharedWith lists the anonymous volumes of other tasks that slot k of j mounts. What j mounts itself at a path comes first.
+// SharedWith lists the anonymous volumes that the slot mounts from other tasks, as a pre_start step or through volumes_from. If the job has
+// its own mount at a path, that mount takes precedence.
 func (w *World) SharedWith(j *record.Job, k record.SlotKey) (all []SharedSet) {
 	if j == nil || !SharesAnonymous(&j.Spec) || j.Lifecycle().Global || w.Anonymous == nil {
 		return nil
 	}
 
+	// If several tasks have a volume at the same path, the first one wins.
 	taken := map[string]bool{}
 	add := func(set *record.AnonymousSet, owner record.SlotKey, readOnly bool) {
 		set = set.Only(func(v record.AnonymousVolume) bool { return !taken[v.Path] })
@@ -47,6 +50,8 @@ func (w *World) SharedWith(j *record.Job, k record.SlotKey) (all []SharedSet) {
 
 	for _, source := range j.Spec.VolumesFrom() {
 		owner := w.Job(source.Job)
+
+		// Volumes are shared only between jobs of the same project.
 		if owner == nil || owner.Removed || owner.Spec.Project() == "" || owner.Spec.Project() != j.Spec.Project() {
 			continue
 		}
@@ -60,7 +65,7 @@ func (w *World) SharedWith(j *record.Job, k record.SlotKey) (all []SharedSet) {
 	return all
 }
 
-// ofService returns the anonymous volumes of its service that slot k of the step j mounts, or nil.
+// ofService returns the anonymous volumes that a pre_start step mounts from its service, or nil. The job and slot are the step's own.
 func (w *World) ofService(j *record.Job, k record.SlotKey) *record.AnonymousSet {
 	set := w.AnonymousFor(&j.Spec, k).Only(func(v record.AnonymousVolume) bool {
 		return !v.Idle && (j.Spec.Keeps(v.Storage()) || v.Declared && !j.Spec.MountsAt(v.Path))
@@ -69,32 +74,33 @@ func (w *World) ofService(j *record.Job, k record.SlotKey) *record.AnonymousSet 
 		return nil // the service would start without them too
 	}
 
-	// A deploy that takes the service to another node runs its steps there. That must not fail for a volume such as node_modules, but
-	// a step does not run without the data of a VOLUME.
-	own := w.DataHolders(j, k)
-	canRunThere := own == nil && w.WhyMisfit(j, w.Node(set.Node)) == nil || own != nil && slices.Contains(own.Nodes, set.Node)
+	// A deploy that moves the service to another node runs its steps there. The step may then go without a disposable volume such as
+	// node_modules, but never without a volume that the image declares with VOLUME.
+	holders := w.DataHolders(j, k)
+	canRunThere := holders == nil && w.WhyMisfit(j, w.Node(set.Node)) == nil || holders != nil && slices.Contains(holders.Nodes, set.Node)
 	if !canRunThere && !set.HasDeclared() {
 		return nil
 	}
 	return set
 }
 
-// withShared narrows own, the holders of slot k of j or nil, to the node with the anonymous volumes that the slot shares.
-func (w *World) withShared(j *record.Job, k record.SlotKey, own *Holders) *Holders {
+// withShared restricts a slot to the node that stores the anonymous volumes it mounts from other tasks. The given holders are the nodes
+// with the slot's own data, or nil if it has none. If no node meets all requirements, the result lists no nodes and explains why.
+func (w *World) withShared(j *record.Job, k record.SlotKey, holders *Holders) *Holders {
 	for _, shared := range w.SharedWith(j, k) {
 		why := reason.New(reason.HasShared, w.NameOf(shared.Node), shared.Owner, reason.List(shared.Paths()))
 		misfit := w.WhyMisfit(j, w.Node(shared.Node))
 
 		switch {
-		case own == nil && misfit != nil:
+		case holders == nil && misfit != nil:
 			return &Holders{Why: reason.New(reason.SharedMisfit, why, misfit, shared.Owner), Sidecar: true}
-		case own == nil:
-			own = &Holders{Nodes: []api.NodeID{shared.Node}, Why: why, Sidecar: true}
-		case slices.Contains(own.Nodes, shared.Node):
-			own = &Holders{Nodes: []api.NodeID{shared.Node}, Why: own.Why, Sidecar: true}
+		case holders == nil:
+			holders = &Holders{Nodes: []api.NodeID{shared.Node}, Why: why, Sidecar: true}
+		case slices.Contains(holders.Nodes, shared.Node):
+			holders = &Holders{Nodes: []api.NodeID{shared.Node}, Why: holders.Why, Sidecar: true}
 		default:
-			return &Holders{Why: reason.New(reason.SharedApart, own.Why, why, shared.Owner), Sidecar: true}
+			return &Holders{Why: reason.New(reason.SharedApart, holders.Why, why, shared.Owner), Sidecar: true}
 		}
 	}
-	return own
+	return holders
 }

@@ -10,48 +10,50 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A job can say which nodes may run its tasks: see [api.Job.Constraints], SpreadOver and MaxPerNode. Other nodes are not
-// asked to bid, or refuse. A task that runs where it may not is moved, as from a node that drains. A job that has run
-// stays with its data whatever it says, since no other node can take it. A new one waits, see [World.WhyDataMisplaced].
+// A job can restrict which nodes run its tasks: see [api.Job.Constraints], SpreadOver and MaxPerNode. Excluded nodes are not asked to bid,
+// or refuse. A task on an excluded node is moved, as if the node were draining. Data overrides these rules: a job that has already run
+// stays with its data, because no other node can run it. A new job waits instead, see [World.WhyDataMisplaced].
 
-// WhyMisfit says which constraint of j the node n does not meet, or returns nil. Without the member record of n it returns nil
-// too, which leaves the check to n.
+// WhyMisfit names a constraint of the job that the node does not meet, or returns nil. It also returns nil if the node's member record is
+// missing, in which case that node checks the constraints itself.
 func (w *World) WhyMisfit(j *record.Job, n *Node) *reason.Reason {
-	if t, known := n.traits(); known && !j.Spec.Anywhere() {
-		return reason.FromText(j.Spec.Misfit(t))
+	if traits, known := n.traits(); known && !j.Spec.Anywhere() {
+		return reason.FromText(j.Spec.Misfit(traits))
 	}
 	return nil
 }
 
-// WhyDataMisplaced says that slot k of the new job j waits, since its constraints exclude the nodes with its data. It
-// returns nil if the slot may start there.
+// WhyDataMisplaced returns a reason if a slot of a new job must wait because the job's constraints exclude every node with its data.
+// Otherwise it returns nil.
 func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.Reason) {
 	if j == nil || j.Spec.Anywhere() || j.Lifecycle().Global || w.Index == nil {
 		return nil
 	}
 
-	h := w.DataHolders(j, k)
-	if h == nil || h.Fenced {
+	holders := w.DataHolders(j, k)
+	if holders == nil || holders.Fenced {
 		return nil
 	}
+
+	// Data overrides the constraints once the job has run, or a user has chosen its node.
 	if w.WasPlaced(j) || w.wasPointedAtData(j, k) {
 		return nil
 	}
 
-	for _, id := range h.Nodes {
+	for _, id := range holders.Nodes {
 		misfit := w.WhyMisfit(j, w.Node(id))
 		if misfit == nil || !w.Node(id).Up() {
 			return nil
 		}
-		why = reason.New(reason.DataMisplaced, h.Why, w.NameOf(id), misfit, k)
+		why = reason.New(reason.DataMisplaced, holders.Why, w.NameOf(id), misfit, k)
 	}
 	return why
 }
 
-// wasPointedAtData reports whether a user may have said where the data of slot k of j are, as after a restore. The
-// constraints of such a job may name machines that are gone.
+// wasPointedAtData reports whether a user may have specified where the slot's data is, for example after a restore. The constraints of such
+// a job may name nodes that no longer exist.
 func (w *World) wasPointedAtData(j *record.Job, k record.SlotKey) bool {
-	if w.Pin(j, k) != nil { // a pin does not say whether a user or an earlier task has made it
+	if w.Pin(j, k) != nil { // a pin does not record whether a user or an earlier task created it
 		return true
 	}
 	return slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
@@ -59,7 +61,7 @@ func (w *World) wasPointedAtData(j *record.Job, k record.SlotKey) bool {
 	})
 }
 
-// WasPlaced reports whether a node has accepted a task of j, in this run or an earlier one.
+// WasPlaced reports whether any node has accepted one of the job's tasks, in the current run or an earlier one.
 func (w *World) WasPlaced(j *record.Job) bool {
 	for k, a := range w.Index.Slots[j.Spec.Name] {
 		if k.Incarnation == j.Incarnation() && a.Accepted() {
@@ -67,11 +69,12 @@ func (w *World) WasPlaced(j *record.Job) bool {
 		}
 	}
 
-	r := w.Index.Runs[j.Spec.Name]
-	if r == nil || r.Removed || !j.Lifecycle().Batch {
+	// Each run of a batch job is a new incarnation, so earlier runs must be looked up in its history.
+	history := w.Index.Runs[j.Spec.Name]
+	if history == nil || history.Removed || !j.Lifecycle().Batch {
 		return false
 	}
-	for _, run := range r.Runs {
+	for _, run := range history.Runs {
 		if len(run.Tasks) > 0 {
 			return true
 		}
@@ -79,7 +82,7 @@ func (w *World) WasPlaced(j *record.Job) bool {
 	return false
 }
 
-// traits returns the properties of the node that constraints test. They are known only if this node has its member record.
+// traits returns the node properties that constraints are matched against. They are known only if the node's member record is available.
 func (n *Node) traits() (t api.Traits, known bool) {
 	m := n.Record
 	if m == nil || m.Removed {
@@ -88,7 +91,8 @@ func (n *Node) traits() (t api.Traits, known bool) {
 	return api.Traits{ID: n.ID, Name: m.Name, OS: m.OS, Arch: m.Arch, Labels: m.Labels, GPUs: m.GPUs}, true
 }
 
-// ZoneOf returns the node's value of the label over which the tasks of j are spread, or its zone if j names no label.
+// ZoneOf returns the failure domain that the node belongs to when the job's tasks are spread. That is the node's value for the job's
+// SpreadOver label, or the node's zone if the job names no label.
 func (n *Node) ZoneOf(j *record.Job) string {
 	if j.Spec.SpreadOver == "" {
 		return n.Zone
@@ -97,8 +101,8 @@ func (n *Node) ZoneOf(j *record.Job) string {
 	return t.Labels[j.Spec.SpreadOver]
 }
 
-// AnnotateCandidates sets two fields of each candidate for an auction of these slots of j: its zone, and why it may run
-// none of the slots, if that is so.
+// AnnotateCandidates prepares the candidate nodes for an auction of the given slots. It sets each candidate's Zone, and sets Misfit to an
+// explanation if the candidate can run none of the slots.
 func (w *World) AnnotateCandidates(j *record.Job, slots []int, nodes []bidding.Candidate) {
 	for i := range nodes {
 		n := w.Node(nodes[i].ID)
@@ -106,8 +110,8 @@ func (w *World) AnnotateCandidates(j *record.Job, slots []int, nodes []bidding.C
 	}
 }
 
-// WhyMisplaced says why the owner of attempt a may not run it: the node does not meet a constraint of j, or has more tasks
-// of j than MaxPerNode. It returns nil if the attempt may stay.
+// WhyMisplaced returns a reason if the assignment violates the job's placement rules: its node fails a constraint, or runs more of the
+// job's tasks than MaxPerNode allows. It returns nil if the task may stay.
 func (w *World) WhyMisplaced(j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	if why := w.WhyMisfit(j, n); why != nil {
@@ -119,7 +123,8 @@ func (w *World) WhyMisplaced(j *record.Job, a *record.Assignment) *reason.Reason
 	return nil
 }
 
-// surplus returns which slots of j exceed MaxPerNode on their nodes: on each node, those with the highest numbers.
+// surplus returns the slots that exceed the job's MaxPerNode limit. On each node, the slots with the highest numbers count as the excess.
+// The result is cached.
 func (w *World) surplus(j *record.Job) map[int]bool {
 	if j.Spec.MaxPerNode <= 0 {
 		return nil
@@ -128,11 +133,11 @@ func (w *World) surplus(j *record.Job) map[int]bool {
 		return slots
 	}
 
-	slots, on := map[int]bool{}, map[api.NodeID]int{}
+	slots, tasksPerNode := map[int]bool{}, map[api.NodeID]int{}
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() {
-			on[a.Owner()]++
-			slots[i] = on[a.Owner()] > j.Spec.MaxPerNode
+			tasksPerNode[a.Owner()]++
+			slots[i] = tasksPerNode[a.Owner()] > j.Spec.MaxPerNode
 		}
 	}
 

@@ -1,18 +1,18 @@
 // Package world is what one node knows of the cluster at one instant, and what follows from that.
 //
-// A [World] joins the replicated table (jobs, slots, volumes, pins) with what gossip says of each [Node] and with what this
-// node remembers of slots, its [Memory]. The core builds it. The scheduler (package plan), the code for volumes and the
-// status that users see (package status) put their questions to it, so all of them get the same answers. Nothing here does
-// I/O, reads a clock or changes the table. A method whose name begins with Why returns a reason, or nil if there is none.
+// A [World] combines the replicated table (jobs, slots, volumes, pins), the gossiped state of each [Node], and this node's local [Memory]
+// of slots. The core builds it. The scheduler (package plan), the volume manager and package status all query it, so they get the same
+// answers. Nothing here does I/O, reads a clock or changes the table. A method whose name begins with Why returns a reason, or nil if there
+// is none.
 //
-// A World says where data are, since that decides where a slot may run. The rules for starting on them, and for replicating, moving and
-// recovering them, are in package volumes/policy. The queue and preemption are in package capacity.
+// A World knows where data is stored, because that determines where a slot may run. The rules for using, replicating, moving and recovering
+// data is in package volumes/policy. The queue and preemption are in package capacity.
 //
 // # Slots
 //
 // A slot is the place of one task in a job. Each award of a slot to a node begins an attempt, whose epoch is higher than
 // all before it. That node is the owner, and only the owner writes the slot's record while the attempt lasts.
-// [World.Condition] says how a slot stands: it is served while a live node has it in a live state. Each of these rules
+// [World.Condition] returns a slot's status: it is served while a live node has it in a live state. Each of these rules
 // prevents something that went wrong without it:
 //
 //   - Nobody writes anything when a node dies. Each node sees for itself that the owner is gone, and so that the slot is
@@ -20,9 +20,9 @@
 //   - A node that was not seen since this one started is unknown, not dead. After a power cut, the first two nodes to start
 //     would otherwise place all tasks of the cluster on themselves.
 //   - A complete batch task has the highest possible epoch, so that it wins over every instance that still runs. It is done
-//     for ever, whichever node dies.
+//     forever, whichever node dies.
 //   - A slot that must never have two instances is not free while its owner is stopping the task. With on_partition
-//     "freeze" it is not free while its owner is away either, until that node leaves or is removed.
+//     "freeze" it is not free while its owner is unreachable either, until that node leaves or is removed.
 //
 // Package reconcile has the rules for the owner, and package plan those for placing an unserved slot.
 //
@@ -41,7 +41,7 @@
 //   - Data binds a slot. Only a node that has all of it may run the slot: the node of its pin, which stands for directories
 //     that the task writes to, and the node with the primary of each named volume. See [World.Holders].
 //   - A sidecar, which is a task that joins the network of another one, runs on the node of that network owner.
-//   - A task that reads replicas of a volume runs on a node that has them, see [World.LacksReplicas].
+//   - A task that reads copies of a volume runs on a node that has them, see [World.LacksReplicas].
 //   - Constraints and MaxPerNode exclude nodes, see [World.WhyMisplaced]. They do not hold against data.
 //   - Anonymous volumes keep a slot on their node until that has sent them to another one, see policy.AnonymousRules.Following.
 //

@@ -8,28 +8,27 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A Duty is work that one node should do for the cluster, with the order in which nodes take it on. Nodes that see
-// different members may each come first, so the work must do no harm if it is done twice. A node whose view is not
-// current takes no turn.
+// A Duty is work that one node should do for the whole cluster, together with the order in which nodes take it on. Nodes that see different
+// members may each believe that they come first, so the work must be safe to do twice. A node with a stale view takes no turn.
 type Duty struct {
 	self  api.NodeID
 	ranks []api.NodeID
 	stale bool
 }
 
-// Duty returns the duty with that key, among the nodes that read records of that format: see [Ranks]. A released key
-// must not change, or nodes of different releases would disagree on the order.
+// Duty returns the duty identified by the key. Only nodes that can read the given record format take part, see [Ranks]. A key must never
+// change once it has shipped, or nodes of different versions would disagree on the order.
 func (w *World) Duty(key string, format int) Duty {
 	return Duty{w.Self, Ranks(key, format, w.Nodes), !w.IsCurrent()}
 }
 
-// JobDuty returns the duty of coordinating j: see [World.Ranks]. A job that runs at most once has only one possible coordinator, so
+// JobDuty returns the duty of coordinating the job, see [World.Ranks]. A job that runs at most once has only one possible coordinator, so
 // that node may act even with a stale view.
 func (w *World) JobDuty(j *record.Job) Duty {
 	return Duty{w.Self, w.Ranks(j), !w.IsCurrent() && !j.Lifecycle().AtMostOnce}
 }
 
-// IsFirst reports whether the duty is up to this node.
+// IsFirst reports whether this node is first in line to perform the duty.
 func (d Duty) IsFirst() bool { return d.Turn() == 0 }
 
 // Turn returns how many nodes come before this one, or -1 if it takes no turn.
@@ -40,7 +39,8 @@ func (d Duty) Turn() int {
 	return slices.Index(d.ranks, d.self)
 }
 
-// TurnAfter is like [Duty.Turn] after that many tries, each of which has sent the first node to the end of the order.
+// TurnAfter returns this node's position in line after the given number of tries, or -1 if it takes no turn. Each try moves the first node
+// to the end of the line.
 func (d Duty) TurnAfter(tries int) int {
 	turn, n := d.Turn(), len(d.ranks)
 	if turn < 0 {
@@ -52,12 +52,12 @@ func (d Duty) TurnAfter(tries int) int {
 // IsShared reports whether more than one node takes a turn.
 func (d Duty) IsShared() bool { return len(d.ranks) > 1 }
 
-// IsCurrent reports whether this node's view is current. If it is not, other nodes may have done things of which this one has yet to
-// hear. It then looks after its own tasks, and acts for nobody else.
+// IsCurrent reports whether this node has caught up with the cluster. A node that has not may have missed changes by other nodes, so it
+// manages only its own tasks.
 func (w *World) IsCurrent() bool { return w.Stale == nil }
 
-// WhyJobStale returns why this node's view is too old to coordinate j, or nil. No view is too old for a job whose tasks only one node
-// awards, nor for one that was created when this node was back already.
+// WhyJobStale returns a reason if this node's view of the cluster is too stale to coordinate the job, or nil. Staleness does not matter for
+// a job that runs at most once, because only one node awards its tasks. Nor does it matter for a job created after this node came back.
 func (w *World) WhyJobStale(j *record.Job) *reason.Reason {
 	if w.IsCurrent() || j.Lifecycle().AtMostOnce {
 		return nil
@@ -68,8 +68,9 @@ func (w *World) WhyJobStale(j *record.Job) *reason.Reason {
 	return w.Stale
 }
 
-// WhySlotStale is like [World.WhyJobStale] for the auction of the unserved slot k. That also goes ahead if the slot belongs to one node,
-// or if its last owner is there: a node's own tasks start again whatever its view.
+// WhySlotStale returns a reason if this node's view of the cluster is too stale to auction an unserved slot, or nil. It makes two more
+// exceptions than [World.WhyJobStale]: slots of global jobs, which each belong to one node, and slots whose last owner is up and in sync.
+// This lets a stale node restart its own tasks.
 func (w *World) WhySlotStale(j *record.Job, k record.SlotKey) *reason.Reason {
 	why := w.WhyJobStale(j)
 	if why == nil || j.Lifecycle().Global {

@@ -8,9 +8,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// This file says whether a node may take a task, as far as gossip tells. The node itself has the last word, when it bids.
+// This file estimates from gossip whether a node can accept a task. The node itself makes the final decision when it bids.
 
-// IsEligible reports whether n may get a new task of j that is tied to no node, given that it has room.
+// IsEligible reports whether the node may receive a new task of the job. It assumes that the node has enough capacity, and that nothing
+// ties the task to a particular node.
 func (w *World) IsEligible(n *Node, j *record.Job) bool {
 	return n.TakesTasks() && n.CanRun(j) && w.MeetsConstraints(n, j)
 }
@@ -21,34 +22,36 @@ func (n *Node) TakesTasks() bool { return n.InService() && n.State == StateReady
 // InService reports whether the node takes new tasks, or will once it has finished starting.
 func (n *Node) InService() bool { return n.Up() && !n.Moving() && !n.Cordoned() }
 
-// CanRun reports whether the node has the driver of j, and a release that reads its record.
+// CanRun reports whether the node has the job's driver, and runs a version of orch that can read the job's record.
 func (n *Node) CanRun(j *record.Job) bool { return n.HasDriver(j.Spec.Driver) && n.CanRead(j.Format) }
 
 // HasDriver reports whether the named driver works on the node.
 func (n *Node) HasDriver(driver string) bool { return slices.Contains(n.Drivers, driver) }
 
-// MeetsConstraints reports whether no constraint of j is known to exclude n.
+// MeetsConstraints reports whether the node satisfies the job's constraints, as far as its properties are known.
 func (w *World) MeetsConstraints(n *Node, j *record.Job) bool { return w.WhyMisfit(j, n) == nil }
 
-// MayTake reports whether n could take slot k of j. Unlike [World.IsEligible], it considers room and what ties the slot
-// to nodes.
+// MayTake reports whether the node could run the slot now. Unlike [World.IsEligible], it also checks free capacity and whether the slot is
+// tied to particular nodes.
 func (w *World) MayTake(n *Node, j *record.Job, k record.SlotKey) bool {
 	return w.hasRoom(n, j, k) && w.Suits(n, j, k)
 }
 
-// Suits reports whether n could take slot k of j if it had room.
+// Suits reports whether the node could run the slot, ignoring free capacity.
 func (w *World) Suits(n *Node, j *record.Job, k record.SlotKey) bool {
 	if !n.Alive || !n.CanRun(j) {
 		return false
 	}
-	if h := w.PreferredNodes(j, k); h != nil {
-		return slices.Contains(w.EligibleHolders(h), n.ID)
+
+	// A slot that is tied to certain nodes runs there regardless of constraints.
+	if preferred := w.PreferredNodes(j, k); preferred != nil {
+		return slices.Contains(w.EligibleHolders(preferred), n.ID)
 	}
 	return n.TakesTasks() && w.MeetsConstraints(n, j) && w.LacksReplicas(j, k, n.ID) == nil
 }
 
-// hasRoom reports whether n has the resources for slot k of j. A node that has an instance of the slot needs no free
-// ones, since that instance can be stopped first.
+// hasRoom reports whether the node has enough free CPU and memory for the slot. A node that already has an instance of the slot always
+// qualifies, because it can stop that instance first.
 func (w *World) hasRoom(n *Node, j *record.Job, k record.SlotKey) bool {
 	if j.Spec.Resources.Fits(n.Free) {
 		return true
@@ -57,8 +60,8 @@ func (w *World) hasRoom(n *Node, j *record.Job, k record.SlotKey) bool {
 	return a != nil && (a.Owner() == n.ID || a.Earlier != nil && a.Earlier.Node == n.ID)
 }
 
-// NeedlessOnlyNode returns the name of the node that has all tasks of the service j, if the job does not pack and another node suits it.
-// Otherwise it returns "".
+// NeedlessOnlyNode detects a service whose tasks are all on one node although another node could run them, and returns the name of their
+// node. It returns "" otherwise, and for jobs that ask to be packed.
 func (w *World) NeedlessOnlyNode(j *record.Job) string {
 	if j.Lifecycle().Batch || j.Spec.Pack {
 		return ""
@@ -81,7 +84,8 @@ func (w *World) NeedlessOnlyNode(j *record.Job) string {
 	return ""
 }
 
-// WhyCannotRead says that the live node n runs a release that cannot read the job of one of the slots, or returns nil.
+// WhyCannotRead returns a reason if the node is up but its version of orch is too old to read the job of one of the slots. Otherwise it
+// returns nil.
 func (w *World) WhyCannotRead(n *Node, slots ...record.SlotKey) *reason.Reason {
 	for _, k := range slots {
 		if j := w.Index.Jobs[k.Job]; j != nil && n.Up() && !n.CanRead(j.Format) {
@@ -91,7 +95,7 @@ func (w *World) WhyCannotRead(n *Node, slots ...record.SlotKey) *reason.Reason {
 	return nil
 }
 
-// WhyPortTaken names a task of another job that has a host port of j on the node n, or returns nil.
+// WhyPortTaken returns a reason if another job's task on the node already uses a host port that this job needs. Otherwise it returns nil.
 func (w *World) WhyPortTaken(n *Node, j *record.Job) *reason.Reason {
 	for _, port := range j.Spec.HostPorts() {
 		for _, other := range w.Index.SortedJobs() {

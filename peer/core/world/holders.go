@@ -21,8 +21,8 @@ type Holders struct {
 	Sidecar bool           // the slot is tied to the node of another task, whose network or anonymous volumes it uses
 }
 
-// Holders returns the nodes that can run slot k of j, because they have its data, the data of its sidecars, or the network or
-// the anonymous volumes that it shares with another task. It returns nil if any node may run the slot.
+// Holders returns the nodes to which the slot is tied, or nil if it may run anywhere. A slot is tied by its own data, by its sidecars'
+// data, and by any network or anonymous volumes that it shares with another task.
 func (w *World) Holders(j *record.Job, k record.SlotKey) *Holders {
 	own := w.withShared(j, k, w.DataHolders(j, k))
 	switch {
@@ -36,8 +36,8 @@ func (w *World) Holders(j *record.Job, k record.SlotKey) *Holders {
 	return own
 }
 
-// BoundNodes returns the nodes to which data binds slot k of j, its own or that of its sidecars, or nil. Unlike [World.Holders],
-// it ignores that a sidecar has to follow its network owner.
+// BoundNodes returns the nodes that store the data of the slot or its sidecars, or nil if there is no such data. Unlike [World.Holders], it
+// ignores that a sidecar must follow the task whose network it joins.
 func (w *World) BoundNodes(j *record.Job, k record.SlotKey) *Holders {
 	if h := w.Holders(j, k); h == nil || !h.Sidecar {
 		return h
@@ -45,8 +45,8 @@ func (w *World) BoundNodes(j *record.Job, k record.SlotKey) *Holders {
 	return w.DataHolders(j, k)
 }
 
-// DataHolders returns the nodes that have all data of slot k of j, or nil if it has none. Data of its sidecars do not count. For a
-// global job it returns the slot's own node, with or without data.
+// DataHolders returns the nodes that have all of the slot's own data, or nil if the slot has no data. The list is empty if no node can
+// safely run the slot. Sidecars' data is ignored. For a global job, the result is always the node that the slot belongs to.
 func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 	if j == nil {
 		return nil
@@ -58,32 +58,33 @@ func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 		return &Holders{Nodes: []api.NodeID{pin.Node}, Why: reason.New(reason.MayWrite, w.NameOf(pin.Node)), Fenced: true}
 	}
 
-	var all *Holders
+	// Intersect the node that has the slot's host directories with the nodes that have each volume's primary.
+	var holders *Holders
 	if pin := w.Pin(j, k); pin != nil {
-		all = &Holders{Nodes: []api.NodeID{pin.Node}, Why: pin.Describe(&j.Spec)}
+		holders = &Holders{Nodes: []api.NodeID{pin.Node}, Why: pin.Describe(&j.Spec)}
 	}
 
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := w.PrimaryFor(j, k, name)
 		switch {
-		case w.Bug == planted.SkipsGate:
+		case w.Bug == planted.SkipsGate: // only the simulator plants bugs
 		case w.LacksPrimary(name): // any node would start the task empty, or on old data
 			return &Holders{Why: reason.New(reason.OnlyReplicas, name)}
 		case w.WhyOldPrimaryWrites(name, k) != nil: // two writers would diverge
 			return &Holders{Why: w.WhyOldPrimaryWrites(name, k)}
-		case primary == nil:
-		case all == nil:
-			all = &Holders{Nodes: w.NodesWith(primary), Why: w.DescribeVolume(primary)}
+		case primary == nil: // the volume is not tied to any node
+		case holders == nil:
+			holders = &Holders{Nodes: w.NodesWith(primary), Why: w.DescribeVolume(primary)}
 		default:
-			with := w.NodesWith(primary)
-			all.Nodes = slices.DeleteFunc(all.Nodes, func(id api.NodeID) bool { return !slices.Contains(with, id) })
-			all.Why = reason.New(reason.Both, all.Why, w.DescribeVolume(primary))
+			nodes := w.NodesWith(primary)
+			holders.Nodes = slices.DeleteFunc(holders.Nodes, func(id api.NodeID) bool { return !slices.Contains(nodes, id) })
+			holders.Why = reason.New(reason.Both, holders.Why, w.DescribeVolume(primary))
 		}
 	}
-	return all
+	return holders
 }
 
-// Pin returns the record that ties slot k of j to the node with its directories. It returns nil if there is none, or if j
+// Pin returns the record that ties the slot to the node with its host directories. It returns nil if there is no such record, or if the job
 // no longer mounts any of those directories.
 func (w *World) Pin(j *record.Job, k record.SlotKey) *record.Pin {
 	if w.Pins == nil || j == nil || j.Lifecycle().Global {
@@ -96,44 +97,46 @@ func (w *World) Pin(j *record.Job, k record.SlotKey) *record.Pin {
 	return pin
 }
 
-// FencingPin returns the pin of slot k if j has on_partition "freeze" and a task of an earlier incarnation of j may still
-// write to one of the slot's volumes on the pinned node. Only that node may start the slot then. Otherwise it returns nil.
+// FencingPin prevents a second writer after a job with on_partition "freeze" is recreated. It returns the slot's pin if a task of the job's
+// earlier incarnation may still be writing to one of the slot's volumes. Only the pinned node may then start the slot. Otherwise it returns
+// nil.
 func (w *World) FencingPin(j *record.Job, k record.SlotKey) *record.Pin {
 	if w.Pins == nil || !j.Spec.Frozen() {
 		return nil
 	}
 
 	pin := w.Pins(k.Pin())
-	listed := func(name string) bool { return slices.Contains(pin.Sources, name) }
-	if pin == nil || pin.Node == "" || pin.OfIncarnation(k) || !slices.ContainsFunc(record.FencedVolumes(&j.Spec, k.Slot), listed) {
+	inPin := func(name string) bool { return slices.Contains(pin.Sources, name) }
+	if pin == nil || pin.Node == "" || pin.OfIncarnation(k) || !slices.ContainsFunc(record.FencedVolumes(&j.Spec, k.Slot), inPin) {
 		return nil
 	}
 
+	// A node that is no longer a member is assumed to have stopped writing.
 	if n := w.Node(pin.Node); n.Left || !n.Member {
 		return nil
 	}
 	return pin
 }
 
-// MayBeFenced reports whether a pin may still be needed to keep a second writer from a volume: it names volumes, and its
-// node is still a member. See [World.FencingPin].
+// MayBeFenced reports whether a pin may still be needed to keep a second writer off a volume. That is the case if the pin names a volume
+// and its node is still a member. See [World.FencingPin].
 func (w *World) MayBeFenced(pin *record.Pin) bool {
 	n := w.Node(pin.Node)
 	return pin.Node != "" && !n.Left && n.Member &&
 		slices.ContainsFunc(pin.Sources, func(source string) bool { return !record.IsPath(source) })
 }
 
-// EligibleHolders returns those of the holders that take new tasks or, if none does, all of them, since no other node could take
-// the slot.
-func (w *World) EligibleHolders(h *Holders) []api.NodeID {
-	able := slices.DeleteFunc(slices.Clone(h.Nodes), func(id api.NodeID) bool {
+// EligibleHolders returns the holders that accept new tasks. If none does, it returns all holders, because no other node could run the
+// slot.
+func (w *World) EligibleHolders(holders *Holders) []api.NodeID {
+	inService := slices.DeleteFunc(slices.Clone(holders.Nodes), func(id api.NodeID) bool {
 		n := w.Node(id)
 		return !n.InService()
 	})
-	if len(able) == 0 {
-		return h.Nodes
+	if len(inService) == 0 {
+		return holders.Nodes
 	}
-	return able
+	return inService
 }
 
 // AnyUp reports whether one of the holders is up.
@@ -141,8 +144,8 @@ func (w *World) AnyUp(h *Holders) bool {
 	return slices.ContainsFunc(h.Nodes, func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
-// AbsentHolders returns the holders of slot k of j if none of them is up, so that the slot has to wait. Otherwise it returns
-// nil.
+// AbsentHolders returns the nodes to which the slot is tied if all of them are down, which means that the slot has to wait. Otherwise it
+// returns nil.
 func (w *World) AbsentHolders(j *record.Job, k record.SlotKey) *Holders {
 	if h := w.Holders(j, k); h != nil && !w.AnyUp(h) {
 		return h
@@ -150,11 +153,11 @@ func (w *World) AbsentHolders(j *record.Job, k record.SlotKey) *Holders {
 	return nil
 }
 
-// PreferredNodes returns the nodes that should get the next attempt at slot k of j, or nil if any node will do. Those are
-// its holders, if it has any. Otherwise it is the node that has anonymous volumes of the slot or of a sidecar, or an older
-// instance that runs the current version of the job.
+// PreferredNodes returns the nodes that should run the slot's next task, or nil if any node will do. Nodes to which the slot is tied come
+// first, see [World.Holders]. Otherwise a node is preferred if it has anonymous volumes of the slot or a sidecar, or if it still runs an
+// earlier instance with the job's current version.
 //
-// Anonymous volumes do not bind a slot as named volumes do: when their node fails, the task starts elsewhere without them.
+// Unlike named volumes, anonymous volumes are only a preference: if their node fails, the task starts elsewhere without them.
 func (w *World) PreferredNodes(j *record.Job, k record.SlotKey) *Holders {
 	if h := w.Holders(j, k); h != nil || j == nil {
 		return h
@@ -170,8 +173,8 @@ func (w *World) PreferredNodes(j *record.Job, k record.SlotKey) *Holders {
 	return nil
 }
 
-// preferredFor returns the node that has an older instance of slot k which runs the current version of j, or else the
-// slot's anonymous volumes. It returns nil if there is none, or if that node may not keep the slot.
+// preferredFor returns the node that stores the slot's anonymous volumes, or that still runs an earlier instance with the job's current
+// version. It returns nil if there is no such node, or if the slot has to leave it.
 func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 	if set := w.AnonymousOf(j.ForSlot(k.Slot), k); set != nil {
 		return w.anonymousHolder(j, k, set)
@@ -182,13 +185,15 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 		return nil
 	}
 	if a.EarlierStillRuns(j) {
-		before := *a
-		before.Stamp.Mid = string(a.Earlier.Node)
-		if w.mayStay(j, &before) && w.Node(before.Owner()).CanRead(j.Format) {
-			return &Holders{Nodes: []api.NodeID{before.Owner()}, Why: reason.New(reason.StillRuns, w.NameOf(before.Owner()))}
+		// Build an assignment for the earlier instance. Stamp.Mid holds an assignment's owner.
+		earlier := *a
+		earlier.Stamp.Mid = string(a.Earlier.Node)
+		if w.mayStay(j, &earlier) && w.Node(earlier.Owner()).CanRead(j.Format) {
+			return &Holders{Nodes: []api.NodeID{earlier.Owner()}, Why: reason.New(reason.StillRuns, w.NameOf(earlier.Owner()))}
 		}
 	}
 
+	// Older versions of orch keep no separate record of anonymous volumes.
 	paths := w.UnrecordedPaths(j, a)
 	if len(paths) == 0 || !w.mayStay(j, a) {
 		return nil
@@ -196,14 +201,14 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 	return &Holders{Nodes: []api.NodeID{a.Owner()}, Why: reason.New(reason.HasData, w.NameOf(a.Owner()), reason.List(paths))}
 }
 
-// mayStay reports whether the owner of attempt a may also get the slot's next attempt. It ignores whether that node can read j, since
-// waiting for an upgrade is better than leaving anonymous volumes behind.
+// mayStay reports whether the slot's next task may run on the same node as the given assignment. It ignores whether that node can read the
+// job, because waiting for an upgrade is better than leaving anonymous volumes behind.
 func (w *World) mayStay(j *record.Job, a *record.Assignment) bool {
 	n := w.Node(a.Owner())
 	return n.InService() && w.WhyDriverLost(j, a) == nil && w.WhyMisplaced(j, a) == nil
 }
 
-// PreferredNodesOf lists the nodes that should get one of these slots of j, sorted. See [World.PreferredNodes].
+// PreferredNodesOf returns the sorted union of the eligible [World.PreferredNodes] of the given slots.
 func (w *World) PreferredNodesOf(j *record.Job, slots []int) (nodes []api.NodeID) {
 	if j == nil {
 		return nil
@@ -217,31 +222,32 @@ func (w *World) PreferredNodesOf(j *record.Job, slots []int) (nodes []api.NodeID
 	return slices.Compact(nodes)
 }
 
-// OnlyHolders narrows the candidates for an auction of slots of j to the given holders, and says why each other node is not
-// asked. Holders are asked even if they drain or are cordoned. Without holders, all candidates are asked.
+// OnlyHolders restricts an auction to the holders, the nodes to which its slots are tied. It returns the candidates to ask for bids, and an
+// explanation for the skipped ones. Holders are asked even if they are draining or cordoned. If there are no holders, all candidates are
+// asked.
 func (w *World) OnlyHolders(
-	j *record.Job, slots []int, holders []api.NodeID, all []bidding.Candidate,
-) (ask []bidding.Candidate, not []api.NotAsked) {
+	j *record.Job, slots []int, holders []api.NodeID, candidates []bidding.Candidate,
+) (ask []bidding.Candidate, skipped []api.NotAsked) {
 	if len(holders) == 0 {
-		return all, nil
+		return candidates, nil
 	}
 
-	lacks := reason.New(reason.LacksData)
+	skipReason := reason.New(reason.LacksData)
 	if k := j.Slot(slots[0]); w.Holders(j, k) == nil && w.Slots(k).EarlierStillRuns(j) {
-		lacks = reason.New(reason.LacksInstance)
+		skipReason = reason.New(reason.LacksInstance)
 	} else if w.ReplicasOf(k) != nil {
-		lacks = reason.New(reason.NotPrimary)
+		skipReason = reason.New(reason.NotPrimary)
 	}
 
-	for _, c := range all {
+	for _, c := range candidates {
 		switch {
 		case !slices.Contains(holders, c.ID) && j.Lifecycle().Global: // the node has a slot of its own in this job
 			continue
 		case !slices.Contains(holders, c.ID) && j.Spec.NetworkOf() != "":
-			not = append(not, notAsked(c, reason.New(reason.LacksNetworkOwner)))
+			skipped = append(skipped, notAsked(c, reason.New(reason.LacksNetworkOwner)))
 			continue
 		case !slices.Contains(holders, c.ID):
-			not = append(not, notAsked(c, lacks))
+			skipped = append(skipped, notAsked(c, skipReason))
 			continue
 		case c.State == StateDraining || c.State == StateLeaving:
 			c.State = StateReady
@@ -249,16 +255,16 @@ func (w *World) OnlyHolders(
 		c.Cordoned = false
 		ask = append(ask, c)
 	}
-	return ask, not
+	return ask, skipped
 }
 
-// notAsked returns the entry of an auction record which says why the candidate c was not asked to bid.
+// notAsked returns the auction record entry that explains why a candidate was not asked to bid.
 func notAsked(c bidding.Candidate, why *reason.Reason) api.NotAsked {
 	return api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: why.String(), Free: c.Free, Capacity: c.Capacity}
 }
 
-// BarredNodes returns those of the given nodes that must not get slot k of j, because other nodes are preferred for it.
-// One auction can cover slots with different holders, and each slot is barred from the holders of the others.
+// BarredNodes returns the subset of nodes that must not win the slot because other nodes are preferred for it. This matters when one
+// auction covers several slots whose data is on different nodes.
 func (w *World) BarredNodes(j *record.Job, k record.SlotKey, nodes []api.NodeID) []api.NodeID {
 	h := w.PreferredNodes(j, k)
 	if h == nil {
@@ -267,8 +273,8 @@ func (w *World) BarredNodes(j *record.Job, k record.SlotKey, nodes []api.NodeID)
 	return slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return slices.Contains(w.EligibleHolders(h), id) })
 }
 
-// TemplateOf returns the template hash of the task that a container of this node runs. If the container was reused for a
-// later attempt, its labels still have the earlier hash, so the slot's record decides.
+// TemplateOf returns the template hash of the task in a local container. A container that was reused for a later attempt still has the old
+// hash in its labels, so the assignment takes precedence.
 func (w *World) TemplateOf(c *runtime.Container) string {
 	if j := w.Index.Jobs[c.Labels.Job]; j != nil && j.Incarnation() == c.Labels.Incarnation {
 		if a := w.Index.Slot(j.Slot(c.Labels.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == c.ID {

@@ -20,22 +20,22 @@ func (w *World) AllJobs() []*record.Job {
 	return slices.SortedFunc(maps.Values(w.Index.Jobs), record.CompareJobs)
 }
 
-// JobNotFound returns the error that there is no job of that name.
+// JobNotFound returns the API error for an unknown job.
 func JobNotFound(name string) *api.Error {
 	return api.Errorf(api.JobNotFound, "job %.80q not found", name).WithHint(reason.TryJobs)
 }
 
-// WhyNoSecret says that tasks of j cannot start because a secret or value that they mount does not exist, or because the job does
-// not name a version of it yet. It returns nil otherwise.
+// WhyNoSecret returns a reason if the job's tasks cannot start because a secret or value that they mount is missing, or because the job
+// does not refer to a version of a secret yet. Otherwise it returns nil.
 func (w *World) WhyNoSecret(j *record.Job) *reason.Reason {
 	if w.Secrets == nil {
 		return nil
 	}
 
 	var missing []string
-	for _, f := range j.Spec.Secrets {
-		if w.Secrets(f.Secret) == nil && !slices.Contains(missing, f.Secret) {
-			missing = append(missing, f.Secret)
+	for _, file := range j.Spec.Secrets {
+		if w.Secrets(file.Secret) == nil && !slices.Contains(missing, file.Secret) {
+			missing = append(missing, file.Secret)
 		}
 	}
 
@@ -44,27 +44,27 @@ func (w *World) WhyNoSecret(j *record.Job) *reason.Reason {
 		return reason.New(reason.SecretMissing, missing[0])
 	case len(missing) > 1:
 		return reason.New(reason.SecretsMissing, strings.Join(missing, ", "))
-	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(f api.SecretFile) bool { return f.Version == "" }):
+	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(file api.SecretFile) bool { return file.Version == "" }):
 		return reason.New(reason.SecretsNew)
 	}
 
-	for _, f := range j.Spec.Secrets {
-		if _, deployed := j.Deployed[f.Secret]; deployed && w.Index.SealedValue(record.DeployedKeyOf(&j.Spec, f)) == nil {
-			return reason.New(reason.ValueMissing, f.Path)
+	for _, file := range j.Spec.Secrets {
+		if _, deployed := j.Deployed[file.Secret]; deployed && w.Index.SealedValue(record.DeployedKeyOf(&j.Spec, file)) == nil {
+			return reason.New(reason.ValueMissing, file.Path)
 		}
 	}
 	return nil
 }
 
-// IsDue reports whether the next run of the scheduled job j should have begun. It is also true if the last run lies in the
-// future: that run was started by a wrong clock, and does not count.
+// IsDue reports whether it is time for the next run of a scheduled job. It also returns true if the last run is dated in the future,
+// because a run that was started by a wrong clock does not count.
 func (w *World) IsDue(j *record.Job) bool {
 	return !j.Due.IsZero() && !j.Stopped && (!w.Now.Before(j.Due) || record.InFuture(j.LastRun(), w.Now))
 }
 
-// StillRuns reports whether a task of j has not ended, and whether this node can tell. It cannot while a slot is undecided
-// or its owner has just started, and may not have reported yet that the task ended. Tasks that have failed or that no node
-// has taken do not count: they are left to the next run.
+// StillRuns reports whether any of the job's tasks is still running, and whether that answer is reliable. It is unreliable while a slot is
+// undecided, or while a slot's node has just started and may not have reported an exit yet. Failed and unplaced tasks do not count as
+// running: they are left to the next run.
 func (w *World) StillRuns(j *record.Job) (runs, known bool) {
 	known = true
 	for i := range w.Wanted(j) {
@@ -82,8 +82,8 @@ func (w *World) StillRuns(j *record.Job) (runs, known bool) {
 	return false, known
 }
 
-// Images returns the images that jobs need, wherever their tasks run: those of the current and the previous version of each
-// job, stopped jobs included. It fails while this node cannot know them all, and then no image may be removed.
+// Images returns the images of the current and previous versions of all jobs in the cluster, including stopped jobs. It fails if the list
+// might be incomplete, in which case the caller must not remove any image.
 func (w *World) Images() ([]string, error) {
 	if err := w.Ready(); err != nil {
 		return nil, err
@@ -97,6 +97,7 @@ func (w *World) Images() ([]string, error) {
 		}
 	}
 
+	// Jobs written by a newer version of orch need their images too.
 	for name, u := range w.Index.Unreadable {
 		images, err := imagesIn(u.Value)
 		if err != nil {
@@ -107,8 +108,8 @@ func (w *World) Images() ([]string, error) {
 	return all, nil
 }
 
-// imagesIn returns the images in the encoded record of a job that a later release wrote. It looks only where this release
-// would put them, and fails if there is none.
+// imagesIn extracts the images from an encoded job record that a newer version of orch wrote. It reads only the fields that this version
+// knows, and fails if they contain no image.
 func imagesIn(value []byte) ([]string, error) {
 	type part struct {
 		Image, Digest string

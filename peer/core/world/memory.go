@@ -7,22 +7,21 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Memory is what a node remembers about a slot besides its record. It is not replicated or stored: each node has its own,
-// and loses it when its process ends.
+// Memory is a node's local scheduling state for one slot. It is neither replicated nor stored, and is lost when the agent exits.
 type Memory struct {
 	Vacancy *Vacancy       // nil unless the slot is wanted and nobody serves it
 	MoveAt  time.Time      // the slot is not moved before this time, since no node took it in the last auction
 	SpareAt time.Time      // when to try again to place a spare
 	Stay    Stay           // why the slot has not moved
 	Release ReleaseRequest // this node's last request that the owner stop the slot's task
-	// Unanswered is the highest epoch that this node has awarded without getting an answer, or
-	// without having the record that the answer spoke of. The next award needs a higher epoch.
+	// Unanswered is the highest epoch that this node awarded without receiving a response, or without receiving the record that the
+	// response referred to. The next award needs a higher epoch.
 	Unanswered uint64
 
 	Rebalancing Rebalancing // the last request of a user to move the slot
 }
 
-// MemoryOf returns a shallow copy of what this node remembers of slot k, or the zero Memory.
+// MemoryOf returns a shallow copy of this node's local state for the slot, or the zero Memory.
 func (w *World) MemoryOf(k record.SlotKey) Memory {
 	if m := w.Memory[k]; m != nil {
 		return *m
@@ -30,7 +29,7 @@ func (w *World) MemoryOf(k record.SlotKey) Memory {
 	return Memory{}
 }
 
-// A Vacancy is what a node remembers about a slot that is wanted and that nobody serves.
+// A Vacancy is a node's local state for a slot that should be running but has no node.
 type Vacancy struct {
 	Since    time.Time     // when the slot was first seen unserved, or when this node last failed to place it
 	Patience time.Duration // how long after Since the slot is left to the nodes that rank higher
@@ -38,29 +37,29 @@ type Vacancy struct {
 	// This node's auctions in which no node took the slot.
 	Tries        int       // how many auctions failed since the slot last got a seat
 	Why          string    // why the last auction failed
-	RoomComes    bool      // Why says which node is making room for the slot
+	RoomComes    bool      // Why says which node is freeing capacity for the slot
 	AuctionID    string    // the id of the last auction
 	RetryAt      time.Time // no auction before this time, unless the job changes, or a node changes so that it may take the slot
 	WaitsForRoom bool      // a node that gains free resources may be able to take the slot
-	RoomAt       time.Time // from this time on, a node that seems to have room ends the pause; zero if more than room was lacking
+	RoomAt       time.Time // from this time on, a node that seems to have capacity ends the pause; zero if more was lacking
 	HeardAt      time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
 
-	// The slot's seat in the queue of package capacity.
+	// The slot's seat: the capacity that the queue in package capacity has set aside for it.
 	ReadyOn       api.NodeID // the node that had capacity for the slot at the last tick, or ""
 	ReservedSince time.Time  // when the slot first had a seat that was not free; zero if it never had
 	UnusedSince   time.Time  // since when its seat has been free; zero if it is not
-	SkippedUntil  time.Time  // the queue goes on without the slot's job until then
-	Skips         int        // how often it has done so
+	SkippedUntil  time.Time  // the queue skips the slot's job until then
+	Skips         int        // how often the job was skipped
 
-	// This node's requests to the nodes that rank higher, whether one of them takes care of the slot.
+	// Before it steps in, this node asks the higher-ranked nodes whether one of them is placing the slot.
 	AskAt       time.Time // no request before this time
 	Asked       int       // how often the higher ranks were asked
-	Asking      bool      // a request is under way
+	Asking      bool      // a request is in progress
 	StepIn      bool      // no higher rank said that it takes care of the slot
 	StepInSince time.Time // since when StepIn is true; zero if it is false
 }
 
-// VacancyOf returns what this node remembers of the unserved slot k, or nil.
+// VacancyOf returns this node's local state for an unserved slot, or nil.
 func (w *World) VacancyOf(k record.SlotKey) *Vacancy {
 	if m := w.Memory[k]; m != nil {
 		return m.Vacancy
@@ -68,8 +67,8 @@ func (w *World) VacancyOf(k record.SlotKey) *Vacancy {
 	return nil
 }
 
-// A Stay says why a slot that should be moved or replaced is still where it is: no node took it in its last auction. Only
-// the coordinator of the job has it.
+// A Stay explains why a task that should be moved or replaced is still in place: no node accepted it in the last auction. Only the job's
+// coordinator has this information.
 type Stay struct {
 	Epoch uint64 // the epoch of the attempt that stays
 	Hash  string // the template hash of the job at that auction
@@ -78,7 +77,7 @@ type Stay struct {
 	Soon  string // what a node that will take the slot has to do first; Why is empty then
 }
 
-// A ReleaseRequest notes that the owner of a slot was asked to stop its task, so that the slot can be placed anew. The slot
+// A ReleaseRequest notes that the owner of a slot was asked to stop its task, so that the slot can be placed again. The slot
 // counts as moving until its record shows the stop, or the request may have been lost.
 type ReleaseRequest struct {
 	Epoch uint64    // the epoch of the attempt that is to stop

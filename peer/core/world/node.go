@@ -24,11 +24,11 @@ type Node struct {
 	Reason     string         // why the node is not alive
 	Restarting bool           // the node is not alive, and it or its relay said that it would be back
 
-	AbsentSince  time.Time // since when the node has been away, if it is not alive
+	AbsentSince  time.Time // since when the node has been unreachable, if it is not alive
 	UnknownUntil time.Time // the node does not count as dead before this: it or its relay restarts, or this node has just started
 
 	// How this node reaches the node, or last did.
-	LinkBroken  bool       // the node is relayed only because a direct link that has worked does not any more
+	LinkBroken  bool       // the node is relayed only because a direct link that has worked does not anymore
 	PathNarrow  bool       // the path to the node drops large packets
 	Undialable  bool       // the node does not answer at its address, as behind NAT
 	Via         api.NodeID // the member that relays the connection; "" if it is direct
@@ -43,7 +43,7 @@ type Node struct {
 	Unsynced     bool // the node is alive, but this node has not compared tables with it yet
 	GossipOnly   bool // the node has long been reached only by gossip, so that its jobs may lack a coordinator
 
-	LostDrivers map[string]time.Time // the drivers that the node had and cannot use any more, and since when
+	LostDrivers map[string]time.Time // the drivers that the node had and cannot use anymore, and since when
 
 	// What the node gossips about itself.
 	Name        string
@@ -53,8 +53,8 @@ type Node struct {
 	Commit      string         // the first digits of the commit of its program; "" if it does not tell
 	ReadsFormat int            // the newest format of job records that the node reads
 	SetsAside   bool           // the node keeps diverged data of a volume rather than overwrite it
-	// MovesByVolume says that the node migrates its volumes wherever the other data of their jobs are, and when it
-	// drains also those of jobs that do not run.
+	// MovesByVolume says that the node can migrate a volume regardless of where the job's other data is. When it
+	// drains, it also migrates the volumes of jobs that are not running.
 	MovesByVolume  bool
 	MovesAnonymous bool // the node records anonymous volumes, and migrates them with their tasks
 	MeasuresCPU    bool // the bids of the node can count the CPU in use
@@ -88,38 +88,39 @@ const (
 // IsMember reports whether the node is a member that has neither left nor been removed. It need not be alive.
 func (n *Node) IsMember() bool { return n.Member && !n.Left }
 
-// Up reports whether the node is alive and looks after its tasks. A node that is still starting, and has long been reached
-// only by gossip, never begins to act and so is not up.
+// Up reports whether the node is alive and managing its tasks. A starting node that has long been reachable only through gossip will never
+// become ready, so it does not count as up.
 func (n *Node) Up() bool { return n.Alive && !(n.GossipOnly && n.State == StateStarting) }
 
-// TakesConnections reports whether new connections are to go to the tasks of n. An agent that stops gets none, and one that is being
-// reloaded gets them although it has left gossip.
+// TakesConnections reports whether new connections should be routed to the node's tasks. An agent that is stopping receives none. An agent
+// that is reloading keeps receiving them, even though it has left gossip.
 func (n *Node) TakesConnections() bool {
-	if said := n.Contact; said.GoodbyeBoot != "" && said.GoodbyeBoot == n.Boot {
-		return said.Lingers && (n.Alive || n.Restarting)
+	// The node's current agent has announced that it is going down and will be back.
+	if contact := n.Contact; contact.GoodbyeBoot != "" && contact.GoodbyeBoot == n.Boot {
+		return contact.Lingers && (n.Alive || n.Restarting)
 	}
 	return n.Up()
 }
 
-// A Presence says whether a node is there. While that is unknown, the node keeps its slots.
+// A Presence classifies a node as alive, dead or not yet known. A node keeps its slots while its presence is unknown.
 type Presence int
 
 // The presences.
 const (
 	Gone    Presence = iota // the node counts as dead, or has left
-	Unknown                 // the node is away, but may still come back in time
+	Unknown                 // the node is unreachable, but may still come back in time
 	Alive                   // the node is up
 )
 
-// PresenceAt returns the presence of the node at the time now, for a job that waits as long as failover for an absent owner.
-// Everything else that can put off a death sets one deadline, UnknownUntil.
-func (n *Node) PresenceAt(now time.Time, failover time.Duration) Presence {
+// PresenceAt classifies the node at the given time. An unreachable node is Unknown rather than Gone until both the job's failover delay and
+// UnknownUntil have passed. UnknownUntil covers all other reasons to wait, such as an announced restart.
+func (n *Node) PresenceAt(now time.Time, failoverDelay time.Duration) Presence {
 	switch {
 	case n.Up():
 		return Alive
 	case n.Left:
 		return Gone
-	case now.Before(n.UnknownUntil), now.Before(n.AbsentSince.Add(failover)):
+	case now.Before(n.UnknownUntil), now.Before(n.AbsentSince.Add(failoverDelay)):
 		return Unknown
 	}
 	return Gone
@@ -130,7 +131,7 @@ func (n *Node) Coordinates() bool {
 	return n.Alive && (n.State == StateReady || n.State == StateDraining)
 }
 
-// Moving reports whether the node drains or leaves, so that its tasks have to go elsewhere.
+// Moving reports whether the node is draining or leaving, so that its tasks must move elsewhere.
 func (n *Node) Moving() bool { return n.State == StateDraining || n.State == StateLeaving }
 
 // Cordoned reports whether the node's member record says that it takes no new tasks.
@@ -139,9 +140,9 @@ func (n *Node) Cordoned() bool { return n.Record != nil && !n.Record.Removed && 
 // gossipTrustAfter is how long a node has to be alive before it is trusted although only gossip reaches it.
 const gossipTrustAfter = time.Minute
 
-// Trusted reports whether an old instance of a task may be stopped because n says that it runs the new one. A node that has
-// just returned may have lost the new instance in a reboot, and will say so in a moment. A node that gossip names again,
-// but that has not answered, may be dead by now.
+// Trusted reports whether the node's claim to run a new instance of a task is reliable enough to stop the old instance. A node that has
+// just returned may have lost the new instance in a reboot and not reported that yet. A node that has reappeared in gossip but has not
+// responded may be dead by now.
 func (n *Node) Trusted(now time.Time) bool {
 	return n.Alive && !n.JustReturned && (!n.Unsynced || now.Sub(n.Since) > gossipTrustAfter)
 }
@@ -165,10 +166,10 @@ func (n *Node) Engine() string {
 	return n.Record.Engine
 }
 
-// NameOr returns the node's name, or instead if the name is not known.
-func (n *Node) NameOr(instead string) string {
+// NameOr returns the node's name, or the fallback if the name is unknown.
+func (n *Node) NameOr(fallback string) string {
 	if n.Name == "" {
-		return instead
+		return fallback
 	}
 	return n.Name
 }
@@ -179,7 +180,7 @@ type Contact struct {
 	ActingBoot   string    // the run of the other node's agent that was last seen to act
 	ActingSince  time.Time // when ActingBoot was first seen to act
 	MetAt        time.Time // when the two nodes were last known to have compared tables
-	AbsentSince  time.Time // when the other node was first seen to be away; zero while it is alive
+	AbsentSince  time.Time // when the other node was first seen to be unreachable; zero while it is alive
 	GoodbyeBoot  string    // the run of the other node's agent that said it would be back
 	Lingers      bool      // that run carries connections until its successor does
 	GoodbyeAt    time.Time // when it said so
@@ -191,46 +192,49 @@ type Contact struct {
 	// is replaced, never changed.
 	Drivers map[string]time.Time
 
-	Offer *Offer // what the other node could do for tasks at the last tick; nil while it is away
+	Offer *Offer // what the other node could do for tasks at the last tick; nil while it is unreachable
 }
 
-// NoteDrivers sets n.LostDrivers to the drivers that the live node n had and cannot use any more, and updates n.Contact. An
-// agent that is starting may have other drivers than the one before it, so only those count as lost that it reports as
-// broken: without them it cannot look after its tasks, and does not get ready.
+// NoteDrivers detects drivers that have stopped working on a live node. It lists them in LostDrivers, and saves the state of all drivers in
+// Contact for the next tick.
+//
+// A starting agent may have different drivers than its predecessor, so only the drivers that it reports as broken count as lost. It cannot
+// manage its tasks or become ready without them.
 func (n *Node) NoteDrivers(now time.Time) {
 	if n.State != StateStarting && n.hasSameDrivers() {
 		return // as at almost every tick
 	}
 
-	had := slices.Collect(maps.Keys(n.Contact.Drivers))
+	expected := slices.Collect(maps.Keys(n.Contact.Drivers))
 	if n.State == StateStarting {
-		had = n.brokenDrivers()
+		expected = n.brokenDrivers()
 	}
 
+	// Map each driver to the time at which it broke, or to the zero time if it works.
 	drivers := make(map[string]time.Time, len(n.Drivers))
-	for _, d := range n.Drivers {
-		drivers[d] = time.Time{}
+	for _, driver := range n.Drivers {
+		drivers[driver] = time.Time{}
 	}
 
-	for _, d := range had {
-		if n.HasDriver(d) {
+	for _, driver := range expected {
+		if n.HasDriver(driver) {
 			continue
 		}
 
-		since := n.Contact.Drivers[d]
+		since := n.Contact.Drivers[driver]
 		if since.IsZero() {
 			since = now
 		}
 		if n.LostDrivers == nil {
 			n.LostDrivers = map[string]time.Time{}
 		}
-		drivers[d], n.LostDrivers[d] = since, since
+		drivers[driver], n.LostDrivers[driver] = since, since
 	}
 
 	n.Contact.Drivers = drivers
 }
 
-// hasSameDrivers reports whether n.Contact has exactly the drivers that work now, and none of them as lost.
+// hasSameDrivers reports whether the node has the same working drivers as at the last tick, and has lost none.
 func (n *Node) hasSameDrivers() bool {
 	return len(n.Drivers) == len(n.Contact.Drivers) && !slices.ContainsFunc(n.Drivers, func(d string) bool {
 		lost, known := n.Contact.Drivers[d]
@@ -238,7 +242,7 @@ func (n *Node) hasSameDrivers() bool {
 	})
 }
 
-// brokenDrivers lists the drivers that the node names in its Fault.
+// brokenDrivers extracts the driver names from the node's Fault, which has the form "driver: why; driver: why".
 func (n *Node) brokenDrivers() (drivers []string) {
 	for _, fault := range strings.Split(n.Fault, "; ") {
 		if driver, _, ok := strings.Cut(fault, ": "); ok && !strings.Contains(driver, " ") {
@@ -268,8 +272,8 @@ func (w *World) SeesHalf() bool {
 	return 2*alive >= all
 }
 
-// SeesAllDataOf reports whether data binds every wanted slot of j to nodes that are up. Then no task of j can be doing well on
-// the other side of a partition, however many members are away.
+// SeesAllDataOf reports whether every wanted slot of the job is tied by its data to nodes that are up. If so, none of the job's tasks can
+// be running normally on the other side of a partition, no matter how many members are unreachable.
 func (w *World) SeesAllDataOf(j *record.Job) bool {
 	if j.Lifecycle().Global {
 		return false
@@ -283,7 +287,7 @@ func (w *World) SeesAllDataOf(j *record.Job) bool {
 	return true
 }
 
-// IsDrainOver reports whether n drains, and no longer waits for its tasks and data to move.
+// IsDrainOver reports whether the node's drain deadline has passed, so that it no longer waits for its tasks and data to move.
 func (w *World) IsDrainOver(n *Node) bool {
 	return n.Record != nil && !n.Record.DrainBy.IsZero() && !w.Now.Before(n.Record.DrainBy) && n.State != StateLeaving
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A slot that no node took is auctioned again after a pause, which grows. The pause ends early if a node changes so that it
-// may take the slot now. In a large cluster some task starts or ends all the time, so other changes must not end any pause.
+// A slot that no node accepted is auctioned again with increasing backoff. The backoff ends early if a node changes in a way that may let
+// it accept the slot. Other changes must not end the backoff, because tasks start and exit constantly in a large cluster.
 
-// An Offer is what a node could do for tasks at one tick.
+// An Offer captures a node's ability to accept tasks at one tick.
 type Offer struct {
 	Open    bool // the node took new tasks
 	Free    api.Resources
@@ -28,7 +28,7 @@ const (
 	OtherOffer                    // the node is new, takes tasks again, or has other labels or drivers
 )
 
-// Change compares the offer o, which is nil if the node was away, with the next offer of the same node.
+// Change reports whether and how a node's next offer improves on this one. The receiver is nil if the node was unreachable.
 func (o *Offer) Change(next *Offer) OfferChange {
 	switch {
 	case o == nil, next.Open && !o.Open, next.Record != o.Record, !slices.Equal(next.Drivers, o.Drivers):

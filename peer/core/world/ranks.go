@@ -8,9 +8,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Ranks lists the nodes that may coordinate the named job, whose record has that format, by descending rendezvous hash of
-// job and node. The first is the coordinator. Every node computes this by itself. Two nodes that see different members may
-// both act; the epochs of their awards decide which instance of a task stays.
+// Ranks lists the nodes that may coordinate the named job, by descending rendezvous hash of job and node. The first is the coordinator.
+// Nodes that cannot read the job's record format are left out.
+//
+// Every node computes the order independently, so two nodes that see different members may both act as coordinator. The epochs of their
+// awards then decide which instance of a task survives.
 func Ranks(job string, format int, nodes map[api.NodeID]*Node) []api.NodeID {
 	all := rankedNodes(job, format, nodes)
 	slices.SortFunc(all, ranked.compare)
@@ -21,8 +23,8 @@ func Ranks(job string, format int, nodes map[api.NodeID]*Node) []api.NodeID {
 	return out
 }
 
-// Ranks lists the nodes that may coordinate j, the coordinator first. For a job that runs at most once, that is only the
-// node that awards its tasks, or none while that is away. The caller must not change the list.
+// Ranks lists the nodes that may coordinate the job, starting with the coordinator. A job that runs at most once has a single designated
+// node, its awarder, and the list is empty while that node is unreachable. The caller must not modify the list.
 func (w *World) Ranks(j *record.Job) []api.NodeID {
 	if j.Lifecycle().AtMostOnce {
 		if w.Node(j.Awarder.Node).IsAwarderOf(j) {
@@ -36,7 +38,7 @@ func (w *World) Ranks(j *record.Job) []api.NodeID {
 	return w.RankCache.of(j, w.Nodes)
 }
 
-// Coordinator returns the node that coordinates j, or "" if none does or j is nil.
+// Coordinator returns the node that coordinates the job, or "" if there is none or the job is nil.
 func (w *World) Coordinator(j *record.Job) api.NodeID {
 	if j == nil {
 		return ""
@@ -88,8 +90,8 @@ func Rendezvous(key string, id api.NodeID) uint64 {
 	return mix(FNV1a(h, string(id)))
 }
 
-// A RankCache keeps the results of [Ranks] from one tick to the next, for as long as each is asked for in every tick and
-// the nodes stay the same. It pays because all nodes ask in every tick for the ranks of a job that waits.
+// A RankCache caches the results of [Ranks] across ticks. An entry is kept as long as it is used in every tick and the nodes do not change.
+// The cache is worthwhile because every node needs the ranks of every waiting job in every tick.
 type RankCache struct {
 	nodes     uint64                   // a hash of the nodes that may coordinate jobs
 	now, last map[rankKey][]api.NodeID // the ranks asked for in this tick, and in the one before
@@ -101,25 +103,26 @@ type rankKey struct {
 	format int
 }
 
-// Begin starts a tick with these nodes. It drops the ranks that were not asked for in the last tick, or all of them if
-// other nodes may coordinate jobs now.
+// Begin prepares the cache for a new tick. It evicts the entries that were not used in the last tick, or all entries if the set of possible
+// coordinators has changed.
 func (c *RankCache) Begin(nodes map[api.NodeID]*Node) {
-	was := c.nodes
+	previousHash := c.nodes
 	c.nodes = 0
 	c.last = c.now
 	c.now = map[rankKey][]api.NodeID{}
 
+	// Summing the hashes makes the result independent of map order.
 	for id, n := range nodes {
 		if n.Coordinates() {
 			c.nodes += mix(FNV1a(FNVOffset, string(id)) + uint64(n.ReadsFormat))
 		}
 	}
-	if c.nodes != was {
+	if c.nodes != previousHash {
 		c.last = nil
 	}
 }
 
-// of returns the ranks of j, and computes them only if the cache lacks them.
+// of returns the job's ranks, computing them only on a cache miss.
 func (c *RankCache) of(j *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
 	k := rankKey{j.Spec.Name, j.Format}
 	all, known := c.now[k]
@@ -161,18 +164,18 @@ func mix(x uint64) uint64 {
 // allows for two clocks that differ by [record.ClockLimit].
 const memberSpread = 2 * record.ClockLimit
 
-// IsAwarderOf reports whether n can award the tasks of j, a job that runs at most once and whose Awarder names n: n may
-// coordinate jobs, and has not left and joined again since it was named.
+// IsAwarderOf reports whether the node can currently award the tasks of a job that runs at most once. It must be called on the node named
+// in the job's Awarder field. That node qualifies if it may coordinate jobs, and has not left and rejoined since it was chosen.
 func (n *Node) IsAwarderOf(j *record.Job) bool {
 	return n.Joined == j.Awarder.Joined && n.Coordinates()
 }
 
-// AwarderRemains reports whether the node that awards the tasks of j, a job that runs at most once, is still the member
-// that it was when it was named. It need not be alive.
+// AwarderRemains reports whether the node that was chosen to award the tasks of an at-most-once job has been a member ever since. The node
+// need not be alive.
 func (w *World) AwarderRemains(j *record.Job) bool {
 	n := w.Node(j.Awarder.Node)
 	if n.Joined == 0 {
-		return w.Now.Sub(j.UpdatedAt).Abs() < memberSpread // its record may be on its way
+		return w.Now.Sub(j.UpdatedAt).Abs() < memberSpread // the node's member record may not have arrived yet
 	}
 	return n.IsMember() && n.Joined == j.Awarder.Joined
 }

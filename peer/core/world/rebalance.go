@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A Rebalancing is a user's request that a task move to a node which suits it better. Only the coordinator of its job has it, and
-// only until the auction: from then on the record of the slot says all, as in any other move.
+// A Rebalancing is a user's request to move a task to a better node. Only the job's coordinator keeps it, and only until the auction. After
+// that, the slot's assignment tracks the move like any other.
 type Rebalancing struct {
 	Epoch   uint64     // the attempt that is to move
 	To      api.NodeID // the node that is to get the slot
@@ -19,7 +19,7 @@ type Rebalancing struct {
 	Refusal string     // why that node has not taken the slot in the auction, or ""
 }
 
-// WhyStays returns why a rebalance must not move attempt a of j, or nil if it may. Rebalancing is optional, so it moves only tasks
+// WhyStays returns a reason if a rebalance must not move the assignment's task, or nil. Rebalancing is optional, so it moves only tasks
 // that can briefly run twice and that leave no data behind.
 func (w *World) WhyStays(j *record.Job, a *record.Assignment) *reason.Reason {
 	spec, slot := &j.Spec, a.Key.Slot
@@ -44,7 +44,7 @@ func (w *World) WhyStays(j *record.Job, a *record.Assignment) *reason.Reason {
 		return reason.New(reason.TiedByData)
 	case len(spec.HostPorts()) > 0, slices.Contains(spec.HostNamespaces, "network"):
 		return reason.New(reason.StaysAtAddress)
-	case spec.Pack: // it seeks the load that other tasks avoid, so they would follow each other for ever
+	case spec.Pack: // a packed task seeks the load that other tasks avoid, so they would chase each other forever
 		return reason.New(reason.StaysPacked)
 	case a.Paused():
 		return reason.New(reason.StaysPaused)
@@ -54,8 +54,8 @@ func (w *World) WhyStays(j *record.Job, a *record.Assignment) *reason.Reason {
 	return nil
 }
 
-// WhyUnsettled names a slot of j that is not served by one good instance of the current version, on a node where it can stay. It returns
-// nil if there is none. Only then may a rebalance move a task of j, which makes it move one at a time.
+// WhyUnsettled returns a reason that names a slot of the job which is not settled (see [World.IsSettled]), or nil if there is none. Slots
+// that will never run again are ignored. A rebalance waits for nil, so that it moves only one task of a job at a time.
 func (w *World) WhyUnsettled(j *record.Job) *reason.Reason {
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
@@ -66,7 +66,7 @@ func (w *World) WhyUnsettled(j *record.Job) *reason.Reason {
 	return nil
 }
 
-// IsSettled reports whether slot k of j is served by a good instance of the current version, on a node where it can stay.
+// IsSettled reports whether the slot has a healthy task that runs the job's current version and does not need to move.
 func (w *World) IsSettled(j *record.Job, k record.SlotKey) bool {
 	a := w.Slots(k)
 	if a == nil || !a.Good() || a.Hash != j.Hash {

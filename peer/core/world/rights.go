@@ -11,29 +11,30 @@ import (
 // Rights returns the facts about the cluster that package rights needs to decide what a token may do.
 func (w *World) Rights() *rights.Cluster { return w.Index.Rights() }
 
-// MayExec returns nil if the token who may run a command inside the attempt with that epoch at slot k. Otherwise it
-// returns a Forbidden error, or JobNotFound if there is no such slot.
-func (w *World) MayExec(who api.Token, k record.SlotKey, epoch uint64) error {
+// MayExec checks whether the token may run a command inside the task with the given slot and epoch. It returns a Forbidden error if not, or
+// JobNotFound if the slot does not exist.
+func (w *World) MayExec(token api.Token, k record.SlotKey, epoch uint64) error {
 	j, a := w.Index.Jobs[k.Job], w.Index.Slot(k)
 	if j == nil || a == nil {
 		return JobNotFound(k.Job)
 	}
 
+	// The task may run an older version of the job, so look up that version by its template hash.
 	var hashes []string
 	if a.Epoch() == epoch || a.Ran() == epoch {
 		hashes = append(hashes, a.Hash)
 	}
-	if e := a.Earlier; e != nil && e.Epoch == epoch {
-		hashes = append(hashes, e.Hash)
+	if earlier := a.Earlier; earlier != nil && earlier.Epoch == epoch {
+		hashes = append(hashes, earlier.Hash)
 	}
 
 	task := w.Index.VersionsWith(j, k.Incarnation, hashes)
 	task.Unknown = task.Unknown || len(hashes) == 0
-	return w.Rights().MayEnter(who, j.Spec, task)
+	return w.Rights().MayEnter(token, j.Spec, task)
 }
 
-// UnknownVolumes lists the named volumes of spec that the table has no record of and that no job mounts. It looks at the
-// first 16 slots only.
+// UnknownVolumes lists the named volumes in the spec that have no record in the table and that no job mounts. It checks only the first 16
+// slots.
 func (w *World) UnknownVolumes(spec api.Job) (names []string) {
 	for i := range min(max(spec.Replicas, 1), 16) { // the node that starts a task checks its volumes again
 		for _, v := range spec.NamedVolumes(i) {

@@ -9,8 +9,8 @@ import (
 // A MemorySample is one measurement of the memory of this node.
 type MemorySample struct {
 	Tasks map[string]api.Bytes // the working sets, by the id of the container
-	// Total is the memory of the machine, and Available what programs could still get of it. Both are 0 if they are not known, or say
-	// nothing about the node.
+	// Total is the host's memory, and Available is how much of it programs can still allocate. Both are 0 if they are unknown or do not
+	// apply to the node.
 	Total, Available api.Bytes
 }
 
@@ -30,7 +30,7 @@ func (s MemorySample) Other(capacity api.Bytes) api.Bytes {
 	return max(0, capacity-s.OfTasks()-s.Available)
 }
 
-// Free returns the lesser of the capacity less the working sets, and what the machine can give.
+// Free returns the memory left for tasks: the node's capacity minus the tasks' working sets, limited to what the host has available.
 func (s MemorySample) Free(capacity api.Bytes) api.Bytes {
 	return max(0, capacity-s.OfTasks()-s.Other(capacity))
 }
@@ -39,37 +39,38 @@ func (s MemorySample) Free(capacity api.Bytes) api.Bytes {
 type CPUSample struct {
 	At    time.Time
 	Tasks map[string]TaskCPU // by the id of the container
-	// Cores is how many the machine has, and Idle is their total idle time. Both are 0 if they are not known, or say nothing about the
-	// node.
+	// Cores is the host's number of cores, and Idle is their total idle time. Both are 0 if they are unknown or do not apply to the node.
 	Cores int
 	Idle  time.Duration
 }
 
 // TaskCPU is the part of one task in a CPUSample.
 type TaskCPU struct {
-	Total    time.Duration // for how long CPUs have worked for it
+	Total    time.Duration // the CPU time that the task has used
 	Reserved api.CPUs
 }
 
-// BusySince returns the unreserved CPU use between an earlier sample and s. It adds what tasks used beyond their reservations to what
+// BusySince returns the average unreserved CPU use since an earlier sample. That is what tasks used beyond their reservations, plus what
 // processes outside orch used.
 func (s CPUSample) BusySince(before CPUSample, capacity api.CPUs) api.CPUs {
-	mean := func(d time.Duration) api.CPUs {
+	averageCPUs := func(d time.Duration) api.CPUs {
 		return api.CPUs(float64(api.Core) * max(0, d).Seconds() / s.At.Sub(before.At).Seconds())
 	}
 
-	var ofTasks, busy api.CPUs
+	var usedByTasks, busy api.CPUs
 	for id, t := range s.Tasks {
-		used := mean(t.Total - before.Tasks[id].Total)
-		ofTasks += used
+		used := averageCPUs(t.Total - before.Tasks[id].Total)
+		usedByTasks += used
 		busy += max(0, used-t.Reserved)
 	}
+
+	// Without comparable host counters, the use outside orch is unknown.
 	if s.Cores == 0 || s.Cores != before.Cores {
 		return busy
 	}
 
-	// A node may offer more CPUs than its machine has. It is saturated when the machine is.
+	// A node may advertise more CPUs than its host has. Scale the result so that a saturated host means a saturated node.
 	usable := min(capacity, api.CPUs(s.Cores)*api.Core)
-	busy += max(0, usable-ofTasks-mean(s.Idle-before.Idle))
+	busy += max(0, usable-usedByTasks-averageCPUs(s.Idle-before.Idle))
 	return api.CPUs(float64(busy) * float64(capacity) / float64(max(1, usable)))
 }

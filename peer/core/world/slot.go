@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A Condition says how a wanted slot stands, and so whether the scheduler has to place it.
+// A Condition is the scheduling status of a wanted slot. It determines whether the scheduler has to place the slot.
 type Condition int
 
 // The conditions.
@@ -18,7 +18,7 @@ const (
 	Unserved  Condition = iota // nobody has the slot, so it has to be placed
 	Undecided                  // the slot has to wait: its owner may come back, or is stopping the task
 	Served                     // a live node has the slot
-	Done                       // the slot's batch task is complete, for ever
+	Done                       // the slot's batch task is complete, forever
 	Spent                      // the slot must not run again: its only attempt is over or lost, or its program has ended by itself
 )
 
@@ -30,19 +30,18 @@ const (
 	healWait = 10 * time.Second
 )
 
-// Condition says how slot k of j stands. It is
+// Condition returns the scheduling status of a slot. The slot is
 //
 //   - Done when its batch task is complete, even if its node dies;
 //   - Spent when its task has ended, or is lost, and must not start again;
 //   - Served when its owner is alive and has it in a live state;
-//   - Undecided while its owner is away but may come back, or is stopping a task that must never have two instances. With
+//   - Undecided while its owner is unreachable but may come back, or is stopping a task that must never have two instances. With
 //     on_partition "freeze" it is also Undecided while this node has not compared tables with the owner, which may know of
-//     a later attempt on a node that is out of reach;
+//     a later attempt on a node that is unreachable;
 //   - Unserved otherwise.
 //
-// An owner that has not got the task running after twice its start timeout, and the pause before a restart, does not serve
-// the slot, whatever its record says. Frozen slots are left to such an owner all the same, since the task may run there
-// without others hearing of it.
+// A slot also counts as Unserved if its task is not running after twice the start timeout plus the restart delay, regardless of its
+// recorded state. Frozen slots are exempt, because their task may be running without other nodes knowing.
 func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 	a := w.Slots(k)
 	switch {
@@ -67,6 +66,7 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 			return Undecided // it may only be cut off: the slot is free once its owner leaves or is removed
 		}
 
+		// When a partition heals, the owner's records can arrive before gossip reports it alive. Treat a fresh record as a sign of life.
 		changed := w.Changed(k)
 		partitionMayBeHealing := !owner.Left && changed.Sub(owner.AbsentSince) > healGap && w.Now.Sub(changed) < healWait
 		if partitionMayBeHealing {
@@ -89,14 +89,14 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 	return Served
 }
 
-// endsBeforeNext reports whether a is stopping and must exit before its slot is placed again. That includes a preempted task, which
-// would otherwise keep running until its replacement is good.
+// endsBeforeNext reports whether the assignment's task is stopping and must exit before its slot is placed again. That includes a preempted
+// task, which would otherwise keep running until its replacement is healthy.
 func endsBeforeNext(j *record.Job, a *record.Assignment) bool {
 	return a.State == api.Stopping && (j.Spec.StopFirst() || a.Preempted())
 }
 
-// conditionAtMostOnce is [World.Condition] for a slot that runs at most once and has the record a. Only a declined award
-// frees such a slot: after any other, the task may have run.
+// conditionAtMostOnce implements [World.Condition] for a job that runs at most once. Such a slot can be placed again only if its node
+// declined it. In every other case, the task may already have run.
 func (w *World) conditionAtMostOnce(j *record.Job, a *record.Assignment) Condition {
 	switch {
 	case a.Declined:
@@ -118,9 +118,9 @@ func (w *World) conditionAtMostOnce(j *record.Job, a *record.Assignment) Conditi
 	return Served
 }
 
-// abandoned reports whether the slot of attempt a need not wait for its absent owner, because its volumes were promoted on
-// another node and the cluster has at most two members. In a larger cluster the slot waits, since an owner that is only cut
-// off uses that time to stop its tasks.
+// abandoned reports whether a slot can stop waiting for its unreachable owner. That requires that its volumes were promoted on another
+// node, and that the cluster has at most two members. In a larger cluster the slot keeps waiting, because a partitioned owner needs that
+// time to stop its tasks.
 func (w *World) abandoned(j *record.Job, a *record.Assignment) bool {
 	primary, members := w.PromotedVolume(j, a.Key), 0
 	if primary == nil || primary.Failover.Node != a.Owner() || j.Spec.Frozen() {
@@ -132,10 +132,10 @@ func (w *World) abandoned(j *record.Job, a *record.Assignment) bool {
 			members++
 		}
 	}
-	return members <= 2 || w.Bug == planted.SkipsOldLease
+	return members <= 2 || w.Bug == planted.SkipsOldLease // only the simulator plants bugs
 }
 
-// WhyUnserved says why a slot of j is unserved. The record of the slot is a, or nil if it was never placed.
+// WhyUnserved explains why a slot has no running task. The assignment is nil if the slot was never placed.
 func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case a == nil:
@@ -150,34 +150,35 @@ func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason 
 		return reason.New(reason.TaskWas, a.State)
 	}
 
+	// The assignment is still live, so the problem is with its node.
 	n := w.Node(a.Owner())
-	who := n.NameOr("node " + n.ID.Short())
+	nodeName := n.NameOr("node " + n.ID.Short())
 	switch {
 	case n.Left:
-		return reason.New(reason.OwnerLeft, who)
+		return reason.New(reason.OwnerLeft, nodeName)
 	case n.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone:
-		return reason.New(reason.OwnerLate, who)
+		return reason.New(reason.OwnerLate, nodeName)
 	case n.Reason == "":
-		return reason.New(reason.OwnerFailed, who)
+		return reason.New(reason.OwnerFailed, nodeName)
 	}
-	return reason.New(reason.OwnerFailedAs, who, n.Reason, n.AbsentSince.UTC().Format("15:04:05.000Z"))
+	return reason.New(reason.OwnerFailedAs, nodeName, n.Reason, n.AbsentSince.UTC().Format("15:04:05.000Z"))
 }
 
 // DriverGrace is how long tasks stay on a node whose driver stopped working.
 const DriverGrace = time.Minute
 
-// WhyMove says why the attempt a, which runs the current version of j, should move to another node: its data is elsewhere,
-// or its node drains, has lost the driver or does not meet the job's constraints. It returns nil if the attempt may stay,
-// as it always does on the only node with its data.
+// WhyMove returns a reason if an up-to-date task should move to another node, or nil if it may stay. A task moves if its data is elsewhere,
+// or if its node is draining, has lost the driver, or violates the job's placement rules. A task on the only node with its data always
+// stays.
 func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
 	j = j.ForSlot(a.Key.Slot)
-	h := w.Holders(j, a.Key)
-	if h != nil {
-		has := slices.Contains(h.Nodes, a.Owner())
+	holders := w.Holders(j, a.Key)
+	if holders != nil {
+		onHolder := slices.Contains(holders.Nodes, a.Owner())
 		switch {
-		case !has && w.AnyUp(h):
-			return h.Why
-		case !has, slices.Contains(w.EligibleHolders(h), a.Owner()):
+		case !onHolder && w.AnyUp(holders):
+			return holders.Why
+		case !onHolder, slices.Contains(w.EligibleHolders(holders), a.Owner()): // no better node is available
 			return nil
 		}
 	}
@@ -185,14 +186,16 @@ func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
 	if n := w.Node(a.Owner()); n.Moving() {
 		return reason.New(reason.NodeMoving, n.NameOr("node"), n.State)
 	}
-	if why := w.WhyDriverLost(j, a); why != nil || h != nil {
+
+	// Placement rules do not apply to a task that is tied to its node.
+	if why := w.WhyDriverLost(j, a); why != nil || holders != nil {
 		return why
 	}
 	return w.WhyMisplaced(j, a)
 }
 
-// WhyDriverLost says that the owner of attempt a has been unable to use the driver of j for [DriverGrace], or returns nil.
-// A task that runs there has to move, and one that is starting there will never run.
+// WhyDriverLost returns a reason if the job's driver has been broken on the assignment's node for at least [DriverGrace], or nil. A task
+// that is running there has to move, and a task that is starting there will never run.
 func (w *World) WhyDriverLost(j *record.Job, a *record.Assignment) *reason.Reason {
 	since, lost := w.Node(a.Owner()).LostDrivers[j.Spec.Driver]
 	if !lost || w.Now.Sub(since) < DriverGrace {
@@ -201,13 +204,13 @@ func (w *World) WhyDriverLost(j *record.Job, a *record.Assignment) *reason.Reaso
 	return reason.New(reason.DriverLost, j.Spec.Driver)
 }
 
-// EarlierOf returns the attempt that goes on serving a slot while a new attempt starts, for the record of the new one. The
-// slot's record so far is a, or nil. It returns nil if nothing serves the slot.
+// EarlierOf returns the instance that will keep serving a slot while a replacement starts, or nil if there is none. It takes the slot's
+// current assignment, which may be nil. The caller stores the result in the replacement's assignment.
 func (w *World) EarlierOf(a *record.Assignment) *record.Earlier {
 	switch {
 	case a == nil || a.Unreadable:
 		return nil
-	case a.State != api.Running, a.Replaces != "" && a.Earlier != nil:
+	case a.State != api.Running, a.Replaces != "" && a.Earlier != nil: // the current attempt has not taken over from its predecessor
 		return a.Earlier
 	case !w.Node(a.Owner()).Up():
 		return nil
@@ -218,8 +221,8 @@ func (w *World) EarlierOf(a *record.Assignment) *record.Earlier {
 	}
 }
 
-// Earlier returns the older attempt that still serves slot k of j while the latest one is not good. It returns nil if there
-// is none, if it does not run, if its node is gone, or if the slot is not wanted.
+// Earlier returns the previous instance that still serves the slot until its replacement is healthy. It returns nil if there is no such
+// instance, if the instance is not running or its node is dead, or if the slot is no longer wanted.
 func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
 	a := w.Slots(k)
 	if a == nil || a.Earlier == nil || a.Earlier.StartedAt.IsZero() || !w.Wants(j, k.Slot) {
@@ -231,12 +234,12 @@ func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
 	return a.Earlier
 }
 
-// MayReclaim reports whether this node may take a slot back after a partition for its attempt mine, which another node has
-// replaced. It may if the scheduler would leave that attempt where it is.
+// MayReclaim reports whether this node may take back a slot that was given to another node during a partition. The assignment is this
+// node's own, which was superseded. The slot may be reclaimed if the scheduler would have no reason to move that assignment.
 //
-// A slot that is frozen, runs at most once or has data on its node is never reclaimed. Such a slot is not replaced merely
-// because its node is out of reach, so a user or a failover has moved it, and it stays moved. The records of that move are
-// not consulted, since they may arrive later than the slot's.
+// A slot that is frozen, runs at most once or has local data is never reclaimed. Such a slot is not replaced just because its node is
+// unreachable, so a user or a failover must have moved it. The records of that move are not checked, because they may arrive after the
+// slot's record.
 func (w *World) MayReclaim(j *record.Job, mine *record.Assignment) bool {
 	k := mine.Key
 	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.Index.CanRead(k.Job) {
@@ -246,18 +249,19 @@ func (w *World) MayReclaim(j *record.Job, mine *record.Assignment) bool {
 		return false
 	}
 
+	// Evaluate placement in a copy of the world in which this node owns the slot again.
 	reclaimed := *w
 	reclaimed.Surpluses = nil
-	reclaimed.Slots = func(of record.SlotKey) *record.Assignment {
-		if of == k {
+	reclaimed.Slots = func(slot record.SlotKey) *record.Assignment {
+		if slot == k {
 			return mine
 		}
-		return w.Slots(of)
+		return w.Slots(slot)
 	}
 	return reclaimed.WhyMove(j, mine) == nil && reclaimed.WhyNoNetwork(j, mine) == nil
 }
 
-// sharesAllData reports whether all data of slot k of j, if it has any, is known to be on network storage.
+// sharesAllData reports whether all of the slot's data is known to be on network storage. It returns true for a slot without data.
 func (w *World) sharesAllData(j *record.Job, k record.SlotKey) bool {
 	pin := w.Pins(k.Pin())
 	isLocalDirectory := func(path string) bool { return pin == nil || !slices.Contains(pin.Shared, path) }
@@ -269,7 +273,7 @@ func (w *World) sharesAllData(j *record.Job, k record.SlotKey) bool {
 	return !slices.ContainsFunc(j.Spec.Data(), isLocalDirectory) && !slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), isLocalVolume)
 }
 
-// AwaitsDisk reports whether that node owns slot k and waits for the file system with the slot's data to be mounted.
+// AwaitsDisk reports whether the node owns the slot and is waiting for the file system with the slot's data to be mounted.
 func (w *World) AwaitsDisk(k record.SlotKey, node api.NodeID) bool {
 	a := w.Slots(k)
 	return a != nil && a.AwaitsDisk() && a.Owner() == node

@@ -30,10 +30,10 @@ const (
 	TagStale     = "o"  // "1" while the node's view is not current
 	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
 	TagSnap      = "sn" // "1" if the node's container engine was installed from snap
-	TagOldAgents = "g"  // how many old agents stay for their connections; missing if none does, or there is no room
+	TagOldAgents = "g"  // how many old agents stay for their connections; missing if none does, or the tags are full
 )
 
-// ReadTags fills in the fields of n that the node gossips about itself, from its tags.
+// ReadTags fills in the node's fields from the tags that it gossips.
 func (n *Node) ReadTags(tags map[string]string) {
 	n.Name = tags[TagName]
 	n.State = tags[TagState]
@@ -56,21 +56,24 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.OldAgents, _ = strconv.Atoi(tags[TagOldAgents])
 
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
+
+	// TagKeeps is a feature level. Each level includes the features of the lower ones.
 	n.SetsAside = tags[TagKeeps] != ""
 	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
 	n.MovesAnonymous = n.MovesByVolume && tags[TagKeeps] != "2"
-	n.MeasuresCPU = n.MovesAnonymous // both came with 0.6.0, and the tags have no room for another one
+	n.MeasuresCPU = n.MovesAnonymous // both came with 0.6.0, and the tags have no space for another one
 	n.KnowsSpares = KnowsSilence(tags)
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
 }
 
-// KnowsSilence reports whether a node with these tags detects silent nodes, and reclaims its tasks from spares. That came with 0.6.0.
+// KnowsSilence reports whether a node with these tags detects unresponsive nodes, and takes its tasks back from spares. Both features were
+// added in 0.6.0, which gossips feature level 3 in [TagKeeps].
 func KnowsSilence(tags map[string]string) bool {
 	return !slices.Contains([]string{"", "1", "2"}, tags[TagKeeps])
 }
 
-// Reserve corrects the gossiped figures of n with the reservations in the table, keeping whichever shows less free capacity. The table
-// shows new tasks sooner than gossip, but omits tasks that are stopping.
+// Reserve corrects the node's gossiped free capacity and task count with the reservations in the table, keeping whichever shows more load.
+// The table shows new tasks sooner than gossip, but omits tasks that are stopping.
 func (n *Node) Reserve(r index.Reserved) {
 	left := n.Capacity.Sub(r.Resources).Max(api.Resources{})
 	n.Free = api.Resources{CPUs: min(n.Free.CPUs, left.CPUs), Memory: min(n.Free.Memory, left.Memory)}
@@ -92,8 +95,8 @@ func OnlyFiguresDiffer(a, b map[string]string) bool {
 // [TagReads].
 func IsFirstRelease(tags map[string]string) bool { return tags[TagReads] == "" }
 
-// EncodeVersion returns the value of [TagVersion], such as "0.4.0+1a2b3c4". The commit is shortened, and written as the build
-// metadata of Semantic Versioning: there is no room for another tag, and earlier releases show the whole as the version.
+// EncodeVersion returns the value of [TagVersion], such as "0.4.0+1a2b3c4". The short commit is appended as SemVer build metadata, because
+// there is no space for another tag. Older versions of orch display the whole string as the version.
 func EncodeVersion(version, commit string) string {
 	if commit == "" {
 		return version
@@ -101,11 +104,11 @@ func EncodeVersion(version, commit string) string {
 	return fmt.Sprintf("%s+%.7s", version, commit)
 }
 
-// maxCPUs is the most that api.CPUs can be in JSON. A greater figure from another node would make every API response that
-// contains it unreadable.
+// maxCPUs is the largest api.CPUs value that is valid in JSON. A larger value from another node would make every API response that contains
+// it unreadable.
 const maxCPUs = int64(1e6 * api.Core)
 
-// EncodeResources returns r as the value of a tag: millicores and whole MiB, such as "2000/4096".
+// EncodeResources formats resources as a tag value in millicores and whole MiB, such as "2000/4096".
 func EncodeResources(r api.Resources) string {
 	return fmt.Sprintf("%d/%d", int64(r.CPUs), int64(r.Memory)>>20)
 }

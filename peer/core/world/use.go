@@ -8,7 +8,7 @@ import (
 
 // This file reports the memory and CPU in use, as recorded in the table. Usage only ranks bids; reservations decide whether a task fits.
 
-// WorkingSetOf returns the mean working set of those tasks of j that have a figure in the table, or 0 if none has.
+// WorkingSetOf returns the mean memory use of the job's tasks that have reported one, or 0 if none has. The result is cached.
 func (w *World) WorkingSetOf(j *record.Job) api.Bytes {
 	if mean, known := w.workingSets[j]; known || w.Index == nil {
 		return mean

@@ -10,9 +10,10 @@ import (
 )
 
 // A named volume has one record for each container engine that has it. The primary is the one that tasks use; others are
-// replicas, or old data that tasks have left behind.
+// copies, or old data that tasks have left behind.
 
-// PrimaryOf returns the record of the named volume that tasks have to use, or nil if the volume binds them to no node.
+// PrimaryOf returns the record of the named volume's primary, which holds the data that tasks must use. It returns nil if the volume does
+// not tie tasks to a node.
 func (w *World) PrimaryOf(name string) *record.Volume {
 	if w.Volumes == nil {
 		return nil
@@ -20,9 +21,9 @@ func (w *World) PrimaryOf(name string) *record.Volume {
 	return record.PrimaryOf(w.Volumes(name))
 }
 
-// PrimaryFor is like [World.PrimaryOf] for slot k of j, but corrects nodes of version 0.2.0. Those record the data of
-// every volume driver but Docker's own as being on the network. If j says that the volume stays on its node, the primary is
-// where the task ran last.
+// PrimaryFor is like [World.PrimaryOf], but works around records written by version 0.2.0. That version marks every volume with a
+// third-party driver as network storage, which has no primary. If the job declares that the volume is local, the primary is taken to be on
+// the node where the slot last ran.
 func (w *World) PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume {
 	primary := w.PrimaryOf(name)
 	if primary != nil || w.Volumes == nil || !j.Spec.StaysOnNode(name) {
@@ -34,16 +35,18 @@ func (w *World) PrimaryFor(j *record.Job, k record.SlotKey, name string) *record
 		return nil
 	}
 
-	on := w.Node(last.Owner())
-	onOwner := func(v *record.Volume) bool { return !v.Replica && (v.Node == on.ID || v.Key.Engine == on.Engine()) }
+	owner := w.Node(last.Owner())
+	onOwner := func(v *record.Volume) bool {
+		return !v.Replica && (v.Node == owner.ID || v.Key.Engine == owner.Engine())
+	}
 	if i := slices.IndexFunc(records, onOwner); i >= 0 {
 		return records[i]
 	}
 	return nil
 }
 
-// LacksPrimary reports whether the named volume has replicas although a user has removed its primary. No task starts with
-// the volume then, neither with an empty one nor with data that tasks left long ago.
+// LacksPrimary reports whether a user has removed the named volume's primary while copies remain. No task may then start with the volume,
+// because it would get an empty volume or outdated data.
 func (w *World) LacksPrimary(name string) bool {
 	return w.Volumes != nil && record.LacksPrimary(w.Volumes(name))
 }
@@ -62,8 +65,8 @@ func (w *World) HasData(name string) bool {
 	})
 }
 
-// NodesWith lists the nodes that use the engine of the volume v, sorted, or the node that wrote the record if there is
-// none. The list is never empty.
+// NodesWith returns the sorted nodes that use the container engine on which the volume is stored. If there are none, it returns the node
+// named in the record, so the list is never empty.
 func (w *World) NodesWith(v *record.Volume) (out []api.NodeID) {
 	for id, n := range w.Nodes {
 		if n.Engine() == v.Key.Engine && !n.Left {
@@ -77,50 +80,49 @@ func (w *World) NodesWith(v *record.Volume) (out []api.NodeID) {
 	return out
 }
 
-// NodeOfVolume returns the node that looks after the volume v. Of several nodes that share its engine, that is the first
-// one that is up, or else the first.
+// NodeOfVolume returns the node that manages the volume. If several nodes share the volume's engine, it returns the first one that is up,
+// or simply the first if all are down.
 func (w *World) NodeOfVolume(v *record.Volume) api.NodeID {
-	with := w.NodesWith(v)
-	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
-		return with[i]
+	nodes := w.NodesWith(v)
+	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
+		return nodes[i]
 	}
-	return with[0]
+	return nodes[0]
 }
 
-// NodeOfEngine returns the node that looks after the volumes of a container engine, or nil if no node uses that engine any
-// more.
+// NodeOfEngine returns the node that manages a container engine's volumes, or nil if no node uses the engine anymore.
 func (w *World) NodeOfEngine(engine string) *Node {
-	with := w.NodesWith(&record.Volume{Key: record.VolumeKey{Engine: engine}})
-	if with[0] == "" {
+	nodes := w.NodesWith(&record.Volume{Key: record.VolumeKey{Engine: engine}})
+	if nodes[0] == "" { // NodesWith found no node, and fell back to the empty Node field
 		return nil
 	}
-	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
-		return w.Node(with[i])
+	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
+		return w.Node(nodes[i])
 	}
-	return w.Node(with[0])
+	return w.Node(nodes[0])
 }
 
-// IsReachable reports whether a node that has the volume v is up.
+// IsReachable reports whether any node with access to the volume is up.
 func (w *World) IsReachable(v *record.Volume) bool {
 	return slices.ContainsFunc(w.NodesWith(v), func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
-// DescribeVolume says, for users, which node has the volume v.
+// DescribeVolume returns a message for users that names the node which stores the volume.
 func (w *World) DescribeVolume(v *record.Volume) *reason.Reason {
 	name := cmp.Or(v.NodeName, v.Node.Short())
-	if with := w.NodesWith(v); !slices.Contains(with, v.Node) {
-		name = w.NameOf(with[0]) // the engine has got another node since
+	if nodes := w.NodesWith(v); !slices.Contains(nodes, v.Node) {
+		name = w.NameOf(nodes[0]) // a different node uses the engine now
 	}
 	return reason.New(reason.HasVolume, name, v.Key.Name)
 }
 
-// VolumeNotFound returns the error that there is no volume of that name.
+// VolumeNotFound returns the API error for an unknown volume.
 func VolumeNotFound(name string) error {
 	return api.Errorf(api.VolumeNotFound, "volume %.80q not found", name).WithHint(reason.TryVolumes)
 }
 
-// GroupOf returns the volume group of a slot: the slots and volumes that have to move with it. Those are its volumes, the
-// slots that mount one of them or share its network, their volumes, and so on.
+// GroupOf returns a slot's volume group: all slots and volumes that must stay on the same node as the slot. It follows shared volumes and
+// shared networks transitively.
 func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 	add := func(k record.SlotKey) {
 		if !slices.Contains(group.Slots, k) {
@@ -155,6 +157,8 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 	}
 
 	slices.SortFunc(group.Slots, record.SlotKey.Compare)
+
+	// List the volumes that have no data yet separately.
 	all := slices.Sorted(slices.Values(group.Volumes))
 	group.Volumes = nil
 	for _, name := range all {
@@ -170,7 +174,7 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 // CanMigrate reports whether the node is up and can send and receive volumes. Nodes of version 0.2.0 cannot.
 func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRead(api.FormatThree) }
 
-// IsActiveOn reports whether slot k has an attempt that has not ended on a node with that engine.
+// IsActiveOn reports whether the slot has an unfinished task on a node that uses the given container engine.
 func (w *World) IsActiveOn(k record.SlotKey, engine string) bool {
 	a := w.Slots(k)
 	return a != nil && !a.State.Final() && w.Node(a.Owner()).Engine() == engine

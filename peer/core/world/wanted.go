@@ -10,17 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Wants reports whether slot i of j should be running or complete now. For a global job that depends on the node to which
-// the slot belongs.
-func (w *World) Wants(j *record.Job, i int) bool {
-	if !j.Wants(i) || !j.Lifecycle().Global {
-		return j.Wants(i)
+// Wants reports whether the job's slot with the given number should be running or complete now. For a global job, that depends on the node
+// to which the slot belongs.
+func (w *World) Wants(j *record.Job, slot int) bool {
+	if !j.Wants(slot) || !j.Lifecycle().Global {
+		return j.Wants(slot)
 	}
-	n := w.nodeOfGlobalSlot(i)
+	n := w.nodeOfGlobalSlot(slot)
 	return n != nil && w.WantsOn(j, n, false)
 }
 
-// Wanted yields the numbers of the slots that j wants now, in ascending order.
+// Wanted yields the numbers of the job's slots that should be running or complete now, in ascending order.
 func (w *World) Wanted(j *record.Job) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if !j.Lifecycle().Global {
@@ -36,10 +36,12 @@ func (w *World) Wanted(j *record.Job) iter.Seq[int] {
 	}
 }
 
-// WantsOn reports whether the global job j wants a task on n. The caller sets runs if it knows that one runs there,
-// whatever the slot's record says. A node that takes no new tasks, or cannot run them, keeps the task that it has. If a
-// task has failed, its node tries again, and users are told if it cannot.
-func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
+// WantsOn reports whether a global job should have a task on the node. The caller sets isRunning if it knows that a task is running there,
+// regardless of the assignment.
+//
+// A node that is cordoned or cannot run the job gets no new task, but keeps an existing one. A failed task is still wanted, so that its
+// node retries and users are told if that fails.
+func (w *World) WantsOn(j *record.Job, n *Node, isRunning bool) bool {
 	j = j.ForSlot(api.NodeIndex(n.ID))
 	if n.PresenceAt(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.WhyMisfit(j, n) != nil {
 		return false
@@ -47,10 +49,10 @@ func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
 
 	a := w.Slots(j.Slot(api.NodeIndex(n.ID)))
 	switch {
-	case runs, a != nil && (a.State.Live() || a.State == api.Stopping):
+	case isRunning, a != nil && (a.State.Live() || a.State == api.Stopping):
 		return true
 	case !n.Coordinates():
-		return false // it is starting, or away
+		return false // the node is starting or unreachable
 	case a != nil && a.State == api.Failed:
 		return true
 	case a != nil && a.Declined && a.IsCurrent(j) && w.Now.Sub(a.FinishedAt).Abs() < ImageAbsentFor:
@@ -78,19 +80,19 @@ func (w *World) globalSlots() []int {
 	return w.globalOrder
 }
 
-// nodeOfGlobalSlot returns the node to which slot i of every global job belongs, or nil if that node is not known.
+// nodeOfGlobalSlot returns the node to which a slot number of a global job belongs, or nil if that node is unknown.
 func (w *World) nodeOfGlobalSlot(i int) *Node {
-	w.globalSlots()
+	w.globalSlots() // fills globalNodes
 	return w.Nodes[w.globalNodes[i]]
 }
 
-// IsToRun reports whether slot k of j runs or is about to, as opposed to being stopped or over.
+// IsToRun reports whether the slot's task is running or should start, as opposed to being stopped or finished.
 func (w *World) IsToRun(j *record.Job, k record.SlotKey) bool {
 	condition := w.Condition(j, k)
 	return w.Wants(j, k.Slot) && condition != Done && condition != Spent
 }
 
-// IsDown reports whether j is a service none of whose tasks runs or starts.
+// IsDown reports whether the job is a service with no running or starting task.
 func (w *World) IsDown(j *record.Job) bool {
 	if j.Lifecycle().Batch {
 		return false
@@ -103,17 +105,18 @@ func (w *World) IsDown(j *record.Job) bool {
 	return true
 }
 
-// AwaitsNode reports whether nothing serves slot k of j, and it does not pause after a failure.
+// AwaitsNode reports whether the slot is ready to be placed: no instance serves it, and it is not backing off after a failure.
 func (w *World) AwaitsNode(j *record.Job, k record.SlotKey) bool {
 	if w.Condition(j, k) != Unserved || w.Earlier(j, k) != nil {
 		return false
 	}
 	a := w.Slots(k)
-	pauses := a != nil && a.State == api.Failed && a.IsCurrent(j) && w.Now.Sub(w.Changed(k)) < bidding.Backoff(a.Failures, 0.5)
-	return !pauses
+	inBackoff := a != nil && a.State == api.Failed && a.IsCurrent(j) && w.Now.Sub(w.Changed(k)) < bidding.Backoff(a.Failures, 0.5)
+	return !inBackoff
 }
 
-// AppendAwaitingNode appends the numbers of the slots of j that await a node, in ascending order, until there are limit.
+// AppendAwaitingNode appends the numbers of the job's slots that are ready to be placed, in ascending order. It stops when the slice's
+// length reaches the limit.
 func (w *World) AppendAwaitingNode(slots []int, j *record.Job, limit int) []int {
 	for i := range w.Wanted(j) {
 		if len(slots) >= limit {

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A World is what a node knows of the cluster at one instant. Reading it changes nothing in the core, and it stays as it is
-// while the core goes on. Only one goroutine at a time may use it, since it fills caches.
+// A World is one node's view of the cluster at one instant. Reading it does not affect the core, and it stays unchanged while the core
+// continues. It is not safe for concurrent use, because its methods fill caches.
 type World struct {
 	Self     api.NodeID     // the id of this node
 	NodeName string         // the name of this node
@@ -83,7 +83,7 @@ func (w *World) NameOf(id api.NodeID) string {
 	return id.Short()
 }
 
-// DescribeWriter returns the name of the node that wrote the record with stamp s, and its release if that is known.
+// DescribeWriter returns the name of the node that wrote a stamped record, followed by its version of orch if that is known.
 func (w *World) DescribeWriter(s gossip.Stamp) string {
 	name := w.Index.WriterName(s)
 	if version := w.Node(record.WriterID(s)).Version; version != "" {
@@ -92,11 +92,11 @@ func (w *World) DescribeWriter(s gossip.Stamp) string {
 	return name
 }
 
-// Ready returns nil if this node acts, and otherwise the error that tells a client why it does not.
+// Ready returns nil if this node is ready. Otherwise it returns an API error that explains why not.
 func (w *World) Ready() error { return NotReadyError(w.NodeName, w.NotReady) }
 
-// NotReadyError returns the error that the named node is not ready for that reason, which asks the client to retry after a
-// second. It returns nil if why is nil.
+// NotReadyError returns the API error for a node that is not ready, or nil if the reason is nil. The error asks the client to retry after a
+// second.
 func NotReadyError(node string, why *reason.Reason) error {
 	if why == nil {
 		return nil
