@@ -11,10 +11,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Anonymous volumes follow their task, but do not bind it as named volumes do. While their node can send them, the task starts only
-// there, and that node migrates them first if the task has to leave. If it cannot send them, the task starts elsewhere without them.
+// Anonymous volumes follow their task, but do not tie it to a node as named volumes do. As long as their node can send them, the task
+// starts only on that node, and they migrate first if the task has to leave. If their node cannot send them, the task starts elsewhere
+// without them.
 
-// AnonymousRules say when anonymous volumes follow their task to another node, and which of them a new container mounts.
+// AnonymousRules decide when anonymous volumes follow their task to another node, and which of them a new container mounts.
 type AnonymousRules struct {
 	facts  anonymousFacts
 	index  *index.Index
@@ -22,7 +23,7 @@ type AnonymousRules struct {
 	nodes  map[api.NodeID]*world.Node
 }
 
-// anonymousFacts is what [AnonymousRules] ask of a [world.World].
+// anonymousFacts is the part of [world.World] that [AnonymousRules] use.
 type anonymousFacts interface {
 	AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousSet
 	AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet
@@ -38,12 +39,13 @@ type anonymousFacts interface {
 	SharedWith(j *record.Job, k record.SlotKey) (all []world.SharedSet)
 }
 
-// Anonymous returns the AnonymousRules for the cluster that w shows.
+// Anonymous returns the AnonymousRules for the given view of the cluster.
 func Anonymous(w *world.World) AnonymousRules {
 	return AnonymousRules{facts: w, index: w.Index, engine: w.Engine, nodes: w.Nodes}
 }
 
-// Following returns the anonymous volumes of slot k of j if the task must not start anywhere without them, and else nil.
+// Following returns the slot's anonymous volumes if they must accompany its task to any new node. It returns nil if there are none, or if
+// the task may start without them.
 func (r AnonymousRules) Following(j *record.Job, k record.SlotKey) *record.AnonymousSet {
 	set := r.facts.AnonymousOf(j, k)
 	if set == nil || !r.facts.IsWithinReach(j, set) || r.WhyStay(set) != nil {
@@ -55,7 +57,7 @@ func (r AnonymousRules) Following(j *record.Job, k record.SlotKey) *record.Anony
 	return set
 }
 
-// WhyStay returns why the anonymous volumes in set cannot follow their task to another node, or nil.
+// WhyStay returns a reason if a set of anonymous volumes cannot follow its task to another node, or nil.
 func (r AnonymousRules) WhyStay(set *record.AnonymousSet) *reason.Reason {
 	if set.GivenUp {
 		return reason.FromText(set.Error)
@@ -66,8 +68,8 @@ func (r AnonymousRules) WhyStay(set *record.AnonymousSet) *reason.Reason {
 	return r.WhyNoMoves()
 }
 
-// WhyNoMoves names a live node that runs an earlier release, or returns nil. Such a node would auction or accept a task without
-// regard to where its anonymous volumes were sent.
+// WhyNoMoves returns a reason if any live node is too old to support migrating anonymous volumes, or nil. Such a node would auction or
+// accept a task regardless of where the task's volumes were sent.
 func (r AnonymousRules) WhyNoMoves() *reason.Reason {
 	var first *world.Node
 	for _, n := range r.nodes {
@@ -82,19 +84,19 @@ func (r AnonymousRules) WhyNoMoves() *reason.Reason {
 	return reason.New(reason.AnonymousOldNode, r.facts.NameOf(first.ID))
 }
 
-// MustLeave reports whether the next attempt at slot k of j cannot be on the node that has set, its anonymous volumes. To is the node on
-// which it has to be, or "" if an auction chooses.
-func (r AnonymousRules) MustLeave(j *record.Job, k record.SlotKey, set *record.AnonymousSet) (to api.NodeID, must bool) {
-	if h := r.facts.Holders(j, k); h != nil {
-		if slices.Contains(h.Nodes, set.Node) || !r.facts.AnyUp(h) {
+// MustLeave reports whether the slot's next task must run somewhere other than the node that stores its anonymous volumes. The target is
+// the node on which the task has to run, or "" if an auction chooses.
+func (r AnonymousRules) MustLeave(j *record.Job, k record.SlotKey, set *record.AnonymousSet) (target api.NodeID, must bool) {
+	if holders := r.facts.Holders(j, k); holders != nil {
+		if slices.Contains(holders.Nodes, set.Node) || !r.facts.AnyUp(holders) {
 			return "", false // they move with the other data, if at all
 		}
-		return r.facts.EligibleHolders(h)[0], true
+		return r.facts.EligibleHolders(holders)[0], true
 	}
 	return "", r.facts.IsUnwelcome(j, k, r.facts.Node(set.Node))
 }
 
-// AwaitsMove reports whether slot k of j must not be auctioned until its anonymous volumes have migrated.
+// AwaitsMove reports whether the slot's auction must wait until its anonymous volumes have migrated.
 func (r AnonymousRules) AwaitsMove(j *record.Job, k record.SlotKey) bool {
 	set := r.Following(j, k)
 	if set == nil {
@@ -104,8 +106,8 @@ func (r AnonymousRules) AwaitsMove(j *record.Job, k record.SlotKey) bool {
 	return must
 }
 
-// ToSend lists the slots whose anonymous volumes n has to send before it is empty. It leaves out a task that does not run if the
-// migration keeps failing: a node is not kept for that.
+// ToSend lists the slots whose anonymous volumes must migrate before the node counts as drained. A task that is not meant to run is left
+// out if its migration keeps failing, so that it does not hold up the drain.
 func (r AnonymousRules) ToSend(n *world.Node) []record.SlotKey {
 	return slices.DeleteFunc(r.SlotsOn(n.ID), func(k record.SlotKey) bool {
 		j := r.index.Jobs[k.Job].ForSlot(k.Slot)
@@ -114,8 +116,8 @@ func (r AnonymousRules) ToSend(n *world.Node) []record.SlotKey {
 	})
 }
 
-// SlotWith returns the slot that has the anonymous volume of that name on an engine, and that volume. Ok is false if no job
-// has it.
+// SlotWith finds the slot that owns the anonymous volume with the given name on an engine. If several slots share the volume, it returns
+// the lowest. The last result is false if no job owns the volume.
 func (r AnonymousRules) SlotWith(name, engine string) (k record.SlotKey, v record.AnonymousVolume, ok bool) {
 	for key, set := range r.index.Anonymous {
 		i := slices.IndexFunc(set.Volumes, func(v record.AnonymousVolume) bool { return v.Name == name })
@@ -133,7 +135,7 @@ func (r AnonymousRules) SlotWith(name, engine string) (k record.SlotKey, v recor
 	return k, v, ok
 }
 
-// SlotsOn lists the slots whose anonymous volumes are on that node, sorted. It leaves out those beyond their job's number of
+// SlotsOn returns the sorted slots whose anonymous volumes are stored on the node. It omits slots beyond their job's current number of
 // tasks.
 func (r AnonymousRules) SlotsOn(id api.NodeID) (slots []record.SlotKey) {
 	if r.index == nil {
@@ -157,15 +159,15 @@ func (r AnonymousRules) SlotsOn(id api.NodeID) (slots []record.SlotKey) {
 	return slots
 }
 
-// Mounts returns the anonymous volumes that a new container of slot k of j mounts on this node: those of the job, and those that
-// it shares with other tasks. The driver adds the VOLUME paths of the image.
+// Mounts returns the anonymous volumes that a new container for the slot mounts on this node, both its own and any shared from other tasks.
+// The driver adds the image's VOLUME paths.
 func (r AnonymousRules) Mounts(j *record.Job, k record.SlotKey) (mounts []runtime.AnonymousMount) {
 	inherited := r.InheritedVolumes(&j.Spec, k)
 	for _, v := range j.Spec.AnonymousVolumes() {
 		mount := runtime.AnonymousMount{Path: v.Target, Volume: inherited[v.Target], ReadOnly: v.ReadOnly}
 
 		switch {
-		case j.Spec.Labels[api.LabelLike] != "":
+		case j.Spec.Labels[api.LabelLike] != "": // a one-off command
 			mount.Temporary = true
 		case mount.Volume == "" && (k.Slot == 0 || !world.RecordsAnonymous(&j.Spec, k.Slot)):
 			mount.Volume = v.Source // further tasks get volumes of their own, as with Docker
@@ -184,7 +186,8 @@ func (r AnonymousRules) Mounts(j *record.Job, k record.SlotKey) (mounts []runtim
 	return mounts
 }
 
-// InheritedVolumes returns, by path, the names of the volumes on this node's engine that a new container of spec at slot k goes on with.
+// InheritedVolumes returns the anonymous volumes on this node's engine that a new container for the slot reuses, as a map from container
+// path to volume name.
 func (r AnonymousRules) InheritedVolumes(spec *api.Job, k record.SlotKey) map[string]string {
 	set := r.facts.AnonymousFor(spec, k)
 	if set == nil || set.Engine != r.engine {
@@ -198,7 +201,8 @@ func (r AnonymousRules) InheritedVolumes(spec *api.Job, k record.SlotKey) map[st
 	return names
 }
 
-// MountsByName returns the mounts of spec without the anonymous volumes for which mounts has another volume than the job names.
+// MountsByName returns the spec's volumes that are mounted under the name given in the spec. It omits each anonymous volume for which the
+// given mounts substitute a different volume.
 func MountsByName(spec *api.Job, mounts []runtime.AnonymousMount) []api.Volume {
 	return slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool {
 		return slices.ContainsFunc(mounts, func(m runtime.AnonymousMount) bool { return m.Path == v.Target && m.Volume != v.Source })

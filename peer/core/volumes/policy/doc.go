@@ -1,11 +1,11 @@
-// Package policy has the rules for the data of tasks. Package world says where the data are; this package says what may be done with
-// them. The scheduler, the volume manager and the status that users see all ask here, so they cannot disagree.
+// Package policy contains the rules for task data. Package world knows where data is stored, and this package decides what may be done with
+// it. The scheduler, the volume manager and status reporting all use these rules, so they cannot disagree.
 //
 //   - [Gate] says whether a task may start on the data that a node has.
-//   - [ReplicaRules] say which replicas a volume is to have.
-//   - [MoveRules] say what migrates together, and what cannot migrate.
-//   - [AnonymousRules] say when anonymous volumes follow their task.
-//   - [RecoveryRules] say what a user can do when data are lost or out of reach.
+//   - [ReplicaRules] decide which copies a volume is to have.
+//   - [MoveRules] decide what migrates together, and what cannot migrate.
+//   - [AnonymousRules] decide when anonymous volumes follow their task.
+//   - [RecoveryRules] decide what a user can do when data is lost or unreachable.
 //
 // Each set of rules is a small value that names the records and facts which it reads. It is valid for as long as the world from which
 // it was made, and changes nothing.

@@ -19,14 +19,14 @@ type DataState string
 
 // The states in which a task may start.
 const (
-	DataNewest   DataState = "newest"   // the node has the data with which tasks have last run, or the replica that the task reads
-	DataNew      DataState = "new"      // the table knows of no data to go on with
+	DataNewest   DataState = "newest"   // the node has the data with which tasks have last run, or the copy that the task reads
+	DataNew      DataState = "new"      // the table knows of no existing data
 	DataAccepted DataState = "accepted" // a user has chosen the node, with whatever it has
 )
 
 // The states in which a task waits.
 const (
-	DataElsewhere  DataState = "elsewhere"  // another node has the data, or only replicas are left
+	DataElsewhere  DataState = "elsewhere"  // another node has the data, or only copies are left
 	DataOld        DataState = "old"        // the node has only what tasks have left behind
 	DataAwaited    DataState = "awaited"    // no node has taken the data since a restore
 	DataLost       DataState = "lost"       // the node should have the volume, and its engine does not
@@ -34,16 +34,16 @@ const (
 	DataUnfilled   DataState = "unfilled"   // a backup has yet to fill the volume
 	DataInUse      DataState = "in use"     // a task on another node may still write to the volume
 	DataForeign    DataState = "foreign"    // a container of an earlier cluster writes to the volume
-	DataNoReplica  DataState = "no replica" // the task reads a replica, and the node has none
-	DataIncomplete DataState = "incomplete" // that replica has no snapshot yet
+	DataNoReplica  DataState = "no replica" // the task reads a copy, and the node has none
+	DataIncomplete DataState = "incomplete" // that copy has no snapshot yet
 )
 
-// Seen is what a node has found out about named volumes from its engine. With the zero value, the table alone decides.
+// Seen holds what a node has learned about named volumes by querying its engine. With the zero value, [Gate] relies on the table alone.
 type Seen struct {
-	Lost       []string          // the engine should have these, and does not
-	Unknown    []string          // it does not have these, and a lost table may have had them elsewhere
-	Empty      []string          // these are to be filled, and have no file
-	Incomplete []string          // the replicas of these have no snapshot
+	Lost       []string          // volumes that should be on the engine but are missing
+	Unknown    []string          // missing volumes that a lost table may have recorded on another node
+	Empty      []string          // volumes that await a restore from a backup and are still empty
+	Incomplete []string          // volumes whose local copy has no snapshot
 	Writers    map[string]string // by volume, a running container of an earlier cluster
 
 	AnonymousLost bool // the node with the anonymous volumes counts as lost, as in a forecast
@@ -76,13 +76,13 @@ func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
 	return nil
 }
 
-// Gate says for each mount that binds slot k of j to its data whether a task on that node would find the newest data, and whether
-// anything else fills or writes them that must not. A node asks before it bids, before it accepts an award, and before each start.
-// The table need not have j.
+// Gate checks whether the slot's task can safely start on the node. It returns a verdict for each mount that holds persistent data: whether
+// the node has the newest data, and whether a restore or another writer is in the way. A node calls it before bidding, before accepting an
+// award, and before each start. The job need not be in the table.
 //
-// Scratch gets no verdict. Anonymous volumes get one while they follow their task, or a restored cluster waits for them.
+// Scratch volumes get no verdict. Anonymous volumes get one while they must follow their task, or while a restored cluster waits for them.
 func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen Seen) (all Verdicts) {
-	if j == nil || w.Bug == planted.SkipsGate {
+	if j == nil || w.Bug == planted.SkipsGate { // only the simulator plants bugs
 		return nil
 	}
 
@@ -90,20 +90,22 @@ func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen
 		facts: w, index: w.Index, slotRecord: w.Slots, volumeRecords: w.Volumes, recovery: Recovery(w),
 		job: j, slot: k, node: node, seen: seen,
 	}
-	if w.DataHolders(j, k) == nil && w.Bug != planted.StartsOnOldData { // else the node was chosen for the slot, or is not its node anyway
+
+	// Outdated data matters only if the slot is tied to no node. Otherwise this node was either chosen for the slot, or is rejected anyway.
+	if w.DataHolders(j, k) == nil && w.Bug != planted.StartsOnOldData {
 		g.old = g.recovery.OldDataOf(j, k)
 	}
 
-	judge := func(sources []string, by func(string) (DataState, *reason.Reason)) {
+	addVerdicts := func(sources []string, verdictOf func(string) (DataState, *reason.Reason)) {
 		for _, source := range sources {
-			state, why := by(source)
+			state, why := verdictOf(source)
 			all = append(all, Verdict{source, state, why})
 		}
 	}
 
-	judge(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
-	judge(g.volumes(), g.volumeVerdict)
-	judge(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
+	addVerdicts(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
+	addVerdicts(g.volumes(), g.volumeVerdict)
+	addVerdicts(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
 
 	// On another node the task would start without anonymous volumes that can still be sent there.
 	if set := Anonymous(w).Following(j, k); set != nil && set.Node != node && !seen.AnonymousLost {
@@ -124,10 +126,10 @@ type gate struct {
 	slot record.SlotKey
 	node api.NodeID
 	seen Seen
-	old  []OldData // on which the task must not start
+	old  []OldData // outdated data on which the task must not start
 }
 
-// gateFacts is what a gate asks of a [world.World].
+// gateFacts is the part of [world.World] that a gate uses.
 type gateFacts interface {
 	DescribeVolume(v *record.Volume) *reason.Reason
 	FencingPin(j *record.Job, k record.SlotKey) *record.Pin
@@ -142,7 +144,7 @@ type gateFacts interface {
 	WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason
 }
 
-// volumes lists the named volumes that bind the slot, and those on network storage that must have only one writer.
+// volumes lists the named volumes to check: volumes that tie the slot to a node, and network volumes that must have only one writer.
 func (g gate) volumes() []string {
 	names := g.job.Spec.BindingVolumes(g.slot.Slot)
 	for _, name := range record.FencedVolumes(&g.job.Spec, g.slot.Slot) {
@@ -153,7 +155,7 @@ func (g gate) volumes() []string {
 	return names
 }
 
-// replicaVerdict judges the replica of the named volume, which the task reads.
+// replicaVerdict checks that the node has a complete copy of the named volume, for a task that reads the copy.
 func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 	if slices.Contains(g.seen.Incomplete, name) {
 		return DataIncomplete, reason.New(reason.ReplicaNotWhole, name)
@@ -164,7 +166,7 @@ func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 	return DataNewest, nil
 }
 
-// volumeVerdict judges the named volume.
+// volumeVerdict returns the state of the named volume on the node, and a reason if the task must not start with it.
 func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 	fence := g.facts.FencingPin(g.job, g.slot)
 	switch {
@@ -176,7 +178,7 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 		return DataLost, g.recovery.whyLostOn(g.job, g.slot, name, g.node)
 	case fence != nil && fence.Node != g.node:
 		return DataInUse, reason.New(reason.MayWrite, g.facts.NameOf(fence.Node))
-	case !slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name):
+	case !slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name): // a network volume, which any node can mount
 		return DataNewest, nil
 	case g.facts.LacksPrimary(name):
 		return DataElsewhere, reason.New(reason.OnlyReplicas, name)
@@ -190,7 +192,7 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 		return g.primaryVerdict(primary)
 	}
 
-	// Without a primary, the task would silently go on with whatever this node has left of the volume.
+	// Without a primary, the task would silently use whatever this node has left of the volume.
 	if why := g.whyOld(func(o OldData) bool { return o.volume == name }); why != nil {
 		return DataOld, why
 	}
@@ -200,26 +202,26 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 	return DataNew, nil
 }
 
-// primaryVerdict judges a volume that has the primary v.
-func (g gate) primaryVerdict(v *record.Volume) (DataState, *reason.Reason) {
-	name := v.Key.Name
-	halfFilled := g.whyHalfFilled(g.job, g.slot, v)
+// primaryVerdict checks that a volume's primary is on the node and ready for use. It returns a reason if the task must wait.
+func (g gate) primaryVerdict(primary *record.Volume) (DataState, *reason.Reason) {
+	name := primary.Key.Name
+	halfFilled := g.whyHalfFilled(g.job, g.slot, primary)
 	switch {
-	case v.Awaited():
+	case primary.Awaited():
 		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
-	case !slices.Contains(g.facts.NodesWith(v), g.node):
-		return DataElsewhere, g.facts.DescribeVolume(v)
+	case !slices.Contains(g.facts.NodesWith(primary), g.node):
+		return DataElsewhere, g.facts.DescribeVolume(primary)
 	case halfFilled != nil:
 		return DataUnfilled, halfFilled
 	case slices.Contains(g.seen.Empty, name):
 		return DataUnfilled, reason.New(reason.StillEmpty, name, g.slot.Job, g.slot, g.facts.NameOf(g.node))
-	case v.MayBeEmpty:
+	case primary.MayBeEmpty:
 		return DataAccepted, nil
 	}
 	return DataNewest, nil
 }
 
-// directoryVerdict judges a directory of the node to which the task writes.
+// directoryVerdict returns the state of a host directory that the task writes to, and a reason if the task must not start with it.
 func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
 	old := g.whyOld(func(o OldData) bool { return slices.Contains(o.paths, path) })
 	if why := cmp.Or(g.whyDirectoryLeft(path, g.node), old); why != nil {
@@ -238,7 +240,7 @@ func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
 	return DataNewest, nil
 }
 
-// whyOld says that the node has old data for which isMounted is true, or returns nil.
+// whyOld returns a reason if the node has outdated data that matches the isMounted predicate, or nil.
 func (g gate) whyOld(isMounted func(OldData) bool) *reason.Reason {
 	for _, o := range g.old {
 		if o.node == g.node && isMounted(o) {
@@ -248,8 +250,7 @@ func (g gate) whyOld(isMounted func(OldData) bool) *reason.Reason {
 	return nil
 }
 
-// GateAtHome is [Gate] for the node that has all data of slot k of j, as far as the table tells. It returns nil if there is
-// no such node.
+// GateAtHome runs [Gate] for the node that, according to the table, has all of the slot's data. It returns nil if there is no such node.
 func GateAtHome(w *world.World, j *record.Job, k record.SlotKey) Verdicts {
 	h := w.DataHolders(j, k)
 	if h == nil || len(h.Nodes) == 0 {
@@ -258,8 +259,8 @@ func GateAtHome(w *world.World, j *record.Job, k record.SlotKey) Verdicts {
 	return Gate(w, j, k, h.Nodes[0], Seen{})
 }
 
-// whyDirectoryLeft says that the data of a directory on that node have migrated to another one as a volume, so that the
-// directory is empty or out of date. It returns nil otherwise.
+// whyDirectoryLeft returns a reason if the host path belongs to a volume whose data has moved from the given node to another one. The
+// directory is then empty or out of date. Otherwise it returns nil.
 func (g gate) whyDirectoryLeft(path string, node api.NodeID) *reason.Reason {
 	for _, name := range slices.Sorted(maps.Keys(g.index.Volumes)) {
 		own := g.index.Volume(record.VolumeKey{Name: name, Engine: g.facts.Node(node).Engine()})

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// MoveRules say which slots and named volumes leave a node together, and what keeps them there.
+// MoveRules decide which slots and named volumes leave a node together, and what keeps them there.
 type MoveRules struct {
 	facts           moveFacts
 	index           *index.Index
@@ -23,7 +23,7 @@ type MoveRules struct {
 	bug             planted.Bug
 }
 
-// moveFacts is what [MoveRules] ask of a [world.World].
+// moveFacts is the part of [world.World] that [MoveRules] use.
 type moveFacts interface {
 	EligibleHolders(h *world.Holders) []api.NodeID
 	HasData(name string) bool
@@ -39,18 +39,19 @@ type moveFacts interface {
 	SidecarSlots(j *record.Job, k record.SlotKey) iter.Seq2[*record.Job, record.SlotKey]
 }
 
-// Moves returns the MoveRules for the cluster that w shows.
+// Moves returns the MoveRules for the given view of the cluster.
 func Moves(w *world.World) MoveRules {
 	return MoveRules{facts: w, index: w.Index, slotRecord: w.Slots, anonymousRecord: w.Anonymous, bug: w.Bug}
 }
 
-// GroupAt returns what leaves a node together with the primary v: the slots that mount it or share a network with
-// those, their volumes on the same engine, and so on. Volumes on other engines are sent by their own nodes.
-func (r MoveRules) GroupAt(v *record.Volume) record.VolumeGroup {
-	return r.GroupFrom(r.SlotsNeeding(v), v.Key.Engine)
+// GroupAt returns the slots and volumes that must migrate together with a primary volume. It follows shared volumes and shared networks
+// transitively. Volumes on other engines are left out, because their own nodes send them.
+func (r MoveRules) GroupAt(primary *record.Volume) record.VolumeGroup {
+	return r.GroupFrom(r.SlotsNeeding(primary), primary.Key.Engine)
 }
 
-// GroupFrom is [MoveRules.GroupAt] for slots that leave an engine. Slots that share anonymous volumes leave together too.
+// GroupFrom returns the slots and volumes that must leave an engine together with the given slots. It transitively follows shared named
+// volumes on that engine, shared networks, and shared anonymous volumes.
 func (r MoveRules) GroupFrom(slots []record.SlotKey, engine string) record.VolumeGroup {
 	g := record.VolumeGroup{Slots: slots}
 	add := func(slots ...record.SlotKey) {
@@ -80,7 +81,7 @@ func (r MoveRules) GroupFrom(slots []record.SlotKey, engine string) record.Volum
 
 		add(r.SharersOf(k)...)
 		for _, shared := range r.facts.SharedWith(j, k) {
-			if shared.Owner.Incarnation != 0 {
+			if shared.Owner.Incarnation != 0 { // 0 means that the owning service does not exist yet
 				add(shared.Owner)
 			}
 		}
@@ -99,40 +100,44 @@ func (r MoveRules) GroupFrom(slots []record.SlotKey, engine string) record.Volum
 	return g
 }
 
-// SlotsNeeding lists the slots that the primary v binds, whether they run or not; a job that is scaled to zero counts
-// with its first. Slots that cannot run, since their volumes lie apart, count only if there are no others.
-func (r MoveRules) SlotsNeeding(v *record.Volume) []record.SlotKey {
-	var able, apart []record.SlotKey
-	for _, name := range r.index.JobsMounting(v.Key.Name) {
+// SlotsNeeding lists the slots that depend on a primary volume, whether or not they are running. A job that is scaled to zero counts with
+// slot 0. Slots that cannot run because their volumes are split across nodes are returned only if there are no others.
+func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
+	var runnable, split []record.SlotKey
+	for _, name := range r.index.JobsMounting(primary.Key.Name) {
 		j := r.index.Jobs[name]
 		for i := range max(1, j.Spec.Replicas) {
 			k := j.Slot(i)
 			switch {
-			case !slices.Contains(j.Spec.BindingVolumes(i), v.Key.Name):
-			case r.index.IsSplit(k) && !r.facts.IsActiveOn(k, v.Key.Engine): // else an earlier version still writes to v
-				apart = append(apart, k)
+			case !slices.Contains(j.Spec.BindingVolumes(i), primary.Key.Name): // the slot does not depend on this volume
+			// A split slot that is still active runs an earlier version of its job, which writes to the volume.
+			case r.index.IsSplit(k) && !r.facts.IsActiveOn(k, primary.Key.Engine):
+				split = append(split, k)
 			default:
-				able = append(able, k)
+				runnable = append(runnable, k)
 			}
 		}
 	}
 
-	if len(able) == 0 {
-		return apart
+	if len(runnable) == 0 {
+		return split
 	}
-	return able
+	return runnable
 }
 
-// IsInOnlyRun reports whether slot k of j has a task that must not be stopped, since it runs at most once.
+// IsInOnlyRun reports whether the slot has an active task that runs at most once, and therefore must not be stopped.
 func (r MoveRules) IsInOnlyRun(j *record.Job, k record.SlotKey) bool {
 	a := r.slotRecord(k)
 	return j.Lifecycle().AtMostOnce && a != nil && !a.State.Final() && r.facts.Node(a.Owner()).Up()
 }
 
-// WhyNotSendable says why the node of the primary v cannot send it to another one, or returns nil.
+// WhyNotSendable returns a reason if a primary volume cannot be sent to another node, because orch cannot read its files or its node cannot
+// migrate volumes. Otherwise it returns nil.
 func (r MoveRules) WhyNotSendable(v *record.Volume) *reason.Reason {
 	mounts := []api.Volume{{Type: "volume", Source: v.Key.Name, Driver: v.Driver, Options: v.Options}}
-	if v.Driver == "" && r.index != nil { // earlier releases do not record how they have made a volume
+
+	// Older versions of orch did not record a volume's driver and options, so check how jobs mount it.
+	if v.Driver == "" && r.index != nil {
 		for _, k := range r.SlotsNeeding(v) {
 			mounts = append(mounts, r.index.Jobs[k.Job].Spec.NamedVolumes(k.Slot)...)
 		}
@@ -141,24 +146,23 @@ func (r MoveRules) WhyNotSendable(v *record.Volume) *reason.Reason {
 		return reason.New(reason.MigratesOnlyLocal)
 	}
 
-	if with := r.facts.NodesWith(v); !slices.ContainsFunc(with, func(id api.NodeID) bool { return r.facts.Node(id).CanMigrate() }) {
-		return reason.New(reason.ReleaseCannotMigrate, r.facts.NameOf(with[0]))
+	if nodes := r.facts.NodesWith(v); !slices.ContainsFunc(nodes, func(id api.NodeID) bool { return r.facts.Node(id).CanMigrate() }) {
+		return reason.New(reason.ReleaseCannotMigrate, r.facts.NameOf(nodes[0]))
 	}
 	return nil
 }
 
-// WhyNotMigratable says why not all data of slot k of j can migrate to another node, or returns nil if the table shows
-// no obstacle.
+// WhyNotMigratable returns a reason if some of the slot's data cannot migrate to another node, or nil if the table shows no obstacle.
 func (r MoveRules) WhyNotMigratable(j *record.Job, k record.SlotKey) *reason.Reason {
 	return r.whySlotStays(j, k, j.Spec.BindingVolumes(k.Slot), "")
 }
 
-// WhyGroupStays says why the group g cannot migrate to the node to, or to any node if that is "". It returns nil if
-// the table shows no obstacle.
-func (r MoveRules) WhyGroupStays(g record.VolumeGroup, to api.NodeID) *reason.Reason {
-	for _, k := range g.Slots {
+// WhyGroupStays returns a reason if the volume group cannot migrate to the target, or nil if the table shows no obstacle. An empty target
+// means any node.
+func (r MoveRules) WhyGroupStays(group record.VolumeGroup, target api.NodeID) *reason.Reason {
+	for _, k := range group.Slots {
 		if j := r.index.Jobs[k.Job]; j != nil {
-			if why := r.whySlotStays(j, k, g.Volumes, to); why != nil {
+			if why := r.whySlotStays(j, k, group.Volumes, target); why != nil {
 				return reason.New(reason.MigratesWith, k, why)
 			}
 		}
@@ -166,14 +170,14 @@ func (r MoveRules) WhyGroupStays(g record.VolumeGroup, to api.NodeID) *reason.Re
 	return nil
 }
 
-// whySlotStays says why slot k of j cannot follow these volumes to the node to, which may be "", or returns nil.
-func (r MoveRules) whySlotStays(j *record.Job, k record.SlotKey, volumes []string, to api.NodeID) *reason.Reason {
+// whySlotStays returns a reason if the slot cannot migrate to the target with the given volumes, or nil. An empty target means any node.
+func (r MoveRules) whySlotStays(j *record.Job, k record.SlotKey, volumes []string, target api.NodeID) *reason.Reason {
 	if r.IsInOnlyRun(j, k) {
 		return reason.New(reason.MigratesNoAtMostOnce)
 	}
 
 	// Directories are not sent, so the task would arrive without them.
-	if pin := r.facts.Pin(j, k); pin != nil && pin.Node != to {
+	if pin := r.facts.Pin(j, k); pin != nil && pin.Node != target {
 		return reason.New(reason.MigratesNoDirectories)
 	}
 
@@ -187,7 +191,7 @@ func (r MoveRules) whySlotStays(j *record.Job, k record.SlotKey, volumes []strin
 	return nil
 }
 
-// MigratesTo returns the node to which a user has asked slot k of j to migrate with its volumes, or "".
+// MigratesTo returns the target of a pending user request to move the slot with its volumes, or "".
 func (r MoveRules) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if primary := r.facts.PrimaryOf(name); primary != nil && primary.MigrateTo != "" {
@@ -199,8 +203,8 @@ func (r MoveRules) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
 
 // A node is empty when no job needs a volume on it, whether that job runs or not.
 
-// NeededOn returns the primaries that jobs would lack without the node id, sorted by name. They do not count if
-// another node on the same engine takes their tasks.
+// NeededOn returns the primary volumes that jobs would lose if the node were removed, sorted by name. A volume is left out if another node
+// on the same engine takes over its tasks.
 func (r MoveRules) NeededOn(id api.NodeID) (out []*record.Volume) {
 	if r.index == nil {
 		return out
@@ -208,7 +212,7 @@ func (r MoveRules) NeededOn(id api.NodeID) (out []*record.Volume) {
 
 	engine := r.facts.Node(id).Engine()
 	counts := func(k record.SlotKey) bool {
-		return r.bug != planted.ForgetsIdleVolumes || r.facts.IsActiveOn(k, engine)
+		return r.bug != planted.ForgetsIdleVolumes || r.facts.IsActiveOn(k, engine) // only the simulator plants bugs
 	}
 
 	for name := range r.index.Volumes {
@@ -227,7 +231,7 @@ func (r MoveRules) NeededOn(id api.NodeID) (out []*record.Volume) {
 	return out
 }
 
-// SharersOf lists the slots that mount anonymous volumes of slot k, except those that have ended and will not run again.
+// SharersOf lists the slots that mount the given slot's anonymous volumes. It omits tasks that have finished and will not run again.
 func (r MoveRules) SharersOf(k record.SlotKey) (slots []record.SlotKey) {
 	if r.anonymousRecord == nil || !r.anonymousRecord(k.Pin()).Exists() {
 		return nil
@@ -239,8 +243,8 @@ func (r MoveRules) SharersOf(k record.SlotKey) (slots []record.SlotKey) {
 		}
 		for i := range j.Spec.Replicas {
 			slot := j.Slot(i)
-			over := j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled && !r.facts.IsToRun(j, slot)
-			if !over && slices.ContainsFunc(r.facts.SharedWith(j, slot), func(s world.SharedSet) bool { return s.Owner == k }) {
+			finished := j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled && !r.facts.IsToRun(j, slot)
+			if !finished && slices.ContainsFunc(r.facts.SharedWith(j, slot), func(s world.SharedSet) bool { return s.Owner == k }) {
 				slots = append(slots, slot)
 			}
 		}

@@ -14,11 +14,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// If the primary of a volume is away and there is no failover, or if it has lost its data, a user decides with `orch move`.
-// The task then goes on with a complete replica, wherever that is, unless the user says explicitly that it is to start
-// without data. This file finds what is left of the data of a slot, and advises the user.
+// If a volume's primary has lost its data, or is unreachable and cannot fail over, a user recovers with `orch move`. The task then
+// continues with a complete copy on any node, unless the user explicitly asks to start without data. This file finds what remains of a
+// slot's data, and advises the user.
 
-// RecoveryRules say what is left of lost or unreachable data, and advise the user how to go on.
+// RecoveryRules find what remains of lost or unreachable data, and advise the user how to recover.
 type RecoveryRules struct {
 	facts         recoveryFacts
 	index         *index.Index
@@ -29,7 +29,7 @@ type RecoveryRules struct {
 	volumeRecords func(string) []*record.Volume
 }
 
-// recoveryFacts is what [RecoveryRules] ask of a [world.World].
+// recoveryFacts is the part of [world.World] that [RecoveryRules] use.
 type recoveryFacts interface {
 	GroupOf(first record.SlotKey) (group record.VolumeGroup)
 	IsReachable(v *record.Volume) bool
@@ -46,28 +46,29 @@ type recoveryFacts interface {
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
 
-// Recovery returns the RecoveryRules for the cluster that w shows.
+// Recovery returns the RecoveryRules for the given view of the cluster.
 func Recovery(w *world.World) RecoveryRules {
 	return RecoveryRules{
 		facts: w, index: w.Index, self: w.Self, now: w.Now, nodes: w.Nodes, pinRecord: w.Pins, volumeRecords: w.Volumes,
 	}
 }
 
-// whyLostOn says that the engine of a node lacks the named volume of slot k of j, as the reason of that node's refusal.
+// whyLostOn explains that a node refuses the slot because the named volume is missing from its engine. The message suggests a way to
+// recover if there is one: a copy, older data, or a backup.
 func (r RecoveryRules) whyLostOn(j *record.Job, k record.SlotKey, name string, node api.NodeID) *reason.Reason {
-	on := r.facts.NameOf(node)
+	nodeName := r.facts.NameOf(node)
 	advice := cmp.Or(r.AdviseReplica(k), r.AdviseOldData(j, k, node))
 	if advice == nil && r.CanRemake(name) {
-		advice = r.AdviseBackup(name, on)
+		advice = r.AdviseBackup(name, nodeName)
 	}
 	if advice == nil {
-		return reason.New(reason.VolumeLost, name, k, on)
+		return reason.New(reason.VolumeLost, name, k, nodeName)
 	}
-	return reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.StartsEmpty, k, on))
+	return reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.StartsEmpty, k, nodeName))
 }
 
-// WhyVolumeLost says that the named node has lost a volume of slot k, and what a user can do about it. Advice that keeps
-// data comes first.
+// WhyVolumeLost explains that the named node has lost one of the slot's volumes, and what a user can do about it. Options that preserve
+// data is listed first.
 func (r RecoveryRules) WhyVolumeLost(k record.SlotKey, node, volume string) *reason.Reason {
 	advice := cmp.Or(r.AdviseReplica(k), r.AdviseOldData(r.index.Jobs[k.Job], k, ""))
 	if advice == nil {
@@ -81,36 +82,37 @@ func (r RecoveryRules) WhyVolumeLost(k record.SlotKey, node, volume string) *rea
 	return reason.New(reason.OneAndOther, lost, reason.New(reason.OneAndOther, advice, reason.New(reason.StartsEmpty, k, node)))
 }
 
-// AdviseReplica says how a user can start slot k with the best replica of its data that the table shows. It returns nil if
-// there are no replicas.
+// AdviseReplica tells a user how to start the slot from the best known copy of its data, or why that copy cannot be used. It returns nil if
+// there are no copies.
 func (r RecoveryRules) AdviseReplica(k record.SlotKey) *reason.Reason {
 	best := r.bestReplica(k)
 	if best == nil {
 		return nil
 	}
 
-	on, name := r.facts.NameOf(r.facts.NodeOfVolume(best)), best.Key.Name
+	nodeName, name := r.facts.NameOf(r.facts.NodeOfVolume(best)), best.Key.Name
 	switch {
 	case !r.facts.IsReachable(best):
-		return reason.New(reason.ReplicaAway, on, name)
+		return reason.New(reason.ReplicaAway, nodeName, name)
 	case best.Damaged:
-		return reason.New(reason.ReplicaDamaged, on, name, k)
+		return reason.New(reason.ReplicaDamaged, nodeName, name, k)
 	case r.whyRefusesWith(best, k) != nil:
-		return reason.New(reason.ReplicaUnfit, on, name, r.whyRefusesWith(best, k))
+		return reason.New(reason.ReplicaUnfit, nodeName, name, r.whyRefusesWith(best, k))
 	case best.SnapshotTime.IsZero() || r.facts.ReplicasOf(k).Primary != "": // nobody records its age while the primary is up
-		return reason.New(reason.UseReplica, on, name, k)
+		return reason.New(reason.UseReplica, nodeName, name, k)
 	}
-	return reason.New(reason.UseReplicaOfTime, on, name, best.SnapshotTime.UTC().Format(time.RFC3339), k)
+	return reason.New(reason.UseReplicaOfTime, nodeName, name, best.SnapshotTime.UTC().Format(time.RFC3339), k)
 }
 
-// bestReplica returns the replica of the data of slot k that a user should try first, or nil if there is none. An undamaged
-// replica on a live node that would run the task is best, and among equals the newest.
+// bestReplica returns the copy of the slot's data that a user should try first, or nil if there is none. It prefers an undamaged copy on a
+// live node that would run the task. Ties go to the newest snapshot.
 func (r RecoveryRules) bestReplica(k record.SlotKey) (best *record.Volume) {
 	replicas := r.facts.ReplicasOf(k)
 	if replicas == nil {
 		return nil
 	}
 
+	// A higher rank is better.
 	rank := func(v *record.Volume) int {
 		n := r.facts.Node(r.facts.NodeOfVolume(v))
 		switch {
@@ -136,8 +138,8 @@ func (r RecoveryRules) bestReplica(k record.SlotKey) (best *record.Volume) {
 	return best
 }
 
-// AdviseEmpty says how a user can start slot k of j with empty volumes, on a node that has none of its data. It returns nil
-// if there is no such node, since nobody is advised to delete a replica.
+// AdviseEmpty tells a user how to start the slot with empty volumes on a node that has none of its data. It returns nil if there is no such
+// node, because users are never advised to delete a copy.
 func (r RecoveryRules) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
 	if free := r.NodeWithoutData(j, k, r.OldDataOf(j, k)); free != "" {
 		return reason.New(reason.StartsEmpty, k, r.facts.NameOf(free))
@@ -145,8 +147,8 @@ func (r RecoveryRules) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reas
 	return nil
 }
 
-// NodeWithoutData returns a node that could run slot k of j and has neither a replica of its data nor any of old, or "". Of
-// several it returns the first by name.
+// NodeWithoutData returns a node that could run the slot and has neither a copy of its volumes nor any of the given old data. If several
+// nodes qualify, it returns the first by name. If none does, it returns "".
 func (r RecoveryRules) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
 	replicas := r.facts.ReplicasOf(k)
 	for id, n := range r.nodes {
@@ -165,16 +167,16 @@ func (r RecoveryRules) NodeWithoutData(j *record.Job, k record.SlotKey, old []Ol
 	return first
 }
 
-// OldData is data of a slot that its tasks no longer use: a replica, or what stayed on a node when a user moved the task. A task must
+// OldData is data of a slot that its tasks no longer use: a copy, or what stayed on a node when a user moved the task. A task must
 // not start on such data by accident, so the node refuses the slot unless the user chose that node.
 type OldData struct {
 	node     api.NodeID
 	nodeName string        // the name of the node
 	volume   string        // the name of the volume; "" if the data is in directories
 	paths    []string      // the directories, if the data is in no volume
-	until    time.Time     // when tasks last used the data, or the snapshot time of a replica
-	replica  bool          // the data is a replica
-	age      time.Duration // how long ago until was
+	until    time.Time     // when tasks last used the data, or the snapshot time of a copy
+	replica  bool          // the data is a copy
+	age      time.Duration // the time that has passed since then
 }
 
 // String describes the data for users: "n1 has an old copy of the task's volume data, last used 112 days ago (2026-09-01)".
@@ -199,7 +201,8 @@ func (o OldData) String() string {
 		o.nodeName, what, ago, o.until.UTC().Format(time.DateOnly))
 }
 
-// OldDataOf lists the data of slot k of j that its tasks do not use, on all nodes, the newest first.
+// OldDataOf lists the slot's data on all nodes that its tasks do not use, newest first. That includes copies, and the directories and
+// volumes that earlier moves left behind.
 func (r RecoveryRules) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 	if r.pinRecord == nil || r.volumeRecords == nil || j == nil || j.Lifecycle().Global {
 		return nil
@@ -238,7 +241,7 @@ func (r RecoveryRules) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData
 	return out
 }
 
-// currentUntil returns until when v had the latest data of its volume, whose primary may be nil.
+// currentUntil returns the last time at which a copy or former primary had its volume's latest data. The current primary may be nil.
 func currentUntil(v, primary *record.Volume) time.Time {
 	if v.Replica {
 		return v.SnapshotTime
@@ -254,36 +257,36 @@ func currentUntil(v, primary *record.Volume) time.Time {
 	return time.UnixMilli(int64(created))
 }
 
-// LiveOldData returns the first of old that is on a live node, and a hint how a user can start slot k of j with or without
-// it. The hint is nil if no live node has any.
+// LiveOldData returns the first entry of the old data that is on a live node, and a hint on how to start the slot with or without that
+// data. The hint is nil if no live node has old data.
 func (r RecoveryRules) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o OldData, hint *reason.Reason) {
 	i := slices.IndexFunc(old, func(o OldData) bool { return r.facts.Node(o.node).Up() })
 	if i < 0 {
 		return o, nil
 	}
 	o = old[i]
-	instead := reason.New(reason.DeletePaths, strings.Join(o.paths, ", "), o.nodeName)
+	alternative := reason.New(reason.DeletePaths, strings.Join(o.paths, ", "), o.nodeName)
 	if free := r.NodeWithoutData(j, k, old); free != "" {
-		instead = reason.New(reason.StartsFree, k, r.facts.NameOf(free))
+		alternative = reason.New(reason.StartsFree, k, r.facts.NameOf(free))
 	} else if o.volume != "" {
-		instead = reason.New(reason.DeleteVolume, o.volume, o.nodeName)
+		alternative = reason.New(reason.DeleteVolume, o.volume, o.nodeName)
 	}
-	return o, reason.New(reason.StartsOld, k, o.nodeName, instead)
+	return o, reason.New(reason.StartsOld, k, o.nodeName, alternative)
 }
 
-// AdviseOldData says how a user can start slot k of j with the newest old data on a live node other than except. It returns
-// nil if there is none.
-func (r RecoveryRules) AdviseOldData(j *record.Job, k record.SlotKey, except api.NodeID) *reason.Reason {
+// AdviseOldData tells a user how to start the slot from the newest old data on a live node, ignoring the excluded node. It returns nil if
+// there is no such data.
+func (r RecoveryRules) AdviseOldData(j *record.Job, k record.SlotKey, excluded api.NodeID) *reason.Reason {
 	for _, o := range r.OldDataOf(j, k) {
-		if o.node != except && r.facts.Node(o.node).Up() {
+		if o.node != excluded && r.facts.Node(o.node).Up() {
 			return reason.New(reason.OnlyOldData, o, k, o.nodeName)
 		}
 	}
 	return nil
 }
 
-// whyRefusesWith says why the node of the replica v would refuse slot k after a user's move, or returns nil. Constraints do not
-// count, since a job that has run stays with its data.
+// whyRefusesWith returns a reason if the node that stores the given copy would refuse the slot after a user moved it there, or nil.
+// Constraints are ignored, because a job that has already run stays with its data.
 func (r RecoveryRules) whyRefusesWith(v *record.Volume, k record.SlotKey) *reason.Reason {
 	j, n := r.index.Jobs[k.Job], r.facts.Node(r.facts.NodeOfVolume(v))
 	if j == nil || !n.Up() {
@@ -292,6 +295,8 @@ func (r RecoveryRules) whyRefusesWith(v *record.Volume, k record.SlotKey) *reaso
 	if why := cmp.Or(r.facts.WhyCannotRead(n, k), r.facts.WhyPortTaken(n, j)); why != nil {
 		return why
 	}
+
+	// While the primary is unreachable, the copy's node records why it declines to fail over.
 	primary := r.facts.PrimaryOf(v.Key.Name)
 	if primary != nil && !r.facts.IsReachable(primary) && r.facts.MeetsConstraints(n, j) {
 		return reason.FromText(v.Refusal)

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// ReplicaRules say how many replicas a volume is to have, which volumes are replicated together, and when a replica may be read.
+// ReplicaRules decide how many copies a volume is to have, which volumes are replicated together, and when a copy may be read.
 type ReplicaRules struct {
 	facts         replicaFacts
 	index         *index.Index
@@ -24,7 +24,7 @@ type ReplicaRules struct {
 	bug           planted.Bug
 }
 
-// replicaFacts is what [ReplicaRules] ask of a [world.World].
+// replicaFacts is the part of [world.World] that [ReplicaRules] use.
 type replicaFacts interface {
 	GroupOf(first record.SlotKey) (group record.VolumeGroup)
 	IsActiveOn(k record.SlotKey, engine string) bool
@@ -38,20 +38,21 @@ type replicaFacts interface {
 	ReplicaNodes(name string) (out []*world.Node)
 }
 
-// Replicas returns the ReplicaRules for the cluster that w shows.
+// Replicas returns the ReplicaRules for the given view of the cluster.
 func Replicas(w *world.World) ReplicaRules {
 	return ReplicaRules{
 		facts: w, index: w.Index, self: w.Self, now: w.Now, slotRecord: w.Slots, volumeRecords: w.Volumes, bug: w.Bug,
 	}
 }
 
-// slowUpdate is how long an update of a replica may take, as after a large import, before its readers take it for stuck.
+// slowUpdate is how long an update of a copy may take, for example after a large import, before it is considered stuck.
 const slowUpdate = time.Hour
 
 // replicatesWell reports whether the primary is known to replicate without errors. Errors are reported in the records of its running
 // tasks, so it returns false if no task is running.
-func (r ReplicaRules) replicatesWell(primary *record.Volume, d record.ReplicaDemand) bool {
-	if len(d.Asks) == 0 && !primary.Demand.OutlastsJobs() { // an earlier release has stopped replicating, and says nothing
+func (r ReplicaRules) replicatesWell(primary *record.Volume, demand record.ReplicaDemand) bool {
+	// Older versions of orch silently stop replicating when no job requests copies.
+	if len(demand.Asks) == 0 && !primary.Demand.OutlastsJobs() {
 		return false
 	}
 	active := slices.DeleteFunc(r.index.SlotsMounting(primary.Key.Name), func(k record.SlotKey) bool {
@@ -60,35 +61,35 @@ func (r ReplicaRules) replicatesWell(primary *record.Volume, d record.ReplicaDem
 	return len(active) > 0 && !slices.ContainsFunc(active, func(k record.SlotKey) bool { return r.slotRecord(k).ReplicationError != "" })
 }
 
-// WhyTooOld returns a reason if this node's replica, last updated at snapshot, is too stale for tasks to read. Otherwise it returns
-// nil. Any age is accepted while the primary is unreachable or has lost the volume, since no newer data is available.
+// WhyTooOld returns a reason if this node's copy of a volume, with the given snapshot time, is too stale for tasks to read. Otherwise it
+// returns nil. Any age is accepted while the primary is unreachable or has lost the volume, because no newer data is available.
 func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
 	if !r.CanUpdate(name) {
 		return nil
 	}
 
-	d, _ := r.DemandOf(name)
-	late := r.now.Sub(snapshot) - d.Patience()
-	if late <= 0 {
+	demand, _ := r.DemandOf(name)
+	overdue := r.now.Sub(snapshot) - demand.Patience()
+	if overdue <= 0 {
 		return nil
 	}
 
 	// A large update may still be in progress.
-	if late <= slowUpdate && r.replicatesWell(r.facts.PrimaryOf(name), d) {
+	if overdue <= slowUpdate && r.replicatesWell(r.facts.PrimaryOf(name), demand) {
 		return nil
 	}
 
 	return reason.New(reason.CopyStale, name, r.facts.NameOf(r.self), snapshot.UTC().Format(time.RFC3339))
 }
 
-// CanUpdate reports whether the named volume has a primary that is in reach, and has not lost its data.
+// CanUpdate reports whether copies of the named volume can be updated: its primary is reachable and has not lost its data.
 func (r ReplicaRules) CanUpdate(name string) bool {
 	primary := r.facts.PrimaryOf(name)
 	return primary != nil && !primary.Lost && !r.facts.LacksPrimary(name) && r.facts.IsReachable(primary)
 }
 
-// ReplicationError returns what is wrong with the replication of the named volume, or "". The node of the primary notes
-// that in the records of the slots that mount the volume. It cannot correct the note of an attempt that has ended.
+// ReplicationError returns the current replication error of the named volume, or "". The primary's node stores the error in the assignments
+// of the tasks that mount the volume. Finished assignments are ignored, because the node can no longer update them.
 func (r ReplicaRules) ReplicationError(name string) string {
 	x, primary := r.index, r.facts.PrimaryOf(name)
 	if r.Wanted(name) == 0 {
@@ -111,7 +112,7 @@ func (r ReplicaRules) ReplicationError(name string) string {
 	return ""
 }
 
-// CheckReplicas returns nil if this node has the replicas that slot k reads, and an [action.ElsewhereError] otherwise.
+// CheckReplicas returns an [action.ElsewhereError] unless this node has the volume copies that the slot reads.
 func (r ReplicaRules) CheckReplicas(k record.SlotKey) error {
 	if why := r.facts.LacksReplicas(r.index.Jobs[k.Job], k, r.self); why != nil {
 		return action.ElsewhereError{Why: why}
@@ -119,8 +120,8 @@ func (r ReplicaRules) CheckReplicas(k record.SlotKey) error {
 	return nil
 }
 
-// WhyNoReplica says that slot k of j reads a replica of a volume, why no live node has one, and what helps. It returns nil
-// if the slot does not have to wait for a replica.
+// WhyNoReplica returns a reason if the slot reads a copy of a volume and no live node has one. The reason gives the cause and a remedy. It
+// returns nil if the slot does not have to wait for a copy.
 func (r ReplicaRules) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reason {
 	if r.volumeRecords == nil || r.index == nil {
 		return nil
@@ -131,7 +132,7 @@ func (r ReplicaRules) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reas
 		replicating := slices.IndexFunc(jobs, func(job string) bool { return r.index.Jobs[job].Spec.Copies > 0 })
 		up := slices.ContainsFunc(nodes, (*world.Node).Up)
 		switch {
-		case up:
+		case up: // a copy of this volume is available
 		case len(nodes) > 0:
 			return reason.New(reason.ReplicasAway, name, r.facts.NameOf(nodes[0].ID), nodes[0].AbsentSince.UTC().Format(time.RFC3339))
 		case replicating >= 0:
@@ -147,35 +148,36 @@ func (r ReplicaRules) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reas
 	return nil
 }
 
-// QuorumSize returns how many of a volume's voters have to grant a lease: half of them for the primary, and more than half
-// for a failover. It is never more than left, the number of voters that are still members.
-func QuorumSize(voters, left int, failover bool) int {
+// QuorumSize returns how many of a volume's voters must grant a lease: half of them for the primary, and more than half for a failover. The
+// result is capped at the number of remaining voters, which are the ones that are still members.
+func QuorumSize(voters, remaining int, failover bool) int {
 	if failover {
-		return min(voters/2+1, left)
+		return min(voters/2+1, remaining)
 	}
-	return min((voters+1)/2, left)
+	return min((voters+1)/2, remaining)
 }
 
-// IsUsed reports whether the tasks that mount a volume use its record v, as opposed to a replica or old data.
+// IsUsed reports whether the volume record describes data that tasks mount, as opposed to a copy or outdated data.
 func (r ReplicaRules) IsUsed(v *record.Volume) bool {
 	return v == r.facts.PrimaryOf(v.Key.Name) || v.Shared || !v.IsReplica() && r.index.OnEachNode(v.Key.Name)
 }
 
-// HasLateWrites reports whether v is a former primary that may have writes which the present one lacks. For a replica, snapshot is the
-// time that its node reports, or nil if that node does not answer.
+// HasLateWrites reports whether the volume is a former primary that may contain writes which the current primary lacks. If the volume is
+// now a copy, pass the snapshot time that its node reports, or nil if the node does not respond.
 func (r ReplicaRules) HasLateWrites(v *record.Volume, snapshot *time.Time) bool {
 	switch v.Role() {
 	case record.RoleDiverged:
 		return snapshot == nil || v.MayHaveLateWrites(snapshot)
-	case record.RoleLeft: // it could not become a replica, so no update has set its writes aside
+	case record.RoleLeft: // it could not become a copy, so no update has set its writes aside
 		primary := r.facts.PrimaryOf(v.Key.Name)
 		return primary != nil && primary.Failover != nil && primary.Failover.Engine == v.Key.Engine
 	}
 	return v.MayHaveLateWrites(snapshot)
 }
 
-// AsideName returns the name of the volume in which a node keeps the diverged data that it had in a volume at that time.
+// AsideName returns the name for a volume that preserves a node's diverged data. It combines the original volume's name, the node's name
+// and a timestamp.
 func AsideName(volume, node string, at time.Time) string {
-	const most = 50 // bytes of each of the two names, so that there is room for both
-	return volume[:min(len(volume), most)] + "." + node[:min(len(node), most)] + "-" + at.UTC().Format("20060102-150405")
+	const maxLen = 50 // bytes per name, so that both fit
+	return volume[:min(len(volume), maxLen)] + "." + node[:min(len(node), maxLen)] + "-" + at.UTC().Format("20060102-150405")
 }

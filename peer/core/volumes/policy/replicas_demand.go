@@ -9,83 +9,83 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// DemandOf returns which replicas the named volume is to have. They belong to the volume: once a job has asked for them,
-// they stay whichever jobs mount it, or none. The number falls only if a user names a lower one, or removes a replica for
-// which no job asks.
+// DemandOf returns the named volume's demand: how many copies it should have, and how often they are updated. The demand belongs to the
+// volume. Once a job has requested copies, they are kept even if no job mounts the volume anymore. Their number drops only if a user sets a
+// lower one, or removes a copy that no job requests.
 //
-// Lowered reports that a user has reduced the number in a job, and the primary has yet to act on that. Nothing else lets
-// it delete replicas, each of which has a history that no other machine has.
+// The second result reports that a user has lowered the number in a job, and that the primary has not acted on it yet. Only then may the
+// primary delete copies, because each copy has a snapshot history that exists nowhere else.
 //
-// A job that only reads the volume can ask for more replicas, and give these up again. It changes neither the number nor the times
-// that the other jobs have asked for.
-func (r ReplicaRules) DemandOf(name string) (d record.ReplicaDemand, lowered bool) {
-	kept, asking := r.keptDemand(name), r.askingJobs(name)
-	d, lowered = r.settleDemand(name, asking, kept)
-	if r.bug == planted.ReadersLowerDemand {
-		return d, lowered
+// A job that only reads the volume can request extra copies and later give them up. It cannot reduce the number or change the timing that
+// other jobs have requested.
+func (r ReplicaRules) DemandOf(name string) (demand record.ReplicaDemand, lowered bool) {
+	recorded, asking := r.keptDemand(name), r.askingJobs(name)
+	demand, lowered = r.settleDemand(name, asking, recorded)
+	if r.bug == planted.ReadersLowerDemand { // only the simulator plants bugs
+		return demand, lowered
 	}
 
 	writers := slices.DeleteFunc(asking, func(j *record.Job) bool { return onlyReads(j, name) })
-	floor, _ := r.settleDemand(name, writers, r.withoutReaders(name, kept))
+	writerDemand, _ := r.settleDemand(name, writers, r.withoutReaders(name, recorded))
 
-	// A reader must not take away replicas that the volume's writers have asked for.
-	if d.Count < floor.Count {
-		d.Ask = floor.Ask
+	// A reader must not take away copies that the volume's writers have asked for.
+	if demand.Count < writerDemand.Count {
+		demand.Ask = writerDemand.Ask
 	}
-	if floor.Count > 0 {
-		d.Every, d.MaxPause = floor.Every, floor.MaxPause
+	if writerDemand.Count > 0 {
+		demand.Every, demand.MaxPause = writerDemand.Every, writerDemand.MaxPause
 	}
 
-	d.ForReaders = d.Count - floor.Count
-	return d, lowered && d.Count < kept.Count
+	demand.ForReaders = demand.Count - writerDemand.Count
+	return demand, lowered && demand.Count < recorded.Count
 }
 
-// onlyReads reports whether j, which may be nil, mounts the named volume, and only read-only.
+// onlyReads reports whether the job mounts the named volume but never writes to it. The job may be nil.
 func onlyReads(j *record.Job, volume string) bool {
 	return j != nil && j.Spec.Mounts(volume) && !j.Spec.WritesVolume(volume)
 }
 
-// withoutReaders returns the recorded demand for the named volume without the part of the jobs that only read it.
+// withoutReaders returns a volume's recorded replication settings, minus the copies requested by jobs that only read the volume.
 func (r ReplicaRules) withoutReaders(name string, kept record.ReplicaDemand) record.ReplicaDemand {
 	kept.Asks = slices.DeleteFunc(slices.Clone(kept.AllAsks()), func(a record.Ask) bool { return onlyReads(r.index.Jobs[a.Job], name) })
 	kept.Ask = record.Ask{Count: kept.Count - kept.ForReaders}
 	return kept
 }
 
-// settleDemand returns the demand for the named volume that follows from the jobs that ask for replicas now, and from the recorded one.
-// Lowered is as for [ReplicaRules.DemandOf].
-func (r ReplicaRules) settleDemand(name string, asking []*record.Job, kept record.ReplicaDemand) (d record.ReplicaDemand, lowered bool) {
-	d = strictestDemand(asking)
-	lowered = d.Count < kept.Count && slices.ContainsFunc(kept.AllAsks(), func(a record.Ask) bool {
+// settleDemand merges a volume's recorded replication settings with what the given jobs request now. It also reports whether a user has
+// lowered the number of copies, see [ReplicaRules.DemandOf].
+func (r ReplicaRules) settleDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (d record.ReplicaDemand, lowered bool) {
+	d = strictestDemand(jobs)
+	lowered = d.Count < stored.Count && slices.ContainsFunc(stored.AllAsks(), func(a record.Ask) bool {
 		return lowers(r.index.Jobs[a.Job], a, name)
 	})
-	namedAnew := slices.ContainsFunc(d.Asks, func(a record.Ask) bool {
+	hasNewRequest := slices.ContainsFunc(d.Asks, func(a record.Ask) bool {
 		same := func(b record.Ask) bool { return a.Job == b.Job && a.Count == b.Count }
-		return namesNumber(r.index.Jobs[a.Job], name) && !slices.ContainsFunc(kept.AllAsks(), same)
+		return namesNumber(r.index.Jobs[a.Job], name) && !slices.ContainsFunc(stored.AllAsks(), same)
 	})
 
-	// A job that is removed or rolled back must not take the replicas with it. Only a user lowers their number.
-	if kept.Count > d.Count && !lowered && !namedAnew && r.bug != planted.ForgetsDemand {
-		d.Ask = record.Ask{Count: max(d.Count, r.notRemoved(name, kept.Count))}
+	// A job that is removed or rolled back must not take the copies with it. Only a user lowers their number.
+	if stored.Count > d.Count && !lowered && !hasNewRequest && r.bug != planted.ForgetsDemand { // only the simulator plants bugs
+		d.Ask = record.Ask{Count: max(d.Count, r.notRemoved(name, stored.Count))}
 	}
 
-	d.Every = cmp.Or(d.Every, kept.Every, replicaDefaults.CopyEvery)
-	d.MaxPause = cmp.Or(d.MaxPause, kept.MaxPause, replicaDefaults.MaxPause)
-	d.Group = kept.Group
+	d.Every = cmp.Or(d.Every, stored.Every, replicaDefaults.CopyEvery)
+	d.MaxPause = cmp.Or(d.MaxPause, stored.MaxPause, replicaDefaults.MaxPause)
+	d.Group = stored.Group
 	return d, lowered
 }
 
-// namesNumber reports whether a user explicitly set j's number of replicas for the volume. A number that came from a rollback, or that
-// j had before it mounted the volume, does not count.
+// namesNumber reports whether a user explicitly set the job's number of copies for the volume. A number does not count if it came from a
+// rollback, or if the job already had it before mounting the volume.
 func namesNumber(j *record.Job, volume string) bool {
-	broughtAlong := j.Previous != nil && j.Previous.Copies == j.Spec.Copies && !j.Previous.Mounts(volume)
-	return j.Rollback == nil && !broughtAlong
+	predatesMount := j.Previous != nil && j.Previous.Copies == j.Spec.Copies && !j.Previous.Mounts(volume)
+	return j.Rollback == nil && !predatesMount
 }
 
-// replicaDefaults has the times of a job that names only a number of replicas.
+// replicaDefaults holds the default replication timing, for jobs that specify only a number of copies.
 var replicaDefaults = api.Job{Copies: 1}.Spec()
 
-// Wanted returns how many replicas the volumes are to have, which are replicated together.
+// Wanted returns how many copies a group of volumes should have, which is the highest number wanted for any of them.
 func (r ReplicaRules) Wanted(volumes ...string) (count int) {
 	for _, name := range volumes {
 		d, _ := r.DemandOf(name)
@@ -94,7 +94,7 @@ func (r ReplicaRules) Wanted(volumes ...string) (count int) {
 	return count
 }
 
-// askingJobs lists the jobs that ask for replicas of the named volume now, sorted.
+// askingJobs lists the jobs that ask for copies of the named volume now, sorted.
 func (r ReplicaRules) askingJobs(name string) (asking []*record.Job) {
 	for job, j := range r.index.Jobs {
 		if j.Spec.Copies > 0 && !j.Removed && j.Spec.Mounts(name) && !r.index.IsScratch(name, []string{job}) {
@@ -105,22 +105,22 @@ func (r ReplicaRules) askingJobs(name string) (asking []*record.Job) {
 	return asking
 }
 
-// strictestDemand returns the strictest of what the jobs ask for.
-func strictestDemand(asking []*record.Job) (d record.ReplicaDemand) {
-	for _, j := range asking {
+// strictestDemand combines the jobs' replication settings, taking the most copies, the shortest interval and the shortest allowed pause.
+func strictestDemand(jobs []*record.Job) (demand record.ReplicaDemand) {
+	for _, j := range jobs {
 		ask := record.Ask{Job: j.Spec.Name, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
-		if ask.Count > d.Count {
-			d.Ask = ask
+		if ask.Count > demand.Count {
+			demand.Ask = ask
 		}
-		d.Asks = append(d.Asks, ask)
-		d.Every = min(cmp.Or(d.Every, j.Spec.CopyEvery), j.Spec.CopyEvery)
-		d.MaxPause = min(cmp.Or(d.MaxPause, j.Spec.MaxPause), j.Spec.MaxPause)
+		demand.Asks = append(demand.Asks, ask)
+		demand.Every = min(cmp.Or(demand.Every, j.Spec.CopyEvery), j.Spec.CopyEvery)
+		demand.MaxPause = min(cmp.Or(demand.MaxPause, j.Spec.MaxPause), j.Spec.MaxPause)
 	}
-	return d
+	return demand
 }
 
-// keptDemand returns the demand that the primary of the named volume has recorded. Earlier releases clear that when no
-// job asks, so without one the volume keeps the replicas that it has.
+// keptDemand returns the replication settings recorded on the named volume's primary. Older versions of orch clear them when no job
+// requests copies. If they are missing, the volume therefore keeps its current number of copies.
 func (r ReplicaRules) keptDemand(name string) record.ReplicaDemand {
 	if primary := r.facts.PrimaryOf(name); primary != nil && primary.Demand != nil {
 		return *primary.Demand
@@ -128,32 +128,36 @@ func (r ReplicaRules) keptDemand(name string) record.ReplicaDemand {
 	return record.ReplicaDemand{Ask: record.Ask{Count: len(r.facts.ReplicaEngines(name))}}
 }
 
-// lowers reports whether a user has changed j, which may be nil, so that it asks for fewer replicas of a volume than it
-// did. It does not count if j was removed or rolled back, has let go of the volume, or cannot ask any more.
-func lowers(j *record.Job, did record.Ask, volume string) bool {
-	if j == nil || j.Removed || j.Rollback != nil || j.Spec.Copies >= did.Count {
+// lowers reports whether a user has edited the job to request fewer copies of the volume than in its earlier request. It returns false if
+// the job is nil, was removed or rolled back, no longer mounts the volume, or can no longer use copies.
+func lowers(j *record.Job, earlier record.Ask, volume string) bool {
+	if j == nil || j.Removed || j.Rollback != nil || j.Spec.Copies >= earlier.Count {
 		return false
 	}
-	changedBatch := j.Lifecycle().Batch && j.Previous != nil && j.Previous.Copies == did.Count // has a new incarnation
-	sameJob := j.Incarnation() == did.Incarnation || changedBatch
+
+	// Editing a batch job gives it a new incarnation, but it is still the same job.
+	changedBatch := j.Lifecycle().Batch && j.Previous != nil && j.Previous.Copies == earlier.Count
+	sameJob := j.Incarnation() == earlier.Incarnation || changedBatch
 	return sameJob && j.Spec.Mounts(volume) && len(j.Spec.BindingVolumes(0)) > 0 && startsOnReplicas(j)
 }
 
-// notRemoved returns how many of count replicas of the named volume are left, if a user has removed any.
+// notRemoved adjusts the wanted count of a volume's copies for removals by a user. If a user has removed a copy and fewer than count
+// remain, it returns the number that remain. Otherwise it returns count.
 func (r ReplicaRules) notRemoved(name string, count int) int {
-	left := 0
+	remaining := 0
 	for _, v := range r.index.Volumes[name] {
 		if v.IsReplica() || v.AwaitsDemotion {
-			left++
+			remaining++
 		}
 	}
-	if left >= count {
+	if remaining >= count {
 		return count
 	}
 
+	// A removal marked Unfinished was made by orch itself, not by a user.
 	for k, v := range r.index.VolumeRecords {
 		if k.Name == name && v.Removed && v.Replica && !v.Unfinished {
-			return left
+			return remaining
 		}
 	}
 	return count

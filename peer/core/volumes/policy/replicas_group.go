@@ -7,28 +7,30 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// CopyGroupOf returns the volumes that are replicated and fail over together with the named one, and their slots. It is
-// the part of their volume group of which one engine can take a snapshot, so nothing else that a job mounts stops it. It
-// has no slots if no job mounts the volume.
+// CopyGroupOf returns the volumes that replicate and fail over together with the named volume, and the slots that use them. It includes
+// only the part of the volume group that one engine can snapshot, so a job's other mounts cannot block replication. The result has no slots
+// if no job mounts the volume.
 func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 	slots := r.index.SlotsMounting(name)
 	if len(slots) == 0 {
 		return record.VolumeGroup{Volumes: r.idleGroupOf(name)}
 	}
 
-	g := r.facts.GroupOf(slots[0])
-	if !slices.Contains(g.Volumes, name) {
+	group := r.facts.GroupOf(slots[0])
+	if !slices.Contains(group.Volumes, name) { // the volume has no data yet
 		return record.VolumeGroup{Slots: slots, Volumes: []string{name}}
 	}
 
 	own := r.sourceOf(name)
-	g.Volumes = slices.DeleteFunc(g.Volumes, func(other string) bool { return r.sourceOf(other) != own })
-	names := slices.Concat(g.Volumes, g.Unmade)
-	g.Slots = slices.DeleteFunc(g.Slots, func(k record.SlotKey) bool {
+	group.Volumes = slices.DeleteFunc(group.Volumes, func(other string) bool { return r.sourceOf(other) != own })
+
+	// Drop the slots that mount only excluded volumes. Slots without volumes, such as sidecars, stay.
+	names := slices.Concat(group.Volumes, group.Unmade)
+	group.Slots = slices.DeleteFunc(group.Slots, func(k record.SlotKey) bool {
 		mounts := r.index.Jobs[k.Job].Spec.BindingVolumes(k.Slot)
 		return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(v string) bool { return slices.Contains(names, v) })
 	})
-	return g
+	return group
 }
 
 // A source is what volumes need to have in common to be in one snapshot.
@@ -39,6 +41,7 @@ type source struct {
 	split    bool // all its slots also mount volumes of other engines
 }
 
+// sourceOf returns the properties that decide which other volumes can share a snapshot with the named volume.
 func (r ReplicaRules) sourceOf(name string) source {
 	s := source{copyable: r.CanCopy(name)}
 	if primary := r.facts.PrimaryOf(name); primary != nil && !r.facts.LacksPrimary(name) {
@@ -50,8 +53,8 @@ func (r ReplicaRules) sourceOf(name string) source {
 	return s
 }
 
-// idleGroupOf lists the named volume, which no job mounts, and those that were last used with it, sorted. Their replicas
-// go on showing one moment, so that a job can start on them.
+// idleGroupOf returns the sorted group of a volume that no job mounts: the volume itself, and the volumes that were last used with it. They
+// keep sharing one snapshot, so that a job can later start from consistent copies.
 func (r ReplicaRules) idleGroupOf(name string) []string {
 	names, group := []string{name}, r.keptDemand(name).Group
 	if group == "" {
@@ -73,15 +76,15 @@ func (r ReplicaRules) CanCopy(name string) bool {
 	return primary == nil || api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}.CanCopy()
 }
 
-// FailoverSlots lists the slots of g that could go on with its replicas. Only they count when a node is chosen.
+// FailoverSlots lists the group's slots that could restart from copies of its volumes. Only these slots matter when a node is chosen.
 func (r ReplicaRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
 	return slices.DeleteFunc(slices.Clone(g.Slots), func(k record.SlotKey) bool {
 		return !startsOnReplicas(r.index.Jobs[k.Job])
 	})
 }
 
-// WriterSlots lists those of [ReplicaRules.FailoverSlots] that write to a volume of g which is to have replicas, or all of them if none
-// does. A replica's node has to be able to run only these, so the constraints of a reader cannot leave a volume without replicas.
+// WriterSlots lists the [ReplicaRules.FailoverSlots] that write to one of the group's replicated volumes, or all failover slots if none
+// writes. A node that stores a copy only has to be able to run these slots, so a reader's constraints cannot leave a volume without copies.
 func (r ReplicaRules) WriterSlots(g record.VolumeGroup) []record.SlotKey {
 	all := r.FailoverSlots(g)
 	if len(all) < 2 {
@@ -98,7 +101,8 @@ func (r ReplicaRules) WriterSlots(g record.VolumeGroup) []record.SlotKey {
 	return writers
 }
 
-// startsOnReplicas reports whether tasks of j, which may be nil, may start again, and replicas can have all their data.
+// startsOnReplicas reports whether the job can fail over to volume copies: its tasks may be restarted, and all of their data can be
+// replicated. The job may be nil.
 func startsOnReplicas(j *record.Job) bool {
 	if j == nil || j.Lifecycle().AtMostOnce || len(j.Spec.Data()) > 0 {
 		return false
