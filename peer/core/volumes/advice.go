@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OutdatedOn lists the replicated volumes of slot k whose data on the node is outdated, because tasks moved away or a user gave it up.
-// A migration to that node sets the data aside even if it has changed since, as replicated volumes are not copied by hand.
+// OutdatedOn lists the slot's replicated volumes whose data on the node is outdated, because the tasks moved or a user abandoned it. A
+// migration to that node sets such data aside even if it has changed since, because users do not copy replicated volumes by hand.
 func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
 	replicas, n := w.ReplicasOf(k), w.Node(node)
 	if replicas == nil || !n.SetsAside {
@@ -30,71 +30,71 @@ func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []stri
 	return names
 }
 
-// VolumesLeftBehind returns a text for users that says which volumes and directories the migration s leaves on
-// nodes that are up. It returns "" if there are none.
-func VolumesLeftBehind(w *world.World, s *Migration) string {
-	k, node := s.Slot, s.To
+// VolumesLeftBehind returns a message for users that lists the directories, and the volumes on live nodes, that a migration does not
+// transfer. It returns "" if there are none.
+func VolumesLeftBehind(w *world.World, plan *Migration) string {
+	k, node := plan.Slot, plan.To
 	j := w.Index.Jobs[k.Job]
 	if j == nil || node == "" {
 		return ""
 	}
 
-	var all []string
-	for _, name := range s.Behind {
+	var messages []string
+	for _, name := range plan.Behind {
 		if primary := w.PrimaryOf(name); primary != nil && w.IsReachable(primary) {
-			all = append(all, reason.New(reason.StaysBehind, name, w.NameOf(w.NodeOfVolume(primary))).String())
+			messages = append(messages, reason.New(reason.StaysBehind, name, w.NameOf(w.NodeOfVolume(primary))).String())
 		}
 	}
 	if pin := w.Pin(j, k); pin != nil && pin.Node != node && len(pin.Holds(&j.Spec)) > 0 {
-		all = append(all, reason.New(reason.DirsStayBehind, reason.List(pin.Holds(&j.Spec)), w.NameOf(node)).String())
+		messages = append(messages, reason.New(reason.DirsStayBehind, reason.List(pin.Holds(&j.Spec)), w.NameOf(node)).String())
 	}
-	return reason.Join(all...)
+	return reason.Join(messages...)
 }
 
-// PickReplica chooses the node whose replicas slot k uses when a user moves it. The target, to, may be "". Found holds the responses
-// of the nodes in c.
+// PickReplica chooses the node whose volume copies a slot will use when a user moves it. The states are the responses of the nodes that
+// have copies. The target may be "".
 //
-// An intact replica on the target comes first, then the newest intact one. A damaged replica is chosen only if it is on the target
+// It prefers an intact copy on the target, and then the newest intact copy. It chooses a damaged copy only if that copy is on the target
 // and no other can be intact. The error tells the user what to do.
 func PickReplica(
-	w *world.World, k record.SlotKey, c *world.Replicas, found map[api.NodeID]effect.ReplicaState, to api.NodeID,
+	w *world.World, k record.SlotKey, copies *world.Replicas, states map[api.NodeID]effect.ReplicaState, target api.NodeID,
 ) (api.NodeID, error) {
 	var best, silent, damaged api.NodeID
-	for _, id := range c.Nodes {
-		replica, answered := found[id]
+	for _, id := range copies.Nodes {
+		state, answered := states[id]
 		switch {
 		case !answered && !w.Node(id).Left:
 			silent = id
-		case replica.SnapshotTime.IsZero(): // no complete snapshot
-		case replica.Damaged && (damaged == "" || sameEngine(w, id, to)):
+		case state.SnapshotTime.IsZero(): // no complete snapshot
+		case state.Damaged && (damaged == "" || sameEngine(w, id, target)):
 			damaged = id
-		case replica.Damaged:
-		case sameEngine(w, id, to):
-			return to, nil
-		case best == "" || replica.Compare(found[best]) > 0:
+		case state.Damaged: // another damaged copy was already found
+		case sameEngine(w, id, target):
+			return target, nil
+		case best == "" || state.Compare(states[best]) > 0:
 			best = id
 		}
 	}
 
-	names := strings.Join(c.Volumes, ", ")
+	names := strings.Join(copies.Volumes, ", ")
 	startEmpty := policy.Recovery(w).AdviseEmpty(w.Index.Jobs[k.Job], k).String()
 	tooOld := w.WhyCannotRead(w.Node(best), k)
 	switch {
-	case tooOld != nil: // it could neither run the task nor pass its volumes on
+	case tooOld != nil: // that node could neither run the task nor send the volumes elsewhere
 		return "", api.Errorf(api.NotMovable, "cannot use the newest copy of %s: %s", names, tooOld)
 	case best != "":
 		return best, nil
-	case silent != "": // its replica may be intact, so do not settle for a damaged one
+	case silent != "": // its copy may be intact, so do not settle for a damaged one
 		return "", api.Errorf(api.NotMovable, "%s has a copy of %s but is not responding", w.NameOf(silent), names).
 			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back online, then move the task", startEmpty))
-	case damaged != "" && sameEngine(w, damaged, to):
-		return to, nil
+	case damaged != "" && sameEngine(w, damaged, target):
+		return target, nil
 	case damaged != "":
 		return "", api.Errorf(api.NotMovable, "no copy of %s is intact", names).
 			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), startEmpty))
 	}
 	return "", api.Errorf(api.NotMovable, "no node has a complete copy of %s", names).
-		WithHint(reason.TrySomeReplicas, k, w.NameOf(c.Nodes[0]))
+		WithHint(reason.TrySomeReplicas, k, w.NameOf(copies.Nodes[0]))
 }
 
 // sameEngine reports whether two nodes are the same or share a container engine, and so have the same volumes.
@@ -102,12 +102,12 @@ func sameEngine(w *world.World, a, b api.NodeID) bool {
 	return a == b || w.Node(a).Engine() != "" && w.Node(a).Engine() == w.Node(b).Engine()
 }
 
-// OnEngineOf reports whether node is one of nodes, or shares a container engine with one of them.
+// OnEngineOf reports whether the node is in the given list, or shares a container engine with a node in the list.
 func OnEngineOf(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
 	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, node) })
 }
 
-// NodeWithoutData returns a node on which slot k would start with empty volumes, or an error that says how to get one.
+// NodeWithoutData returns a node on which the slot would start with empty volumes. If there is none, it returns an error with advice.
 func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 	j := w.Index.Jobs[k.Job]
 	if free := policy.Recovery(w).NodeWithoutData(j, k, policy.Recovery(w).OldDataOf(j, k)); free != "" {
@@ -118,7 +118,7 @@ func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 }
 
 // KeepPrimary returns the records for a user's decision to keep the primary's current data. The records start a new [Manager.Term],
-// so a replica with newer data sets that data aside and follows the primary again.
+// so a copy with newer data sets that data aside and follows the primary again.
 func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range volumes {
@@ -132,22 +132,22 @@ func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record,
 	return record.EncodeVolumes(out, now)
 }
 
-// LostAtPrimary returns the error for a user who moves slot k to its primary, which has lost these volumes.
+// LostAtPrimary returns the error for a user who moves a slot to its primary node after that node has lost the listed volumes.
 func LostAtPrimary(w *world.World, k record.SlotKey, primary api.NodeID, lost []string) error {
 	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(primary), strings.Join(lost, ", ")).
 		WithHint("%s; %s", policy.Recovery(w).AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(primary)))
 }
 
-// MountsLeftOut returns a text for users that says that the data of these mount points, which lie below a task's volumes, stay on
-// the node on when the task moves. It returns "" if there are no mounts.
-func MountsLeftOut(w *world.World, mounts []string, on api.NodeID) string {
+// MountsLeftOut returns a warning that file systems mounted inside a task's volumes stay on the node when the task moves. It returns "" if
+// there are no mounts.
+func MountsLeftOut(w *world.World, mounts []string, node api.NodeID) string {
 	if len(mounts) == 0 {
 		return ""
 	}
-	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(on)).String()
+	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(node)).String()
 }
 
-// MountsLeftOutOf is [MountsLeftOut] for the mount points that the primary has recorded below the volumes of slot k's group.
+// MountsLeftOutOf returns the [MountsLeftOut] warning for the mount points recorded inside the volumes of the slot's group, or "".
 func MountsLeftOutOf(w *world.World, k record.SlotKey) string {
 	g := w.GroupOf(k)
 	if mounts := mountsOf(w, g); len(mounts) > 0 {
@@ -161,8 +161,8 @@ func MountsLeftOutOf(w *world.World, k record.SlotKey) string {
 }
 
 // mountsOf lists the mount points below the volumes of a group, as their primary has recorded them.
-func mountsOf(w *world.World, g record.VolumeGroup) (all reason.List) {
-	for _, name := range g.Volumes {
+func mountsOf(w *world.World, group record.VolumeGroup) (all reason.List) {
+	for _, name := range group.Volumes {
 		if primary := w.PrimaryOf(name); primary != nil {
 			all = append(all, primary.Mounts...)
 		}
@@ -170,7 +170,7 @@ func mountsOf(w *world.World, g record.VolumeGroup) (all reason.List) {
 	return all
 }
 
-// OwnReplicas lists the volumes of which this node has replicas, one list for each volume group, since a group's replicas are of one
+// OwnReplicas lists the volumes that this node keeps copies of. It returns one list per volume group, because a group's copies share one
 // snapshot.
 func OwnReplicas(w *world.World) (out [][]string) {
 	seen := map[string]bool{}
@@ -192,25 +192,25 @@ func OwnReplicas(w *world.World) (out [][]string) {
 	return out
 }
 
-// RefuseMove returns an error if a user must not move slot k to the target node, which may be "". The target must be able to read
-// the job. Unless withoutData is set, the task must also be able to start there: no volume may be half filled, and
-// [refuseLeavingDirectories] must pass.
-func RefuseMove(w *world.World, k record.SlotKey, to api.NodeID, withoutData bool) error {
-	if why := w.WhyCannotRead(w.Node(to), w.GroupOf(k).Slots...); why != nil && !hasAllData(w, k, to) {
+// RefuseMove returns an error if a user must not move the slot to the target, which may be "". The target must be able to read the job.
+// Unless withoutData is set, the task must also be able to start there: no volume may be partly restored, and [refuseLeavingDirectories]
+// must pass.
+func RefuseMove(w *world.World, k record.SlotKey, target api.NodeID, withoutData bool) error {
+	if why := w.WhyCannotRead(w.Node(target), w.GroupOf(k).Slots...); why != nil && !hasAllData(w, k, target) {
 		return api.Errorf(api.NotMovable, "%s", why)
 	}
 	if held := policy.GateAtHome(w, w.Job(k.Job), k).In(policy.DataUnfilled); held != nil && !withoutData {
 		return api.Errorf(api.NotMovable, "%s %s", k, held.Why)
 	}
-	if withoutData || to == "" {
+	if withoutData || target == "" {
 		return nil
 	}
-	return refuseLeavingDirectories(w, k, to)
+	return refuseLeavingDirectories(w, k, target)
 }
 
-// refuseLeavingDirectories returns an error if the move of slot k would stop a task that cannot start on the node to. That is a running
-// task of its group which is constrained to the node of its directories, as orch deploy does for bind mounts. Its directories would count
-// as moved at once, while its named volumes never follow.
+// refuseLeavingDirectories returns an error if moving the slot would stop a running task of its group that cannot start on the target. This
+// affects tasks that are constrained to the node with their host directories, as orch deploy does for bind mounts. The directories would
+// immediately count as moved, but the named volumes would never follow.
 func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) error {
 	g := w.GroupOf(k)
 	if len(g.Volumes) == 0 {
@@ -219,6 +219,8 @@ func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) e
 
 	for _, slot := range g.Slots {
 		j, a := w.Job(slot.Job), w.Slots(slot)
+
+		// Only tasks that are running with host directories on another live node are affected.
 		if j == nil || a == nil || a.State != api.Running || a.Owner() == to || !w.Node(a.Owner()).Up() || w.Pin(j, slot) == nil {
 			continue
 		}
@@ -231,7 +233,7 @@ func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) e
 	return nil
 }
 
-// hasAllData reports whether a node has all data of slot k.
+// hasAllData reports whether the node has all of the slot's data.
 func hasAllData(w *world.World, k record.SlotKey, node api.NodeID) bool {
 	h := w.DataHolders(w.Job(k.Job), k)
 	return h != nil && slices.Contains(h.Nodes, node)

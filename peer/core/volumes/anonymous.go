@@ -16,24 +16,26 @@ import (
 
 // This file keeps the records of anonymous volumes in step with the containers of this node.
 
-// RecordAnonymous records that this node has the anonymous volumes of c, the container of its attempt a, unless the table says so
-// already.
-func (m *Manager) RecordAnonymous(a *record.Assignment, c *runtime.Container, now time.Time) {
+// RecordAnonymous records in the table that this node stores the anonymous volumes of the assignment's container. It writes nothing if the
+// record is already up to date.
+func (m *Manager) RecordAnonymous(a *record.Assignment, container *runtime.Container, now time.Time) {
 	j := m.index.Jobs[a.Key.Job]
-	if j == nil || j.Removed || j.Incarnation() != a.Key.Incarnation || c.StartedAt.IsZero() || m.engine == "" {
+
+	// Only a container that has started, and whose job still exists, has volumes worth recording.
+	if j == nil || j.Removed || j.Incarnation() != a.Key.Incarnation || container.StartedAt.IsZero() || m.engine == "" {
 		return
 	}
 
 	spec := j.SpecFor(a)
-	if len(c.Anonymous) == 0 && m.index.Anonymous[a.Key.Pin()] == nil || !world.RecordsAnonymous(spec, a.Key.Slot) {
+	if len(container.Anonymous) == 0 && m.index.Anonymous[a.Key.Pin()] == nil || !world.RecordsAnonymous(spec, a.Key.Slot) {
 		return
 	}
-	if !world.IsStep(spec) && m.isRecorded(a, c, spec) {
+	if !world.IsStep(spec) && m.isRecorded(a, container, spec) {
 		return
 	}
 
 	w := m.host.World(now)
-	next := m.nextAnonymous(w, a, c, spec)
+	next := m.nextAnonymous(w, a, container, spec)
 	if next == nil {
 		return
 	}
@@ -41,29 +43,30 @@ func (m *Manager) RecordAnonymous(a *record.Assignment, c *runtime.Container, no
 	m.claimNamed(next, now)
 }
 
-// isRecorded reports whether the table has nothing to learn from c, the container of the attempt a of spec.
-func (m *Manager) isRecorded(a *record.Assignment, c *runtime.Container, spec *api.Job) bool {
+// isRecorded reports whether the slot's record of anonymous volumes needs no update for the assignment's container.
+func (m *Manager) isRecorded(a *record.Assignment, container *runtime.Container, spec *api.Job) bool {
 	set := m.index.Anonymous[a.Key.Pin()]
 	switch {
 	case !set.Exists():
-		return len(m.mountedBy(c, spec)) == 0
+		return len(m.mountedBy(container, spec)) == 0
 	case set.Predates(a):
 		return false
 	case set.Node != m.self:
-		// The volumes were handed over, unless the attempt has started here again, as it does if their new node fails at once.
+		// The volumes were migrated to another node. That record stands unless the same attempt is running here again, which happens if the
+		// new node fails immediately.
 		sameAttempt := set.Incarnation == a.Key.Incarnation && set.Epoch == a.Ran()
-		return !sameAttempt || c.State != runtime.Running || m.host.Busy(a.Key)
+		return !sameAttempt || container.State != runtime.Running || m.host.Busy(a.Key)
 	}
 
-	return !slices.ContainsFunc(m.mountedBy(c, spec), func(v record.AnonymousVolume) bool {
+	return !slices.ContainsFunc(m.mountedBy(container, spec), func(v record.AnonymousVolume) bool {
 		known, _ := set.At(v.Path)
 		return known.Name != v.Name || known.Idle
 	})
 }
 
-// mountedBy lists the anonymous volumes of c that a task of spec keeps.
-func (m *Manager) mountedBy(c *runtime.Container, spec *api.Job) (all []record.AnonymousVolume) {
-	for _, mount := range c.Anonymous {
+// mountedBy lists the container's own anonymous volumes that the spec preserves. Volumes shared from other tasks are left out.
+func (m *Manager) mountedBy(container *runtime.Container, spec *api.Job) (all []record.AnonymousVolume) {
+	for _, mount := range container.Anonymous {
 		v := record.AnonymousVolume{Path: mount.Path, Name: mount.Volume, Declared: mount.Declared}
 		v.Named = m.OwnRecord(v.Name).Exists()
 		if !mount.Shared && spec.Keeps(v.Storage()) {
@@ -73,30 +76,34 @@ func (m *Manager) mountedBy(c *runtime.Container, spec *api.Job) (all []record.A
 	return all
 }
 
-// nextAnonymous returns the record that has the anonymous volumes of c, the container of the attempt a of spec. It returns nil if there
-// is nothing to write.
+// nextAnonymous builds the updated record of a slot's anonymous volumes from the mounts of its local container. It returns nil if there is
+// nothing to write.
 func (m *Manager) nextAnonymous(w *world.World, a *record.Assignment, c *runtime.Container, spec *api.Job) *record.AnonymousSet {
 	owner := w.AnonymousOwner(spec, a.Key)
-	old, before := m.index.Anonymous[owner.Pin()], w.AnonymousFor(spec, a.Key)
+	old, inherited := m.index.Anonymous[owner.Pin()], w.AnonymousFor(spec, a.Key)
 	mounted := m.mountedBy(c, spec)
 
+	// Start a new record, unless this node already has the volumes. In that case keep the volumes, and keep the other fields too if the job
+	// was not recreated.
 	next := &record.AnonymousSet{Node: m.self, Engine: m.engine, Project: spec.Project(), Key: owner.Pin()}
 	next.Stamp = m.writer.First(nextTerm(old, a.Key.Incarnation))
-	if before != nil && before.Node == m.self {
-		next.Volumes = before.Volumes
+	if inherited != nil && inherited.Node == m.self {
+		next.Volumes = inherited.Volumes
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	if before != nil && before.Node == m.self && before.Incarnation == owner.Incarnation {
-		*next = *before
+	if inherited != nil && inherited.Node == m.self && inherited.Incarnation == owner.Incarnation {
+		*next = *inherited
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
 
 	if world.IsStep(spec) {
-		return m.withStepVolumes(w, next, owner, mounted, before)
+		return m.withStepVolumes(w, next, owner, mounted, inherited)
 	}
 
 	next.Incarnation = a.Key.Incarnation
 	next.Epoch = a.Ran()
+
+	// Volumes that the container no longer mounts stay in the record, marked as idle.
 	for i := range next.Volumes {
 		next.Volumes[i].Idle = true
 	}
@@ -108,24 +115,26 @@ func (m *Manager) nextAnonymous(w *world.World, a *record.Assignment, c *runtime
 	return next
 }
 
-// withStepVolumes adds to next, the record of the service's slot owner, the volumes that a step of pre_start has created. It returns nil
-// if there are none, or if the record is not the step's to write. Before is what the step has inherited.
+// withStepVolumes adds the anonymous volumes that a pre_start step has created to the next record of its service, and returns that record.
+// The owner is the service's slot, and the inherited set holds the volumes that existed before the step. It returns nil if the step created
+// no volumes, or must not write the record.
 func (m *Manager) withStepVolumes(
-	w *world.World, next *record.AnonymousSet, owner record.SlotKey, mounted []record.AnonymousVolume, before *record.AnonymousSet,
+	w *world.World, next *record.AnonymousSet, owner record.SlotKey, mounted []record.AnonymousVolume, inherited *record.AnonymousSet,
 ) *record.AnonymousSet {
+	// Never overwrite the record of another project, or of volumes that are stored on another live node.
 	if service := w.Job(owner.Job); owner.Incarnation != 0 && service.Spec.Project() != next.Project {
 		return nil
 	}
 	if old := m.index.Anonymous[owner.Pin()]; old.Exists() && old.Project != next.Project {
 		return nil
 	}
-	if before != nil && before.Node != m.self && w.Node(before.Node).Up() {
+	if inherited != nil && inherited.Node != m.self && w.Node(inherited.Node).Up() {
 		return nil
 	}
 
 	// The service may have volumes on another node that an earlier release has not recorded.
 	a := w.Slots(owner)
-	if before == nil && a != nil && a.Owner() != m.self && (a.AnonymousVolumes != "" || !w.Node(a.Owner()).MovesAnonymous) {
+	if inherited == nil && a != nil && a.Owner() != m.self && (a.AnonymousVolumes != "" || !w.Node(a.Owner()).MovesAnonymous) {
 		return nil
 	}
 
@@ -145,21 +154,21 @@ func (m *Manager) withStepVolumes(
 	return next
 }
 
-// nextTerm returns the major part of the stamp with which a node takes over old, the record of a slot of that incarnation or nil. The
-// incarnation is a time, and so above the stamps of records that the table has forgotten.
+// nextTerm returns the major stamp number with which a node takes over a slot's record of anonymous volumes. The old record may be nil. The
+// job's incarnation is a timestamp, so the result also exceeds the stamps of records that the table has forgotten.
 func nextTerm(old *record.AnonymousSet, incarnation int64) uint64 {
 	return record.NextIncarnation(incarnation, old)
 }
 
-// merged returns the volumes of newer, and those of older at other paths, sorted by path.
+// merged combines two lists of anonymous volumes, sorted by path. If both have a volume at the same path, the newer one wins.
 func merged(older, newer []record.AnonymousVolume) []record.AnonymousVolume {
 	all := slices.Concat(newer, older)
 	slices.SortStableFunc(all, func(a, b record.AnonymousVolume) int { return cmp.Compare(a.Path, b.Path) })
 	return slices.CompactFunc(all, func(a, b record.AnonymousVolume) bool { return a.Path == b.Path })
 }
 
-// leftBehind describes the volumes in old that stayed on another node and were replaced by new ones in next. It returns nil if there
-// are none, or if their node failed, which raises a separate alert.
+// leftBehind compares a slot's old and next records, and describes the anonymous volumes that stayed on the old node and were replaced with
+// new ones. It returns nil if there are none, or if the old node failed, which raises a separate alert.
 func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolumes {
 	left := old.Only(func(v record.AnonymousVolume) bool {
 		current, ok := next.At(v.Path)
@@ -174,12 +183,14 @@ func leftBehind(w *world.World, old, next *record.AnonymousSet) *record.LeftVolu
 	return &record.LeftVolumes{Node: old.Node, Paths: left.Paths(), Why: reason.Cut(why.String(), maxStatusText), At: w.Now.UTC()}
 }
 
-// claimNamed makes this node the primary of the named volumes of set, the record of a job's first task. That task may have healed here,
-// and the list of volumes should show which one it uses.
+// claimNamed makes this node the primary of the anonymous volumes in the set that also have a volume record. It applies only to a job's
+// first task. That task may have been rescheduled here, and the volume list should show which volume it uses.
 func (m *Manager) claimNamed(set *record.AnonymousSet, now time.Time) {
 	for _, v := range set.Volumes {
 		w := m.host.World(now)
 		own, primary := m.OwnRecord(v.Name), w.PrimaryOf(v.Name)
+
+		// Never take the primary away from a job that mounts the volume by name.
 		if set.Key.Slot != 0 || !v.Named || v.Idle || primary == nil || primary == own || len(m.index.SlotsMounting(v.Name)) > 0 {
 			continue
 		}
@@ -190,8 +201,8 @@ func (m *Manager) claimNamed(set *record.AnonymousSet, now time.Time) {
 	}
 }
 
-// recordListed records the anonymous volumes that no report has: of a task that has run since before an upgrade, or whose record was lost
-// or overwritten in a partition.
+// recordListed scans the local containers and records anonymous volumes that task reports have missed. That happens if a task has been
+// running since before an upgrade, or if its record was lost or overwritten during a partition.
 func (m *Manager) recordListed(now time.Time) {
 	var bySlot map[record.SlotKey][]action.Container
 	for _, c := range m.host.Listing().Containers {
@@ -217,7 +228,7 @@ func (m *Manager) recordListed(now time.Time) {
 	}
 }
 
-// ForgetAnonymous removes the records of anonymous volumes that no task can inherit any more. The caller must know all jobs.
+// ForgetAnonymous removes the records of anonymous volumes that no task can inherit anymore. The caller must know all jobs.
 func (m *Manager) ForgetAnonymous(w *world.World) {
 	var gone []*record.AnonymousSet
 	for key, set := range m.index.Anonymous {
@@ -235,7 +246,8 @@ func (m *Manager) ForgetAnonymous(w *world.World) {
 	}
 }
 
-// isOrphan reports whether the job of set and its steps are gone, and none of its volumes outlives them.
+// isOrphan reports whether a record of anonymous volumes is obsolete: its job and the job's pre_start steps were removed, and none of its
+// volumes still exists as a named volume.
 func (m *Manager) isOrphan(set *record.AnonymousSet) bool {
 	if j := m.index.Jobs[set.Key.Job]; j != nil && !j.Removed || !m.index.CanRead(set.Key.Job) {
 		return false

@@ -21,7 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// ToMake is a named volume that the engine may lack, and that a node has to make before it starts a task.
+// ToMake describes a named volume that may be missing from the engine, and that the node must create before it starts a task.
 type ToMake struct {
 	api.Volume
 	Project     string         // the Compose project of the job, or ""
@@ -29,13 +29,12 @@ type ToMake struct {
 	Unbound     bool           // the volume does not bind the task to a node, as for a global job or scratch space
 	OnlyRead    bool           // the task mounts the volume only read-only
 	Incarnation int64          // in Unix ms; the engine stores it with the volume if that is new
-	Find        bool           // the volume must exist already: the engine had it before, or its data are on the network
+	Find        bool           // the volume must exist already: the engine had it before, or its data is on the network
 	Discard     action.Discard // deletes a removed volume of that name first, unless its Incarnation is 0
 }
 
-// VolumesToMake lists the named volumes that the attempt with that epoch at slot k needs, and that the engine may not have yet. It fails
-// with an [action.ElsewhereError] if the primary of one of them is on another engine. It lists none if the attempt is no longer this
-// node's.
+// VolumesToMake lists the named volumes that may have to be created before the task with the given slot and epoch starts. It returns an
+// [action.ElsewhereError] if a volume's primary is on another engine. It returns nothing if the task is no longer assigned to this node.
 func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
 	a, j := m.index.Slot(k), m.index.Jobs[k.Job]
 	own := a != nil && a.Owner() == m.self && a.Epoch() == epoch
@@ -43,6 +42,7 @@ func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) (
 		return nil, nil
 	}
 
+	// Use the version of the job that this assignment runs, without the anonymous volumes that get a different name.
 	version := *j
 	version.Spec = *j.SpecFor(a)
 	if len(version.Spec.AnonymousVolumes()) > 0 {
@@ -51,12 +51,12 @@ func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) (
 	return m.volumesFor(&version.Spec, k.Slot, now)
 }
 
-// volumesFor lists the named volumes of the task of spec with that index which the engine may not have yet. It fails with an
-// [action.ElsewhereError] if the primary of one of them is on another engine.
-func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, error) {
-	binding := spec.BindingVolumes(index)
+// volumesFor lists the named volumes that may have to be created on this node's engine for one slot of a job. It returns an
+// [action.ElsewhereError] if a volume's primary is on another engine.
+func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, error) {
+	binding := spec.BindingVolumes(slot)
 	var out []ToMake
-	for _, v := range spec.NamedVolumes(index) {
+	for _, v := range spec.NamedVolumes(slot) {
 		if m.engine == "" {
 			return nil, fmt.Errorf("volume %s: the container engine has not responded yet", v.Source)
 		}
@@ -65,13 +65,13 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 		own := m.index.Volume(key)
 		primary := record.PrimaryOf(records)
 		hadData := false
-		if slices.Contains(binding, v.Source) && primary != nil && m.bug != planted.SkipsGate {
+		if slices.Contains(binding, v.Source) && primary != nil && m.bug != planted.SkipsGate { // only the simulator plants bugs
 			if primary.Key != key {
 				return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
 			}
 			hadData = !primary.MayBeEmpty
 			if hadData && primary.Driver != "" {
-				continue
+				continue // the volume exists and is fully recorded
 			}
 		}
 
@@ -80,7 +80,7 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 			Unbound: !slices.Contains(binding, v.Source), OnlyRead: !spec.WritesVolume(v.Source),
 		}
 
-		// A replica can be neither updated nor promoted while a task writes to its volume.
+		// A copy can be neither updated nor promoted while a task writes to its volume.
 		if todo.Unbound && !todo.OnlyRead && own.IsReplica() {
 			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToReplica, v.Source)}
 		}
@@ -90,8 +90,8 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 		todo.Find = hadData || shared && !v.Anywhere() && !spec.StaysOnNode(v.Source)
 
 		switch {
-		case own == nil:
-		case own.Removed && m.index.MissedBy(own) == nil:
+		case own == nil: // the volume is new on this engine
+		case own.Removed && m.index.MissedBy(own) == nil: // delete the removed volume first, so that its data is not reused
 			todo.Discard = action.DiscardOf(own)
 		case own.Removed: // a job still uses it, so RestoreRemoved is about to undo the removal
 		default:
@@ -102,7 +102,7 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 	return out, nil
 }
 
-// Made is a volume that an engine was asked to make, with the engine's answer.
+// Made pairs a request to create a volume with the volume that the engine returned.
 type Made struct {
 	ToMake
 	runtime.Volume
@@ -117,7 +117,7 @@ func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 			Key: record.VolumeKey{Name: got.Source, Engine: m.engine}, Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
 		}
 		if v.Driver != "local" && len(v.Options) == 0 {
-			v.Options = got.ToMake.Options // Docker does not know how its plugins made volumes from other machines
+			v.Options = got.ToMake.Options // Docker does not know how its plugins created volumes from other machines
 		}
 		v.Stamp = m.writer.First(uint64(got.Incarnation))
 		m.setOwner(v, got)
@@ -140,22 +140,24 @@ func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 	return out
 }
 
-// keepsRecord reports whether old, the record of a volume on this node, stays as it is when a task starts with that volume.
+// keepsRecord reports whether the existing record of a local volume should stay unchanged when a task starts with the volume.
 func (m *Manager) keepsRecord(old *record.Volume, got Made) bool {
 	switch {
 	case got.Unbound && old.IsReplica():
-		// The task mounts the empty volume beside the replica. As an original, that would take the replica's files and end its history.
-		return m.bug != planted.ReadersReplaceReplicas
-	case got.Unbound && got.OnlyRead && old.IsGivenUp():
+		// The task mounts the empty volume that is stored next to the copy. If it were recorded as a regular volume, it would take over the
+		// copy's files and end the copy's snapshot history.
+		return m.bug != planted.ReadersReplaceReplicas // only the simulator plants bugs
+	case got.Unbound && got.OnlyRead && old.IsGivenUp(): // a reader does not revive abandoned data
 		return true
-	case old.IsPlaceholder() && !got.OnlyRead:
+	case old.IsPlaceholder() && !got.OnlyRead: // the volume gets its first writer
 		return false
 	}
 	return old.IsSettled() && old.Driver != "" && old.Shared == got.Shared
 }
 
-// WithdrawVolumes resolves a race in which another node created a volume of slot k first, and so is its primary. It returns records
-// that remove the volumes just created here, which would otherwise tie the task to this node. Volumes that other tasks may use are kept.
+// WithdrawVolumes resolves a race in which another node created one of the slot's volumes first, and so became its primary. It returns
+// records that remove the volumes just created here, which would otherwise tie the task to this node. Volumes that other tasks may use are
+// kept.
 func (m *Manager) WithdrawVolumes(k record.SlotKey, made []Made) (out []*record.Volume) {
 	hasPrimaryElsewhere := func(got Made) bool {
 		primary := record.PrimaryOf(m.index.Volumes[got.Source])
@@ -176,7 +178,7 @@ func (m *Manager) WithdrawVolumes(k record.SlotKey, made []Made) (out []*record.
 	return out
 }
 
-// VolumesHere lists the named volumes of slots of a job whose primary is this node's engine, so that the engine must have them.
+// VolumesHere lists the named volumes of the given slots that must exist on this node's engine, because it is their primary.
 func (m *Manager) VolumesHere(job string, slots []int) (names []string) {
 	j := m.index.Jobs[job]
 	if j == nil || m.engine == "" {
@@ -195,8 +197,8 @@ func (m *Manager) VolumesHere(job string, slots []int) (names []string) {
 	return names
 }
 
-// NewVolumes lists the named volumes that would tie the slots in a call for bids to a node, and of which the table has no record. An
-// engine may have them all the same, from before the cluster was made.
+// NewVolumes lists the named volumes that the auctioned slots depend on and that have no record in the table. An engine may still have such
+// a volume from before the cluster was created.
 func (m *Manager) NewVolumes(call bidding.Call) (names []string) {
 	for _, i := range call.Slots {
 		for _, name := range call.Job.BindingVolumes(i) {
@@ -215,18 +217,18 @@ func (m *Manager) Unrecorded(call bidding.Call) []string {
 	})
 }
 
-// makeVolumes makes the volumes that needed lists, and stores their records before it returns. It calls needed again after each wait,
-// since the table changes meanwhile. If another node has made one of the volumes first, it withdraws its own and fails.
-func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKey, needed func() ([]ToMake, error)) error {
+// makeVolumes creates the volumes that listNeeded returns, and stores their records. It calls listNeeded again after waiting for I/O,
+// because the table may have changed. If another node created one of the volumes first, it removes the new local volumes and fails.
+func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKey, listNeeded func() ([]ToMake, error)) error {
 	m := f.m
-	if todo, err := needed(); err != nil || len(todo) == 0 {
+	if todo, err := listNeeded(); err != nil || len(todo) == 0 {
 		return err
 	}
 
 	if err := f.Do(effect.AskEngine{Driver: driver}); err != nil {
 		return err
 	}
-	todo, err := needed()
+	todo, err := listNeeded()
 	if err != nil {
 		return err
 	}
@@ -252,22 +254,22 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKe
 	}
 
 	// Another node may have created one of the volumes at the same time.
-	if _, err = needed(); errors.As(err, new(action.ElsewhereError)) {
-		if _, fault := f.StoreVolumes(m.WithdrawVolumes(k, made)...); fault != nil {
-			return fault
+	if _, err = listNeeded(); errors.As(err, new(action.ElsewhereError)) {
+		if _, storeErr := f.StoreVolumes(m.WithdrawVolumes(k, made)...); storeErr != nil {
+			return storeErr
 		}
 	}
 	return err
 }
 
-// MakeVolumes makes and records the named volumes that the attempt with that epoch at slot k needs, as a step of the flow f. The creator
-// of job must be permitted to use them; a nil job skips that check. The error is an [action.ElsewhereError] if another node is the
-// primary of one of them.
+// MakeVolumes creates and records the named volumes for the task with the given slot and epoch, as a step of the caller's flow. The job's
+// creator must be permitted to use the volumes; a nil job skips that check. It returns an [action.ElsewhereError] if another node is the
+// primary of one of the volumes.
 func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, k record.SlotKey, epoch uint64) error {
 	return (&volumeFlow{f, m}).makeVolumes(driver, job, k, func() ([]ToMake, error) { return m.VolumesToMake(k, epoch, f.Now) })
 }
 
-// makeVolume has the engine make one volume, after it has deleted a removed one of the same name.
+// makeVolume creates one volume on the engine. If a removed volume with the same name is still there, it is deleted first.
 func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 	if v.Discard.Incarnation != 0 {
 		if err := f.Do(effect.DeleteOf(v.Discard)); err != nil {
@@ -275,6 +277,7 @@ func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error)
 		}
 	}
 
+	// A volume that should already exist must not be silently created empty.
 	if v.Find {
 		find := &effect.FindVolumes{Driver: driver, Names: []string{v.Source}}
 		if err := f.Do(find); err != nil {
@@ -290,13 +293,14 @@ func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error)
 	return create.Made, err
 }
 
-// CreateVolume returns a flow that makes a named volume on this node before any task needs it, or records one that the engine has
-// already. From then on, tasks that mount it run here. Project is the volume's Compose project, or "". The flow ends by calling done,
-// with an [action.ElsewhereError] if another node has a volume of that name.
+// CreateVolume returns a flow that creates a named volume on this node before any task needs it, or records a volume that the engine
+// already has. Tasks that mount the volume will then run here. The Compose project may be "". The flow passes its result to done, which is
+// an [action.ElsewhereError] if another node has a volume with that name.
 func (m *Manager) CreateVolume(driver string, v api.Volume, project string, done func(error)) *flow.Flow {
 	return m.flow(func(f *volumeFlow) { done(f.createVolume(driver, v, project)) })
 }
 
+// createVolume implements [Manager.CreateVolume]. It creates the volume as if for a job with that single mount, and marks it as used.
 func (f *volumeFlow) createVolume(driver string, v api.Volume, project string) error {
 	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1, Labels: map[string]string{api.LabelProject: project}}
 	err := f.makeVolumes(driver, nil, record.SlotKey{}, func() ([]ToMake, error) { return f.m.volumesFor(spec, 0, f.Now) })
@@ -310,28 +314,31 @@ func (f *volumeFlow) createVolume(driver string, v api.Volume, project string) e
 	}
 
 	next := *made
-	next.MarkUsed() // else a task that fails to start would give it up
+	next.MarkUsed() // otherwise the volume would be removed if its first task failed to start
 	next.Stamp = f.m.writer.Next(made.Stamp)
 	_, err = f.StoreVolumes(&next)
 	return err
 }
 
-// mayMount returns an error if the token that created j does not permit the volume m as the engine has it. Engine is the id of that
-// engine. A nil job, or one without a recorded creator, may mount anything.
+// mayMount returns an error if the token that created the job is not permitted to use the volume as it exists on the engine. A nil job, or
+// a job without a recorded creator, may mount anything.
 func mayMount(x *index.Index, j *record.Job, m Made, engine string) error {
 	if j == nil || j.Creator() == nil {
 		return nil
 	}
 	old := x.Volume(record.VolumeKey{Name: m.Source, Engine: engine})
 	known := m.Find || old.Exists() && !old.MayBeEmpty
+
+	// A volume without an incarnation was not created by orch. It is foreign unless the cluster already uses it.
 	v := rights.Volume{Foreign: m.Made == 0 && !known, As: []api.Volume{{Type: "volume", Driver: m.Driver, Options: m.Options}}}
 	return v.Permit(*j.Creator(), m.Source)
 }
 
-// A node records a pin or a volume before the first task starts there. If that task never comes to run, as when its port is taken, there
-// are no data: the node gives the records up, so that another node may start the task.
+// A node records a pin or a volume before the first task starts there. If that task never runs, for example because its port is taken,
+// there is no data. The node then releases the records, so that another node may start the task.
 
-// unusedData returns the pin (or nil) and the volume records of a's slot on this node that no task has used yet.
+// unusedData returns the pin and the volume records that this node created for the assignment's slot, and that no task has used yet. The
+// pin may be nil.
 func (m *Manager) unusedData(a *record.Assignment) (pin *record.Pin, volumes []*record.Volume) {
 	if h := m.index.Pins[a.Key.Pin()]; h != nil && h.Unused && h.Node == m.self {
 		pin = h
@@ -346,11 +353,12 @@ func (m *Manager) unusedData(a *record.Assignment) (pin *record.Pin, volumes []*
 	return pin, volumes
 }
 
-// SettleData is called for each report about an attempt of this node. Once the task has run, it marks the slot's pin and volumes as used.
-// If the attempt has ended without ever running, it gives up those that no task has used.
+// SettleData confirms or releases the records that tie a slot to this node. Once the task has run, it marks the slot's pin and volumes as
+// used. If the assignment ended without ever running, it releases the unused ones, so that the task can start elsewhere. It is called for
+// every status report of a local task.
 func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
-	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
-		return h.Key() == a.Key && !h.StartedAt.IsZero()
+	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(m.host.Listing().Containers, func(candidate action.Container) bool {
+		return candidate.Key() == a.Key && !candidate.StartedAt.IsZero()
 	})
 	if !ran && !a.State.Final() {
 		return
@@ -362,6 +370,7 @@ func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
 
 	pin, volumes := m.unusedData(a)
 	if pin != nil {
+		// A pin without a node releases the slot.
 		next := &record.Pin{Left: pin.Left, Key: pin.Key, Stamp: pin.Stamp}
 		if ran {
 			*next = *pin
@@ -379,9 +388,10 @@ func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
 		case ran:
 			m.host.Put(next.Record, now)
 		case m.index.OthersMount(a.Key, v.Key): // another task may be writing to it
-		case int64(v.Stamp.Major) < m.started.UnixMilli(): // a task may have written to it before an earlier agent could record that
+		// The volume predates this agent, so a task may have written to it without that being recorded. Withdrawing it preserves such data.
+		case int64(v.Stamp.Major) < m.started.UnixMilli():
 			m.host.Put(m.writer.Withdraw(v).Record, now)
-		default: // it has at most what the engine has copied from the image
+		default: // the volume contains at most what the engine copied from the image
 			m.host.Put(m.writer.Remove(v).Record, now)
 		}
 	}

@@ -11,21 +11,22 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// settingsOf returns the strictest demand among the volumes of a group. Its count is 0 if none is to have replicas.
-func settingsOf(w *world.World, g record.VolumeGroup) (all settings) {
-	for _, name := range g.Volumes {
-		d, _ := policy.Replicas(w).DemandOf(name)
-		one := settings{d.Count, time.Duration(d.Every), time.Duration(d.MaxPause)}
-		if all.count == 0 {
-			all = one
-		} else if one.count > 0 {
-			all = settings{max(all.count, one.count), min(all.every, one.every), min(all.maxPause, one.maxPause)}
+// settingsOf returns the replication settings of a volume group, which are the strictest settings among its volumes. The count is 0 if none
+// of the volumes should have copies.
+func settingsOf(w *world.World, group record.VolumeGroup) (strictest settings) {
+	for _, name := range group.Volumes {
+		demand, _ := policy.Replicas(w).DemandOf(name)
+		own := settings{demand.Count, time.Duration(demand.Every), time.Duration(demand.MaxPause)}
+		if strictest.count == 0 {
+			strictest = own
+		} else if own.count > 0 {
+			strictest = settings{max(strictest.count, own.count), min(strictest.every, own.every), min(strictest.maxPause, own.maxPause)}
 		}
 	}
-	return all
+	return strictest
 }
 
-// isLowered reports whether a user has asked for fewer replicas of one of the volumes, and these have yet to be dropped.
+// isLowered reports whether a user has lowered the number of copies for any of the volumes, and the surplus has not been removed yet.
 func isLowered(w *world.World, volumes ...string) bool {
 	return slices.ContainsFunc(volumes, func(name string) bool {
 		_, lowered := policy.Replicas(w).DemandOf(name)
@@ -33,8 +34,8 @@ func isLowered(w *world.World, volumes ...string) bool {
 	})
 }
 
-// keepDemands records the demands of those of the volumes whose primary is here. It does not wait for their next round
-// of replication, before which the job that asks may be gone.
+// keepDemands saves the requested replication settings of each given volume whose primary is on this node. It does not wait for the next
+// round of replication, because the requesting job may be removed before then.
 func (m *Manager) keepDemands(w *world.World, volumes []string) {
 	for _, name := range volumes {
 		if m.isSource(w, name) && !isLowered(w, name) {
@@ -44,13 +45,14 @@ func (m *Manager) keepDemands(w *world.World, volumes []string) {
 	}
 }
 
-// outdateRemovals marks the deleted replicas of a volume as withdrawn while a job asks for more replicas than exist. Otherwise those
-// earlier removals would lower the number of replicas as soon as the job is removed.
+// outdateRemovals stops past removals of a volume's copies from counting as a user's wish for fewer copies. It marks them as withdrawn by
+// orch while a job requests more copies than exist. Otherwise they would lower the number of copies as soon as that job is removed.
 func (m *Manager) outdateRemovals(w *world.World, name string) {
 	if d := w.PrimaryOf(name).Demand; d == nil || d.Job == "" || d.Count <= len(ReplicaNodes(w, []string{name})) {
 		return
 	}
 
+	// Find the copies that a user removed and that their engines have already deleted.
 	var removed []*record.Volume
 	for k, v := range m.index.VolumeRecords {
 		if k.Name == name && v.Removed && v.Replica && !v.Unfinished && v.Incarnation == 0 {
@@ -64,70 +66,72 @@ func (m *Manager) outdateRemovals(w *world.World, name string) {
 	}
 }
 
-// recordDemands writes the demand of each volume of a group to the record of its primary.
-func (m *Manager) recordDemands(g record.VolumeGroup, now time.Time) {
-	m.updatePrimaries(g, now, func(v *record.Volume) {
+// recordDemands saves the requested replication settings of each volume in the group to its primary's record.
+func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
+	m.updatePrimaries(group, now, func(v *record.Volume) {
 		d, _ := policy.Replicas(m.host.World(now)).DemandOf(v.Key.Name)
-		if len(g.Slots) > 0 {
-			d.Group = g.Volumes[0]
+
+		// Remember the group, so that its volumes keep sharing a snapshot after their jobs are removed.
+		if len(group.Slots) > 0 {
+			d.Group = group.Volumes[0]
 		}
 		v.Demand = &d
 	})
 }
 
-// dropReplicas removes the surplus replicas of a volume group after a user has asked for fewer, and then records the
-// demands. If the policy changes meanwhile, it leaves both to the next round.
-func (f *volumeFlow) dropReplicas(t *replication) error {
+// dropReplicas removes a volume group's surplus copies after a user has lowered their number, and then records the new settings. If the
+// number changes again in the meantime, both steps are left to the next round.
+func (f *volumeFlow) dropReplicas(state *replication) error {
 	m := f.m
-	current := func() bool { return settingsOf(m.host.World(f.Now), t.VolumeGroup).count == t.count }
-	if isLowered(m.host.World(f.Now), t.Volumes...) || m.bug == planted.DropsReplicas {
-		surplus, ok := f.surplusReplicas(t)
-		if !ok || !current() {
+	countUnchanged := func() bool { return settingsOf(m.host.World(f.Now), state.VolumeGroup).count == state.count }
+	if isLowered(m.host.World(f.Now), state.Volumes...) || m.bug == planted.DropsReplicas { // only the simulator plants bugs
+		surplus, ok := f.surplusReplicas(state)
+		if !ok || !countUnchanged() {
 			return nil
 		}
 
 		var recs []*record.Volume
 		for _, engine := range surplus {
-			end := m.writer.Remove
-			if t.newer[engine] || t.snapshotTimes[engine].IsZero() {
-				end = m.writer.Withdraw // it may have data that this node lacks, so its node sets them aside
+			remove := m.writer.Remove
+			if state.newer[engine] || state.snapshotTimes[engine].IsZero() {
+				remove = m.writer.Withdraw // the copy may have data that this node lacks, so its node sets that data aside
 			}
-			recs = append(recs, m.forgetReplicas(t, engine, end)...)
+			recs = append(recs, m.forgetReplicas(state, engine, remove)...)
 		}
-		if _, err := f.storeReplicas(t, recs); err != nil {
+		if _, err := f.storeReplicas(state, recs); err != nil {
 			return err
 		}
 	}
 
-	if current() {
-		m.recordDemands(t.VolumeGroup, f.Now)
+	if countUnchanged() {
+		m.recordDemands(state.VolumeGroup, f.Now)
 	}
 	return nil
 }
 
-// surplusReplicas lists the engines with replicas beyond the count of t. Ok is false until those that stay are up to date
-// and intact.
-func (f *volumeFlow) surplusReplicas(t *replication) (surplus []string, ok bool) {
-	if t.count == 0 && f.updateReplicas(t) != nil { // only an update tells whether a replica has newer data
+// surplusReplicas lists the engines whose copies exceed the wanted number. The second result reports whether it is safe to remove them,
+// which requires that the remaining copies are up to date and intact.
+func (f *volumeFlow) surplusReplicas(state *replication) (surplus []string, ok bool) {
+	if state.count == 0 && f.updateReplicas(state) != nil { // only an update tells whether a copy has newer data
 		return nil, false
 	}
 
-	engines, usable := f.m.replicaEngines(f.m.host.World(f.Now), t)
+	engines, usable := f.m.replicaEngines(f.m.host.World(f.Now), state)
 	switch {
-	case t.count == 0:
+	case state.count == 0:
 		return engines, true
-	case len(engines) <= t.count:
+	case len(engines) <= state.count:
 		return nil, true
-	case usable < t.count, t.snapshotTimes[engines[t.count-1]].IsZero(), len(f.m.newerReplicas(t.VolumeGroup, f.Now)) > 0:
-		// A surplus replica may still be the best one.
+	case usable < state.count, state.snapshotTimes[engines[state.count-1]].IsZero(), len(f.m.newerReplicas(state.VolumeGroup, f.Now)) > 0:
+		// A surplus copy may still be the best one.
 		return nil, false
 	}
-	return engines[t.count:], f.intact(t, engines[:t.count])
+	return engines[state.count:], f.intact(state, engines[:state.count])
 }
 
-// intact reports whether the replicas of a volume group on the engines match their checksums.
-func (f *volumeFlow) intact(t *replication, engines []string) bool {
-	e := effect.VerifyReplicas{Volumes: t.Volumes}
+// intact reports whether the copies of a volume group on the engines match their checksums.
+func (f *volumeFlow) intact(state *replication, engines []string) bool {
+	e := effect.VerifyReplicas{Volumes: state.Volumes}
 	for _, engine := range engines {
 		e.On = append(e.On, f.m.host.World(f.Now).NodeOfEngine(engine).ID)
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// dueDemotions returns an action for each volume group whose old primaries on this node have to become replicas, once no container writes
-// to them.
+// dueDemotions returns a Demote action for each volume group whose former primaries on this node are ready to become copies. A group is
+// ready once no container writes to it.
 func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 	var due []string
 	for k, v := range m.index.VolumeRecords {
@@ -42,8 +42,8 @@ func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 	return out
 }
 
-// awaitsDemotion reports whether a volume on this node is an old primary whose tasks have gone on with a replica elsewhere, and that has
-// not become a replica itself yet.
+// awaitsDemotion reports whether the local volume is a former primary that still has to be converted into a copy, now that another node is
+// the primary.
 func (m *Manager) awaitsDemotion(name string) bool {
 	v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
 	primary := record.PrimaryOf(m.index.Volumes[name])
@@ -55,31 +55,33 @@ func (m *Manager) awaitsDemotion(name string) bool {
 
 // usesVolume reports whether a container of this node may still write to a volume.
 func (m *Manager) usesVolume(name string) bool {
-	return slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
-		j := m.index.Jobs[h.Labels.Job]
-		return h.State != runtime.Exited && (j == nil || slices.Contains(j.Spec.BindingVolumes(h.Labels.Slot), name))
+	return slices.ContainsFunc(m.host.Listing().Containers, func(container action.Container) bool {
+		j := m.index.Jobs[container.Labels.Job]
+
+		// If the job is unknown, assume that its container writes to the volume.
+		return container.State != runtime.Exited && (j == nil || slices.Contains(j.Spec.BindingVolumes(container.Labels.Slot), name))
 	})
 }
 
-// demotionFlow returns the flow of one try to turn old primaries on this node into replicas.
+// demotionFlow returns a flow that makes one attempt to convert former primaries on this node into copies.
 func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
-		wait := func(pause time.Duration) {
+		deferNextTry := func(pause time.Duration) {
 			for _, name := range a.Volumes {
 				m.demoteAt[name] = f.Now.Add(pause)
 			}
 		}
-		wait(whileRunning)
+		deferNextTry(whileRunning)
 		if err := f.demote(a); err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Warn("failed to turn the former primary into a copy, retrying")
 		}
-		wait(discardPause)
+		deferNextTry(discardPause)
 	})
 }
 
-// demote turns old primaries on this node into replicas where they lie, and records that. If they are to have none, the volumes stay
-// as they are, and only cease to await demotion.
+// demote converts former primaries on this node into copies, in place, and updates their records. If the volumes should have no copies, it
+// leaves their data alone and only clears the pending demotion.
 func (f *volumeFlow) demote(a action.Demote) error {
 	m, w := f.m, f.m.host.World(f.Now)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
@@ -87,9 +89,9 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	}
 
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
-	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
+	demotion := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
 	if settingsOf(w, policy.Replicas(w).CopyGroupOf(a.Volumes[0])).count > 0 {
-		if err := f.Do(e); err != nil {
+		if err := f.Do(demotion); err != nil {
 			return err
 		}
 	}
@@ -97,21 +99,21 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	var next []*record.Volume
 	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
 		v, _ := m.replicaRecord(name, w.Node(m.self), f.Now)
-		if !slices.Contains(e.Demoted, name) {
-			left := *m.index.Volume(v.Key)
-			left.Stamp = v.Stamp
-			v = &left
+		if !slices.Contains(demotion.Demoted, name) { // the volume was not converted, so it keeps its role
+			unchanged := *m.index.Volume(v.Key)
+			unchanged.Stamp = v.Stamp
+			v = &unchanged
 		}
-		v.EndDemotion(!e.Sent.IsZero())
+		v.EndDemotion(!demotion.Sent.IsZero())
 		next = append(next, v)
 	}
 
-	_, _ = f.StoreVolumes(next...) // if too few disks have them, they are in the table of this node all the same
+	_, _ = f.StoreVolumes(next...) // even if too few nodes store the records, the local table has them
 	return nil
 }
 
-// AsideName returns an unused name for a new volume in which this node sets aside data of volume, such as diverged data that replication
-// would overwrite. An example is "pgdata.n1-20261222-120410".
+// AsideName returns an unused name, such as "pgdata.n1-20261222-120410", for a new volume that preserves data from the given volume. It is
+// used for diverged data that replication would overwrite, for example.
 func (m *Manager) AsideName(volume string, now time.Time) string {
 	for m.index.Volume(record.VolumeKey{Name: policy.AsideName(volume, m.name, now), Engine: m.engine}) != nil {
 		now = now.Add(time.Second)
@@ -119,12 +121,12 @@ func (m *Manager) AsideName(volume string, now time.Time) string {
 	return policy.AsideName(volume, m.name, now)
 }
 
-// NoteAside returns the record of the volume v, which this node has made for data that it sets aside. Made is the incarnation that the
-// engine stores with v, and of says where the data came from and why.
-func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.Time) ([]gossip.Record, error) {
+// NoteAside returns the record for a volume that this node created to preserve data. The incarnation is the one that the engine stores with
+// the volume, and the origin describes where the data came from and why it was set aside.
+func (m *Manager) NoteAside(v api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
 	key := record.VolumeKey{Name: v.Source, Engine: m.engine}
 	next := &record.Volume{
-		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Origin: api.OriginManual, Key: key,
+		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: incarnation, Origin: api.OriginManual, Key: key,
 		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	if old := m.index.Volume(key); old.Exists() {
@@ -132,12 +134,12 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
 
-	of.Why = reason.Cut(of.Why, maxStatusText)
-	next.Aside = &of
+	origin.Why = reason.Cut(origin.Why, maxStatusText)
+	next.Aside = &origin
 	return record.EncodeVolumes([]*record.Volume{next}, now)
 }
 
-// OwnAsides lists the volumes in which this node's engine keeps data that were set aside, sorted by name. Only a user removes them.
+// OwnAsides lists the volumes in which this node's engine keeps data that was set aside, sorted by name. Only a user removes them.
 func OwnAsides(w *world.World) (out []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
 		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); v.Exists() && v.Aside != nil {

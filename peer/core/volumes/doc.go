@@ -2,27 +2,28 @@
 // them. It moves no bytes and does no I/O. At each tick [Manager.Reconcile] returns actions, and [Manager.Flow] turns each into a
 // flow, whose effects the node executes. The rest of the node is behind [Host].
 //
-// # Words
+// # Terms
 //
-// The table has one [record.Volume] for each volume on each container engine. The primary is the one that tasks write to, and also
-// names its node. A replica is on another engine, and has the primary's data as of a snapshot. A [record.VolumeGroup] is the slots
-// and volumes that must stay on one node: it migrates, replicates and fails over as a whole.
+// The table has one [record.Volume] for each volume on each container engine. The primary is the one that tasks write to; the term also
+// refers to its node. A copy (Replica in identifiers) is on another engine, and holds a snapshot of the primary. A volume's demand is its
+// requested replication settings. A [record.VolumeGroup] is a set of slots and volumes that must stay on one node: it migrates, replicates
+// and fails over as a whole.
 //
 // # The gate
 //
-// [policy.Gate] says for each mount of a task whether a node has its newest data, and whether anything else fills or writes
-// them that must not. A node asks it before it bids, accepts an award, or starts a container, also again in place. So first
-// starts, updates, moves, failovers, restores and one-off commands all pass it: this package only writes the records that it reads.
-// A task that it holds has no node, and gets an alert. fill.go records how far a backup has filled a volume.
+// [policy.Gate] checks for each of a task's mounts that a node has the newest data, and that no restore or other writer is in the way. A
+// node calls it before it bids, accepts an award, or starts or restarts a container. First starts, updates, moves, failovers, restores and
+// one-off commands therefore all pass the gate, and this package only writes the records that it reads. A blocked task gets no node, and
+// raises an alert. fill.go tracks the progress of filling a volume from a backup.
 //
-// A task that has passed may still wait on its node, for its lease or its disk. And prechecks.go keeps tasks, like all else, from
-// the data of other clusters.
+// A task that has passed the gate may still wait on its node for a lease or a disk. In addition, prechecks.go keeps tasks and all other
+// operations from touching the data of other clusters.
 //
 // # Creation
 //
-// Before a task starts, its node makes the task's volumes and stores their records. If two nodes do so at once, the later one
-// withdraws. Volumes with which no task ever ran are given up again. See create.go. A record also says for whom the volume was
-// created, which decides what a removal of jobs deletes: see origin.go.
+// Before a task starts, its node creates the task's volumes and stores their records. If two nodes do so at once, the later one withdraws
+// its volumes. Volumes that no task ever ran with are released again. See create.go. A record also notes for whom the volume was created,
+// which determines whether it is deleted with its jobs: see origin.go.
 //
 // # Migration
 //
@@ -32,30 +33,30 @@
 // the target in [record.Volume.MigrateTo]. For a node that drains or leaves, a dry auction, which awards nothing, finds one. See
 // migrate.go and migrate_flow.go.
 //
-// A primary that has lost data sends nothing: a volume is gone, its disk is not mounted, or it is behind a replica. If a user moves
-// its tasks, it stops them and hands over to a replica, see fallback.go. A user can also move a task without the primary's help, to a
-// replica or to empty volumes: move.go has the records for that, and advice.go the choice of the replica and the texts for users.
+// A primary that has lost data sends nothing: a volume is gone, its disk is not mounted, or it is behind a copy. If a user moves
+// its tasks, it stops them and hands over to a copy, see fallback.go. A user can also move a task without the primary's help, to a
+// copy or to empty volumes: move.go has the records for that, and advice.go the choice of the copy and the texts for users.
 //
 // # Anonymous volumes
 //
-// The node that starts a task records its anonymous volumes in one [record.AnonymousSet], see anonymous.go. They have no replicas, and
+// The node that starts a task records its anonymous volumes in one [record.AnonymousSet], see anonymous.go. They have no copies, and
 // do not bind the task. While their node can send them, the task starts only there. If it has to leave, they migrate first, together
 // with its group if it has one: see migrate_anonymous.go. After three failures the task goes without them, and the record says so.
 //
 // # Replication
 //
-// A job can ask for replicas, and from then on the volume has them, with or without jobs: see [policy.ReplicaRules.DemandOf] and demand.go.
-// [policy.ReplicaRules.CopyGroupOf] says which volumes share a snapshot.
+// Once a job has requested copies, the volume keeps them even without jobs: see [policy.ReplicaRules.DemandOf] and demand.go.
+// [policy.ReplicaRules.CopyGroupOf] determines which volumes share a snapshot.
 //
-// The primary chooses the replicas' nodes, sends them a snapshot at intervals, and replaces those whose nodes stay
-// away. The table says which engines have replicas. How old these are is written there only once the primary is away. See
-// replicate.go and replicate_flow.go.
+// The primary chooses the nodes for the copies, sends them snapshots periodically, and replaces copies whose nodes stay unreachable. The
+// table records which engines have copies, but records their age only while the primary is unreachable. See replicate.go and
+// replicate_flow.go.
 //
-// A replica has a history of snapshots that no other machine has. So it is deleted only if a user removes it, or lowers the number
+// A copy has a history of snapshots that no other machine has. So it is deleted only if a user removes it, or lowers the number
 // in the job that asked for it. It stays if that job is removed and another one asks for fewer, or if it is surplus because its node
 // is back after it was replaced.
 //
-// Reading a volume does not change its replication. A global or scratch reader mounts the empty volume beside a replica, and leaves
+// Reading a volume does not change its replication. A global or scratch reader mounts the empty volume beside a copy, and leaves
 // the record alone. A task that would write there does not run on that node.
 //
 // # Quorum and leases
@@ -63,12 +64,12 @@
 // There must never be two primaries that write. So the primary of a replicated volume writes only while it has a lease: grants from
 // enough of the voters in its [record.Quorum]. quorum.go keeps the voters, grants.go gives and counts the grants. The rules:
 //
-//   - A primary needs the grants of half of the voters, and a replica that is promoted those of more than half. So some voter would
+//   - A primary needs the grants of half of the voters, and a copy that is promoted those of more than half. So some voter would
 //     have to grant the volume to both.
 //   - A voter grants a volume to one of the two at a time. The primary counts from when it asked, so it has stopped its tasks before
 //     the voter grants the volume to another node. This needs no clocks that agree.
 //   - A voter grants only if it has the same record of the primary as the node that asks. So once more than half know of a new
-//     primary, the old one never gets half again, however long it was away.
+//     primary, the old one never gets half again, however long it was unreachable.
 //   - A voter that restarts forgets its grants. For one lease time it therefore votes for no failover. It still grants to the
 //     primary: no other node can have had more than half, or the voters would know of it.
 //   - Members join and leave, and not all hear of that at once. So only the primary changes the voters. Until half of the old and
@@ -81,27 +82,27 @@
 //
 // # Failover
 //
-// When the primary has been away for its lease time, the node with the newest replicas promotes them. It asks the other replicas for
-// their snapshot times, asks the voters for grants, turns its replicas into plain volumes, and records itself as the primary. Once
+// When the primary has been unreachable for its lease time, the node with the newest copies promotes them. It asks the other copies for
+// their snapshot times, asks the voters for grants, turns its copies into plain volumes, and records itself as the primary. Once
 // more than half of the voters have granted it the lease under that record, an ordinary auction starts the tasks there. See
 // failover.go.
 //
 // A node that would bid for none of the tasks promotes nothing, and neither does one on which a container uses the volume. A node
 // that cannot read their jobs gets no votes. See failover_fit.go.
 //
-// The old primary may go on writing records while it is cut off. Those of a failover, also of one by a user, win over
+// The old primary may keep writing records while it is cut off. The records of an automatic or manual failover override
 // them: see [record.Overruling].
 //
 // # Demotion
 //
-// When tasks have gone on with a replica, the old primary becomes a replica where it lies. It may have diverged: it has writes from
-// after its last snapshot. Data that replication would overwrite, and of which nothing proves that they exist elsewhere, are first set
-// aside in a volume of their own, which only a user removes. See demote.go.
+// After a copy is promoted, the old primary is converted into a copy in place. It may have diverged, meaning that it has writes from after
+// its last snapshot. Before replication overwrites data that is not known to exist elsewhere, that data is set aside in a separate volume,
+// which only a user removes. See demote.go.
 //
 // # Dry runs
 //
-// [Preview] says what a write to a job would do to data, by the gate and the demands that would decide afterwards. The node refuses
-// nothing for it: the commands do.
+// [Preview] predicts how a change to a job would affect data, using the same gate and replication rules that apply afterwards. The node
+// rejects nothing because of a preview; that is up to the commands.
 //
 // # Other clusters
 //
@@ -111,6 +112,6 @@
 // # Removal
 //
 // When a user removes a volume, its record is marked first. The nodes on its engine delete it as soon as no container has it, or when
-// they are back, and record that. Volumes that orch has not made are only forgotten. If the removing node had not yet heard of a job
+// they are back, and record that. Volumes that orch did not create are only forgotten. If the removing node had not yet heard of a job
 // that uses the volume, the job wins, and the record is restored. See remove.go.
 package volumes

@@ -21,24 +21,24 @@ import (
 )
 
 const (
-	promotePause      = 2 * time.Second  // before a node tries again to promote its replica
+	promotePause      = 2 * time.Second  // before a node tries again to promote its copy
 	whileRunning      = time.Hour        // a pause that keeps a promotion or demotion from beginning again while it runs
-	betterReplicaWait = 30 * time.Second // how long to wait for each node with a better replica that does not promote it
+	betterReplicaWait = 30 * time.Second // how long to wait for each node with a better copy that does not promote it
 )
 
-// PromoteLimit is how long a node may take to turn its replicas into plain volumes that tasks can mount.
+// PromoteLimit is how long a node may take to turn its copies into plain volumes that tasks can mount.
 const PromoteLimit = 5 * time.Minute
 
-// A candidacy is what a node remembers of its tries to promote its replica of a volume.
+// A candidacy tracks this node's attempts to promote its copy of a volume.
 type candidacy struct {
 	retryAt    time.Time
 	triedAt    time.Time
-	waitsSince time.Time // since when it waits for nodes with better replicas to promote them; zero if it does not
-	best       bool      // it waits for no other replica, and only needs the votes
+	waitsSince time.Time // when this node began to wait for nodes with better copies; zero if it is not waiting
+	best       bool      // this node waits for no other copy, and only needs the votes
 }
 
-// duePromotions returns an action for each volume group whose primary is gone and of which this node has replicas. The flow then finds
-// out whether these are the newest.
+// duePromotions returns a Promote action for each volume group whose primary is dead and that this node has copies of. The action's flow
+// then checks whether the local copies are the newest.
 func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
 	if m.engine == "" || w.Node(m.self).Moving() || !w.IsCurrent() {
 		return nil
@@ -70,8 +70,8 @@ func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
 	return out
 }
 
-// primaryIsGone reports whether a primary has a quorum and all nodes on its engine have been away for its lease time, so that failover
-// may begin.
+// primaryIsGone reports whether a failover may begin: the primary has a quorum, and every node on its engine has been unreachable for a
+// full lease time.
 func primaryIsGone(w *world.World, primary *record.Volume) bool {
 	if primary == nil || primary.Quorum == nil {
 		return false
@@ -82,21 +82,22 @@ func primaryIsGone(w *world.World, primary *record.Volume) bool {
 	})
 }
 
-// canPromote reports whether this node may try a failover of a volume group: it has replicas of all volumes, their primaries are gone,
-// and the group [failsOver].
-func (m *Manager) canPromote(w *world.World, g record.VolumeGroup) bool {
+// canPromote reports whether this node may attempt a failover of the volume group. It must have a copy of every volume, all primaries must
+// be dead, and the group must qualify under [failsOver].
+func (m *Manager) canPromote(w *world.World, group record.VolumeGroup) bool {
 	unfit := func(name string) bool {
 		return !primaryIsGone(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine) || !w.HasData(name)
 	}
-	return len(g.Volumes) > 0 && !slices.ContainsFunc(g.Volumes, unfit) && failsOver(w, g)
+	return len(group.Volumes) > 0 && !slices.ContainsFunc(group.Volumes, unfit) && failsOver(w, group)
 }
 
-// failsOver reports whether the volumes of g are to have replicas, nothing is mounted below them, and a task is to run on them.
-func failsOver(w *world.World, g record.VolumeGroup) bool {
-	return settingsOf(w, g).count > 0 && len(mountsOf(w, g)) == 0 && len(wantedSlots(w, g)) > 0
+// failsOver reports whether the group qualifies for automatic failover: it should have copies, no file system is mounted inside its
+// volumes, and at least one of its tasks should be running.
+func failsOver(w *world.World, group record.VolumeGroup) bool {
+	return settingsOf(w, group).count > 0 && len(mountsOf(w, group)) == 0 && len(wantedSlots(w, group)) > 0
 }
 
-// promotionFlow returns the flow of one try to promote this node's replicas of a volume group.
+// promotionFlow returns a flow that makes one attempt to promote this node's copies of a volume group.
 func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
 		attempt := m.candidacies[a.Volumes[0]]
@@ -104,27 +105,29 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 			attempt = candidacy{}
 		}
 
-		retryAfter := func(pause time.Duration) {
+		saveAndDefer := func(pause time.Duration) {
 			attempt.triedAt, attempt.retryAt = f.Now, f.Now.Add(pause)
 			for _, name := range a.Volumes {
 				m.candidacies[name] = attempt
 			}
 		}
 
-		retryAfter(whileRunning)
+		// Prevent a second attempt while this one is running.
+		saveAndDefer(whileRunning)
 		err := m.checkFit(a.Volumes, f.Now)
 		if err == nil {
 			err = f.checkNewest(a, &attempt)
 		}
 
+		// Save whether this node is the best candidate, so that nodes with older copies wait for it.
 		attempt.best = err == nil
 		if attempt.best {
-			retryAfter(whileRunning)
+			saveAndDefer(whileRunning)
 			err = f.promote(a)
 			attempt.best = !errors.Is(err, errUnusable)
 		}
 
-		retryAfter(promotePause)
+		saveAndDefer(promotePause)
 		if err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Info("cannot fail over to this node yet")
@@ -132,11 +135,11 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 	})
 }
 
-// errUnusable says that this node's replicas could not be turned into plain volumes, so that other replicas need not wait for them.
+// errUnusable says that this node's copies could not be turned into plain volumes, so that other copies need not wait for them.
 var errUnusable = errors.New("cannot use the copies on this node")
 
-// promote gets the votes for a failover, turns this node's replicas into plain volumes, gets the votes again, and records this node as
-// the primary.
+// promote performs a failover to this node. It collects votes, converts the local copies into regular volumes, collects votes again, and
+// records this node as the primary.
 func (f *volumeFlow) promote(a action.Promote) error {
 	m := f.m
 	if _, _, err := f.requestVotes(a); err != nil {
@@ -145,7 +148,7 @@ func (f *volumeFlow) promote(a action.Promote) error {
 
 	promotion := &effect.PromoteReplicas{Volumes: a.Volumes}
 	if err := f.Do(promotion); err != nil {
-		delete(m.timeRecorded, a.Volumes[0]) // they may have turned out to be damaged
+		delete(m.timeRecorded, a.Volumes[0]) // record the state of the copies again, since they may be damaged
 		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
 
@@ -159,10 +162,10 @@ func (f *volumeFlow) promote(a action.Promote) error {
 	return err
 }
 
-// checkNewest returns nil if this node has the best intact replicas of a volume group. Replicas rank by snapshot time, then by whether
+// checkNewest returns nil if this node has the best intact copies of a volume group. Copies rank by snapshot time, then by whether
 // their node has capacity for the tasks, then by lowest node id.
 //
-// It waits at most betterReplicaWait for each live node that does not respond, or that has better replicas and does not promote them.
+// It waits at most betterReplicaWait for each live node that does not respond, or that has better copies and does not promote them.
 func (f *volumeFlow) checkNewest(a action.Promote, attempt *candidacy) error {
 	m := f.m
 	remote := &effect.AskReplicas{Volumes: a.Volumes}
@@ -180,7 +183,7 @@ func (f *volumeFlow) checkNewest(a action.Promote, attempt *candidacy) error {
 	if err := f.Do(local); err != nil {
 		return err
 	}
-	if m.bug == planted.PromotesAnyReplica {
+	if m.bug == planted.PromotesAnyReplica { // only the simulator plants bugs
 		return nil
 	}
 
@@ -198,7 +201,7 @@ func (f *volumeFlow) checkNewest(a action.Promote, attempt *candidacy) error {
 			waitReasons = append(waitReasons, reason.New(reason.ReplicaSilent, w.NameOf(id)))
 		case !answered, other.Damaged: // not a candidate
 		case cmp.Or(other.Compare(own), cmp.Compare(m.self, id)) < 0: // ranks below this node
-		case other.Promoting:
+		case other.Promoting: // a better candidate is making progress, so restart the timeout
 			attempt.waitsSince = time.Time{}
 			return reason.New(reason.ReplicaNewer, w.NameOf(id)).Err()
 		default:
@@ -215,14 +218,16 @@ func (f *volumeFlow) checkNewest(a action.Promote, attempt *candidacy) error {
 	return nil
 }
 
-// Promoting reports whether this node is about to promote its replicas of the volumes, so that a node with older ones has to wait.
+// Promoting reports whether this node is about to promote its copies of the volumes, in which case nodes with older copies must wait.
 func (m *Manager) Promoting(volumes []string, now time.Time) bool {
-	t := m.candidacies[volumes[0]]
-	return t.best && now.Sub(t.triedAt) < PromoteLimit && now.Before(t.retryAt.Add(betterReplicaWait/3))
+	attempt := m.candidacies[volumes[0]]
+
+	// The claim lapses if the promotion takes too long, or if the next attempt is overdue.
+	return attempt.best && now.Sub(attempt.triedAt) < PromoteLimit && now.Before(attempt.retryAt.Add(betterReplicaWait/3))
 }
 
-// requestVotes asks the voters to grant this node the leases of a group's volumes for a failover. It fails if too few do, or if they
-// respond too late. Otherwise it returns how many of how many voters have agreed.
+// requestVotes asks the voters to grant this node the leases of a group's volumes for a failover. It fails if too few agree, or if they
+// respond too late. On success it returns the number of votes received and the total number of voters.
 func (f *volumeFlow) requestVotes(a action.Promote) (agreed, voters int, err error) {
 	m, w := f.m, f.m.host.World(f.Now)
 	request := &effect.RequestLeases{}
@@ -248,7 +253,7 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, voters int, err err
 		granted := func(id api.NodeID) bool {
 			return id == m.self && slices.Contains(ownGrants, primary.Key.Name) || slices.Contains(request.Granted[id], primary.Key.Name)
 		}
-		got, need := countVotes(m.index, primary.Quorum, granted, m.bug != planted.PromotesWithHalf)
+		got, need := countVotes(m.index, primary.Quorum, granted, m.bug != planted.PromotesWithHalf) // only the simulator plants bugs
 		if got < need {
 			return got, need, reason.New(reason.TooFewAgree, got, need, primary.Key.Name).Err()
 		}
@@ -262,13 +267,13 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, voters int, err err
 	return agreed, voters, nil
 }
 
-// countVotes returns how many voters of q have granted a lease, and how many have to, see [policy.QuorumSize]. While the voters change,
-// the old and the new ones each have to agree, and the figures are those of the first set that does not.
-func countVotes(x *index.Index, q *record.Quorum, granted func(api.NodeID) bool, failover bool) (got, need int) {
-	for _, voters := range [][]api.NodeID{q.OldVoters, q.Voters} {
-		left := slices.DeleteFunc(slices.Clone(voters), x.IsRemovedNode)
-		need = policy.QuorumSize(len(voters), len(left), failover)
-		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !granted(id) }))
+// countVotes returns how many of the quorum's voters have granted a lease, and how many are required (see [policy.QuorumSize]). While the
+// set of voters is changing, the old and the new set must each agree. The counts then refer to the first set that falls short.
+func countVotes(x *index.Index, quorum *record.Quorum, granted func(api.NodeID) bool, failover bool) (got, need int) {
+	for _, voters := range [][]api.NodeID{quorum.OldVoters, quorum.Voters} {
+		remaining := slices.DeleteFunc(slices.Clone(voters), x.IsRemovedNode)
+		need = policy.QuorumSize(len(voters), len(remaining), failover)
+		got = len(slices.DeleteFunc(remaining, func(id api.NodeID) bool { return !granted(id) }))
 		if got < need {
 			break
 		}
@@ -276,9 +281,9 @@ func countVotes(x *index.Index, q *record.Quorum, granted func(api.NodeID) bool,
 	return got, need
 }
 
-// promotedRecords returns the records that make this node the primary of a group's volumes after a failover, with an unconfirmed quorum.
-// The snapshot time of its data and the count of votes are kept for users to see.
-func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agreed, of int, now time.Time) (out []*record.Volume) {
+// promotedRecords returns the records that make this node the primary of a group's volumes after a failover. The new quorum is unconfirmed
+// until the voters acknowledge it. The snapshot time and the vote counts are stored for display to users.
+func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agreed, voters int, now time.Time) (out []*record.Volume) {
 	w := m.host.World(now)
 	self := api.Node{ID: m.self, Name: m.name}
 	// A volume that no task has used yet follows the others, unless its primary is alive: a task may be starting with it there.
@@ -297,7 +302,7 @@ func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agre
 					Voters: primary.Quorum.Voters, OldVoters: primary.Quorum.OldVoters, LeaseTime: primary.Quorum.LeaseTime,
 					Unconfirmed: true,
 				}
-				v.Failover.Agreed, v.Failover.Of = agreed, of
+				v.Failover.Agreed, v.Failover.Of = agreed, voters
 			}
 			out = append(out, v)
 		}
@@ -305,8 +310,8 @@ func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agre
 	return out
 }
 
-// dueSnapshotTimes returns an action for each volume group whose primary is away or missing, and whose replicas on this node have not had
-// their snapshot time written to the table since.
+// dueSnapshotTimes returns actions that publish the snapshot times of this node's copies. It does so once for each volume group whose
+// primary has become unreachable or was removed.
 func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 	for _, name := range m.index.ReplicatedVolumes() {
 		primary := record.PrimaryOf(m.index.Volumes[name])
@@ -318,6 +323,7 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 			continue
 		}
 
+		// Handle each group once, under the name of its first volume.
 		if g := policy.Replicas(w).CopyGroupOf(name); m.index.HasReplicas(g, m.engine) && g.Volumes[0] == name && !m.timeRecorded[name] {
 			m.timeRecorded[name] = true
 			out = append(out, action.RecordSnapshotTime{VolumeGroup: g})
@@ -326,8 +332,8 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 	return out
 }
 
-// recordSnapshotTime reads the snapshot time of this node's replicas, and whether they are damaged, and writes both to their records.
-// Every node can then tell users how old the replicas are.
+// recordSnapshotTime reads the snapshot time of this node's copies, and whether they are damaged, and writes both to their records.
+// Every node can then tell users how old the copies are.
 func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 	m, e := f.m, &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	if err := f.Do(e); err != nil {
@@ -350,5 +356,5 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 		next.Stamp = m.writer.Next(v.Stamp)
 		recs = append(recs, &next)
 	}
-	_, _ = f.StoreVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
+	_, _ = f.StoreVolumes(recs...) // even if too few nodes store the records, the local table has them
 }

@@ -16,14 +16,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// inspectPrimary asks the engine about the volumes of a group, and notes in their records which are lost and what is mounted below them.
-func (f *volumeFlow) inspectPrimary(g record.VolumeGroup) (*effect.InspectVolumes, error) {
-	m, found := f.m, &effect.InspectVolumes{Volumes: g.Volumes}
-	if err := f.Do(found); err != nil || m.missingDiskOf(g) != "" {
+// inspectPrimary checks a group's volumes on the engine. It records which volumes are missing, and which file systems are mounted inside
+// them. It records nothing while the group's disk is unmounted.
+func (f *volumeFlow) inspectPrimary(group record.VolumeGroup) (*effect.InspectVolumes, error) {
+	m, found := f.m, &effect.InspectVolumes{Volumes: group.Volumes}
+	if err := f.Do(found); err != nil || m.missingDiskOf(group) != "" {
 		return found, err
 	}
 
-	m.updatePrimaries(g, f.Now, func(v *record.Volume) {
+	m.updatePrimaries(group, f.Now, func(v *record.Volume) {
 		v.Lost = slices.Contains(found.Lost, v.Key.Name)
 		v.Mounts = found.Mounts[v.Key.Name]
 		if !v.Lost {
@@ -34,12 +35,12 @@ func (f *volumeFlow) inspectPrimary(g record.VolumeGroup) (*effect.InspectVolume
 	return found, nil
 }
 
-// whyLost returns why this node, the primary of a volume group, lacks the group's data (a disk is not mounted, or a volume is gone) and
-// what a user can do. It returns nil if the data are there.
-func (m *Manager) whyLost(g record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
-	w, k := m.host.World(now), m.index.LeadingSlot(g)
+// whyLost returns a reason, with advice for users, if this node is missing the data of a group that it is the primary of. Either a disk is
+// not mounted, or a volume has disappeared. It returns nil if the data is present.
+func (m *Manager) whyLost(group record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
+	w, k := m.host.World(now), m.index.LeadingSlot(group)
 	self := w.NameOf(w.Self)
-	if point := m.missingDiskOf(g); point != "" {
+	if point := m.missingDiskOf(group); point != "" {
 		return reason.New(reason.PrimaryNoDisk, point, self)
 	}
 	if len(found.Lost) == 0 {
@@ -49,29 +50,29 @@ func (m *Manager) whyLost(g record.VolumeGroup, found *effect.InspectVolumes, no
 }
 
 // unsendable lists the volumes of a group that this node has lost, or that may be on a disk which is not mounted.
-func (m *Manager) unsendable(g record.VolumeGroup, found *effect.InspectVolumes) []string {
-	return slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool {
+func (m *Manager) unsendable(group record.VolumeGroup, found *effect.InspectVolumes) []string {
+	return slices.DeleteFunc(slices.Clone(group.Volumes), func(name string) bool {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		if slices.Contains(found.Lost, name) {
 			return false
 		}
 
-		mayBeUnmounted := primary != nil && len(primary.Options) > 0 && m.missingDiskOf(g) != ""
+		mayBeUnmounted := primary != nil && len(primary.Options) > 0 && m.missingDiskOf(group) != ""
 		return !mayBeUnmounted
 	})
 }
 
-// whyNoSource returns why this node must not send a volume group to another node: it has lost data, or a replica has newer ones. It
-// returns nil if it may.
-func (m *Manager) whyNoSource(g record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
-	why := m.whyLost(g, found, now)
-	if newer := m.newerReplicas(g, now); why == nil && len(newer) > 0 {
-		return whyBehind(m.host.World(now), m.index.LeadingSlot(g), newer[0])
+// whyNoSource returns a reason if this node must not send a volume group to another node, because it has lost data or because a copy has
+// newer data. Otherwise it returns nil.
+func (m *Manager) whyNoSource(group record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
+	why := m.whyLost(group, found, now)
+	if newer := m.newerReplicas(group, now); why == nil && len(newer) > 0 {
+		return whyBehind(m.host.World(now), m.index.LeadingSlot(group), newer[0])
 	}
 	return why
 }
 
-// whyBehind explains that the replica on the given node has newer data of slot k than this node, the primary, and what a user can do.
+// whyBehind explains that the copy on the given node has newer data for the slot than this primary, and what a user can do about it.
 func whyBehind(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reason {
 	if n := w.Node(newer); n.Up() && !n.SetsAside {
 		return reason.New(reason.NewerOnOld, w.NameOf(newer))
@@ -79,16 +80,16 @@ func whyBehind(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reaso
 	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), k)
 }
 
-// newerReplicas lists the nodes whose replicas of a volume group have data that this node never sent, sorted.
-func (m *Manager) newerReplicas(g record.VolumeGroup, now time.Time) (out []api.NodeID) {
-	t := m.replications[g.Volumes[0]]
-	if t == nil {
+// newerReplicas lists the nodes whose copies of a volume group have data that this node never sent, sorted.
+func (m *Manager) newerReplicas(group record.VolumeGroup, now time.Time) (out []api.NodeID) {
+	state := m.replications[group.Volumes[0]]
+	if state == nil {
 		return nil
 	}
 
 	w := m.host.World(now)
-	for engine, newer := range t.newer {
-		if n := w.NodeOfEngine(engine); newer && n != nil && m.index.HasReplica(g.Volumes[0], engine) {
+	for engine, newer := range state.newer {
+		if n := w.NodeOfEngine(engine); newer && n != nil && m.index.HasReplica(group.Volumes[0], engine) {
 			out = append(out, n.ID)
 		}
 	}
@@ -96,9 +97,9 @@ func (m *Manager) newerReplicas(g record.VolumeGroup, now time.Time) (out []api.
 	return out
 }
 
-// missingDiskOf returns the mount point below which a volume group had data, if nothing is mounted there now, or "".
-func (m *Manager) missingDiskOf(g record.VolumeGroup) string {
-	for _, k := range g.Slots {
+// missingDiskOf returns the mount point of a disk that held the group's data and is no longer mounted, or "".
+func (m *Manager) missingDiskOf(group record.VolumeGroup) string {
+	for _, k := range group.Slots {
 		if point := m.host.MissingDisk(k); point != "" {
 			return point
 		}
@@ -106,35 +107,35 @@ func (m *Manager) missingDiskOf(g record.VolumeGroup) string {
 	return ""
 }
 
-// WarnedOfDamage reports whether the pending migration of slot k to a node has failed with the message that no replica is intact, so that
-// the user has been told of the damage.
-func WarnedOfDamage(w *world.World, k record.SlotKey, to api.NodeID) bool {
+// WarnedOfDamage reports whether the user has already been told that no copy is intact. That is the case if the slot's pending migration to
+// the target has failed with that message.
+func WarnedOfDamage(w *world.World, k record.SlotKey, target api.NodeID) bool {
 	return slices.ContainsFunc(w.GroupOf(k).Slots, func(k record.SlotKey) bool {
 		a, j := w.Slots(k), w.Index.Jobs[k.Job]
-		return a != nil && j != nil && policy.Moves(w).MigratesTo(j, k) == to && a.MigrationKind == reason.KindNoWholeCopy
+		return a != nil && j != nil && policy.Moves(w).MigratesTo(j, k) == target && a.MigrationKind == reason.KindNoWholeCopy
 	})
 }
 
-// A fallbackReplica is the replica with which the tasks of a volume group go on when the primary has lost its data.
+// A fallbackReplica is the copy that a volume group's tasks continue with after the primary has lost its data.
 type fallbackReplica struct {
 	on      api.NodeID
 	volumes []string // the volumes of the group that it has from one snapshot
 	damaged bool
 }
 
-// fallBack completes a user's migration from a replica when this node cannot send the volumes in lost. Volumes that the replica lacks
-// are sent as usual. If among is not empty, only replicas on those nodes are considered.
+// fallBack completes a user's move by promoting a copy, because this primary's data is lost or outdated. Volumes that the copy lacks are
+// sent as usual. If candidates is not empty, only the copies on those nodes are considered.
 //
-// A migration for a drain fails with why instead, since only a user may accept older data.
-func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason, among []api.NodeID, lost []string) error {
+// A migration for a drain fails with the given cause instead, because only a user may accept older data.
+func (f *volumeFlow) fallBack(a action.Migrate, state *migration, cause *reason.Reason, candidates []api.NodeID, lost []string) error {
 	m := f.m
 	replicas := m.host.World(f.Now).ReplicasOf(m.index.LeadingSlot(a.VolumeGroup))
 	if a.To == "" || replicas == nil {
-		return why.Err()
+		return cause.Err()
 	}
 
-	if len(among) > 0 {
-		replicas.Nodes = among
+	if len(candidates) > 0 {
+		replicas.Nodes = candidates
 	}
 	from, err := f.findFallback(a, replicas, lost)
 	if err != nil {
@@ -145,20 +146,20 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 	rest := m.migrateEffect(a.VolumeGroup, missing, from.on, f.Now)
 	rest.HasReplicas = false
 	rest.Chosen = true
-	send := func() error {
+	sendRest := func() error {
 		if len(rest.Volumes) == 0 {
 			return nil
 		}
 		return f.Do(rest)
 	}
-	if err := send(); err != nil {
+	if err := sendRest(); err != nil {
 		return fmt.Errorf("%s: %w", m.host.World(f.Now).NameOf(from.on), err)
 	}
 
-	return f.handOver(a, t, from.on, func() error {
+	return f.handOver(a, state, from.on, func() error {
 		promote := &effect.PromoteReplicas{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
 		rest.Last = true
-		if err := send(); err != nil {
+		if err := sendRest(); err != nil {
 			return err
 		}
 		if err := f.Do(promote); err != nil {
@@ -170,16 +171,18 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 				return m.migratedVolume(w, primary, on, rest)
 			}
 			own := cmp.Or(m.index.Volume(record.VolumeKey{Name: primary.Key.Name, Engine: w.Node(from.on).Engine()}), primary)
-			then := a.To
+
+			// If the copy is not on the node that the user chose, the volume migrates there afterwards.
+			nextTarget := a.To
 			if from.on == a.To {
-				then = ""
+				nextTarget = ""
 			}
-			return m.movedToReplica(w, primary, own, on, promote.SnapshotTime, then)
+			return m.movedToReplica(w, primary, own, on, promote.SnapshotTime, nextTarget)
 		})
 	})
 }
 
-// findFallback returns the best of the replicas that have all lost volumes. It returns a damaged one only if the user has accepted that.
+// findFallback returns the best copy that contains all of the lost volumes. It returns a damaged copy only if the user has accepted that.
 func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lost []string) (fallbackReplica, error) {
 	m, k := f.m, f.m.index.LeadingSlot(a.VolumeGroup)
 	find := &effect.AskReplicas{Volumes: a.Volumes, At: replicas.Nodes}
@@ -189,13 +192,15 @@ func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lo
 
 	id, err := PickReplica(m.host.World(f.Now), k, replicas, find.Found, a.To)
 	volumes := a.Volumes
+
+	// If no node has a usable copy of the whole group, settle for one that covers the lost volumes.
 	if err != nil && len(a.Volumes) > 1 {
-		parts, found, fault := f.findParts(a.Volumes, replicas.Nodes, lost)
-		if fault != nil {
-			return fallbackReplica{}, fault
+		parts, found, partsErr := f.findParts(a.Volumes, replicas.Nodes, lost)
+		if partsErr != nil {
+			return fallbackReplica{}, partsErr
 		}
-		id, fault = PickReplica(m.host.World(f.Now), k, replicas, found, a.To)
-		if fault == nil {
+		id, partsErr = PickReplica(m.host.World(f.Now), k, replicas, found, a.To)
+		if partsErr == nil {
 			volumes = parts[id]
 			find.Found = found
 			err = nil
@@ -217,8 +222,8 @@ func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lo
 	return fallbackReplica{id, volumes, damaged}, nil
 }
 
-// findParts asks nodes about the replica of each volume separately. For each node it returns the volumes that have the node's newest
-// snapshot time, and their combined state. That state has no snapshot time, and so is unusable, unless all lost volumes are among them.
+// findParts looks for partial copies of a group by querying each volume separately. For each node, it returns the volumes in that node's
+// newest snapshot, and their combined state. If that snapshot lacks any of the lost volumes, its time is zeroed to mark it as unusable.
 func (f *volumeFlow) findParts(
 	volumes []string, nodes []api.NodeID, lost []string,
 ) (map[api.NodeID][]string, map[api.NodeID]effect.ReplicaState, error) {
@@ -229,22 +234,22 @@ func (f *volumeFlow) findParts(
 			return nil, nil, err
 		}
 
-		for id, has := range find.Found {
+		for id, state := range find.Found {
 			best, known := found[id]
 			switch {
-			case !known || has.SnapshotTime.After(best.SnapshotTime):
-				parts[id], found[id] = []string{name}, has
-			case has.SnapshotTime.Equal(best.SnapshotTime):
-				best.Damaged = best.Damaged || has.Damaged
+			case !known || state.SnapshotTime.After(best.SnapshotTime):
+				parts[id], found[id] = []string{name}, state
+			case state.SnapshotTime.Equal(best.SnapshotTime):
+				best.Damaged = best.Damaged || state.Damaged
 				parts[id], found[id] = append(parts[id], name), best
 			}
 		}
 	}
 
-	for id, has := range found {
+	for id, state := range found {
 		if slices.ContainsFunc(lost, func(name string) bool { return !slices.Contains(parts[id], name) }) {
-			has.SnapshotTime = time.Time{}
-			found[id] = has
+			state.SnapshotTime = time.Time{}
+			found[id] = state
 		}
 	}
 	return parts, found, nil

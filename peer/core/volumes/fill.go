@@ -14,10 +14,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
-// A volume that was taken empty, in place of an awaited or lost one, is filled from a backup. This file records how far that is,
-// and [policy.Gate] holds its jobs meanwhile.
+// A user can replace a missing volume with an empty one, and then fill it from a backup. This file records the progress of that restore.
+// [policy.Gate] blocks the volume's jobs until it is complete.
 
-// ToBeFilled lists the volumes of this node that were taken empty, and must have data before the slots in a call for bids start.
+// ToBeFilled lists the local volumes that were created empty to replace missing ones, and that must be filled from a backup before the
+// auctioned slots may start.
 func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 	for _, i := range call.Slots {
 		for _, name := range call.Job.BindingVolumes(i) {
@@ -29,15 +30,16 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 	return names
 }
 
-// noteFilled updates the [record.Filling] of the volumes with which the attempt a has run.
+// noteFilled updates the restore progress ([record.Filling]) of the volumes that the assignment's task has run with. It skips attended
+// tasks, see [Manager.NoteProgram].
 func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
 	if j := m.index.Jobs[a.Key.Job]; j != nil && !j.Spec.Attended {
 		m.NoteProgram(a.Key, a.State == api.Complete, now)
 	}
 }
 
-// NoteProgram records in the volumes that are being filled that the program of slot k runs with them, or has succeeded. For an
-// attended task the caller has to do that: orch run --rm removes its job before the table says how it has ended.
+// NoteProgram updates the restore progress of volumes that are being filled from a backup, when the slot's task runs or succeeds. It must
+// be called directly for attended tasks, because orch run --rm removes its job before the table shows the outcome.
 func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 	j, a := m.index.Jobs[k.Job], m.index.Slot(k)
 	if j == nil || a == nil || len(j.Spec.Volumes) == 0 {
@@ -53,13 +55,13 @@ func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 
 		next := *v
 		switch {
-		case slices.Contains(v.FillFor, k.Job): // from now on its tasks may empty it
+		case slices.Contains(v.FillFor, k.Job): // a waiting job has started, so the volume may be empty from now on
 			next.Filling = record.Filling{}
-		case j.Removed || !policy.Fills(j, v):
+		case j.Removed || !policy.Fills(j, v): // not a restore job
 			continue
-		case !succeeded && v.Filler == "":
+		case !succeeded && v.Filler == "": // a restore has begun
 			next.Filler, next.Program = k.Job, programOf(spec)
-		case succeeded && (v.Filler == k.Job || v.Program == programOf(spec)):
+		case succeeded && (v.Filler == k.Job || v.Program == programOf(spec)): // the restore, or a retry of the same command, has succeeded
 			next.Filler, next.Program = "", ""
 		default:
 			continue
@@ -70,7 +72,7 @@ func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 	}
 }
 
-// programOf returns [record.Filling.Program] for a job.
+// programOf returns a hash of the job's image and command, for [record.Filling.Program]. It identifies retries of the same restore.
 func programOf(spec *api.Job) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", spec.Image, spec.Entrypoint, spec.Command))
 	return hex.EncodeToString(sum[:8])
@@ -89,7 +91,8 @@ func (m *Manager) slotsMounting(name string) (slots []record.SlotKey) {
 	return slots
 }
 
-// refuseApart returns an error if a task needs the named volume together with one that another node has taken empty.
+// refuseApart returns an error if creating the named volume here would split a task's volumes across nodes. That is the case if another
+// member has already created an empty replacement for one of the task's volumes.
 func (m *Manager) refuseApart(name string) error {
 	for _, k := range m.slotsMounting(name) {
 		for _, other := range m.index.Jobs[k.Job].Spec.BindingVolumes(k.Slot) {

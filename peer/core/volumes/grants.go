@@ -23,7 +23,7 @@ const renewPause = 10 * time.Second
 // renewSoon is the pause between two rounds of lease requests while a lease is half over, or a quorum changes.
 const renewSoon = time.Second
 
-// renewShare is how many rounds of lease requests a primary makes in one lease time, at least.
+// renewShare is the minimum number of renewals that a primary attempts per lease time.
 const renewShare = 12
 
 // A givenGrant is what a voter remembers of the last lease of a volume that it has granted.
@@ -33,23 +33,23 @@ type givenGrant struct {
 	failover bool // that node was not the primary, and asked in order to be promoted
 }
 
-// Grant answers the lease requests of the node from as a voter, and returns the names of the volumes that it grants. It grants one only
-// if both nodes have the same record of its primary. The caller has to have these records on disk before it responds.
-func (m *Manager) Grant(from api.NodeID, requests []effect.LeaseRequest, now time.Time) (out []string) {
+// Grant votes on a node's lease requests, and returns the names of the volumes whose leases it grants. It grants a lease only if both
+// nodes have the same record of the volume's primary. The caller must sync those records to disk before it responds.
+func (m *Manager) Grant(requester api.NodeID, requests []effect.LeaseRequest, now time.Time) (out []string) {
 	w := m.host.World(now)
 	if w.NotReady != nil {
-		return nil // its table may be an old one
+		return nil // this node's table may be outdated
 	}
 
 	maps.DeleteFunc(m.given, func(_ string, grant givenGrant) bool { return !now.Before(grant.until) })
-	engine := w.Node(from).Engine()
+	engine := w.Node(requester).Engine()
 	for _, request := range requests {
 		primary := record.PrimaryOf(m.index.Volumes[request.Volume])
 		sameQuorum := primary != nil && primary.Quorum != nil && primary.Stamp == request.Stamp
 		if engine == "" || !sameQuorum || !m.mayGrant(w, engine, primary, request.Failover) {
 			continue
 		}
-		if request.Failover && cannotReadAnyJob(w, w.Node(from), request.Volume) {
+		if request.Failover && cannotReadAnyJob(w, w.Node(requester), request.Volume) {
 			continue
 		}
 
@@ -67,7 +67,7 @@ func (m *Manager) Grant(from api.NodeID, requests []effect.LeaseRequest, now tim
 // be promoted. A failover is refused while the primary is reachable or another engine may still hold a grant.
 func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume, failover bool) bool {
 	last := m.given[primary.Key.Name]
-	grantedElsewhere := last.engine != engine && w.Now.Before(last.until) && m.bug != planted.GrantsTwice
+	grantedElsewhere := last.engine != engine && w.Now.Before(last.until) && m.bug != planted.GrantsTwice // only the simulator plants bugs
 
 	// Grants are kept only in memory, so one from before a restart may still be valid.
 	mayHaveForgotten := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && m.bug != planted.GrantsAfterRestart
@@ -76,16 +76,18 @@ func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume
 	switch {
 	case failover:
 		return primary.Key.Engine != engine && !w.IsReachable(primary) && free
-	case primary.Key.Engine != engine:
+	case primary.Key.Engine != engine: // only the primary may renew
 		return false
-	case primary.Quorum.Unconfirmed:
+	case primary.Quorum.Unconfirmed: // a newly promoted primary must wait out earlier grants too
 		return free
 	}
+
+	// An established primary is refused only while a vote for another node's failover is valid.
 	return !grantedElsewhere || !last.failover
 }
 
-// A receivedGrant is a voter's grant of a volume's lease to this node. It counts from when this node asked, so that it ends here before
-// it ends for the voter.
+// A receivedGrant is a voter's grant of a volume's lease to this node. It is timed from when this node sent the request, so it expires here
+// before it expires on the voter.
 type receivedGrant struct {
 	asked time.Time
 	lasts time.Duration
@@ -103,13 +105,13 @@ func (m *Manager) withQuorum() (out []*record.Volume) {
 	return out
 }
 
-// hasQuorumHere reports whether primary, which may be nil, is on this node's engine and has a quorum.
+// hasQuorumHere reports whether the primary is on this node's engine and has a quorum. The primary may be nil.
 func (m *Manager) hasQuorumHere(primary *record.Volume) bool {
 	return primary != nil && primary.Quorum != nil && primary.Key.Engine == m.engine
 }
 
-// heldUntil returns when this node's lease of a volume ends, by the grants that it has. While the voters change, those of the old voters
-// count.
+// heldUntil returns when this node's lease on a volume expires, based on the grants received so far. While the set of voters is changing,
+// the old voters' grants apply.
 func (m *Manager) heldUntil(w *world.World, primary *record.Volume) time.Time {
 	if primary.Quorum.OldVoters != nil {
 		return m.grantedUntil(w, primary, primary.Quorum.OldVoters, primary.Quorum.Unconfirmed)
@@ -118,7 +120,7 @@ func (m *Manager) heldUntil(w *world.World, primary *record.Volume) time.Time {
 }
 
 // holds reports whether this node is the primary of all the volumes, and has a valid lease for each that has a quorum. Otherwise a
-// replica may have been promoted, or be about to be, and this node must not change the replicas.
+// copy may have been promoted, or be about to be, and this node must not change the copies.
 func (m *Manager) holds(w *world.World, volumes []string) bool {
 	return !slices.ContainsFunc(volumes, func(name string) bool {
 		primary := record.PrimaryOf(m.index.Volumes[name])
@@ -126,33 +128,34 @@ func (m *Manager) holds(w *world.World, volumes []string) bool {
 	})
 }
 
-// grantedUntil returns the time until which this node has grants for a volume from a quorum of the voters. With anew, only grants count
-// that were given for the present version of the primary's record.
-func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, anew bool) time.Time {
-	leaseTime, ends := time.Duration(primary.Quorum.LeaseTime), []time.Time{}
+// grantedUntil returns the time until which enough of the given voters have granted this node the volume's lease. If currentOnly is set, it
+// counts only grants for the current version of the primary's record.
+func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, currentOnly bool) time.Time {
+	leaseTime, expiries := time.Duration(primary.Quorum.LeaseTime), []time.Time{}
 	for _, id := range voters {
-		grant, end := m.received[primary.Key.Name][id], time.Time{}
+		grant, expiry := m.received[primary.Key.Name][id], time.Time{}
 		switch {
 		case m.index.IsRemovedNode(id):
 			continue
-		case id == m.self && m.mayGrant(w, m.engine, primary, false):
-			end = w.Now.Add(leaseTime)
-		case !anew || grant.stamp == primary.Stamp:
-			end = grant.asked.Add(min(grant.lasts, leaseTime))
+		case id == m.self && m.mayGrant(w, m.engine, primary, false): // this node's own vote needs no request
+			expiry = w.Now.Add(leaseTime)
+		case !currentOnly || grant.stamp == primary.Stamp:
+			expiry = grant.asked.Add(min(grant.lasts, leaseTime))
 		}
-		ends = append(ends, end)
+		expiries = append(expiries, expiry)
 	}
 
-	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
-	needsMajority := primary.Quorum.Unconfirmed && m.bug != planted.PromotesWithHalf
-	if need := policy.QuorumSize(len(voters), len(ends), needsMajority); need > 0 {
-		return ends[need-1]
+	// Sort the latest expiry first. If n votes are needed, the lease lasts until the nth expiry.
+	slices.SortFunc(expiries, func(a, b time.Time) int { return b.Compare(a) })
+	needsMajority := primary.Quorum.Unconfirmed && m.bug != planted.PromotesWithHalf // only the simulator plants bugs
+	if need := policy.QuorumSize(len(voters), len(expiries), needsMajority); need > 0 {
+		return expiries[need-1]
 	}
 	return w.Now.Add(leaseTime)
 }
 
-// dueRenewal returns one action that renews the leases of all of this node's volumes, as soon as that is due for any of them and no
-// renewal is under way.
+// dueRenewal returns a single action that renews all of this node's volume leases, as soon as any of them is due. It returns nothing while
+// a renewal is in progress.
 func (m *Manager) dueRenewal(w *world.World) []action.Action {
 	var a action.RenewLeases
 	due := false
@@ -202,24 +205,25 @@ func (m *Manager) renewalFlow() *flow.Flow {
 	})
 }
 
-// otherVoters lists the live voters of q, new and old, without this node. One may be listed twice.
+// otherVoters lists the quorum's live voters, both old and new, except for this node. The list may contain duplicates.
 func (m *Manager) otherVoters(w *world.World, q *record.Quorum) []api.NodeID {
 	return slices.DeleteFunc(slices.Concat(q.Voters, q.OldVoters), func(id api.NodeID) bool { return id == m.self || !w.Node(id).Alive })
 }
 
-// noteGrant notes that the voter by has granted the lease of a volume, in response to a request that was sent at the time asked.
-func (m *Manager) noteGrant(primary *record.Volume, by api.NodeID, asked time.Time) {
+// noteGrant remembers that a voter has granted a volume's lease. The grant is timed from when the request was sent.
+func (m *Manager) noteGrant(primary *record.Volume, voter api.NodeID, requestedAt time.Time) {
 	if m.received[primary.Key.Name] == nil {
 		m.received[primary.Key.Name] = map[api.NodeID]receivedGrant{}
 	}
-	m.received[primary.Key.Name][by] = receivedGrant{asked, time.Duration(primary.Quorum.LeaseTime), primary.Stamp}
+	m.received[primary.Key.Name][voter] = receivedGrant{requestedAt, time.Duration(primary.Quorum.LeaseTime), primary.Stamp}
 }
 
-// After an agent starts or stalls, its running tasks may continue without grants for the lease time divided by graceShare. That gives
-// the agent time to ask the voters.
+// graceShare sets the grace period after an agent starts or stalls, which is the lease time divided by graceShare. Running tasks may
+// continue without a lease for that long, while the agent contacts the voters.
 const graceShare = 8
 
-// quorumVolumesOf lists the records of the volumes that slot k writes to whose primary is this node's engine, and that have a quorum.
+// quorumVolumesOf lists the volumes whose leases the slot's task needs. These are the local primaries that have a quorum and that the task
+// uses, either by name or through a bind mount.
 func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
 	j, a := m.index.Jobs[k.Job], m.index.Slot(k)
 	if j == nil || a == nil || m.engine == "" {
@@ -235,7 +239,7 @@ func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
 
 	// A bind mount of a volume's directory writes to the same data, which the other nodes may fail over.
 	directories := spec.Data()
-	if len(directories) == 0 || m.bug == planted.DirectoryNeedsNoLease {
+	if len(directories) == 0 || m.bug == planted.DirectoryNeedsNoLease { // only the simulator plants bugs
 		return out
 	}
 	for _, primary := range m.withQuorum() {
@@ -246,20 +250,20 @@ func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
 	return out
 }
 
-// holdsAny reports whether the volume v keeps its data in a directory of the node that is, or contains, one of the paths.
+// holdsAny reports whether the volume is backed by a host directory that equals or contains one of the paths.
 func holdsAny(v *record.Volume, paths []string) bool {
 	dir := api.Volume{Type: "volume", Driver: v.Driver, Options: v.Options}.Directory()
 	return dir != "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path+"/", dir+"/") })
 }
 
-// MayWrite reports whether this node's leases let the task of slot k write to its volumes, with a safety margin left. Runs says that the
-// task is running already: it then has a short grace after the agent has started or stalled.
-func (m *Manager) MayWrite(w *world.World, k record.SlotKey, runs bool) bool {
+// MayWrite reports whether this node holds the leases that the slot's task needs to write to its volumes, with a safety margin to spare. A
+// task that is already running gets a short grace period after the agent starts or stalls.
+func (m *Manager) MayWrite(w *world.World, k record.SlotKey, isRunning bool) bool {
 	for _, primary := range m.quorumVolumesOf(k) {
-		grace := m.collectsSince.Add(time.Duration(primary.Quorum.LeaseTime) / graceShare)
-		inGrace := runs && grace.After(w.Now)
+		graceEnd := m.collectsSince.Add(time.Duration(primary.Quorum.LeaseTime) / graceShare)
+		inGrace := isRunning && graceEnd.After(w.Now)
 		hasLease := m.heldUntil(w, primary).Add(-primary.Quorum.Margin()).After(w.Now)
-		if !hasLease && !inGrace && m.bug != planted.WritesWithoutLease {
+		if !hasLease && !inGrace && m.bug != planted.WritesWithoutLease { // only the simulator plants bugs
 			return false
 		}
 	}

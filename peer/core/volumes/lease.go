@@ -20,10 +20,11 @@ import (
 const (
 	leasePause = 10 * time.Second // a lease is renewed when its end would move by this much
 	leaseRetry = time.Second      // after a lease could not be given
-	quorumWait = 5 * time.Second  // the longest that the first replica waits for the quorum to allow failover
+	quorumWait = 5 * time.Second  // the longest that the first copy waits for the quorum to allow failover
 )
 
-// leaseOf returns until when the fence may let the containers of slot k run, or the zero time if there is no limit.
+// leaseOf returns the deadline at which the fence process must stop the slot's containers, or the zero time if there is none. It is based
+// on the earliest lease among the slot's volumes that can fail over.
 func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
 	for _, primary := range m.quorumVolumesOf(k) {
 		// This is later than MayWrite turns false, so a live agent stops the task first.
@@ -35,11 +36,11 @@ func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
 	return until
 }
 
-// FirstLease returns the end of the lease of a container with these labels that starts now, or the zero time if it needs none. The error
-// is [runtime.ErrNoLease] if it must not start, since the grants have expired while its image was fetched.
-func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
-	k := record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}
-	if len(m.quorumVolumesOf(k)) == 0 || m.bug == planted.StartsWithoutLease {
+// FirstLease returns the initial lease deadline for a container that is about to start, or the zero time if it needs no lease. It returns
+// [runtime.ErrNoLease] if the container must not start, because the volume's lease expired while the image was being pulled.
+func (m *Manager) FirstLease(labels runtime.Labels, now time.Time) (time.Time, error) {
+	k := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
+	if len(m.quorumVolumesOf(k)) == 0 || m.bug == planted.StartsWithoutLease { // only the simulator plants bugs
 		return time.Time{}, nil
 	}
 
@@ -50,8 +51,8 @@ func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error)
 	return m.leaseOf(w, k), nil
 }
 
-// dueExtensions returns an action that passes new ends of leases to the fence, if those of any containers have changed enough. It passes
-// no lease that has expired already, as all have after a restart of the agent until the voters have responded.
+// dueExtensions returns an action that sends new lease deadlines to the fence process, for the containers whose deadlines have changed
+// enough. It never sends an expired deadline, because all leases appear expired after an agent restart until the voters respond.
 func (m *Manager) dueExtensions(w *world.World) []action.Action {
 	if m.extending || w.Now.Before(m.extendAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
 		return nil
@@ -74,6 +75,7 @@ func (m *Manager) dueExtensions(w *world.World) []action.Action {
 			continue
 		}
 
+		// Batch the containers that have the same deadline.
 		i := slices.IndexFunc(extend.Leases, func(l action.Lease) bool { return l.Until.Equal(until) })
 		if i < 0 {
 			i = len(extend.Leases)
@@ -108,11 +110,11 @@ func (m *Manager) extensionFlow(a action.ExtendLeases) *flow.Flow {
 	})
 }
 
-// leased reports whether the fence has a lease for every local container that writes to the volume. It returns false while such a
+// leased reports whether the fence has a lease forevery local container that writes to the volume. It returns false while such a
 // container is starting or stopping.
 func (m *Manager) leased(volume string) bool {
 	slots := m.index.SlotsMounting(volume)
-	if m.bug == planted.OpensFailoverEarly {
+	if m.bug == planted.OpensFailoverEarly { // only the simulator plants bugs
 		return true
 	}
 

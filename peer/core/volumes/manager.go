@@ -25,7 +25,7 @@ type Host interface {
 	World(now time.Time) *world.World
 	// Listing returns the node's last list of its containers.
 	Listing() action.Listing
-	// Refusal returns why the node would not bid for a slot of j even if it had the data, or nil. Constraints count.
+	// Refusal returns why the node would not bid for the job's slot even if it had the data, or nil. It also checks constraints.
 	Refusal(j *record.Job, slot int, now time.Time) *api.Refusal
 	// DiskFull reports whether the disk with the node's data directory counts as full.
 	DiskFull() bool
@@ -41,10 +41,10 @@ type Host interface {
 	// Report writes the state of one of the node's attempts.
 	Report(r action.Report, now time.Time)
 
-	// NewFlow returns a flow that runs body, and that the node stops when it ends itself.
+	// NewFlow returns a flow that runs body. The node stops the flow when it shuts down.
 	NewFlow(body func(*flow.Flow)) *flow.Flow
-	// DryLot returns an auction that awards nothing, and asks the nodes for which may is true whether they would take a slot of j.
-	// Some is false if there is no such node.
+	// DryLot prepares an auction that awards nothing, and only asks the nodes that pass the filter whether they would accept the job's
+	// slot. The second result is false if no node passes.
 	DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool)
 
 	// Busy reports whether a flow works on the containers of a slot.
@@ -53,7 +53,7 @@ type Host interface {
 	BeginWork(k record.SlotKey)
 	// EndWork undoes one BeginWork.
 	EndWork(k record.SlotKey)
-	// Stop stops a container in the flow f, after its pre_stop hooks. Its exit is no failure.
+	// Stop runs a container's pre_stop hooks and stops it, as a step of the given flow. The exit does not count as a failure.
 	Stop(f *flow.Flow, container action.Container) error
 }
 
@@ -67,8 +67,8 @@ type Config struct {
 	Log     logrus.FieldLogger
 }
 
-// A Manager decides about the named volumes of one node: it migrates and replicates those of which the node is the primary, keeps their
-// leases, promotes and demotes replicas, and deletes removed volumes. It is not safe for concurrent use.
+// A Manager makes the decisions about one node's named volumes. It migrates and replicates the node's primaries, renews their leases,
+// promotes copies, demotes former primaries, and deletes removed volumes. It is not safe for concurrent use.
 type Manager struct {
 	host    Host
 	self    api.NodeID
@@ -81,23 +81,23 @@ type Manager struct {
 	bug     planted.Bug
 
 	deletions  map[record.VolumeKey]*deletion // removed volumes that the engine has to delete, or has deleted
-	migrations map[string]*migration          // by each of its [action.Migrate.Keys]: the migration that is wanted or under way
+	migrations map[string]*migration          // by each of its [action.Migrate.Keys]: the migration that is wanted or in progress
 
 	replications   map[string]*replication // by the first volume of a group: the state of its replication
-	replicaCheckAt time.Time               // when to check the replicas again
-	timeRecorded   map[string]bool         // the first volumes of groups whose replicas here have their snapshot time in the table
+	replicaCheckAt time.Time               // when to check the copies again
+	timeRecorded   map[string]bool         // the first volumes of groups whose copies here have their snapshot time in the table
 
 	given         map[string]givenGrant                   // by volume: the lease that this node has granted as a voter
 	received      map[string]map[api.NodeID]receivedGrant // by volume and voter: the grants that this node has as the primary
 	collectsSince time.Time                               // since when this node collects grants: its start, or the end of its last stall
 	renewedAt     time.Time                               // when this node last asked the voters for grants
-	renewing      bool                                    // a request for grants is under way
+	renewing      bool                                    // a request for grants is in progress
 
 	leases    map[string]time.Time // by container: the end of the lease that its fence is known to have; zero is never
 	extending bool                 // a flow is passing leases to the fence
 	extendAt  time.Time            // no such flow begins before this time, since the last one failed
 
-	candidacies map[string]candidacy // by volume: this node's tries to promote its replica
+	candidacies map[string]candidacy // by volume: this node's tries to promote its copy
 	blocked     map[string]string    // see SetBlocked
 	demoteAt    map[string]time.Time // by volume: this node does not try to demote it before that time
 }
@@ -119,10 +119,10 @@ func New(cfg Config, host Host) *Manager {
 	}
 }
 
-// SetEngine says which id the node's container engine has, or "" if that is not known yet.
+// SetEngine sets the id of the node's container engine. The id is "" while it is unknown.
 func (m *Manager) SetEngine(id string) { m.engine = id }
 
-// Plant plants a bug. Only the simulator does that.
+// Plant enables a deliberate bug. Only the simulator calls it.
 func (m *Manager) Plant(b planted.Bug) { m.bug = b }
 
 // NoteStall forgets the grants that this node has received, since the agent's process has not run for a while and they may have expired.
@@ -131,8 +131,8 @@ func (m *Manager) NoteStall(now time.Time) {
 	clear(m.received)
 }
 
-// Reconcile returns what the node should do about its volumes now. Each action has to be executed by the flow that [Manager.Flow] returns
-// for it, before the next call.
+// Reconcile returns the actions that the node should take for its volumes now. Before the next call, the caller must execute each action
+// with the flow that [Manager.Flow] returns for it.
 func (m *Manager) Reconcile(w *world.World) []action.Action {
 	m.recordListed(w.Now)
 	m.claimVolumes(w)

@@ -30,11 +30,11 @@ type migration struct {
 	intruder    error      // names a slot outside the group that has needed its volumes since the migration was committed; may be nil
 	tries       int        // consecutive failed tries
 	retryAt     time.Time
-	excluded    map[api.NodeID]bool       // nodes that are no target, since they have other volumes of these names
+	excluded    map[api.NodeID]bool       // nodes ruled out as targets, because they have different volumes with the same names
 	quorums     map[string]*record.Quorum // by volume: its quorum before the handover, for the new primary
 
 	unsent    int        // how many tries have failed to send the anonymous volumes
-	avoided   api.NodeID // the node to which the last such try went; others come first
+	avoided   api.NodeID // the target of the last failed transfer; other nodes are tried first
 	nameTaken bool       // a target had somebody else's volume under the name of one of them
 }
 
@@ -44,46 +44,48 @@ func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
 	for _, a := range m.wantedMigrations(w) {
 		keys := a.Keys()
 		if slices.ContainsFunc(keys, func(key string) bool { return wanted[key] }) {
-			continue // another slot of the same group
+			continue // another slot of the same group has already added this migration
 		}
 		for _, key := range keys {
 			wanted[key] = true
 		}
 
-		t := m.migrations[keys[0]]
-		if t == nil || !t.matches(a) {
+		state := m.migrations[keys[0]]
+		if state == nil || !state.matches(a) {
 			if m.cancelMigrations(keys) {
-				continue // until it has ended
+				continue // wait until the previous migration has ended
 			}
-			t = &migration{Migrate: a, excluded: map[api.NodeID]bool{}, quorums: map[string]*record.Quorum{}}
+			state = &migration{Migrate: a, excluded: map[api.NodeID]bool{}, quorums: map[string]*record.Quorum{}}
 			for _, key := range keys {
-				m.migrations[key] = t
+				m.migrations[key] = state
 			}
 		}
 
-		isDue := t.flow == nil && !w.Now.Before(t.retryAt)
+		isDue := state.flow == nil && !w.Now.Before(state.retryAt)
 		if isDue && m.hasTurn(w, a, out) && m.cancelReplication(a.Volumes) {
 			out = append(out, a)
 		}
 	}
 
+	// Clean up the migrations that are no longer wanted. One that is already stopping its tasks has to finish.
 	for _, name := range slices.Sorted(maps.Keys(m.migrations)) {
-		t := m.migrations[name]
-		t.noteIntruder(w, name)
+		state := m.migrations[name]
+		state.noteIntruder(w, name)
 		switch {
-		case wanted[name]:
-		case t.flow == nil:
-			m.noteMigration(t.VolumeGroup, "", nil, w.Now)
+		case wanted[name]: // keep it
+		case state.flow == nil:
+			m.noteMigration(state.VolumeGroup, "", nil, w.Now)
 			delete(m.migrations, name)
-		case !t.committed:
-			t.flow.Cancel()
+		case !state.committed:
+			state.flow.Cancel()
 		}
 	}
 	return out
 }
 
-// noteIntruder notes a slot that needs the named volume during the handover, and is not of the group. Nothing has stopped its task, which
-// may write after the last changes were sent. Its job may be gone by the end of the handover, so each tick looks.
+// noteIntruder makes the migration fail if a slot outside its group starts to use the named volume during the final handover. That slot's
+// task was not stopped, so it could write after the last changes were sent. The check runs at every tick, because the slot's job may be
+// gone by the end of the handover.
 func (t *migration) noteIntruder(w *world.World, name string) {
 	primary := w.PrimaryOf(name)
 	if !t.committed || primary == nil {
@@ -97,23 +99,23 @@ func (t *migration) noteIntruder(w *world.World, name string) {
 	}
 }
 
-// matches reports whether a asks for this migration: the same target, slots and volumes.
+// matches reports whether the action describes this migration, with the same target, slots and volumes.
 func (t *migration) matches(a action.Migrate) bool {
 	return t.To == a.To && t.Forced == a.Forced && slices.Equal(t.Slots, a.Slots) && slices.Equal(t.Keys(), a.Keys())
 }
 
-// cancelMigrations cancels the running migrations with these keys, except those that are committed, and reports whether any is still
-// running.
-func (m *Manager) cancelMigrations(keys []string) (some bool) {
+// cancelMigrations cancels the running migrations with the given keys, unless they are already stopping their tasks. It reports whether any
+// of the migrations is still running.
+func (m *Manager) cancelMigrations(keys []string) (anyRunning bool) {
 	for _, key := range keys {
-		if t := m.migrations[key]; t != nil && t.flow != nil {
-			some = true
-			if !t.committed {
-				t.flow.Cancel()
+		if state := m.migrations[key]; state != nil && state.flow != nil {
+			anyRunning = true
+			if !state.committed {
+				state.flow.Cancel()
 			}
 		}
 	}
-	return some
+	return anyRunning
 }
 
 // wantedMigrations lists the volume groups that have to leave this node, each with its anonymous volumes.
@@ -130,8 +132,8 @@ func (m *Manager) wantedMigrations(w *world.World) []action.Migrate {
 	return all
 }
 
-// namedMigrations lists the groups of named volumes that have to leave this node: first those that a user moves, then, if the node drains
-// or leaves, all others that a job needs.
+// namedMigrations lists the groups of named volumes that must leave this node. Moves requested by users come first. If the node is draining
+// or leaving, they are followed by every other group that a job needs.
 func (m *Manager) namedMigrations(w *world.World) (out []action.Migrate) {
 	for _, name := range slices.Sorted(maps.Keys(m.index.Volumes)) {
 		primary := record.PrimaryOf(m.index.Volumes[name])
@@ -154,9 +156,10 @@ func (m *Manager) namedMigrations(w *world.World) (out []action.Migrate) {
 	return out
 }
 
-// senderOf returns which of the nodes on the engine of a primary sends its group g: the one that has to stop its tasks.
-func senderOf(w *world.World, g record.VolumeGroup, primary *record.Volume) api.NodeID {
-	for _, k := range g.Slots {
+// senderOf returns the node that sends a volume group when several nodes share the primary's engine. It prefers the node that runs the
+// group's tasks, because the sender has to stop them.
+func senderOf(w *world.World, group record.VolumeGroup, primary *record.Volume) api.NodeID {
+	for _, k := range group.Slots {
 		if w.IsActiveOn(k, primary.Key.Engine) && w.Node(w.Slots(k).Owner()).Up() {
 			return w.Slots(k).Owner()
 		}
@@ -164,34 +167,34 @@ func senderOf(w *world.World, g record.VolumeGroup, primary *record.Volume) api.
 	return w.NodeOfVolume(primary)
 }
 
-// shouldTryMigration reports whether a draining node should try to migrate g. It also tries a blocked group if one of its active
+// shouldTryMigration reports whether a draining node should try to migrate the group. Even a blocked group is tried if one of its active
 // tasks could migrate alone, so that the failure is reported on that task.
-func shouldTryMigration(w *world.World, g record.VolumeGroup) bool {
-	return policy.Moves(w).WhyGroupStays(g, "") == nil || slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
+func shouldTryMigration(w *world.World, group record.VolumeGroup) bool {
+	return policy.Moves(w).WhyGroupStays(group, "") == nil || slices.ContainsFunc(group.Slots, func(k record.SlotKey) bool {
 		return w.IsActiveOn(k, w.Engine) && policy.Moves(w).WhyNotMigratable(w.Index.Jobs[k.Job], k) == nil
 	})
 }
 
-// targetLot returns a dry auction, which awards nothing, that asks which node would take all slots of the migrating group. If there is no
-// node to ask, why says so.
+// targetLot prepares a dry auction, which awards nothing, to find a node that would accept all slots of a migrating group. It returns a
+// reason if there is no node to ask.
 func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	j, slot := m.index.CombinedJob(a.Slots)
 	w := m.host.World(now)
 	for _, k := range a.Slots {
 		if pin := w.Pin(m.index.Jobs[k.Job], k); pin != nil && pin.Node == a.To {
-			j.Spec.Constraints = nil // its directories leave it no other node
+			j.Spec.Constraints = nil // the slot's host directories are on the target, which overrides constraints
 		}
 	}
 
-	t := m.migrations[a.Keys()[0]]
-	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
-		wanted := a.To == "" && n.ID != t.avoided || a.To == n.ID
+	state := m.migrations[a.Keys()[0]]
+	lot, hasCandidates := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
+		wanted := a.To == "" && n.ID != state.avoided || a.To == n.ID
 		other := n.Engine() != m.engine || len(a.Volumes) == 0 && n.ID != m.self // anonymous volumes belong to a node, not to its engine
-		return wanted && n.CanMigrate() && other && !t.excluded[n.ID]
+		return wanted && n.CanMigrate() && other && !state.excluded[n.ID]
 	})
 
 	switch {
-	case some:
+	case hasCandidates:
 		return lot, nil
 	case a.To != "":
 		return lot, reason.New(reason.TargetAway, w.NameOf(a.To))

@@ -22,7 +22,7 @@ const (
 	arriveTime = 30 * time.Second // how long a task that has stopped for a move counts as being on its way
 )
 
-// anonymousIn lists those of the slots whose anonymous volumes this node has to send along.
+// anonymousIn returns the subset of the slots whose anonymous volumes this node must send when they move.
 func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []record.SlotKey) {
 	for _, k := range slots {
 		if set := policy.Anonymous(w).Following(m.jobOf(k), k); set != nil && set.Node == m.self {
@@ -32,11 +32,12 @@ func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []rec
 	return out
 }
 
-// jobOf returns the version of its job that slot k should run, or nil.
+// jobOf returns the version of the job that the slot should run, or nil.
 func (m *Manager) jobOf(k record.SlotKey) *record.Job { return m.index.Jobs[k.Job].ForSlot(k.Slot) }
 
-// anonymousMigrations lists the migrations that anonymous volumes on this node call for. Those of the slots in named, the migrations of
-// named volumes, go with these. For a task that may stay after all, it clears what earlier tries have recorded.
+// anonymousMigrations lists the migrations needed for anonymous volumes on this node. It skips slots that are part of the given migrations
+// of named volumes, which carry anonymous volumes along. If a task no longer has to move, it clears the errors recorded by earlier
+// attempts.
 func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (out []action.Migrate) {
 	for _, k := range policy.Anonymous(w).SlotsOn(m.self) {
 		j := m.jobOf(k)
@@ -60,21 +61,22 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (o
 	return out
 }
 
-// migrationOf reports whether set, the anonymous volumes of slot k of j, should leave this node, and returns where to.
+// migrationOf reports whether the slot's anonymous volumes should leave this node. The returned action has only its target set, which is
+// empty if an auction should choose.
 func (m *Manager) migrationOf(w *world.World, j *record.Job, k record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
-	to, must := policy.Anonymous(w).MustLeave(j, k, set)
+	target, mustLeave := policy.Anonymous(w).MustLeave(j, k, set)
 	switch {
-	case to != "":
-		return action.Migrate{To: to, Forced: true}, true
-	case w.Holders(j, k) != nil:
+	case target != "": // the slot is tied to another node
+		return action.Migrate{To: target, Forced: true}, true
+	case w.Holders(j, k) != nil: // the volumes move only together with the slot's other data
 		return action.Migrate{}, false
-	case set.MoveTo != "":
+	case set.MoveTo != "": // a user requested the move
 		return action.Migrate{To: set.MoveTo}, true
 	}
-	return action.Migrate{}, must || m.cannotRun(w, j, k, set)
+	return action.Migrate{}, mustLeave || m.cannotRun(w, j, k, set)
 }
 
-// cannotRun reports whether slot k of j needs a new attempt that this node, which has its anonymous volumes set, cannot give it.
+// cannotRun reports whether the slot needs a new task that this node cannot start, so that its anonymous volumes should move elsewhere.
 func (m *Manager) cannotRun(w *world.World, j *record.Job, k record.SlotKey, set *record.AnonymousSet) bool {
 	a := w.Slots(k)
 	unserved := w.Condition(j, k) == world.Unserved
@@ -83,8 +85,9 @@ func (m *Manager) cannotRun(w *world.World, j *record.Job, k record.SlotKey, set
 		return false
 	}
 
-	// A start may fail for a cause on this node, such as a port that another program has. If it fails on the next node too, the job is at
-	// fault, and its data should not wander through the cluster. Those of a VOLUME can be too large to move on suspicion.
+	// A start may fail for a local reason, such as a port in use by another program, so move once, after the second failure. If it fails on
+	// the next node too, the job is at fault and its data should not keep moving. A volume that the image declares with VOLUME may be too
+	// large to move on suspicion.
 	failsHere := unserved && a != nil && a.Owner() == m.self && a.State == api.Failed && a.StartedAt.IsZero()
 	if failsHere && a.Failures == 2 && !set.HasDeclared() {
 		return true
@@ -95,8 +98,8 @@ func (m *Manager) cannotRun(w *world.World, j *record.Job, k record.SlotKey, set
 	return refusal != nil && slices.Contains(lasting, refusal.Code)
 }
 
-// hasTurn reports whether migration a may start, given the actions already begun in this tick. A migration of only anonymous volumes
-// replaces a rolling move, so it interrupts at most max_parallel tasks of a job at a time.
+// hasTurn reports whether the migration may start, given the actions already begun in this tick. Migrating only anonymous volumes takes the
+// place of a rolling move, so it interrupts at most max_parallel tasks of a job at a time.
 func (m *Manager) hasTurn(w *world.World, a action.Migrate, begun []action.Action) bool {
 	if len(a.Volumes) > 0 || a.To != "" {
 		return true
@@ -117,22 +120,22 @@ func (m *Manager) hasTurn(w *world.World, a action.Migrate, begun []action.Actio
 	return true
 }
 
-// isSending reports whether this node is sending the anonymous volumes of slot k, or begins to with one of the actions.
+// isSending reports whether this node is sending the slot's anonymous volumes, or is about to because of an action begun in this tick.
 func (m *Manager) isSending(k record.SlotKey, begun []action.Action) bool {
-	if t := m.migrations[action.AnonymousKey(k)]; t != nil && t.flow != nil {
+	if state := m.migrations[action.AnonymousKey(k)]; state != nil && state.flow != nil {
 		return true
 	}
 	return slices.ContainsFunc(begun, func(a action.Action) bool { return slices.Contains(a.(action.Migrate).Anonymous, k) })
 }
 
-// isInMotion reports whether slot k is moving or starting, in which case the waiting slot must not be interrupted yet. If both migrate
-// from different nodes, the lower slot goes first.
+// isInMotion reports whether a slot's task is moving or starting, in which case the waiting slot must not be interrupted yet. If both
+// migrate from different nodes, the lower slot goes first.
 func isInMotion(w *world.World, k, waiting record.SlotKey) bool {
 	a := w.Slots(k)
 	switch {
 	case a == nil || a.Over || !w.Node(a.Owner()).Up():
 		return false
-	case a.State == api.Stopped:
+	case a.State == api.Stopped: // a task that stopped recently may be about to start on its new node
 		return w.Now.Sub(w.Changed(k)) < arriveTime
 	case a.State == api.Running:
 		return a.Health == runtime.HealthStarting || a.Migration != "" && k.Slot < waiting.Slot
@@ -140,36 +143,37 @@ func isInMotion(w *world.World, k, waiting record.SlotKey) bool {
 	return !a.State.Final() && !a.RestartPending()
 }
 
-// An unsentError says that anonymous volumes could not be sent, as opposed to there being no node that takes their task.
+// An unsentError marks a failure to transfer anonymous volumes, as opposed to a failure to find a node for their task.
 type unsentError struct{ error }
 
 func (e unsentError) Unwrap() error { return e.error }
 
-// asObstacle wraps err, which prevents migration a from starting, in an [unsentError] if a has only anonymous volumes. It leaves err
-// unwrapped while a task that runs at most once uses them, since that obstacle goes away when the task exits.
+// asObstacle classifies an error that prevents a migration from starting. If the migration has only anonymous volumes, the error is wrapped
+// in an [unsentError], which counts toward abandoning them. It is not wrapped while an at-most-once task uses the volumes, because that
+// obstacle disappears when the task exits.
 func (m *Manager) asObstacle(a action.Migrate, err error, now time.Time) error {
 	w := m.host.World(now)
-	passes := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return policy.Moves(w).IsInOnlyRun(m.jobOf(k), k) })
-	if len(a.Volumes) > 0 || passes {
+	isTemporary := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return policy.Moves(w).IsInOnlyRun(m.jobOf(k), k) })
+	if len(a.Volumes) > 0 || isTemporary {
 		return err
 	}
 	return unsentError{err}
 }
 
-// noteUnsent records in the sets of the migration a why its last try has failed with err. If the transfer itself keeps failing, it lets
-// the tasks leave without them, unless a user has named their node.
-func (m *Manager) noteUnsent(a action.Migrate, t *migration, err error, now time.Time) {
+// noteUnsent stores a migration's error in the records of its anonymous volumes. If the transfer itself keeps failing, it lets the tasks
+// move without those volumes, unless a user chose the target.
+func (m *Manager) noteUnsent(a action.Migrate, state *migration, err error, now time.Time) {
 	unsent := errors.As(err, new(unsentError))
 	if unsent {
-		t.unsent++
+		state.unsent++
 	}
 
-	hopeless := unsent && errors.As(err, new(runtime.HiddenError))
-	if t.tries <= 1 && !hopeless { // a single failure may be transient
+	isPermanent := unsent && errors.As(err, new(runtime.HiddenError))
+	if state.tries <= 1 && !isPermanent { // a single failure may be transient
 		return
 	}
 
-	givesUp := (hopeless || t.unsent >= maxUnsent) && (a.To == "" || a.Forced)
+	givesUp := (isPermanent || state.unsent >= maxUnsent) && (a.To == "" || a.Forced)
 	for _, k := range a.Anonymous {
 		w, j := m.host.World(now), m.jobOf(k)
 		own := w.AnonymousOf(j, k)
@@ -177,9 +181,9 @@ func (m *Manager) noteUnsent(a action.Migrate, t *migration, err error, now time
 			continue
 		}
 
-		// A task that only lacks capacity here rather waits than leaves the data of a VOLUME.
-		_, must := policy.Anonymous(w).MustLeave(j, k, own)
-		mayLeave := must || len(a.Volumes) > 0 || !own.HasDeclared()
+		// A task that merely lacks capacity here waits, rather than abandon a volume that its image declares with VOLUME.
+		_, mustLeave := policy.Anonymous(w).MustLeave(j, k, own)
+		mayLeave := mustLeave || len(a.Volumes) > 0 || !own.HasDeclared()
 		m.updateAnonymous(k, now, func(set *record.AnonymousSet) {
 			set.Error = reason.Cut(reason.FromError(err).String(), maxStatusText)
 			set.GivenUp = givesUp && mayLeave
@@ -187,7 +191,8 @@ func (m *Manager) noteUnsent(a action.Migrate, t *migration, err error, now time
 	}
 }
 
-// updateAnonymous applies change to this node's record of the anonymous volumes of slot k, and writes it if Error or GivenUp differ.
+// updateAnonymous applies a change to the record of a slot's anonymous volumes, if this node stores them. It writes the record only if
+// Error or GivenUp has changed.
 func (m *Manager) updateAnonymous(k record.SlotKey, now time.Time, change func(*record.AnonymousSet)) {
 	old := m.index.Anonymous[k.Pin()]
 	if !old.Exists() || old.Node != m.self {

@@ -16,15 +16,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// An anonymousTransfer is the part of one try of a migration that sends anonymous volumes. The zero value sends none.
+// An anonymousTransfer holds the state for sending anonymous volumes in one migration attempt. The zero value sends nothing.
 type anonymousTransfer struct {
 	sets   map[record.SlotKey]*record.AnonymousSet     // the volumes here, as they were when the try began
-	lost   []string                                    // those of them that the engine does not have any more
+	lost   []string                                    // the volumes that are missing from the engine
 	moved  map[record.SlotKey][]record.AnonymousVolume // the volumes as the target has them
 	effect *effect.MigrateVolumes                      // nil if there is nothing to send
 }
 
-// inspectAnonymous begins the transfer of the anonymous volumes of a. It fails if this node cannot read them.
+// inspectAnonymous prepares the transfer of a migration's anonymous volumes, and checks which of them still exist. It fails if this node
+// cannot read them.
 func (f *volumeFlow) inspectAnonymous(a action.Migrate) (*anonymousTransfer, error) {
 	w := f.m.host.World(f.Now)
 	transfer := &anonymousTransfer{sets: map[record.SlotKey]*record.AnonymousSet{}}
@@ -54,14 +55,14 @@ func (f *volumeFlow) inspectAnonymous(a action.Migrate) (*anonymousTransfer, err
 	return transfer, nil
 }
 
-// plan chooses the names that the volumes get on the node to, and makes the effect that sends them there.
-func (tr *anonymousTransfer) plan(m *Manager, a action.Migrate, t *migration, to api.NodeID, now time.Time) {
+// plan chooses the names that the anonymous volumes will have on the target, and builds the effect that sends them.
+func (tr *anonymousTransfer) plan(m *Manager, a action.Migrate, state *migration, target api.NodeID, now time.Time) {
 	w := m.host.World(now)
-	engine := w.Node(to).Engine()
-	e := m.migrateEffect(a.VolumeGroup, nil, to, now)
-	e.HasReplicas = false
-	e.Outdated = nil
-	e.Unnamed = map[string]runtime.TaskVolume{}
+	engine := w.Node(target).Engine()
+	send := m.migrateEffect(a.VolumeGroup, nil, target, now)
+	send.HasReplicas = false
+	send.Outdated = nil
+	send.Unnamed = map[string]runtime.TaskVolume{}
 	tr.moved = map[record.SlotKey][]record.AnonymousVolume{}
 
 	for _, k := range a.Anonymous {
@@ -73,50 +74,52 @@ func (tr *anonymousTransfer) plan(m *Manager, a action.Migrate, t *migration, to
 		for _, v := range set.Volumes {
 			source := v.Name
 			switch {
-			case source == "" || set.WithoutData || slices.Contains(tr.lost, source):
+			case source == "" || set.WithoutData || slices.Contains(tr.lost, source): // no data to send, so the task gets a new volume
 				v.Name = ""
 				v.Named = false
 			case engine == m.engine: // the two nodes have the same volumes
 			default:
-				v = m.addToTransfer(w, e, k, set, v, !t.nameTaken)
+				v = m.addToTransfer(w, send, k, set, v, !state.nameTaken)
 			}
 			tr.moved[k] = append(tr.moved[k], v)
 		}
 	}
 
-	if len(e.Volumes) > 0 {
-		tr.effect = e
+	if len(send.Volumes) > 0 {
+		tr.effect = send
 	}
 }
 
-// addToTransfer has e send v, a volume of set at slot k, and returns v as the target will have it. The volume of a job's first task keeps
-// its name if mayKeepName is set and nothing else uses that name. Any other becomes an unnamed volume of its task.
+// addToTransfer adds one of the slot's anonymous volumes to the transfer, and returns the volume as it will be recorded on the target. A
+// volume of the job's first task keeps its name if mayKeepName is set and nothing else uses that name. Any other volume gets a generated
+// name.
 func (m *Manager) addToTransfer(
-	w *world.World, e *effect.MigrateVolumes, k record.SlotKey, set *record.AnonymousSet, v record.AnonymousVolume, mayKeepName bool,
+	w *world.World, send *effect.MigrateVolumes, k record.SlotKey, set *record.AnonymousSet, v record.AnonymousVolume, mayKeepName bool,
 ) record.AnonymousVolume {
-	there := record.VolumeKey{Name: v.Name, Engine: w.Node(e.To).Engine()}
-	e.Volumes[v.Name] = m.index.NextVolumeIncarnation(there, w.Now)
+	targetKey := record.VolumeKey{Name: v.Name, Engine: w.Node(send.To).Engine()}
+	send.Volumes[v.Name] = m.index.NextVolumeIncarnation(targetKey, w.Now)
 	if m.othersUse(k, v.Name) {
-		e.InUse = append(e.InUse, v.Name)
+		send.InUse = append(send.InUse, v.Name)
 	}
 
-	_, _, usedThere := policy.Anonymous(w).SlotWith(there.Name, there.Engine)
+	_, _, usedThere := policy.Anonymous(w).SlotWith(targetKey.Name, targetKey.Engine)
 	keepsName := v.Named && k.Slot == 0 && mayKeepName
 	if keepsName && !usedThere && len(m.index.SlotsMounting(v.Name)) == 0 {
-		if m.index.Volume(there).Exists() {
-			e.Outdated = append(e.Outdated, v.Name)
+		// The target sets aside any old data that it has under this name.
+		if m.index.Volume(targetKey).Exists() {
+			send.Outdated = append(send.Outdated, v.Name)
 		}
 		return v
 	}
 
 	unnamed := runtime.TaskVolume{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Path: v.Path}
-	unnamed.Name = runtime.TaskVolumeName(unnamed, fmt.Sprint(e.To, " ", set.Stamp.Major))
-	e.Unnamed[v.Name] = unnamed
+	unnamed.Name = runtime.TaskVolumeName(unnamed, fmt.Sprint(send.To, " ", set.Stamp.Major))
+	send.Unnamed[v.Name] = unnamed
 	return record.AnonymousVolume{Path: v.Path, Name: unnamed.Name, Declared: v.Declared}
 }
 
-// othersUse reports whether another slot of the job of k has the anonymous volume of that name on this node too. Release 0.5.0 and
-// earlier ones gave all tasks of a service on one node the same volume.
+// othersUse reports whether another slot of the same job also uses the named anonymous volume on this node. Versions up to 0.5.0 gave all
+// tasks of a service on one node the same volume.
 func (m *Manager) othersUse(k record.SlotKey, name string) bool {
 	for key, set := range m.index.Anonymous {
 		uses := slices.ContainsFunc(set.Volumes, func(v record.AnonymousVolume) bool { return v.Name == name && !v.Idle })
@@ -127,32 +130,34 @@ func (m *Manager) othersUse(k record.SlotKey, name string) bool {
 	return false
 }
 
-// sendAnonymous sends the volumes of tr or, in the last round, what has changed in them.
-func (f *volumeFlow) sendAnonymous(tr *anonymousTransfer, t *migration, last bool) error {
-	e := tr.effect
-	if e == nil {
+// sendAnonymous sends the transfer's volumes to the target. The final pass sends only what has changed. After a failure, it updates the
+// migration so that the next attempt prefers another node or avoids the conflicting name.
+func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration, finalPass bool) error {
+	send := transfer.effect
+	if send == nil {
 		return nil
 	}
 
-	e.Last = last
-	err := f.Do(e)
-	target := f.m.host.World(f.Now).NameOf(e.To)
+	send.Last = finalPass
+	err := f.Do(send)
+	target := f.m.host.World(f.Now).NameOf(send.To)
 	switch {
-	case err != nil && e.Unprepared: // the task could not start there, with or without its data
-		t.avoided = e.To
+	case err != nil && send.Unprepared: // the task could not start there, with or without its data
+		state.avoided = send.To
 		return fmt.Errorf("%s: %w", target, err)
 	case err != nil:
-		t.avoided = e.To
+		state.avoided = send.To
 		return unsentError{fmt.Errorf("%s: %w", target, err)}
-	case len(e.Existing) > 0:
-		t.nameTaken = true
-		return unsentError{fmt.Errorf("%s already has a different volume named %s", target, e.Existing[0])}
+	case len(send.Existing) > 0:
+		state.nameTaken = true
+		return unsentError{fmt.Errorf("%s already has a different volume named %s", target, send.Existing[0])}
 	}
 	return nil
 }
 
-// records returns the records that hand the anonymous volumes over to the node to. It fails if they have changed since the try began.
-func (tr *anonymousTransfer) records(m *Manager, a action.Migrate, to api.Node, now time.Time) ([]gossip.Record, error) {
+// records returns the records that hand the anonymous volumes over to the target. It fails if the set of volumes has changed since the
+// attempt began.
+func (tr *anonymousTransfer) records(m *Manager, a action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	var volumes []*record.Volume
 	var sets []gossip.Record
@@ -168,11 +173,11 @@ func (tr *anonymousTransfer) records(m *Manager, a action.Migrate, to api.Node, 
 
 		for _, v := range tr.moved[k] {
 			if v.Named && tr.effect != nil {
-				volumes = append(volumes, m.movedVolume(w, v.Name, w.PrimaryOf(v.Name), to, tr.effect.Incarnations[v.Name])...)
+				volumes = append(volumes, m.movedVolume(w, v.Name, w.PrimaryOf(v.Name), target, tr.effect.Incarnations[v.Name])...)
 			}
 		}
 
-		r, err := m.handedOver(w, k, tr.moved[k], to.ID).Record(now)
+		r, err := m.handedOver(w, k, tr.moved[k], target.ID).Record(now)
 		if err != nil {
 			return nil, err
 		}
@@ -183,7 +188,8 @@ func (tr *anonymousTransfer) records(m *Manager, a action.Migrate, to api.Node, 
 	return append(recs, sets...), err
 }
 
-// checkUnchanged fails unless sent is still what slot k of j has, and only tasks of the migration a use it.
+// checkUnchanged returns an error if the slot's anonymous volumes are no longer the ones that were sent, or if a task outside the migration
+// has started to use them.
 func checkUnchanged(w *world.World, a action.Migrate, j *record.Job, k record.SlotKey, sent *record.AnonymousSet) error {
 	current := w.AnonymousOf(j, k)
 	if current == nil || current.Node != sent.Node || !slices.Equal(current.Volumes, sent.Volumes) {
@@ -198,11 +204,11 @@ func checkUnchanged(w *world.World, a action.Migrate, j *record.Job, k record.Sl
 	return nil
 }
 
-// handedOver returns the record which says that the node to has these anonymous volumes of slot k.
-func (m *Manager) handedOver(w *world.World, k record.SlotKey, volumes []record.AnonymousVolume, to api.NodeID) *record.AnonymousSet {
+// handedOver returns the record that assigns the slot's anonymous volumes to the target node.
+func (m *Manager) handedOver(w *world.World, k record.SlotKey, volumes []record.AnonymousVolume, target api.NodeID) *record.AnonymousSet {
 	old := m.index.Anonymous[k.Pin()]
 	next := &record.AnonymousSet{
-		Node: to, Engine: w.Node(to).Engine(), Project: old.Project, Incarnation: k.Incarnation, Volumes: volumes,
+		Node: target, Engine: w.Node(target).Engine(), Project: old.Project, Incarnation: k.Incarnation, Volumes: volumes,
 		Key: old.Key, Stamp: m.writer.First(nextTerm(old, k.Incarnation)),
 	}
 	if a := w.Slots(k); a != nil {

@@ -13,72 +13,74 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A Migration says, volume by volume, how the data of a slot get to the node to which a user moves it.
+// A Migration is the plan for a user's move of a slot. It describes how each of the slot's volumes gets to the target node.
 type Migration struct {
 	Slot    record.SlotKey
 	To      api.NodeID
 	Sources []Source // what the target lacks, by the node that sends it
-	There   []string // the slot's volumes whose primary the target is
+	There   []string // the slot's volumes whose primary is already on the target
 	Behind  []string // the slot's volumes that no node can send: the task starts with what the target has
 	Cancels bool     // a volume in There is about to migrate elsewhere, and is to stay
-	Damaged bool     // the user accepts a damaged replica if there is no other source
+	Damaged bool     // the user accepts a damaged copy if there is no other source
 }
 
-// A Source is a node with the volumes that it sends, those of tasks that have to move along included.
+// A Source is a node and the volumes that it sends, including the volumes of other tasks that must move too.
 type Source struct {
 	From    api.NodeID
 	Volumes []string
 }
 
-// MigrationOf returns how the volumes of slot k follow it to the node to.
+// MigrationOf plans a move of the slot to the given node. It sorts the slot's volumes into three kinds: already on the target, to be sent,
+// and left behind.
 func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
-	s := &Migration{Slot: k, To: to}
+	plan := &Migration{Slot: k, To: to}
 	j, target := w.Index.Jobs[k.Job], w.Node(to)
 	if j == nil || j.Incarnation() != k.Incarnation {
-		return s
+		return plan
 	}
 
 	own := j.Spec.BindingVolumes(k.Slot)
-	var along []string // have no data, and change their node with those that are sent
+	var along []string // volumes without data, which are reassigned together with the sent ones
 	for _, name := range own {
 		primary := w.PrimaryFor(j, k, name)
 		switch {
-		case primary == nil:
+		case primary == nil: // the volume is not tied to any node
 		case primary.Key.Engine == target.Engine():
-			s.There = append(s.There, name)
-			s.Cancels = s.Cancels || len(pendingWith(w, primary)) > 0
+			plan.There = append(plan.There, name)
+			plan.Cancels = plan.Cancels || len(pendingWith(w, primary)) > 0
 		case !target.CanMigrate(), !canSend(w, name), primary.Unused && len(own) == 1:
-			s.Behind = append(s.Behind, name)
+			plan.Behind = append(plan.Behind, name)
 		default:
 			g := policy.Moves(w).GroupAt(primary)
 			along = append(along, g.Unmade...)
-			s.add(w.NodeOfVolume(primary), slices.DeleteFunc(g.Volumes, func(name string) bool { return !canSend(w, name) }))
+			plan.add(w.NodeOfVolume(primary), slices.DeleteFunc(g.Volumes, func(name string) bool { return !canSend(w, name) }))
 		}
 	}
 
-	s.Behind = Without(s.Behind, along)
-	if len(s.There) > 0 && w.Bug == planted.MovesAllOrNothing {
-		s.LeaveBehind(s.Sent())
+	plan.Behind = Without(plan.Behind, along)
+	if len(plan.There) > 0 && w.Bug == planted.MovesAllOrNothing { // only the simulator plants bugs
+		plan.LeaveBehind(plan.Sent())
 	}
-	return s
+	return plan
 }
 
-// canSend reports whether the named volume has data, and a node that can send them.
+// canSend reports whether the named volume has data, and its node is able to send it.
 func canSend(w *world.World, name string) bool {
 	primary := w.PrimaryOf(name)
 	return primary != nil && !w.LacksPrimary(name) && w.HasData(name) && policy.Moves(w).WhyNotSendable(primary) == nil
 }
 
-// pendingWith lists the volumes in the group of a primary that a user has asked to migrate.
+// pendingWith lists the volumes in the primary's group that have a pending move request from a user.
 func pendingWith(w *world.World, primary *record.Volume) []string {
 	return slices.DeleteFunc(policy.Moves(w).GroupAt(primary).Volumes, func(name string) bool { return w.PrimaryOf(name).MigrateTo == "" })
 }
 
-// Without returns those of names that are not in others.
-func Without(names, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+// Without returns a copy of the names with the excluded ones removed.
+func Without(names, excluded []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(excluded, name) })
 }
 
+// add notes that a node sends the named volumes, merging them into the node's entry if it has one.
 func (s *Migration) add(from api.NodeID, names []string) {
 	if i := slices.IndexFunc(s.Sources, func(src Source) bool { return src.From == from }); i >= 0 {
 		names = Without(names, s.Sources[i].Volumes)
@@ -123,21 +125,22 @@ func (s *Migration) Check(w *world.World) error {
 				WithHint("move the task after it exits")
 		}
 
-		whole := len(s.Sources) == 1 && len(s.There) == 0 && !slices.ContainsFunc(s.Behind, w.HasData)
-		plain := whole && w.Pin(j, s.Slot) == nil && !j.Lifecycle().AtMostOnce && j.Spec.Replicas > 0
-		if !plain && !w.Node(src.From).MovesByVolume {
+		// Older versions of orch support only the simple case, in which one node sends all data of an ordinary job.
+		singleSource := len(s.Sources) == 1 && len(s.There) == 0 && !slices.ContainsFunc(s.Behind, w.HasData)
+		isSimple := singleSource && w.Pin(j, s.Slot) == nil && !j.Lifecycle().AtMostOnce && j.Spec.Replicas > 0
+		if !isSimple && !w.Node(src.From).MovesByVolume {
 			return api.Errorf(api.NotMovable, "%s", reason.New(reason.UpgradeToMove, w.NameOf(src.From)))
 		}
 	}
 	return nil
 }
 
-// Migrate returns the records that ask the sources of s to send their volumes, and the target to keep its own. The
-// caller writes them to the table.
-func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) {
+// Migrate returns the records that start a planned migration. They ask each source to send its volumes, and cancel pending moves of volumes
+// that are already on the target. The caller writes the records to the table.
+func (m *Manager) Migrate(plan *Migration, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
-	names := s.Sent()
-	for _, name := range s.There {
+	names := plan.Sent()
+	for _, name := range plan.There {
 		if primary := w.PrimaryOf(name); primary != nil {
 			names = append(names, Without(pendingWith(w, primary), names)...)
 		}
@@ -151,25 +154,27 @@ func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) 
 		}
 
 		next := *primary
-		next.MigrateTo = s.To
-		if primary.Key.Engine == w.Node(s.To).Engine() {
+		next.MigrateTo = plan.To
+		if primary.Key.Engine == w.Node(plan.To).Engine() {
 			next.MigrateTo = ""
 		}
-		if slices.Contains(s.Sent(), name) && primary.MayBeEmpty { // its node has said that it has the volume, or a task runs with it
+
+		// The volume is known to exist: its node has confirmed that, or a task is running with it.
+		if slices.Contains(plan.Sent(), name) && primary.MayBeEmpty {
 			next.MarkPresent()
 			next.Options = optionsOf(w, primary)
 		}
 
 		next.MigrationError = ""
-		next.AcceptDamaged = s.Damaged
+		next.AcceptDamaged = plan.Damaged
 		next.Stamp = m.writer.Next(primary.Stamp)
 		out = append(out, &next)
 	}
 	return record.EncodeVolumes(out, now)
 }
 
-// ByReach divides the volumes with data that move with slot k into those whose primary is up, and the others.
-func ByReach(w *world.World, k record.SlotKey) (up, away []string) {
+// ByReach splits the volumes that move with the slot by whether their primary is reachable. Volumes without data is left out.
+func ByReach(w *world.World, k record.SlotKey) (reachable, unreachable []string) {
 	names := w.GroupOf(k).Volumes
 	if j := w.Index.Jobs[k.Job]; j != nil {
 		names = append(names, Without(j.Spec.BindingVolumes(k.Slot), names)...)
@@ -177,17 +182,17 @@ func ByReach(w *world.World, k record.SlotKey) (up, away []string) {
 
 	for _, name := range names {
 		switch {
-		case !w.HasData(name):
+		case !w.HasData(name): // nothing to move
 		case !w.LacksPrimary(name) && w.IsReachable(w.PrimaryOf(name)):
-			up = append(up, name)
+			reachable = append(reachable, name)
 		default:
-			away = append(away, name)
+			unreachable = append(unreachable, name)
 		}
 	}
-	return up, away
+	return reachable, unreachable
 }
 
-// ReplicaNodes lists the nodes with a replica of one of the named volumes, sorted.
+// ReplicaNodes lists the nodes with a copy of one of the named volumes, sorted.
 func ReplicaNodes(w *world.World, names []string) (nodes []api.NodeID) {
 	for _, name := range names {
 		for _, v := range w.Volumes(name) {
@@ -200,8 +205,8 @@ func ReplicaNodes(w *world.World, names []string) (nodes []api.NodeID) {
 	return slices.Compact(nodes)
 }
 
-// Unconfirmed lists the primaries in the group of slot k that a user has chosen, and with which no task has started since. Only
-// their nodes know whether they have data, as after these were copied by hand.
+// Unconfirmed lists the primaries in the slot's group that a user has chosen but no task has used since. Only their nodes know whether they
+// contain data, which a user may have copied there by hand.
 func Unconfirmed(w *world.World, k record.SlotKey) (out []*record.Volume) {
 	for _, name := range w.GroupOf(k).Unmade {
 		if primary := w.PrimaryOf(name); primary != nil {
@@ -211,7 +216,7 @@ func Unconfirmed(w *world.World, k record.SlotKey) (out []*record.Volume) {
 	return out
 }
 
-// WithPresent returns a copy of w in which the engine of the primary v is known to have it.
+// WithPresent returns a copy of the world in which the given primary volume is known to exist on its engine.
 func WithPresent(w *world.World, v *record.Volume) *world.World {
 	present := *v
 	present.MarkPresent()
@@ -228,7 +233,7 @@ func WithPresent(w *world.World, v *record.Volume) *world.World {
 	return &next
 }
 
-// optionsOf returns the options of the volume v or, if its record does not have them, those with which a job mounts it.
+// optionsOf returns a volume's driver options. If its record does not include them, they are taken from a job that mounts the volume.
 func optionsOf(w *world.World, v *record.Volume) map[string]string {
 	if v.Driver != "" {
 		return v.Options

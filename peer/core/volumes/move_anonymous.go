@@ -11,7 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OnlyAnonymous returns the anonymous volumes of slot k if they are all that keeps it on a node that is up, and else nil.
+// OnlyAnonymous returns the slot's anonymous volumes if their node is up and nothing else ties the slot to a node. Otherwise it returns
+// nil.
 func OnlyAnonymous(w *world.World, k record.SlotKey) *record.AnonymousSet {
 	j := w.Job(k.Job).ForSlot(k.Slot)
 	set := w.AnonymousOf(j, k)
@@ -21,22 +22,22 @@ func OnlyAnonymous(w *world.World, k record.SlotKey) *record.AnonymousSet {
 	return set
 }
 
-// MoveAnonymous returns the record that asks the node with the anonymous volumes of slot k to hand its task over to the node to. A move
-// to that node itself cancels an earlier one.
-func (m *Manager) MoveAnonymous(k record.SlotKey, to api.NodeID, withoutData bool, now time.Time) ([]gossip.Record, error) {
+// MoveAnonymous returns the record that asks the node with the slot's anonymous volumes to hand the task over to the target. If the target
+// already has the volumes, the record cancels any pending move.
+func (m *Manager) MoveAnonymous(k record.SlotKey, target api.NodeID, withoutData bool, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	set := OnlyAnonymous(w, k)
 	if set == nil {
 		return nil, api.Errorf(api.NotMovable, "the volumes of %s changed during the request", k).WithHint("try again")
 	}
-	if err := refuseAnonymousMove(w, k, set, to); err != nil {
+	if err := refuseAnonymousMove(w, k, set, target); err != nil {
 		return nil, err
 	}
 
 	next := *m.index.Anonymous[k.Pin()]
-	next.MoveTo = to
+	next.MoveTo = target
 	next.WithoutData = withoutData
-	if to == set.Node {
+	if target == set.Node {
 		next.MoveTo = ""
 		next.WithoutData = false
 	}
@@ -48,19 +49,19 @@ func (m *Manager) MoveAnonymous(k record.SlotKey, to api.NodeID, withoutData boo
 	return []gossip.Record{r}, err
 }
 
-// refuseAnonymousMove returns an error for the user if slot k cannot move to the node to with set, its anonymous volumes.
-func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.AnonymousSet, to api.NodeID) error {
-	misfit := w.WhyMisfit(w.Job(k.Job), w.Node(to))
+// refuseAnonymousMove returns an error for the user if the slot cannot move to the target with its anonymous volumes.
+func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.AnonymousSet, target api.NodeID) error {
+	misfit := w.WhyMisfit(w.Job(k.Job), w.Node(target))
 	switch {
-	case to == set.Node:
+	case target == set.Node: // canceling a move is always allowed
 		return nil
-	case to == "":
+	case target == "":
 		return api.Errorf(api.NotMovable, "a target node is required: %s is up and has the data of %s", w.NameOf(set.Node), k).
 			WithHint(reason.TryMoveWithData, k)
 	case policy.Moves(w).IsInOnlyRun(w.Job(k.Job), k):
 		return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", k).WithHint("move the task after it exits")
 	case misfit != nil:
-		return api.Errorf(api.NotMovable, "%s %s", w.NameOf(to), misfit).WithHint(reason.TryConstraint, k.Job)
+		return api.Errorf(api.NotMovable, "%s %s", w.NameOf(target), misfit).WithHint(reason.TryConstraint, k.Job)
 	case policy.Anonymous(w).WhyNoMoves() != nil:
 		return api.Errorf(api.NotMovable, "%s", policy.Anonymous(w).WhyNoMoves()).WithHint("upgrade all nodes, then move the task")
 	case w.IsDrainOver(w.Node(set.Node)):
@@ -70,12 +71,12 @@ func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.Anonymous
 	return nil
 }
 
-// DescribeAnonymousMove tells users what becomes of the anonymous volumes of slot k when its other data move it to the node to. It
-// returns "" if it has none on another node that is up.
-func DescribeAnonymousMove(w *world.World, k record.SlotKey, to api.NodeID) string {
+// DescribeAnonymousMove tells users whether the slot's anonymous volumes will follow when it moves to the target with its other data. It
+// returns "" if there is no target, or if the slot has no anonymous volumes on another node.
+func DescribeAnonymousMove(w *world.World, k record.SlotKey, target api.NodeID) string {
 	j := w.Job(k.Job).ForSlot(k.Slot)
 	set := w.AnonymousOf(j, k)
-	if set == nil || to == "" || set.Node == to {
+	if set == nil || target == "" || set.Node == target {
 		return ""
 	}
 
@@ -86,5 +87,5 @@ func DescribeAnonymousMove(w *world.World, k record.SlotKey, to api.NodeID) stri
 	case why != nil:
 		return reason.New(reason.AnonymousStay, k, paths, from, why).String()
 	}
-	return reason.New(reason.AnonymousCopied, paths, w.NameOf(to)).String()
+	return reason.New(reason.AnonymousCopied, paths, w.NameOf(target)).String()
 }

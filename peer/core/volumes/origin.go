@@ -11,7 +11,8 @@ import (
 
 // This file records for whom a volume was created. Commands that remove jobs with their volumes decide by that record.
 
-// originFor returns the origin that the volume of the mount v gets if it is created for spec, or "" if the mount does not tell.
+// originFor returns the origin to record if the volume is created for the given job: a Compose project, or manual. It returns "" if the
+// mount does not show who owns the volume.
 func originFor(spec *api.Job, v api.Volume) string {
 	switch {
 	case !spec.DeclaresVolume(v.Source):
@@ -26,7 +27,8 @@ func originFor(spec *api.Job, v api.Volume) string {
 	return api.OriginManual
 }
 
-// setOwner sets the project and the origin in v, a new record of the volume got.
+// setOwner fills in the project and origin of a new volume record. Values in the volume's existing records take precedence over the values
+// of the job that it was created for.
 func (m *Manager) setOwner(v *record.Volume, got Made) {
 	others := m.index.Volumes[got.Source]
 	if len(others) == 0 {
@@ -56,7 +58,8 @@ func (m *Manager) claimVolumes(w *world.World) {
 	}
 }
 
-// isClaimed reports whether v is a primary that this node manages, and that a job of its recorded project declares.
+// isClaimed reports whether the volume is a primary that this node manages, and a job in the volume's recorded project declares it. It
+// returns false while this node's view is stale.
 func (m *Manager) isClaimed(w *world.World, v *record.Volume) bool {
 	name := v.Key.Name
 	project := m.index.ProjectOfVolume(name)

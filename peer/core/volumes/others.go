@@ -9,18 +9,19 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Others is what other clusters have on this node's engine. The names of volumes and directories are common to all of them.
+// Others describes what other clusters run on this node's engine. All clusters on an engine share its volume names and host directories.
 type Others struct {
 	Containers []runtime.OtherContainer
-	// Agents has the nodes whose agents run, or may start again. Only a restored cluster looks for them: it may be a rehearsal beside
-	// a cluster with the very same jobs, whose data stay its own while a task restarts or is stopped.
+	// Agents lists the other clusters' agents that are running or may restart. Only a restored cluster looks for them, because it may be a
+	// test restore next to the original cluster. The original still owns its data while a task is restarting or stopped.
 	Agents []runtime.OtherNode
 }
 
-// WhyTheirs says why this node has to leave the data of a mount to another cluster, or returns nil.
+// WhyTheirs returns a reason if this node must not touch a mount's data because another cluster on the same engine uses it. Otherwise it
+// returns nil.
 func (m *Manager) WhyTheirs(mount runtime.Mount, others Others) *reason.Reason {
 	data := cmp.Or(mount.Volume, mount.Path)
-	var users []string // the clusters whose containers have ended, and had these data
+	var users []string // clusters with exited containers that mounted the data
 	for _, c := range others.Containers {
 		if !slices.ContainsFunc(c.Mounts, func(theirs runtime.Mount) bool { return collide(mount, theirs) }) {
 			continue
@@ -31,6 +32,7 @@ func (m *Manager) WhyTheirs(mount runtime.Mount, others Others) *reason.Reason {
 		users = append(users, c.Cluster)
 	}
 
+	// No container is using the data now. Unless this cluster already owns the volume, another cluster's agent may still use it again.
 	if m.hasTaken(mount.Volume) {
 		return nil
 	}
@@ -42,14 +44,14 @@ func (m *Manager) WhyTheirs(mount runtime.Mount, others Others) *reason.Reason {
 	return nil
 }
 
-// hasTaken reports whether this cluster has made or adopted the named volume on this node's engine. The record that a user's move
-// writes does not show that.
+// hasTaken reports whether this cluster has created or adopted the named volume on this node's engine. A record written by a user's move
+// alone does not count.
 func (m *Manager) hasTaken(name string) bool {
 	own := m.OwnRecord(name)
 	return own != nil && (own.Incarnation != 0 || own.Driver != "" && !own.Removed)
 }
 
-// collide reports whether two mounts are of one named volume, or both write to the same files.
+// collide reports whether two mounts refer to the same named volume, or both write to the same files.
 func collide(a, b runtime.Mount) bool {
 	if a.Volume != "" && a.Volume == b.Volume {
 		return true

@@ -10,30 +10,30 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file has the rules that a node applies right before it touches data. Some of their facts cost a call to the
-// engine, so a rule may come with a function that says whether it needs them.
+// This file contains the checks that a node makes right before it touches data. Some inputs require a call to the engine, so a check may
+// have a companion function that reports whether the input is needed.
 
-// WhyFormerRuns says how a cluster from which this one was restored still uses this node's engine, or returns nil.
-// Agents has the data directories of its agents that run, and tasks its tasks that do.
-func WhyFormerRuns(cluster string, agents, tasks []string) *reason.Reason {
+// WhyFormerRuns returns a reason if the cluster from whose backup this one was restored still uses this node's engine, or nil. It takes the
+// data directories of that cluster's running agents, and the names of its running tasks.
+func WhyFormerRuns(cluster string, agentDirs, tasks []string) *reason.Reason {
 	switch {
-	case len(agents) > 0:
-		return reason.New(reason.FormerAgent, agents[0])
+	case len(agentDirs) > 0:
+		return reason.New(reason.FormerAgent, agentDirs[0])
 	case len(tasks) > 0:
 		return reason.New(reason.FormerRuns, reason.List(tasks), cluster)
 	}
 	return nil
 }
 
-// Use is what a node has found out about the use of some data by other clusters. The zero value is none.
+// Use describes whether other clusters use a volume or directory. The zero value means that none does.
 type Use struct {
 	Former  error          // why the former cluster may still use the engine, see [WhyFormerRuns]
 	Theirs  *reason.Reason // see [Manager.WhyTheirs]
 	Unknown error          // why Theirs could not be found out
 }
 
-// MayTouchData returns an error unless it is certain that no other cluster uses the data on the named node. While the
-// former cluster uses the engine, all volumes and directories are still its own.
+// MayTouchData returns an error unless it is certain that no other cluster uses the data on the named node. After a restore, the former
+// cluster owns all volumes and directories for as long as it uses the engine.
 func MayTouchData(node string, use Use) error {
 	switch {
 	case use.Former != nil:
@@ -49,8 +49,7 @@ func MayTouchData(node string, use Use) error {
 // WaitsForFormer reports whether a task with these mounts must not start while the former cluster uses the engine.
 func WaitsForFormer(mounts []api.Volume) bool { return api.Job{Volumes: mounts}.Writes() }
 
-// Exclusive returns those of the mounts whose data two clusters must not share: named volumes, and the directories of
-// the node to which a task writes.
+// Exclusive returns the mounts that two clusters must not share: named volumes, and writable host directories.
 func Exclusive(mounts []api.Volume) []api.Volume {
 	return slices.DeleteFunc(slices.Clone(mounts), func(v api.Volume) bool {
 		writesToNode := v.OfNode() && !v.ReadOnly
@@ -58,7 +57,7 @@ func Exclusive(mounts []api.Volume) []api.Volume {
 	})
 }
 
-// Local is what the table says about the name of a volume on one node.
+// Local holds what the table knows about one volume name on one node.
 type Local struct {
 	Name      string         // of the volume
 	Node      string         // the name of the node
@@ -67,8 +66,8 @@ type Local struct {
 	TableLost bool           // the node has lost its table
 }
 
-// Revives reports whether an empty volume should be filled from the replica stored beside it, and whether a damaged replica is
-// acceptable. This recovers a primary whose disk was rolled back to a time when it was a replica.
+// Revives reports whether an empty volume should be filled from the copy stored beside it, and whether a damaged copy is
+// acceptable. This recovers a primary whose disk was rolled back to a time when it was a copy.
 func (l Local) Revives() (whole, damaged bool) {
 	r := l.Record
 	if !r.IsOriginal() || r.WasLeft() {
@@ -77,25 +76,25 @@ func (l Local) Revives() (whole, damaged bool) {
 	return true, r.MayBeEmpty // a person has just chosen this node
 }
 
-// MayBeFormer reports whether data under the name would be those of the former cluster. Only then does
-// [Local.MayReplace] need the contents.
+// MayBeFormer reports whether any data under this volume name would belong to the cluster from whose backup this one was restored.
+// [Local.MayReplace] needs the volume's contents only in that case.
 func (l Local) MayBeFormer() bool { return l.Restored && (l.Record == nil || l.Record.Removed) }
 
-// MayReplace returns an error if a migration would replace a volume or a replica that the former cluster has left.
-func (l Local) MayReplace(has Contents) error {
-	if l.MayBeFormer() && has != NoData {
+// MayReplace returns an error if a migration would replace a volume or a copy that the former cluster has left.
+func (l Local) MayReplace(contents Contents) error {
+	if l.MayBeFormer() && contents != NoData {
 		return reason.New(reason.FormerInTheWay, l.Name).Err()
 	}
 	return nil
 }
 
-// MayBeFound reports whether data under the name would be those of an earlier cluster. Only then does [Local.MayAdopt]
-// need the writer. After the loss of its table, a node takes the volumes without a record for this cluster's.
+// MayBeFound reports whether any data under this volume name would belong to an earlier cluster. [Local.MayAdopt] needs the writer only in
+// that case. A node that has lost its table assumes that unrecorded volumes belong to this cluster.
 func (l Local) MayBeFound() bool { return l.Record == nil && !l.TableLost }
 
-// MayAdopt returns an error if the tasks of this cluster would be a second writer of the volume. Writer names a running
-// container that may write to it, or is "". The former cluster and a silent engine are left to [MayTouchData], which
-// follows and has more to say about them.
+// MayAdopt returns an error if adopting the volume would give it a second writer. The writer argument names a running container that may
+// write to the volume, or is "". An active former cluster and an unresponsive engine are left to [MayTouchData], which runs next and gives
+// more detailed errors.
 func (l Local) MayAdopt(use Use, writer string) error {
 	switch {
 	case use.Theirs != nil && use.Former == nil:
@@ -106,8 +105,8 @@ func (l Local) MayAdopt(use Use, writer string) error {
 	return nil
 }
 
-// DataRecords returns the prefixes of the keys of the records that say where the data of a task are. The task must not
-// write while a full disk lacks one of these, since after a restart its node would not know that it has the data.
+// DataRecords returns the key prefixes of the records that locate a task's data. The task must not write while a full disk prevents saving
+// any of these records, because after a restart the node would not know that it has the data.
 func DataRecords(task runtime.Labels, mounts []api.Volume) []string {
 	keys := []string{record.PinKey{Job: task.Job, Slot: task.Slot}.Record()}
 	for _, v := range mounts {

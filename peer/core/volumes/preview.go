@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Preview says what would become of data if next were written. It asks [policy.Gate] about each node on which a task could
-// start, since the real auction may have another winner than a dry one. The result is not nil.
+// Preview predicts what would happen to a job's data if its next version were deployed. It checks [policy.Gate] on every node where a task
+// could start, because the real auction may pick a different node than a dry run. The result is never nil.
 func Preview(w *world.World, next *record.Job) []api.PlanData {
 	out := []api.PlanData{}
 	old := w.Index.Jobs[next.Spec.Name]
@@ -43,7 +43,7 @@ type slotPreview struct {
 	slot record.SlotKey
 }
 
-// bindingMounts lists the mounts that bind a slot of j, which may be nil, to their data, one for each source.
+// bindingMounts lists the volumes and host directories that tie a slot to a node, with one mount per source. The job may be nil.
 func bindingMounts(j *record.Job, slot int) (out []api.Volume) {
 	if j == nil || j.Lifecycle().Global {
 		return nil
@@ -61,10 +61,10 @@ func hasSource(mounts []api.Volume, source string) bool {
 	return slices.ContainsFunc(mounts, func(v api.Volume) bool { return v.Source == source })
 }
 
-// placeOf returns the directory that v mounts, directly or as a volume, or else the name of its volume.
+// placeOf returns the host directory behind a mount, or the volume's name if there is no such directory.
 func placeOf(v api.Volume) string { return cmp.Or(v.Directory(), v.Source) }
 
-// describeMount names the data of v for users.
+// describeMount returns a mount's description for users, such as "volume data" or "directory /srv".
 func describeMount(v api.Volume) string {
 	if place := placeOf(v); record.IsPath(place) {
 		return "directory " + place
@@ -76,12 +76,14 @@ func (p slotPreview) entry(effect api.DataEffect, v api.Volume, detail, hint *re
 	return api.PlanData{Effect: effect, Source: v.Source, Task: p.slot.String(), Detail: detail.String(), Hint: hint.String()}
 }
 
-// ofMounts returns an entry for each mount of the next version.
+// ofMounts returns a preview entry for each persistent mount in the job's next version.
 func (p slotPreview) ofMounts() (out []api.PlanData) {
 	mounts := bindingMounts(p.next, p.slot.Slot)
 	if len(mounts) == 0 {
 		return nil
 	}
+
+	// If no node has everything that the slot needs, a single entry explains the wait.
 	if h := p.w.Holders(p.next, p.slot); h != nil && len(h.Nodes) == 0 {
 		return []api.PlanData{p.entry(api.DataAwaited, mounts[0], reason.New(reason.PlanAwaited, p.slot, "its data", h.Why), nil)}
 	}
@@ -93,7 +95,7 @@ func (p slotPreview) ofMounts() (out []api.PlanData) {
 	return out
 }
 
-// candidates lists the nodes on which the slot could start, now or when they are back, sorted.
+// candidates returns the sorted nodes on which the slot could start, including nodes that are currently unreachable.
 func (p slotPreview) candidates() []api.NodeID {
 	if h := p.w.Holders(p.next, p.slot); h != nil {
 		return h.Nodes
@@ -103,30 +105,33 @@ func (p slotPreview) candidates() []api.NodeID {
 	})
 }
 
-// ofMount says what the slot would find in v on one of the nodes.
+// ofMount predicts what the task would find in a mount if it started on one of the nodes: its existing data, no data, or different data. If
+// it could start on none of them, the entry explains why.
 func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
-	open := slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return p.whyHeld(v, id) != nil })
-	if len(open) == 0 && len(nodes) > 0 {
+	allowed := slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return p.whyHeld(v, id) != nil })
+	if len(allowed) == 0 && len(nodes) > 0 {
 		return p.held(v, nodes[0])
 	}
 
-	home := p.nodeWithData(v)
-	if was, ok := p.formerName(v, open); ok && p.w.Node(p.nodeWithData(was)).IsMember() {
-		home = p.nodeWithData(was)
-		isOther := func(id api.NodeID) bool { return !sameEngine(p.w, id, home) }
-		if i := slices.IndexFunc(open, isOther); i >= 0 {
-			detail := reason.New(reason.PlanOther, p.slot, p.w.NameOf(open[i]), placeOf(v), placeOf(was), p.w.NameOf(home))
-			return p.entry(api.DataOther, v, detail, p.adviseKeeping(was, v))
+	dataNode := p.nodeWithData(v)
+
+	// If the same directory used to be mounted in another way, warn if the task could start on a node without that data.
+	if former, ok := p.formerName(v, allowed); ok && p.w.Node(p.nodeWithData(former)).IsMember() {
+		dataNode = p.nodeWithData(former)
+		isOther := func(id api.NodeID) bool { return !sameEngine(p.w, id, dataNode) }
+		if i := slices.IndexFunc(allowed, isOther); i >= 0 {
+			detail := reason.New(reason.PlanOther, p.slot, p.w.NameOf(allowed[i]), placeOf(v), placeOf(former), p.w.NameOf(dataNode))
+			return p.entry(api.DataOther, v, detail, p.adviseKeeping(former, v))
 		}
 	}
 
-	if home == "" {
+	if dataNode == "" {
 		return p.entry(api.DataNew, v, reason.New(reason.PlanNew, p.slot, describeMount(v)), nil)
 	}
-	return p.entry(api.DataKept, v, reason.New(reason.PlanKept, p.slot, describeMount(v), p.w.NameOf(home)), nil)
+	return p.entry(api.DataKept, v, reason.New(reason.PlanKept, p.slot, describeMount(v), p.w.NameOf(dataNode)), nil)
 }
 
-// whyHeld returns why the gate would not let the slot start with v on a node, or nil.
+// whyHeld returns a reason if [policy.Gate] would block the slot on the node because of the given mount, or nil.
 func (p slotPreview) whyHeld(v api.Volume, node api.NodeID) *reason.Reason {
 	for _, verdict := range policy.Gate(p.w, p.next, p.slot, node, policy.Seen{}) {
 		if verdict.Source == v.Source && verdict.Why != nil {
@@ -136,8 +141,9 @@ func (p slotPreview) whyHeld(v api.Volume, node api.NodeID) *reason.Reason {
 	return nil
 }
 
-// held returns the entry for a mount that passes the gate on no node. Waiting is of no use if v is a directory whose data have gone to
-// another node as a volume: no move brings them back to a job that does not mount that volume.
+// held returns the preview entry for a mount that blocks the task on every node. Normally the task waits for its data. Waiting is pointless
+// if the mount is a host directory whose data has moved to another node as a volume, because no move brings the data back to a job that
+// does not mount that volume.
 func (p slotPreview) held(v api.Volume, node api.NodeID) api.PlanData {
 	if volume, ok := p.volumeAround(v.Source); ok && !sameEngine(p.w, node, p.nodeWithData(volume)) {
 		detail := reason.New(reason.PlanBarred, p.slot, p.w.NameOf(node), v.Source, volume.Source, p.w.NameOf(p.nodeWithData(volume)))
@@ -146,7 +152,7 @@ func (p slotPreview) held(v api.Volume, node api.NodeID) api.PlanData {
 	return p.entry(api.DataAwaited, v, reason.New(reason.PlanAwaited, p.slot, describeMount(v), p.whyHeld(v, node)), nil)
 }
 
-// nodeWithData returns the node that has the newest data of v for the slot, or "" if the table knows none.
+// nodeWithData returns the node with the newest data for one of the slot's mounts, or "" if the table knows of none.
 func (p slotPreview) nodeWithData(v api.Volume) api.NodeID {
 	if primary := p.w.PrimaryOf(v.Source); primary != nil {
 		return p.w.NodeOfVolume(primary)
@@ -157,7 +163,7 @@ func (p slotPreview) nodeWithData(v api.Volume) api.NodeID {
 	return ""
 }
 
-// volumeAround returns the volume that stands for dir, or for a directory above it.
+// volumeAround returns the volume that is backed by the given host directory or one of its parents.
 func (p slotPreview) volumeAround(dir string) (api.Volume, bool) {
 	for _, name := range slices.Sorted(maps.Keys(p.w.Index.Volumes)) {
 		primary := p.w.PrimaryOf(name)
@@ -172,22 +178,24 @@ func (p slotPreview) volumeAround(dir string) (api.Volume, bool) {
 	return api.Volume{}, false
 }
 
-// formerName returns another mount that refers to the same directory as v. This happens when x-orch-copies is added or removed, or when
-// the project's directory is renamed on a node. The gate treats the two mounts as different data, although the user means the same.
+// formerName returns another mount under which the given mount's directory may have been used before. This happens when x-orch-copies is
+// added or removed, or when the project's directory is renamed on a node. The gate treats the two mounts as different data, although the
+// user means the same.
 func (p slotPreview) formerName(v api.Volume, nodes []api.NodeID) (api.Volume, bool) {
-	dir, before := placeOf(v), bindingMounts(p.old, p.slot.Slot)
-	if !record.IsPath(dir) || hasSource(before, v.Source) {
+	dir, oldMounts := placeOf(v), bindingMounts(p.old, p.slot.Slot)
+	if !record.IsPath(dir) || hasSource(oldMounts, v.Source) {
 		return api.Volume{}, false
 	}
 
 	mayBeRenamed := p.next.Spec.Project() != "" && p.nodeWithData(v) == ""
-	for _, was := range before {
-		alike := was.Target == v.Target && record.IsPath(placeOf(was)) && path.Base(placeOf(was)) == path.Base(dir)
-		if placeOf(was) == dir || mayBeRenamed && alike && p.isOutdatedOn(was, nodes) {
-			return was, true
+	for _, former := range oldMounts {
+		alike := former.Target == v.Target && record.IsPath(placeOf(former)) && path.Base(placeOf(former)) == path.Base(dir)
+		if placeOf(former) == dir || mayBeRenamed && alike && p.isOutdatedOn(former, nodes) {
+			return former, true
 		}
 	}
 
+	// The previous version has no match. Try the same directory as a bind mount instead of a volume, or the other way around.
 	if v.Named() {
 		return api.Volume{Type: "bind", Source: dir}, true
 	}
@@ -195,7 +203,7 @@ func (p slotPreview) formerName(v api.Volume, nodes []api.NodeID) (api.Volume, b
 	return volume, ok && p.old != nil && p.next.Spec.Project() != "" // for any other job, a path means what its own node has there
 }
 
-// isOutdatedOn reports whether one of the nodes has old data of v, or the empty stand-in of a replica.
+// isOutdatedOn reports whether any of the nodes has outdated data for the mount, or only the empty volume that accompanies a copy.
 func (p slotPreview) isOutdatedOn(v api.Volume, nodes []api.NodeID) bool {
 	if pin := p.w.Pins(p.slot.Pin()); pin != nil && v.OfNode() {
 		return slices.ContainsFunc(pin.Left, func(l record.LeftData) bool {
@@ -207,48 +215,48 @@ func (p slotPreview) isOutdatedOn(v api.Volume, nodes []api.NodeID) bool {
 	})
 }
 
-// adviseKeeping says how the slot can go on with the data of was, in whose place it would mount v.
-func (p slotPreview) adviseKeeping(was, v api.Volume) *reason.Reason {
+// adviseKeeping tells a user how to keep using the data of a former mount that the next version would replace with another mount.
+func (p slotPreview) adviseKeeping(former, replacement api.Volume) *reason.Reason {
 	switch {
-	case placeOf(was) != placeOf(v):
-		return reason.New(reason.PlanKeepPath, placeOf(was))
-	case was.Named():
-		return p.adviseVolume(was)
-	case p.nodeWithData(v) == "":
-		return reason.New(reason.PlanTakeThere, v.Source, p.w.NameOf(p.nodeWithData(was)), was.Source)
+	case placeOf(former) != placeOf(replacement):
+		return reason.New(reason.PlanKeepPath, placeOf(former))
+	case former.Named():
+		return p.adviseVolume(former)
+	case p.nodeWithData(replacement) == "":
+		return reason.New(reason.PlanTakeThere, replacement.Source, p.w.NameOf(p.nodeWithData(former)), former.Source)
 	}
 	return reason.New(reason.PlanKeepMount)
 }
 
-// adviseVolume advises to mount v, with the number of replicas that it has, so that none is deleted.
+// adviseVolume advises a user to mount the volume with its current number of copies, so that no copy is deleted.
 func (p slotPreview) adviseVolume(v api.Volume) *reason.Reason {
 	return reason.New(reason.PlanKeepVolume, v.Source, policy.Replicas(p.w).Wanted(v.Source))
 }
 
-// ofFormerMounts returns an entry for the data that bind the slot now, and would not in the next version.
+// ofFormerMounts returns a preview entry for each volume or directory that the slot uses now and the next version would leave behind.
 func (p slotPreview) ofFormerMounts() (out []api.PlanData) {
 	for _, was := range bindingMounts(p.old, p.slot.Slot) {
 		same := func(v api.Volume) bool {
 			v = v.For(p.slot.Slot)
 			return !v.OfCopy() && (v.Source == was.Source || placeOf(v) == placeOf(was))
 		}
-		stays := p.slot.Slot < p.next.Spec.Replicas && slices.ContainsFunc(p.next.Spec.Volumes, same)
-		if home := p.nodeWithData(was); home != "" && !stays {
-			out = append(out, p.entry(api.DataLeft, was, reason.New(reason.PlanLeft, p.slot, describeMount(was), p.w.NameOf(home)), nil))
+		stillMounted := p.slot.Slot < p.next.Spec.Replicas && slices.ContainsFunc(p.next.Spec.Volumes, same)
+		if node := p.nodeWithData(was); node != "" && !stillMounted {
+			out = append(out, p.entry(api.DataLeft, was, reason.New(reason.PlanLeft, p.slot, describeMount(was), p.w.NameOf(node)), nil))
 		}
 	}
 	return out
 }
 
-// DataLeftOut tells users which data slot k is without if it is tied to the node to, or to none if that is "", and only the volumes in
-// sent are brought there. It returns "" if the slot loses nothing.
-func DataLeftOut(w *world.World, k record.SlotKey, to api.NodeID, sent []string) string {
+// DataLeftOut tells users which data the slot leaves behind if it moves to the target and only the listed volumes are sent. The target may
+// be "". It returns "" if nothing is left behind.
+func DataLeftOut(w *world.World, k record.SlotKey, target api.NodeID, sent []string) string {
 	p := slotPreview{w: w, slot: k}
-	var all []string
+	var messages []string
 	for _, v := range bindingMounts(w.Index.Jobs[k.Job], k.Slot) {
-		if home := p.nodeWithData(v); home != "" && !OnEngineOf(w, to, home) && !slices.Contains(sent, v.Source) {
-			all = append(all, reason.New(reason.MovesWithout, describeMount(v), w.NameOf(home)).String())
+		if node := p.nodeWithData(v); node != "" && !OnEngineOf(w, target, node) && !slices.Contains(sent, v.Source) {
+			messages = append(messages, reason.New(reason.MovesWithout, describeMount(v), w.NameOf(node)).String())
 		}
 	}
-	return reason.Join(all...)
+	return reason.Join(messages...)
 }

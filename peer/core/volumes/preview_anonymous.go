@@ -7,7 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// ofAnonymous returns an entry for each anonymous volume that the slot has now: the next version keeps it, or leaves it behind.
+// ofAnonymous returns a preview entry for each of the slot's anonymous volumes, stating whether the job's next version keeps the volume or
+// leaves it behind.
 func (p slotPreview) ofAnonymous() (out []api.PlanData) {
 	set := p.w.AnonymousOf(p.old, p.slot)
 	if set == nil || p.slot.Slot >= p.next.Spec.Replicas {
@@ -19,7 +20,7 @@ func (p slotPreview) ofAnonymous() (out []api.PlanData) {
 		mount := api.Volume{Source: v.Name}
 		hint := reason.New(reason.PlanAnonymousHint, v.Name, v.Path)
 		switch former := p.formerNameAt(v.Path); {
-		case v.Name == "":
+		case v.Name == "": // the volume has not been created yet
 		case p.keeps(v):
 			out = append(out, p.entry(api.DataKept, mount, reason.New(reason.PlanAnonymousKept, p.slot, v.Path, node), nil))
 		case former != "":
@@ -33,7 +34,7 @@ func (p slotPreview) ofAnonymous() (out []api.PlanData) {
 	return out
 }
 
-// keeps reports whether the next version of the slot finds the data of v: as an anonymous volume, or because it mounts v by name.
+// keeps reports whether the job's next version still uses an anonymous volume, either by inheriting it or by mounting it by name.
 func (p slotPreview) keeps(v record.AnonymousVolume) bool {
 	sameJob := p.next.Incarnation() == p.old.Incarnation()
 	return p.next.Spec.Mounts(v.Name) || p.next.Spec.Keeps(v.Storage()) && (sameJob || v.Named)

@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// previewReplicas says what would become of the replicas of the volumes that a job mounts, before or after next is written, and of
-// those that are replicated with them.
+// previewReplicas predicts what would happen to volume copies if the job's next version were deployed. It covers the volumes that either
+// version mounts, and all volumes that are replicated together with them.
 func previewReplicas(w *world.World, next *record.Job) (out []api.PlanData) {
 	after := withJob(w, next)
 	names := map[string]bool{}
@@ -28,6 +28,7 @@ func previewReplicas(w *world.World, next *record.Job) (out []api.PlanData) {
 		}
 	}
 
+	// If the job requests no copies, only volumes that already have some are affected.
 	if next.Spec.Copies == 0 {
 		maps.DeleteFunc(names, func(name string, _ bool) bool { return len(ReplicaNodes(w, []string{name})) == 0 })
 	}
@@ -45,7 +46,8 @@ func previewReplicas(w *world.World, next *record.Job) (out []api.PlanData) {
 	return out
 }
 
-// withJob returns w with j among the jobs of its index, which is all that the demands of volumes depend on.
+// withJob returns a copy of the world whose index contains the given job. Nothing else is updated, which is enough to compute replication
+// settings.
 func withJob(w *world.World, j *record.Job) *world.World {
 	after, x := *w, *w.Index
 	x.Jobs = maps.Clone(x.Jobs)
@@ -54,8 +56,8 @@ func withJob(w *world.World, j *record.Job) *world.World {
 	return &after
 }
 
-// replicasAfter says what the primary would do with the replicas of the named volume of a group in the world w. The effect is "" if
-// there are none, and none are asked for.
+// replicasAfter predicts what the primary would do with the copies of one volume in a group. The entry's Effect is "" if the volume has no
+// copies and none are requested.
 func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 	var nodes, commands []string
 	for _, v := range w.Volumes(name) {
@@ -69,11 +71,11 @@ func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 	entry := func(effect api.DataEffect, detail, hint *reason.Reason) api.PlanData {
 		return api.PlanData{Effect: effect, Source: name, Detail: detail.String(), Hint: hint.String()}
 	}
-	on, ask := strings.Join(nodes, ", "), highestAsk(w, group)
-	kept := reason.New(reason.PlanCopiesKept, name, on)
+	nodeList, ask := strings.Join(nodes, ", "), highestAsk(w, group)
+	kept := reason.New(reason.PlanCopiesKept, name, nodeList)
 	switch surplus := len(nodes) - policy.Replicas(w).Wanted(group...); {
 	case surplus > 0 && isLowered(w, group...):
-		return entry(api.CopiesEnded, reason.New(reason.PlanCopiesEnded, name, surplus, on), nil)
+		return entry(api.CopiesEnded, reason.New(reason.PlanCopiesEnded, name, surplus, nodeList), nil)
 	case len(nodes) > 0 && ask.Count == 0:
 		return entry(api.CopiesKept, kept, reason.New(reason.PlanEndCopies, strings.Join(commands, " && ")))
 	case len(nodes) > ask.Count:
@@ -84,7 +86,7 @@ func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 	return api.PlanData{}
 }
 
-// highestAsk returns the most replicas that a job asks for of one of the volumes.
+// highestAsk returns the largest request for copies that any job makes for any of the volumes.
 func highestAsk(w *world.World, volumes []string) (highest record.Ask) {
 	for _, name := range volumes {
 		d, _ := policy.Replicas(w).DemandOf(name)

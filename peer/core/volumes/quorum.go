@@ -15,14 +15,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// UpdateQuorums writes the next quorum of each volume whose primary is this node: it forms, confirms, changes or dissolves the quorum,
-// one step at each call. It also records their demands. It is called at each tick.
+// UpdateQuorums advances the quorum of each volume whose primary is this node. Each call takes one step toward forming, confirming,
+// changing or dissolving a quorum. It also records the volumes' replication settings. It is called at every tick.
 func (m *Manager) UpdateQuorums(w *world.World) {
 	m.dropLeftQuorums(w)
 	replicated := m.index.ReplicatedVolumes()
 	m.keepDemands(w, replicated)
 
 	replicated = m.withGroups(w, replicated)
+
+	// Include the volumes that are no longer replicated, so that their quorums are dissolved.
 	names := slices.Clone(replicated)
 	for _, primary := range m.withQuorum() {
 		names = append(names, primary.Key.Name)
@@ -50,12 +52,12 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 	}
 }
 
-// withGroups returns the volumes, and those that are replicated together with one whose primary is here. A volume that has just joined
-// a group thus gets its quorum before its first replica.
+// withGroups extends a list of volumes with all volumes that are replicated together with a local primary in the list. This ensures that a
+// volume which has just joined a group gets its quorum before its first copy.
 func (m *Manager) withGroups(w *world.World, volumes []string) []string {
 	all := slices.Clone(volumes)
 	for _, name := range volumes {
-		if m.isSource(w, name) && m.bug != planted.JoinsWithoutLease {
+		if m.isSource(w, name) && m.bug != planted.JoinsWithoutLease { // only the simulator plants bugs
 			all = append(all, policy.Replicas(w).CopyGroupOf(name).Volumes...)
 		}
 	}
@@ -89,16 +91,19 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 	}
 }
 
-// mayFailOver reports whether a replica of a volume may be promoted without a user. It may not if its group is to have no replicas,
-// since these get stale, if no task could use them, or if something is mounted below the volume, since no replica has those data.
-// Nor may it if only bind mounts write to its directory: their tasks cannot fail over, so a lease would only stop them.
+// mayFailOver reports whether a volume's copy may be promoted automatically. That is not allowed if the group should have no copies (they
+// go stale), if no task could use a copy, or if a file system is mounted inside the volume (copies lack its data).
+//
+// It is also not allowed if the nodes with copies are too old, or if only bind mounts write to the volume's directory. The tasks could not
+// fail over in these cases, so a lease would only stop them.
 func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
 	g := policy.Replicas(w).CopyGroupOf(primary.Key.Name)
 	usable := len(g.Slots) == 0 || len(policy.Replicas(w).FailoverSlots(g)) > 0
 	return len(primary.Mounts) == 0 && usable && settingsOf(w, g).count > 0 && !awaitsUpgrade(w, g) && !m.onlyBindMountsWrite(primary)
 }
 
-// onlyBindMountsWrite reports whether jobs write to the directory of a volume, and none does so through the volume.
+// onlyBindMountsWrite reports whether jobs write to the volume's host directory through bind mounts, while no job writes to the volume by
+// name.
 func (m *Manager) onlyBindMountsWrite(primary *record.Volume) bool {
 	if len(primary.Options) == 0 { // most volumes have no directory, and need no search of the jobs
 		return false
@@ -117,36 +122,36 @@ func (m *Manager) onlyBindMountsWrite(primary *record.Volume) bool {
 	return found
 }
 
-// awaitsUpgrade reports whether all replicas of a group for which no job asks are on nodes of earlier releases. These
-// promote no such replica, so a lease would only stop the tasks of a primary that is cut off.
-func awaitsUpgrade(w *world.World, g record.VolumeGroup) bool {
-	asks := func(k record.SlotKey) bool { return w.Index.Jobs[k.Job].Spec.Copies > 0 }
-	if slices.ContainsFunc(g.Slots, asks) {
+// awaitsUpgrade reports whether no job requests the group's copies, and all of them are on nodes with an older version of orch. Those
+// versions never promote an unrequested copy, so a lease would only stop the tasks of a partitioned primary.
+func awaitsUpgrade(w *world.World, group record.VolumeGroup) bool {
+	requestsCopies := func(k record.SlotKey) bool { return w.Index.Jobs[k.Job].Spec.Copies > 0 }
+	if slices.ContainsFunc(group.Slots, requestsCopies) {
 		return false
 	}
-	nodes := ReplicaNodes(w, g.Volumes)
+	nodes := ReplicaNodes(w, group.Volumes)
 	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(id api.NodeID) bool {
 		n := w.Node(id)
 		return n.MovesByVolume || n.Version == "" // the release of a node that was not seen is unknown
 	})
 }
 
-// nextQuorum returns the quorum that a volume with its primary here should have now: the same pointer if nothing changes, or nil for
-// none. Voters change through a joint quorum of old and new ones, as in Raft. Replicated says that the volume is to have failover.
-// Confirmed reports that a majority has just acknowledged this node's promotion.
-func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, replicated bool) (next *record.Quorum, confirmed bool) {
-	q, alone := primary.Quorum, []api.NodeID{m.self}
-	voters, leaseTime := alone, m.leaseTimeOf(primary)
-	if replicated {
+// nextQuorum returns the next state of a local primary's quorum: the same pointer if nothing changes, or nil for no quorum. Voters change
+// through a joint quorum of the old and new sets, as in Raft. If failover is not wanted, the quorum shrinks to this node and is then
+// dissolved. The second result reports that a majority has just acknowledged this node's promotion.
+func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, wantsFailover bool) (next *record.Quorum, confirmed bool) {
+	q, onlySelf := primary.Quorum, []api.NodeID{m.self}
+	voters, leaseTime := onlySelf, m.leaseTimeOf(primary)
+	if wantsFailover {
 		voters = m.votersOf(w, q)
 	}
 
 	switch {
-	case q == nil && len(voters) > 1:
-		return &record.Quorum{Voters: voters, OldVoters: alone, LeaseTime: leaseTime}, false
+	case q == nil && len(voters) > 1: // form the first quorum
+		return &record.Quorum{Voters: voters, OldVoters: onlySelf, LeaseTime: leaseTime}, false
 	case q == nil || !m.heldUntil(w, primary).After(w.Now): // without the lease, a failover may be in progress
 		return q, false
-	case q.Unconfirmed:
+	case q.Unconfirmed: // holding the lease proves that a majority knows of the promotion
 		return &record.Quorum{Voters: q.Voters, OldVoters: q.OldVoters, LeaseTime: q.LeaseTime}, true
 	case q.OldVoters != nil && (!m.grantedUntil(w, primary, q.OldVoters, true).After(w.Now) ||
 		!m.grantedUntil(w, primary, q.Voters, true).After(w.Now)):
@@ -155,13 +160,13 @@ func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, replicated 
 	case q.OpensFailover() && !m.leased(primary.Key.Name):
 		// A container without a lease would keep writing after a failover.
 		return q, false
-	case q.OldVoters != nil && slices.Equal(q.Voters, alone):
+	case q.OldVoters != nil && slices.Equal(q.Voters, onlySelf): // only this node is left, so dissolve the quorum
 		return nil, false
-	case q.OldVoters != nil:
+	case q.OldVoters != nil: // complete the change of voters
 		return &record.Quorum{Voters: q.Voters, LeaseTime: q.LeaseTime}, false
-	case !slices.Equal(voters, q.Voters) && m.bug == planted.SkipsJointQuorum:
+	case !slices.Equal(voters, q.Voters) && m.bug == planted.SkipsJointQuorum: // only the simulator plants bugs
 		return &record.Quorum{Voters: voters, LeaseTime: q.LeaseTime}, false
-	case !slices.Equal(voters, q.Voters):
+	case !slices.Equal(voters, q.Voters): // begin a change of voters
 		return &record.Quorum{Voters: voters, OldVoters: q.Voters, LeaseTime: q.LeaseTime}, false
 	case leaseTime != q.LeaseTime:
 		return &record.Quorum{Voters: q.Voters, LeaseTime: leaseTime}, false
@@ -176,7 +181,7 @@ const maxVoters = 15
 // that are still members, and adds the oldest other members up to maxVoters. Nodes too old to grant leases are not added.
 func (m *Manager) votersOf(w *world.World, current *record.Quorum) []api.NodeID {
 	voters := []api.NodeID{m.self}
-	if current != nil { // those that are away stay
+	if current != nil { // unreachable voters are kept
 		voters = slices.DeleteFunc(slices.Clone(current.Voters), m.index.IsRemovedNode)
 	}
 
@@ -205,8 +210,9 @@ func nodesByAge(w *world.World) (out []*world.Node) {
 	return out
 }
 
-// leaseTimeOf returns how long grants for a volume should last: the longest FailoverAfter among the jobs that mount it and want replicas.
-// Jobs that only read it count only if all replicas are for them. Without such a job it is the present lease time, or two minutes.
+// leaseTimeOf returns a volume's lease time, which is the longest FailoverAfter among the jobs that mount it and request copies. Read-only
+// jobs count only if all copies exist for their sake. If there is no such job, it returns the current lease time, or two minutes by
+// default.
 func (m *Manager) leaseTimeOf(primary *record.Volume) (out api.Duration) {
 	if primary.Quorum != nil {
 		out = primary.Quorum.LeaseTime
@@ -227,20 +233,20 @@ func (m *Manager) leaseTimeOf(primary *record.Volume) (out api.Duration) {
 
 // handingOver reports whether a volume is in the last phase of a migration, in which it must have no quorum.
 func (m *Manager) handingOver(name string) bool {
-	t := m.migrations[name]
-	return t != nil && t.handingOver
+	state := m.migrations[name]
+	return state != nil && state.handingOver
 }
 
 // awaitNoQuorum waits until the quorums of a group's volumes are dissolved, so that no failover can race with their handover. It fails
 // after handoverWait.
-func (f *volumeFlow) awaitNoQuorum(g record.VolumeGroup) error {
+func (f *volumeFlow) awaitNoQuorum(group record.VolumeGroup) error {
 	m := f.m
 	hasQuorum := func(name string) bool {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		return primary != nil && primary.Quorum != nil
 	}
 
-	for until := f.Now.Add(handoverWait); slices.ContainsFunc(g.Volumes, hasQuorum); {
+	for until := f.Now.Add(handoverWait); slices.ContainsFunc(group.Volumes, hasQuorum); {
 		if !f.Now.Before(until) {
 			return errors.New("too few nodes are reachable")
 		}
@@ -251,14 +257,14 @@ func (f *volumeFlow) awaitNoQuorum(g record.VolumeGroup) error {
 	return nil
 }
 
-// awaitQuorum waits, for quorumWait at most, until the new quorums of a group's volumes allow failover. Users who see the first replica
-// expect that it does.
-func (f *volumeFlow) awaitQuorum(g record.VolumeGroup) error {
-	waits := func(name string) bool {
+// awaitQuorum waits up to quorumWait for the new quorums of a group's volumes to allow failover. Users expect failover to work as soon as
+// they see the first copy. A timeout is not an error.
+func (f *volumeFlow) awaitQuorum(group record.VolumeGroup) error {
+	isForming := func(name string) bool {
 		primary := record.PrimaryOf(f.m.index.Volumes[name])
 		return primary != nil && primary.Quorum != nil && primary.Quorum.OpensFailover()
 	}
-	for until := f.Now.Add(quorumWait); slices.ContainsFunc(g.Volumes, waits) && f.Now.Before(until); {
+	for until := f.Now.Add(quorumWait); slices.ContainsFunc(group.Volumes, isForming) && f.Now.Before(until); {
 		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
 			return err
 		}

@@ -20,14 +20,14 @@ import (
 // discardPause is the pause before an engine is asked again to delete or to demote a volume.
 const discardPause = 5 * time.Second
 
-// A deletion is how far this node's engine is with deleting a removed volume.
+// A deletion tracks the progress of deleting a removed volume from this node's engine.
 type deletion struct {
 	incarnation int64     // of the volume, as in its record
 	retryAt     time.Time // when to try again; zero once the engine has deleted the volume
 }
 
-// dueDiscards returns an action for each removed volume that this node's engine may still have. If another node has restored the record
-// of a volume that is deleted by now, it records the deletion again.
+// dueDiscards returns a Discard action for each removed volume that may still exist on this node's engine. If another node has restored the
+// record of a volume that is already deleted, it records the deletion again.
 func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
 	var restoredTooLate []*record.Volume
 	for k, v := range m.index.VolumeRecords {
@@ -36,11 +36,11 @@ func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
 		deleted := attempted && d.retryAt.IsZero()
 
 		switch {
-		case k.Engine != m.engine || v.Incarnation == 0:
+		case k.Engine != m.engine || v.Incarnation == 0: // the volume is on another engine, already deleted, or not created by orch
 		case !v.Removed && deleted: // another node has restored the record, and did not know yet that the volume is gone
 			restoredTooLate = append(restoredTooLate, v)
-		case !v.Removed, deleted:
-		case attempted && now.Before(d.retryAt):
+		case !v.Removed, deleted: // nothing to delete
+		case attempted && now.Before(d.retryAt): // too early to retry
 		case m.index.MissedBy(v) != nil: // a job still uses the volume, so its removal will be undone
 		default:
 			m.deletions[k] = &deletion{v.Incarnation, now.Add(discardPause)}
@@ -72,7 +72,8 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 	for _, v := range missed {
 		next := m.writer.Restore(v)
 		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
-			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
+			// Make this the newer volume, so that tasks keep using the one on the other engine.
+			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now))
 		}
 
 		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.MissedBy(v).Spec.Name).
@@ -81,7 +82,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 	}
 }
 
-// Undeleted lists the removed volumes that the engine may still have, also those that it refused to delete a moment ago.
+// Undeleted lists the removed volumes that may still exist on the engine, including volumes whose deletion has just failed.
 func (m *Manager) Undeleted() (out []action.Discard) {
 	for k, v := range m.index.VolumeRecords {
 		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.MissedBy(v) != nil {
@@ -94,7 +95,7 @@ func (m *Manager) Undeleted() (out []action.Discard) {
 	return out
 }
 
-// NoteDiscarded notes that the engine does not have a removed volume any more.
+// NoteDiscarded notes that the engine does not have a removed volume anymore.
 func (m *Manager) NoteDiscarded(a action.Discard, now time.Time) {
 	if d := m.deletions[a.Volume]; d != nil && d.incarnation == a.Incarnation {
 		d.retryAt = time.Time{}
@@ -114,7 +115,7 @@ func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, e
 	return record.EncodeVolumes(out, now)
 }
 
-// WithdrawReplica is [Manager.WithdrawVolume] for the replica with key k.
+// WithdrawReplica is like [Manager.WithdrawVolume], but removes only the copy with the given key.
 func (m *Manager) WithdrawReplica(k record.VolumeKey, now time.Time) ([]gossip.Record, error) {
 	v := m.index.Volume(k)
 	if !v.IsReplica() {
@@ -142,6 +143,8 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(users, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
+
+		// Even outdated data may still be mounted by a task that has not stopped yet.
 		if !v.IsReplica() && len(users) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
 			return nil, api.Errorf(api.VolumeInUse, "a task on %s is still using volume %s", w.NameOf(w.NodeOfVolume(v)), name).
 				WithHint("to find the task, run: orch ps")
@@ -152,7 +155,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			removal.MarkUnused()
 		}
 		if node != "" && v.IsOriginal() && policy.Replicas(w).HasLateWrites(v, nil) {
-			removal.Unfinished = true
+			removal.Unfinished = true // makes the node set the data aside instead of deleting it
 		}
 		out = append(out, removal)
 	}
@@ -163,7 +166,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 	return record.EncodeVolumes(out, now)
 }
 
-// discard has the engine delete a removed volume, and records that it is gone.
+// discard deletes a removed volume from the engine, and records the deletion.
 func (f *volumeFlow) discard(a action.Discard) {
 	if err := f.Do(effect.DeleteOf(a)); err != nil {
 		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("failed to delete a removed volume, retrying")

@@ -12,11 +12,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A volume that is lost with all its replicas is restored from an external backup. A node claims it in the same way as an awaited
+// A volume that is lost with all its copies is restored from an external backup. A node claims it in the same way as an awaited
 // volume: either with the data that a user has put there, or empty, to be filled later.
 
-// Replaces reports whether the named volume is lost, and a user who creates it on this node gets one in its place. Missing says that
-// this node's engine has no volume of that name.
+// Replaces reports whether creating the named volume on this node would replace a lost volume. The caller sets missing if the local engine
+// has no volume with that name.
 func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
@@ -30,7 +30,7 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 }
 
 // RefuseBesideReplicas returns an error if a user tries to recreate a volume that this node, its primary, has lost while other nodes
-// still have replicas. An empty volume must not silently replace their data.
+// still have copies. An empty volume must not silently replace their data.
 func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
@@ -38,7 +38,7 @@ func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 		return nil
 	}
 
-	hadData := !primary.MayBeEmpty && len(primary.Options) == 0 // with options, the data lie outside the engine
+	hadData := !primary.MayBeEmpty && len(primary.Options) == 0 // with options, the data is stored outside the engine
 	slots := m.slotsMounting(name)
 	if !hadData || policy.Recovery(w).CanRemake(name) || len(slots) == 0 {
 		return nil
@@ -46,26 +46,27 @@ func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 	return api.Errorf(api.VolumeDiffers, "%s", policy.Recovery(w).WhyVolumeLost(slots[0], m.name, name)).WithHint(reason.TryBackupInstead)
 }
 
-// Replace returns the records that replace a lost volume with got, a volume on this node's engine. If the lost volume's node returns,
-// its data is listed as old data.
-func (m *Manager) Replace(name string, got runtime.Volume, has Contents, now time.Time) ([]gossip.Record, error) {
+// Replace returns the records that replace a lost volume with a volume on this node's engine. If the lost volume's node returns, its data
+// is listed as old data.
+func (m *Manager) Replace(name string, replacement runtime.Volume, contents Contents, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
 	if primary == nil || primary.Key.Engine != m.engine && !policy.Recovery(w).IsGone(name) {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed or removed by another node", name)
 	}
-	if err := m.MayTake(name, has); err != nil {
+	if err := m.MayTake(name, contents); err != nil {
 		return nil, err
 	}
 
-	next := m.movedVolume(w, name, primary, api.Node{ID: m.self, Name: m.name}, got.Made)
+	next := m.movedVolume(w, name, primary, api.Node{ID: m.self, Name: m.name}, replacement.Made)
 	own := next[len(next)-1]
-	own.Driver = cmp.Or(got.Driver, "local")
-	own.Options = got.Options
-	own.Shared = got.Shared
+	own.Driver = cmp.Or(replacement.Driver, "local")
+	own.Options = replacement.Options
+	own.Shared = replacement.Shared
 
+	// If the replacement is empty, its jobs wait until it is filled from a backup.
 	own.Filling = record.Filling{}
-	if has == NoData {
+	if contents == NoData {
 		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
 	}
 	return record.EncodeVolumes(next, now)

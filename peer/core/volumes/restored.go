@@ -14,23 +14,23 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A restored cluster waits for the volumes of the former one, see [record.FormerNode]. A user ends that by having a node take a volume,
-// or by moving the task. Neither changes what lies on the node.
+// A cluster that was restored from a backup waits for the former cluster's volumes, see [record.FormerNode]. A user ends the wait by having
+// a node adopt a volume, or by moving the task. Neither changes the data on the node.
 
-// Contents says what lies on a node under the name of an awaited volume.
+// Contents describes what a node stores under the name of a volume that the cluster is waiting for.
 type Contents int
 
 // The contents of a volume.
 const (
 	NoData      Contents = iota // there is no such volume, or it is empty
 	SomeData                    // the volume has files, or may have
-	OnlyReplica                 // the volume is empty, and has a complete replica beside it
+	OnlyReplica                 // the volume is empty, and has a complete copy beside it
 )
 
-// Awaits reports whether the cluster waits for the named volume of the former one.
+// Awaits reports whether the cluster was restored from a backup and is still waiting for a node to provide the named volume.
 func (m *Manager) Awaits(name string) bool { return record.PrimaryOf(m.index.Volumes[name]).Awaited() }
 
-// AsBefore returns the named volume v, which is awaited or lost, with the driver and options that it had, unless v has some.
+// AsBefore fills in the driver and options that a lost or awaited volume used to have, unless the caller has specified either.
 func (m *Manager) AsBefore(v api.Volume) api.Volume {
 	if v.Driver != "" || len(v.Options) > 0 {
 		return v
@@ -43,10 +43,10 @@ func (m *Manager) AsBefore(v api.Volume) api.Volume {
 	return v
 }
 
-// MayTake returns an error if a job that is not stopped would start empty once this node takes the awaited or lost volume, or
-// if the empty one belongs on another node.
-func (m *Manager) MayTake(name string, has Contents) error {
-	if has != NoData {
+// MayTake checks whether this node may replace a lost or awaited volume with a local one. A volume with data is always accepted. An empty
+// volume is rejected if a job that is not stopped would start with it, or if it belongs on another node with the task's other volumes.
+func (m *Manager) MayTake(name string, contents Contents) error {
+	if contents != NoData {
 		return nil
 	}
 
@@ -60,11 +60,11 @@ func (m *Manager) MayTake(name string, has Contents) error {
 	return m.refuseApart(name)
 }
 
-// Take replaces an awaited volume with got, a volume on this node's engine. Each call returns the next record to store, or nil when
-// done. The awaited record is deleted last: a node that saw no record at all would start the task with an empty volume.
+// Take adopts a local volume in place of one that a restored cluster is waiting for. Each call returns the next record to store, or nil
+// when done. The awaited record is deleted last, because a node that saw no record at all would start the task with an empty volume.
 //
-// If the engine has only a replica, Take records it as one and the tasks keep waiting, since a promotion would discard its snapshots.
-func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.Time) (*record.Volume, error) {
+// If the engine has only a copy, Take records it as a copy and the tasks keep waiting, because a promotion would discard its snapshots.
+func (m *Manager) Take(name string, local runtime.Volume, contents Contents, now time.Time) (*record.Volume, error) {
 	key := record.VolumeKey{Name: name, Engine: m.engine}
 	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
 	primary := record.PrimaryOf(m.index.Volumes[name])
@@ -72,26 +72,26 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 	taken := own.IsOriginal()
 
 	switch {
-	case taken && former.Awaited():
+	case taken && former.Awaited(): // an earlier call has recorded the local volume
 		return m.writer.Deleted(former), nil
-	case taken, has == OnlyReplica && m.index.HasReplica(name, m.engine):
+	case taken, contents == OnlyReplica && m.index.HasReplica(name, m.engine):
 		return nil, nil
 	case !primary.Awaited():
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
 	}
 
-	if err := m.MayTake(name, has); err != nil {
+	if err := m.MayTake(name, contents); err != nil {
 		return nil, err
 	}
 
 	own = &record.Volume{
-		Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made, Project: former.Project, Origin: former.Origin,
-		Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
+		Node: m.self, NodeName: m.name, Shared: local.Shared, Incarnation: local.Made, Project: former.Project, Origin: former.Origin,
+		Driver: cmp.Or(local.Driver, "local"), Options: local.Options,
 		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	own.Outrank(former)
 
-	switch has {
+	switch contents {
 	case NoData:
 		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
 	case OnlyReplica:
@@ -100,27 +100,27 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 	return own, nil
 }
 
-// TargetOfAwaited returns the node to which a user's move takes slot k, which waits for the data a of the former cluster. To is the node
-// that the user has named, or "". Unless withoutData is set, it fails if the task might start without some of its data. The result is ""
-// if the move has to choose among the replicas.
-func TargetOfAwaited(w *world.World, k record.SlotKey, a *policy.Awaited, to api.NodeID, withoutData bool) (api.NodeID, error) {
+// TargetOfAwaited returns the target for a user's move of a slot that is waiting for its data after a cluster restore. The requested node
+// may be "". Unless withoutData is set, it fails if the task might start without some of its data. It returns "" if the move has to choose
+// among the copies.
+func TargetOfAwaited(w *world.World, k record.SlotKey, a *policy.Awaited, target api.NodeID, withoutData bool) (api.NodeID, error) {
 	j, replicas := w.Index.Jobs[k.Job], w.ReplicasOf(k)
 	refused := api.Errorf(api.NotMovable, "%s %s", k, policy.Recovery(w).WhyAwaits(j, k))
 	if withoutData {
-		to = cmp.Or(to, a.Rest, policy.Recovery(w).NodeWithoutData(j, k, nil))
-		if to == "" {
+		target = cmp.Or(target, a.Rest, policy.Recovery(w).NodeWithoutData(j, k, nil))
+		if target == "" {
 			return "", refused
 		}
-		return to, nil
+		return target, nil
 	}
 
 	byReplica := replicas != nil && replicas.Primary == ""
-	elsewhere := to != "" && w.Node(to).Engine() != w.Node(a.Rest).Engine()
+	elsewhere := target != "" && w.Node(target).Engine() != w.Node(a.Rest).Engine()
 	lacksVolumes := len(a.Anonymous) > 0 || len(a.Volumes) > 0 && !byReplica
-	lacksDirs := len(a.Dirs) > 0 && to == ""
+	lacksDirs := len(a.Dirs) > 0 && target == ""
 	leavesRest := a.Rest != "" && elsewhere
 	if lacksVolumes || lacksDirs || leavesRest {
 		return "", refused
 	}
-	return to, nil
+	return target, nil
 }
