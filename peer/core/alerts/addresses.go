@@ -12,14 +12,15 @@ import (
 )
 
 const (
-	// addressGrace is how long a floating address counts as held after it was added, or its holder has lost it. The report of the next
-	// holder comes within that time.
+	// addressGrace is how long a floating address still counts as held after it was added or lost its holder. The next holder's report
+	// arrives within this time.
 	addressGrace = 20 * time.Second
-	// holdersGrace is how long two nodes may report the same address. Neither addressGrace nor lookTime explains more.
+	// holdersGrace is how long two nodes may both report holding an address. A longer overlap cannot be explained by addressGrace or
+	// lookTime.
 	holdersGrace = time.Minute
 )
 
-// OfAddress returns the conditions of a node with that role for a floating address, which it has last held that long ago.
+// OfAddress returns the conditions that a node reports for a floating address, given its role and how long ago it last held the address.
 func OfAddress(ip netip.Addr, r addresses.Role, heldAgo time.Duration) (out []Condition) {
 	if heldAgo < addressGrace {
 		out = append(out, Condition{Fact: HeldAddress{ip.String()}})
@@ -30,7 +31,7 @@ func OfAddress(ip netip.Addr, r addresses.Role, heldAgo time.Duration) (out []Co
 	return out
 }
 
-// aboutAddresses returns an alert for each floating address that is not held by one node alone.
+// aboutAddresses returns an alert for each floating address that has no holder or is in conflict.
 func aboutAddresses(in Input) (out []api.Alert) {
 	for _, a := range in.World.Index.SortedAddresses() {
 		kind, why := addressFault(in, a)
@@ -48,10 +49,11 @@ func aboutAddresses(in Input) (out []api.Alert) {
 	return out
 }
 
-// addressFault returns what is wrong with a, or nil.
+// addressFault returns the alert kind and the reason if a floating address is disabled, used by another device, held by several nodes, or
+// not held at all. Otherwise the reason is nil.
 func addressFault(in Input, a *record.Address) (api.AlertKind, *reason.Reason) {
 	ip := a.IP.String()
-	held, lasting := holdersOfAddress(in, ip)
+	held, holders := holdersOfAddress(in, ip)
 	rivals := rivalsOfAddress(in, ip)
 	switch {
 	case a.Off:
@@ -60,15 +62,16 @@ func addressFault(in Input, a *record.Address) (api.AlertKind, *reason.Reason) {
 		return api.AlertAddressConflict, reason.New(reason.AddressLost, ip, inWords(rivals))
 	case len(rivals) > 0:
 		return api.AlertAddressConflict, reason.New(reason.AddressInUse, ip, inWords(rivals))
-	case len(lasting) > 1:
-		return api.AlertAddressConflict, reason.New(reason.AddressHeldMore, ip, inWords(lasting))
+	case len(holders) > 1:
+		return api.AlertAddressConflict, reason.New(reason.AddressHeldMore, ip, inWords(holders))
 	case !held && hasLasted(in.World, a.Added(), addressGrace):
 		return api.AlertAddressUnheld, reason.New(reason.AddressUnheld, ip)
 	}
 	return "", nil
 }
 
-// holdersOfAddress reports whether ip counts as held, and returns the names of the live nodes that have held it for holdersGrace.
+// holdersOfAddress reports whether any node holds the address or held it moments ago. It also returns the names of the live nodes that have
+// held the address for at least holdersGrace.
 func holdersOfAddress(in Input, ip string) (held bool, lasting []string) {
 	w := in.World
 	isOld := func(t time.Time) bool { return hasLasted(w, t, holdersGrace) }
@@ -79,7 +82,8 @@ func holdersOfAddress(in Input, ip string) (held bool, lasting []string) {
 				continue
 			}
 			held = held || n.Alive || !hasLasted(w, n.Since, addressGrace)
-			// The report of a node that has just returned may be from before it went.
+
+			// Skip a node that has just returned, because its report may predate its outage.
 			if n.Alive && isOld(since) && isOld(n.Since) && isOld(n.Contact.ActingSince) {
 				lasting = append(lasting, w.NameOf(id))
 			}
@@ -88,7 +92,7 @@ func holdersOfAddress(in Input, ip string) (held bool, lasting []string) {
 	return held, lasting
 }
 
-// rivalsOfAddress returns the MAC addresses of the other devices that live nodes see with ip.
+// rivalsOfAddress returns the MAC addresses of other devices that use the floating address, as reported by live nodes.
 func rivalsOfAddress(in Input, ip string) (macs []string) {
 	for id, conditions := range in.Reports {
 		for f := range facts[ContestedAddress](conditions) {

@@ -11,8 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// An Alarm is a problem of a node, as it is detected. Alerts, the alarms of the API and alarm events are views of it.
-// The last two show it at once, and the API also while the node is not ready; an alert may wait until it has lasted.
+// An Alarm is a problem detected on a node. It is presented in three ways: as an alert, as an API alarm, and as an event. API alarms and
+// events appear immediately, and API alarms are available even while the node is not ready. The alert may be delayed until the problem has
+// persisted.
 type Alarm struct {
 	Cause   Cause
 	Node    api.NodeID
@@ -21,7 +22,7 @@ type Alarm struct {
 
 	Detail string // the sentence of its [api.Alarm], or "" if it has none
 	Event  string // the message of its event, or "" if it has none
-	fact   Fact   // what the node reports of it, or nil
+	fact   Fact   // the fact that is reported to other nodes, or nil
 }
 
 // A Cause is a kind of [Alarm].
@@ -43,16 +44,16 @@ const (
 	CauseTableLost
 	CauseUnreadable
 	CauseVersions
-	causes // how many there are
+	causes // the number of causes
 )
 
-// Names has the released names of a cause in each view.
+// Names holds the public names of a cause as an alert, an API alarm and an event.
 type Names struct {
 	Alert api.AlertKind
-	Code  string        // of the [api.Alarm], if there is one
-	Event api.EventType // of the beginning, if that has an event
+	Code  string        // the code of the [api.Alarm], if any
+	Event api.EventType // the type of the event that is emitted when the alarm is raised, if any
 
-	closing string // the message of the event at its end, in which SUBJECT stands for that of the alarm
+	closing string // the event message when the alarm clears; SUBJECT is replaced by the alarm's subject
 }
 
 var namesByCause = [causes]Names{
@@ -74,18 +75,19 @@ var namesByCause = [causes]Names{
 	CauseVersions:   {api.AlertVersionConflict, "versions", "", ""},
 }
 
-// Names returns what each view calls c.
+// Names returns the public names of the cause.
 func (c Cause) Names() Names { return namesByCause[c] }
 
-// Key tells a from other alarms with events, and stays the same while it lasts.
+// Key identifies the alarm among the alarms that emit events. It is stable for as long as the alarm lasts.
 func (a Alarm) Key() string { return fmt.Sprintf("%02d/%s/%s", a.Cause, a.Node, a.Subject) }
 
-// Closing returns the message of the event at the end of a.
+// Closing returns the message of the event that is emitted when the alarm clears.
 func (a Alarm) Closing() string {
 	return strings.Replace(a.Cause.Names().closing, "SUBJECT", a.Subject, 1)
 }
 
-// Alarms returns all alarms that this node knows: first those that only it can see, then those of each node by id.
+// Alarms returns all alarms known to this node. The alarms that only this node can detect come first, followed by the alarms that every
+// node can see, ordered by node id.
 func Alarms(w *world.World, l Local) []Alarm {
 	var seen []Alarm
 	for _, n := range w.Nodes {
@@ -95,7 +97,7 @@ func Alarms(w *world.World, l Local) []Alarm {
 	return append(l.alarms(w), seen...)
 }
 
-// ForAPI returns the alarms as the API shows them.
+// ForAPI converts alarms to their API representation. Alarms without a Detail are omitted.
 func ForAPI(alarms []Alarm) (out []api.Alarm) {
 	for _, a := range alarms {
 		if a.Detail != "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// NodeAlarms returns the alarms of n that all nodes can see.
+// NodeAlarms returns the alarms about the given node that every node can derive from gossip.
 func NodeAlarms(w *world.World, n *world.Node) (out []Alarm) {
 	add := func(cause Cause, why *reason.Reason) {
 		if why != nil {
@@ -34,7 +34,7 @@ func NodeAlarms(w *world.World, n *world.Node) (out []Alarm) {
 	return out
 }
 
-// cloneAlarm says that other agents run with the identity of n, and how to go on. It returns nil if none does.
+// cloneAlarm returns a warning, with advice, if other agents are running with the node's identity. Otherwise it returns nil.
 func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
 	if n.ID == w.Self && w.NotReady.Is(reason.IsClone) {
 		return w.NotReady
@@ -44,6 +44,7 @@ func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
 	for _, m := range w.Clones {
 		switch {
 		case m.ID != string(n.ID):
+			// This is a clone of a different node.
 		case m.Standing == members.Rival:
 			all = append(all, reason.New(reason.HasRival, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
 		default:
@@ -57,7 +58,8 @@ func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
 	return reason.FromText(reason.Join(slices.Compact(all)...))
 }
 
-// lossAlarm says that n has lost its stored table, and how to go on. It returns nil if it has not.
+// lossAlarm returns a warning, with advice, if the node has lost its stored cluster state. Otherwise it returns nil. The details of the
+// loss are known only for the local node.
 func lossAlarm(w *world.World, n *world.Node) *reason.Reason {
 	loss := w.Loss
 	switch {
@@ -72,18 +74,18 @@ func lossAlarm(w *world.World, n *world.Node) *reason.Reason {
 	}
 }
 
-// diskAlarm says that the disk of n is full, and what to do. It returns nil if the disk has room.
+// diskAlarm returns a warning, with advice, if the node is alive and its disk is full. Otherwise it returns nil.
 func diskAlarm(w *world.World, n *world.Node) *reason.Reason {
 	if !n.Alive || n.Shortage == "" {
 		return nil
 	}
 
-	how := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
+	detail := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
 	switch n.Shortage {
 	case world.NoInodes:
-		how = reason.New(reason.DiskNoInodes)
+		detail = reason.New(reason.DiskNoInodes)
 	case world.Unwritten:
-		how = reason.New(reason.DiskUnwritten)
+		detail = reason.New(reason.DiskUnwritten)
 	}
-	return reason.New(reason.DiskFull, w.NameOf(n.ID), how)
+	return reason.New(reason.DiskFull, w.NameOf(n.ID), detail)
 }

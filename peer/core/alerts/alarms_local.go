@@ -15,19 +15,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Local is what a node measures of itself, beside what the world has.
+// Local holds the observations that a node makes about itself and that are not part of the world snapshot.
 type Local struct {
 	View           api.View
 	ClockOff       time.Duration
-	TableFullSince time.Time // zero while the table has room
+	TableFullSince time.Time // zero unless the table is full
 	Conflicts      []members.VersionConflict
-	OtherSecret    bool              // it is alone, and has met nodes with another secret
+	OtherSecret    bool              // the node is isolated and has met nodes with a different cluster secret
 	DriverFaults   map[string]string // why each driver cannot be used, or ""
-	Quarantined    int               // jobs
+	Quarantined    int               // the number of quarantined jobs
 	Services       []Service
 }
 
-// Conditions returns what this node has to report so that all nodes have alerts for its alarms.
+// Conditions returns the conditions that this node must report so that other nodes can raise alerts for its local alarms.
 func (l Local) Conditions(w *world.World) (out []Condition) {
 	for _, a := range l.alarms(w) {
 		if a.fact != nil {
@@ -93,7 +93,8 @@ func (l Local) machineAlarms(w *world.World) (out []Alarm) {
 	return out
 }
 
-// membershipAlarms returns the alarms about what keeps this node from working with others.
+// membershipAlarms returns alarms for the problems that keep this node from working with the others: it is not ready, protocol versions
+// conflict, jobs are unreadable, or the cluster secret differs.
 func (l Local) membershipAlarms(w *world.World) (out []Alarm) {
 	node := "node " + w.NodeName
 	if w.NotReady != nil {

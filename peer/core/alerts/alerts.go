@@ -1,10 +1,10 @@
-// Package alerts says what needs a person's attention.
+// Package alerts determines which problems need a person's attention.
 //
-// [List] makes the one list that commands, the dashboard, metrics and messages show. It has two sources. The world has what the table
-// and gossip say. What only one node can see, such as a port that it cannot open, is a [Condition] in that node's report. Reports do
-// not go through the table, since the disk of their node may be full.
+// [List] builds the list that is shown by commands, the dashboard, metrics and notifications. It has two sources. The world snapshot
+// provides the table and gossip. Anything that only one node can see, such as a port that it cannot open, is a [Condition] in that node's
+// report. Reports bypass the table, because the reporting node's disk may be full.
 //
-// A [History] adds what only time shows: that an alert comes and goes, or that a service stays down for no known cause.
+// A [History] adds problems that only show over time: flapping alerts, and services that stay down without a known cause.
 //
 // The alarms of the API and the alarm events come from the same detection as their alerts: see [Alarm].
 //
@@ -26,34 +26,37 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Input is what alerts are made of.
+// Input is the data from which alerts are computed.
 type Input struct {
 	World *world.World
-	// Reports has the latest conditions of each node, this one included. Those of a node that does not answer stay as they were. A
-	// node that has never reported, as one of an earlier release, has no entry.
+	// Reports holds the latest conditions of each node, including this one. An unreachable node keeps its last report. A node that has
+	// never reported, for example because it runs an earlier release, has no entry.
 	Reports map[api.NodeID][]Condition
-	// Domains has the sites of the cluster, each with only what is wrong with its certificate and its guards as the reason.
+	// Domains holds the status of each site. Its reasons cover only problems with certificates and access rules.
 	Domains []api.DomainStatus
 	// Before is the previous result of List, or nil.
 	Before []api.Alert
 }
 
-// List returns what needs attention, in the order of [api.Alerter], and never nil. An alert that is also in in.Before keeps the Since that
-// it has there. One whose beginning nobody knows begins now.
+// List returns the current alerts in the order that [api.Alerter] specifies. The result is never nil. An alert that was in the previous
+// list keeps its start time, and an alert with an unknown start time starts now.
 func List(in Input) []api.Alert {
 	return arrange(in, present(in, awayNodes(in), Events(in)))
 }
 
-// present returns the alerts that this instant shows, in any order, and never nil.
+// present returns the alerts that follow from the current state alone, without history. The result is unordered and never nil.
 func present(in Input, away absences, events []Event) []api.Alert {
 	all := append([]api.Alert{}, aboutNodes(in, away)...)
 	all = append(all, slices.Concat(aboutReceivers(in.World), aboutAddresses(in), aboutDomains(in), aboutProjects(in.World))...)
-	ofJobs := withFailingRequests(in, aboutJobsAndData(in, events))
-	ofJobs = slices.DeleteFunc(ofJobs, func(a api.Alert) bool { return away.covers(in.World, a) })
-	return append(all, mergeWaitingJobs(in.World, ofJobs)...)
+
+	// Job alerts are dropped if they only repeat the alert about an unreachable node.
+	jobAlerts := withFailingRequests(in, aboutJobsAndData(in, events))
+	jobAlerts = slices.DeleteFunc(jobAlerts, func(a api.Alert) bool { return away.covers(in.World, a) })
+	return append(all, mergeWaitingJobs(in.World, jobAlerts)...)
 }
 
-// arrange gives each of all its beginning, and sorts them.
+// arrange sets the start time of each alert and sorts the alerts in place. An alert that was in the previous list keeps its start time. A
+// missing or future start time becomes the current time.
 func arrange(in Input, all []api.Alert) []api.Alert {
 	began := make(map[string]time.Time, len(in.Before))
 	for _, a := range in.Before {
@@ -72,7 +75,8 @@ func arrange(in Input, all []api.Alert) []api.Alert {
 	}
 
 	slices.SortStableFunc(all, func(a, b api.Alert) int {
-		if a.Kind == api.AlertDataFound && b.Kind == a.Kind { // the newest data of a volume stay first
+		// The found-data alerts of a volume are already ordered newest first. Keep that order.
+		if a.Kind == api.AlertDataFound && b.Kind == a.Kind {
 			return cmp.Compare(a.About, b.About)
 		}
 		return cmp.Or(cmp.Compare(section(a.Kind), section(b.Kind)), cmp.Compare(a.About, b.About), cmp.Compare(a.ID, b.ID))
@@ -80,10 +84,11 @@ func arrange(in Input, all []api.Alert) []api.Alert {
 	return all
 }
 
-// section returns the place of a kind in the list: first nodes, then data, then jobs.
+// section returns the sort rank of an alert kind. Alerts about nodes come first, then data, then jobs.
 func section(kind api.AlertKind) int {
 	switch kind {
-	case api.AlertOtherSecret: // the cause of all others that such a node has
+	case api.AlertOtherSecret:
+		// A wrong cluster secret causes all other alerts on that node, so it goes at the top.
 		return -1
 	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside, api.AlertDataFound,
 		api.AlertDataLeft, api.AlertCopyBlocked, api.AlertMoveStuck, api.AlertFailedOver, api.AlertDataNotCopied:
@@ -98,8 +103,8 @@ func section(kind api.AlertKind) int {
 	return 0
 }
 
-// ID returns the id of an alert, such as "port_closed/Je13fT97/443". The parts tell it from others of its kind. They have to be the same
-// on all nodes, and for as long as the alert lasts.
+// ID builds an alert id, such as "port_closed/Je13fT97/443". The parts distinguish alerts of the same kind. They must be identical on all
+// nodes and must not change while the alert lasts.
 func ID(kind api.AlertKind, parts ...string) string {
 	return strings.Join(append([]string{string(kind)}, parts...), "/")
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Uncopied lists the anonymous volumes on this node whose tasks have copies of their other data, or ask for some. The node reports those
-// that have files.
+// Uncopied lists this node's anonymous volumes that belong to tasks whose other data is, or should be, copied to other nodes. Anonymous
+// volumes are not part of those copies, so the node reports the ones that contain files.
 func Uncopied(w *world.World) (all []UncopiedData) {
 	for _, k := range policy.Anonymous(w).SlotsOn(w.Self) {
 		j := w.Job(k.Job).ForSlot(k.Slot)
@@ -31,15 +31,15 @@ func Uncopied(w *world.World) (all []UncopiedData) {
 	return all
 }
 
-// hasCopies reports whether j asks for copies, or slot k writes to a volume that has some.
+// hasCopies reports whether the job requests copies of its volumes, or the slot writes to a volume that should have copies.
 func hasCopies(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return j.Spec.Copies > 0 || slices.ContainsFunc(j.Spec.WrittenVolumes(), func(v api.Volume) bool {
 		return policy.Replicas(w).Wanted(v.For(k.Slot).Source) > 0
 	})
 }
 
-// aboutUncopied returns an alert for each job of which a node reports [UncopiedData] that the table still confirms. It names all such
-// volumes of one task.
+// aboutUncopied returns an alert for each job that uses volume copies but keeps files in anonymous volumes, which are not copied. The alert
+// names the affected volumes of the first task that is reported.
 func aboutUncopied(in Input) (out []api.Alert) {
 	type finding struct {
 		slot    record.SlotKey
@@ -55,6 +55,7 @@ func aboutUncopied(in Input) (out []api.Alert) {
 				continue
 			}
 
+			// Ignore a report that no longer matches the table.
 			k := j.Slot(f.Slot)
 			set := w.AnonymousOf(j, k)
 			if v, _ := set.At(f.Path); v.Name != f.Volume || set.Node != id || !hasCopies(w, j, k) {
@@ -81,7 +82,8 @@ func aboutUncopied(in Input) (out []api.Alert) {
 	return out
 }
 
-// leftInMoves adds to byJob an event for each job with a task that had to leave anonymous volumes behind, unless it has a later one.
+// leftInMoves adds an event to the map for each job whose task left anonymous volumes behind when it moved. Only the latest event of each
+// job is kept.
 func leftInMoves(w *world.World, byJob map[string]Event) {
 	var sets []*record.AnonymousSet
 	for _, set := range w.Index.Anonymous {
@@ -92,6 +94,7 @@ func leftInMoves(w *world.World, byJob map[string]Event) {
 	slices.SortFunc(sets, func(a, b *record.AnonymousSet) int { return a.Key.Slot - b.Key.Slot })
 
 	for _, set := range sets {
+		// Skip jobs that were removed or recreated, or that already have an event at least as recent.
 		j, left := w.Job(set.Key.Job), set.Left
 		if j == nil || j.Removed || j.Incarnation() != set.Incarnation || left.At.UnixMilli() <= byJob[set.Key.Job].At {
 			continue

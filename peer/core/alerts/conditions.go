@@ -12,17 +12,17 @@ import (
 // A Condition is a fact that only one node can see, and that it reports to the others for as long as it holds.
 type Condition struct {
 	Fact Fact
-	// Since is when it began, by the clock of the node that has this value. Who finds a condition may leave it zero.
+	// Since is when the condition began, by the local clock. Code that detects a condition may leave it zero.
 	Since time.Time
 }
 
-// A Fact is a value of one of the types below. Each change of it is sent to all nodes, so it has no figure that
-// changes all the time. File wire.go has the encodings.
+// A Fact is a value of one of the types below. Every change to a fact is sent to all nodes, so a fact must not contain numbers that change
+// constantly. The encodings are in wire.go.
 type Fact interface{ encode() Encoded }
 
 // Facts about a machine and its agent.
 type (
-	// WrongClock says that the clock is off from those of the others. It is sent in whole minutes.
+	// WrongClock says that the node's clock differs from the other nodes' clocks. The offset is sent in whole minutes.
 	WrongClock struct{ Off time.Duration }
 
 	// FullTable says that the table has refused records.
@@ -31,7 +31,7 @@ type (
 	// LowMemory says that the node has been short of memory for minutes.
 	LowMemory struct {
 		Free, Size api.Bytes
-		Users      string // who uses most, in words
+		Users      string // the largest consumers, formatted for display
 	}
 
 	// LowDisk says that a disk is nearly full.
@@ -45,22 +45,22 @@ type (
 	Crash struct {
 		At    time.Time
 		Trace string // the path of its trace, or "" if it was killed
-		Stuck bool   // it has ended itself, because its loop had stopped
+		Stuck bool   // the agent terminated itself because its loop was stuck
 	}
 
-	// QuarantinedJobs names, in words, the jobs that the node has set aside.
+	// QuarantinedJobs lists the jobs that the node has quarantined, formatted for display.
 	QuarantinedJobs struct{ Jobs string }
 
-	// FailedReload says that the last successor of the agent did not start.
+	// FailedReload says that the new agent failed to start during the last reload.
 	FailedReload struct{}
 
-	// UnfilteredJobs names, in words, the jobs with containers that are not isolated although the cluster is.
+	// UnfilteredJobs lists the jobs whose containers are not isolated although isolation is enabled, formatted for display.
 	UnfilteredJobs struct{ Jobs string }
 
-	// UnlimitedMemory names, in words, the jobs whose limits of memory the engine drops.
+	// UnlimitedMemory lists the jobs whose memory limits the engine ignores, formatted for display.
 	UnlimitedMemory struct{ Jobs string }
 
-	// SecondInstance says that the node still runs a container of a task that has long run in another one.
+	// SecondInstance says that the node still runs a task's container long after another container replaced it.
 	SecondInstance struct {
 		Job  string
 		Slot int
@@ -76,7 +76,7 @@ type (
 		Why  string
 	}
 
-	// BrokenLink says that there has long been no direct connection to one boot of a live node.
+	// BrokenLink says that the direct connection to a live node has been down for a while. It applies to one boot of that node.
 	BrokenLink struct {
 		To   api.NodeID
 		Boot string
@@ -85,7 +85,7 @@ type (
 	// NarrowPath says that large packets to or from a node are dropped, while small ones pass.
 	NarrowPath struct{ To api.NodeID }
 
-	// RouteList is a part of one of the lists that [Routes] makes.
+	// RouteList is one chunk of a list built by [Routes].
 	RouteList struct {
 		Name     string
 		ShortIDs []string
@@ -100,19 +100,19 @@ type (
 		Why  string
 	}
 
-	// UnreadableJobs names, in words, the jobs of a newer release that the node cannot read.
+	// UnreadableJobs lists the jobs that a newer release wrote and the node cannot read, formatted for display.
 	UnreadableJobs struct{ Jobs string }
 
-	// OtherSecret says that the node is alone, and that those which it knows have another secret.
+	// OtherSecret says that the node is isolated and that the nodes it knows use a different cluster secret.
 	OtherSecret struct{}
 
 	// RefusedConnections says that connections to a service fail. The reason is not sent, since it may quote a task.
 	RefusedConnections struct{ Service string }
 
-	// FailingRequests says that most requests which the node passes on for the domains of a job fail.
+	// FailingRequests says that most of the requests that the node proxies to a job's domains fail.
 	FailingRequests struct{ Job string }
 
-	// HasClients says that requests for domains have lately come to the node, so that it is missed even if it has no tasks.
+	// HasClients says that the node has recently received requests for domains, so its absence matters even if it has no tasks.
 	HasClients struct{}
 
 	// HeldAddress says that the node holds a floating address, or did moments ago.
@@ -124,19 +124,19 @@ type (
 
 // Facts about data and images.
 type (
-	// OldReplica says that the node's replica of a volume is not kept current.
+	// OldReplica says that the node's copy of a volume is not being kept up to date.
 	OldReplica struct {
 		Volume   string
-		Snapshot time.Time // zero if the replica is not complete
+		Snapshot time.Time // zero if the copy is incomplete
 	}
 
-	// DamagedReplica says that the node's replica of a volume lacks files, or differs from its checksums.
+	// DamagedReplica says that the node's copy of a volume is missing files or does not match its checksums.
 	DamagedReplica struct{ Volume string }
 
-	// BlockedReplica says that a running container uses the volume into which the node would promote its replica.
+	// BlockedReplica says that the node cannot promote its copy because a running container uses the target volume.
 	BlockedReplica struct{ Volume, Container string }
 
-	// LeftData says that the node has an unnamed volume of a task's replacement, while the older task goes on elsewhere.
+	// LeftData says that the node has an anonymous volume written by a replacement task, while the original task keeps running elsewhere.
 	LeftData struct {
 		Volume string
 		Slot   record.SlotKey
@@ -152,18 +152,18 @@ type (
 		Path   string // in the container
 	}
 
-	// LostVolume says that the engine does not have a volume whose primary it should have.
+	// LostVolume says that a primary volume is missing from the node's engine.
 	LostVolume struct{ Volume string }
 
 	// FoundData says that the engine has data of an earlier cluster under the name of a volume.
 	FoundData struct {
 		Volume      string
 		Incarnation int64
-		Replica     bool      // there is only a replica
+		Replica     bool      // only a copy was found
 		Changed     time.Time // when the data last changed, or zero
 	}
 
-	// MissingImage says that no node has an image, and no registry gives it.
+	// MissingImage says that an image is not available from any node or registry.
 	MissingImage struct{ Image string }
 )
 
@@ -178,7 +178,7 @@ func (f DamagedReplica) volume() string { return f.Volume }
 func (f BlockedReplica) volume() string { return f.Volume }
 func (f LostVolume) volume() string     { return f.Volume }
 
-// facts yields the facts of type F among conditions, each with its beginning.
+// facts iterates over the conditions whose fact has type F, and yields each fact with its start time.
 func facts[F Fact](conditions []Condition) iter.Seq2[F, time.Time] {
 	return func(yield func(F, time.Time) bool) {
 		for _, c := range conditions {

@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// aboutDomains returns an alert for each name whose certificate is missing, not renewed in time, or from a staging authority, or
-// whose guard lets nobody in.
+// aboutDomains returns an alert for each domain whose certificate is missing, overdue for renewal, or issued by a staging authority, and
+// for each domain whose access rules lock everyone out.
 func aboutDomains(in Input) (out []api.Alert) {
 	for _, d := range in.Domains {
 		a := api.Alert{About: "domain " + d.Name, Project: d.Project, Command: reason.RunDomains}
@@ -34,7 +34,8 @@ func aboutDomains(in Input) (out []api.Alert) {
 	return out
 }
 
-// deadDomain returns the first domain of j for whose requests the good attempt a does not listen, or nil.
+// deadDomain returns the first of the job's domains whose port the assignment's task does not listen on, or nil. It checks only tasks that
+// run the current version, are otherwise ready, and have their own network namespace.
 func deadDomain(j *record.Job, a *record.Assignment) *api.Domain {
 	if len(j.Spec.Domains) == 0 || a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
 		return nil

@@ -13,18 +13,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// runGrace is how late a scheduled run may begin. Lower ranks step in for a silent coordinator within this time.
+// runGrace is how late a scheduled run may start. If the coordinator does not respond, another node takes over within this time.
 const runGrace = time.Minute
 
-// An Event is something in the past that has an alert, which a user can dismiss. That a node has become the only relay counts as
-// one, since that may be as intended.
+// An Event is a past occurrence with an alert that a user can dismiss. A node becoming the only relay is also treated as an event, because
+// that setup may be intentional.
 type Event struct {
 	Alert api.Alert
 	Key   record.DismissalKey
-	At    int64 // tells the event from others of its key, and is the same on all nodes; see [record.Dismissal]
+	At    int64 // distinguishes events with the same key, and is identical on all nodes; see [record.Dismissal]
 }
 
-// Events lists the past events that nobody has dismissed, in any order.
+// Events lists the past events that no user has dismissed, such as failovers, crashes, rollbacks and failed runs. The result is unordered.
 func Events(in Input) []Event {
 	w := in.World
 	out := slices.Concat(foundData(in), leftData(in), failovers(w), onlyRelays(in), crashes(in))
@@ -32,6 +32,7 @@ func Events(in Input) []Event {
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, at.UnixMilli()})
 	}
 
+	// Add rollbacks, and runs that failed or were missed.
 	for name, j := range w.Index.Jobs {
 		if !isActive(j) {
 			continue
@@ -55,6 +56,7 @@ func Events(in Input) []Event {
 		}
 	}
 
+	// Add volumes that preserve set-aside data, unless a job has started to use them.
 	for name, records := range w.Index.Volumes {
 		if v := records[0]; v.Aside != nil && v.Aside.Filled && !isMounted(w, name) {
 			a := ofAside(w, v)
@@ -68,11 +70,12 @@ func Events(in Input) []Event {
 	return slices.DeleteFunc(out, func(e Event) bool { return w.Index.IsDismissed(e.Key, e.At) })
 }
 
-// isRun reports whether a failure of a task of j is a past event, and not a state: j has a schedule, or runs at most once.
+// isRun reports whether the job is scheduled or runs at most once. A task failure in such a job is reported as a past event rather than as
+// an ongoing problem.
 func isRun(j *record.Job) bool { return j.Lifecycle().Scheduled || j.Lifecycle().AtMostOnce }
 
-// hasFailed reports whether the attempt a, of a run of j, or one before it has failed, and the task has not completed since. A task
-// that runs at most once has also failed if its node is lost.
+// hasFailed reports whether a task of a batch run has failed, in this attempt or an earlier one, and has not completed since. A task that
+// runs at most once also counts as failed if its node is lost.
 func hasFailed(w *world.World, j *record.Job, a *record.Assignment) bool {
 	if a.Key.Incarnation == j.Incarnation() && j.Lifecycle().AtMostOnce && !a.State.Final() {
 		return w.Condition(j, a.Key) == world.Spent
@@ -80,13 +83,15 @@ func hasFailed(w *world.World, j *record.Job, a *record.Assignment) bool {
 	return a.State == api.Failed || a.Failures > 0 && a.State != api.Complete
 }
 
-// earlierRuns returns the remembered runs before the current one of j, oldest first, unless the current one has ended well.
+// earlierRuns returns the job's recorded runs before the current run, oldest first. It returns nil if the current run has succeeded.
 func earlierRuns(w *world.World, j *record.Job) []record.EarlierRun {
 	r := w.Index.Runs[j.Spec.Name]
 	if r == nil || r.Removed {
 		return nil
 	}
-	if int64(r.Stamp.Major) != j.Incarnation() { // the job was created anew, or the record is on its way
+
+	// The history does not match if the job was recreated or the updated record has not arrived yet.
+	if int64(r.Stamp.Major) != j.Incarnation() {
 		return nil
 	}
 
@@ -103,7 +108,7 @@ func isGood(run record.EarlierRun) bool {
 	return len(run.Tasks) > 0 && !slices.ContainsFunc(run.Tasks, func(t record.RunTask) bool { return t.Ended.State != api.Complete })
 }
 
-// failedTask returns a failed task of the latest run of j that has one, or nil if there is none or a good run has followed.
+// failedTask returns a failed task from the job's most recent failed run. It returns nil if no run has failed or a later run has succeeded.
 func failedTask(w *world.World, j *record.Job) *record.Assignment {
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a != nil && hasFailed(w, j, a) {
@@ -124,10 +129,11 @@ func failedTask(w *world.World, j *record.Job) *record.Assignment {
 	return nil
 }
 
-// ofFailedRun returns the alert that a run of j has failed with the attempt a.
+// ofFailedRun builds the alert for a failed run of the job, given the assignment that failed.
 func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
+	// Suggest the logs only if the task ran and exited. A lost node cannot provide logs.
 	command := reason.RunTasks
-	if (a.Crashes.Ran || !a.StartedAt.IsZero()) && (a.State.Final() || a.Failures > 0) { // a lost node has no logs to give
+	if (a.Crashes.Ran || !a.StartedAt.IsZero()) && (a.State.Final() || a.Failures > 0) {
 		command = reason.RunLogs
 	}
 
@@ -146,8 +152,8 @@ func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
 	return alert
 }
 
-// missedRun returns the alert that a scheduled run of j has not taken place, and when the latest such run was due. The time is zero if
-// none was missed.
+// missedRun returns an alert if a scheduled run of the job is overdue, was skipped, or was never placed on a node. It also returns when the
+// latest missed run was due, or the zero time if no run was missed.
 func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
 	if !j.Lifecycle().Scheduled {
 		return a, due
@@ -168,6 +174,8 @@ func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
 	if skipped := j.Timer.Skipped; !skipped.IsZero() {
 		return alert(reason.RunOverlaps, skipped, skipped, reason.RunTasks)
 	}
+
+	// If the previous run has no tasks, no node accepted it.
 	if len(runs) > 0 && len(runs[len(runs)-1].Tasks) == 0 {
 		due := time.UnixMilli(runs[len(runs)-1].Incarnation)
 		return alert(reason.RunUnplaced, time.UnixMilli(j.Incarnation()), due, reason.RunExplain)
@@ -185,7 +193,7 @@ func isMounted(w *world.World, volume string) bool {
 	return false
 }
 
-// ofAside returns the alert that the volume v keeps data that were set aside.
+// ofAside builds the alert for a volume that preserves data set aside from another volume.
 func ofAside(w *world.World, v *record.Volume) api.Alert {
 	name, node := v.Key.Name, w.NameOf(w.NodeOfVolume(v))
 	return api.Alert{
@@ -195,7 +203,8 @@ func ofAside(w *world.World, v *record.Volume) api.Alert {
 	}
 }
 
-// lacksAwarder reports whether j has a schedule whose runs only a node that is away may begin.
+// lacksAwarder reports whether a scheduled at-most-once job is blocked because its awarder, the only node that may start its runs, is
+// unreachable.
 func lacksAwarder(w *world.World, j *record.Job) bool {
 	kind := j.Lifecycle()
 	return kind.Scheduled && kind.AtMostOnce && w.AwarderRemains(j) && !w.Node(j.Awarder.Node).Up()

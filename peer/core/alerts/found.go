@@ -14,21 +14,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A machine that was in another cluster may have the newest data of a volume, while tasks use another one of that name. No list of
-// volumes shows them. So nodes look for such volumes, and report [FoundData] for each.
+// A host that belonged to another cluster may have the newest data of a volume, while tasks use a different volume with the same name. That
+// data does not appear in any volume listing, so nodes search for it and report it as [FoundData].
 
-// VolumesElsewhere lists the volumes whose primaries are on other engines, and of which this node's engine should have no data, sorted.
+// VolumesElsewhere returns the sorted names of the volumes whose primary is on another engine and that are not expected to contain data on
+// this node's engine.
 func VolumesElsewhere(w *world.World) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.Index.Volumes)), func(name string) bool { return !isElsewhere(w, name, w.Engine) })
 }
 
-// isElsewhere reports whether tasks use the named volume on another engine, and nothing explains why this engine would have data
-// in it too. The record of a replica does not: its data lie beside the volume.
+// isElsewhere reports whether the named volume's primary is on another engine and no record explains why the volume would also contain data
+// on the given engine. An ordinary copy is no explanation, because a copy is stored outside the volume.
 func isElsewhere(w *world.World, name, engine string) bool {
 	primary := w.PrimaryOf(name)
 	if engine == "" || primary == nil || primary.Shared || primary.MigrateTo != "" {
 		return false
 	}
+
 	own := w.Index.Volume(record.VolumeKey{Name: name, Engine: engine})
 	if own == nil {
 		return true
@@ -36,7 +38,7 @@ func isElsewhere(w *world.World, name, engine string) bool {
 	return own.Replica && !own.Removed && !own.Diverged && own.LeftAt.IsZero()
 }
 
-// A finding is [FoundData] with the node that reports them.
+// A finding is data left by a previous cluster (see [FoundData]), together with the node that reported it.
 type finding struct {
 	bidding.Found
 	node        *world.Node
@@ -44,7 +46,8 @@ type finding struct {
 	since       time.Time
 }
 
-// findings returns one finding for each volume and engine, by the name of the volume.
+// findings collects the nodes' reports of data left by a previous cluster, keyed by volume name. Each volume has at most one finding per
+// engine.
 func findings(in Input) map[string][]finding {
 	w := in.World
 	out := map[string][]finding{}
@@ -60,9 +63,12 @@ func findings(in Input) map[string][]finding {
 				node:  n, incarnation: data.Incarnation, since: since,
 			}
 
-			if slices.ContainsFunc(out[f.Volume], func(other finding) bool { return other.Engine == f.Engine }) { // nodes share the engine
+			// Nodes that share an engine report the same data.
+			if slices.ContainsFunc(out[f.Volume], func(other finding) bool { return other.Engine == f.Engine }) {
 				continue
 			}
+
+			// Ignore a copy that this cluster has a record of.
 			if !f.Replica || !w.Index.HasReplica(f.Volume, f.Engine) {
 				out[f.Volume] = append(out[f.Volume], f)
 			}
@@ -71,20 +77,25 @@ func findings(in Input) map[string][]finding {
 	return out
 }
 
-// foundData returns an event for each finding, dismissed or not. Of those of one volume, the newest comes first.
+// foundData returns an event for each volume and engine with data left by a previous cluster, including dismissed events. The events of one
+// volume are ordered newest data first.
 func foundData(in Input) (out []Event) {
 	w := in.World
 	byVolume := findings(in)
 	for _, name := range slices.Sorted(maps.Keys(byVolume)) {
 		all := byVolume[name]
-		slices.SortStableFunc(all, func(a, b finding) int { // a move keeps the times of files, but its target was made later
+
+		// A move preserves file times, so ties go to the volume that was created later, which is the target of the move.
+		slices.SortStableFunc(all, func(a, b finding) int {
 			return cmp.Or(bidding.NewestFirst(a.Found, b.Found), cmp.Compare(b.incarnation, a.incarnation))
 		})
 
 		for i, f := range all {
 			a := ofFound(w, f.node, f.Found)
 			a.Since = f.since
-			if len(all) > 1 && w.PrimaryOf(name).Awaited() { // else the newest data may be those that tasks use
+
+			// Rank the findings only while the volume still awaits its data. Otherwise the volume in use may be the newest.
+			if len(all) > 1 && w.PrimaryOf(name).Awaited() {
 				a.Message = ranked(w, all, i, a.Message)
 			}
 			if w.PrimaryOf(name).Awaited() && someNodeStillSearches(w, all) {
@@ -96,8 +107,8 @@ func foundData(in Input) (out []Event) {
 	return out
 }
 
-// NewerFound returns the name of the node with the newest data that a previous cluster left in the named volume. It returns "" unless
-// that data is newer than the data on engine.
+// NewerFound returns the name of the node with the newest data that a previous cluster left in the named volume. It returns "" unless that
+// data is known to be newer than the data found on the given engine, or if the newest data is only a copy.
 func NewerFound(in Input, name, engine string) string {
 	all := findings(in)[name]
 	i := slices.IndexFunc(all, func(f finding) bool { return f.Engine == engine })
@@ -123,15 +134,16 @@ func someNodeStillSearches(w *world.World, all []finding) bool {
 	return false
 }
 
-// ranked adds to the message about all[i] how its age compares. All has the findings of one volume, the newest first.
+// ranked extends the alert message for the finding at index i with how its age compares to the other findings. The slice must hold at least
+// two findings of one volume, sorted newest first.
 func ranked(w *world.World, all []finding, i int, message string) string {
 	first := all[0]
-	isLevel := func(f finding) bool { return bidding.NewestFirst(first.Found, f.Found) == 0 }
+	tiesWithFirst := func(f finding) bool { return bidding.NewestFirst(first.Found, f.Found) == 0 }
 	isLater := func(f finding) bool { return !f.Changed.Before(first.Changed) && f.Replica != first.Replica }
 	undated := slices.ContainsFunc(all, func(f finding) bool { return f.Changed.IsZero() })
 
 	switch {
-	case undated, isLevel(all[1]) && isLevel(all[i]):
+	case undated, tiesWithFirst(all[1]) && tiesWithFirst(all[i]):
 		return reason.New(reason.FoundUnranked, len(all), message).String()
 	case isLater(all[i]):
 		return message
@@ -146,23 +158,26 @@ func ranked(w *world.World, all []finding, i int, message string) string {
 	return newest.String()
 }
 
-// ofFound returns the alert that n has data, or only a replica, in a volume.
+// ofFound builds the alert for data, or a copy, that a previous cluster left in a volume on the given node. The alert explains how to start
+// using that data.
 func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 	name := found.Volume
 	node, primary := w.NameOf(n.ID), w.PrimaryOf(name)
 	a := api.Alert{ID: ID(api.AlertDataFound, name, n.ID.Short()), Kind: api.AlertDataFound, About: "volume " + name, Volume: name, Node: node}
 
-	has := reason.New(reason.FoundData, node, name, found.Age())
+	summary := reason.New(reason.FoundData, node, name, found.Age())
 	flag := ""
 	if found.Replica {
-		has = reason.New(reason.FoundReplica, node, name, found.Age())
+		summary = reason.New(reason.FoundReplica, node, name, found.Age())
 	}
-	if found.Replica || w.Index.HasReplica(name, n.Engine()) { // a plain move would bring the data along
+
+	// A plain move would bring the task's current data along.
+	if found.Replica || w.Index.HasReplica(name, n.Engine()) {
 		flag = " --without-data"
 	}
 
 	if primary.Awaited() {
-		a.Message = reason.New(reason.FoundAwaited, has, primary.NodeName).String()
+		a.Message = reason.New(reason.FoundAwaited, summary, primary.NodeName).String()
 		a.Command = fmt.Sprintf(reason.RunTake, name, argument(w, n))
 		return a
 	}
@@ -171,7 +186,7 @@ func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 	if slots := w.Index.SlotsMounting(name); len(slots) > 0 {
 		task = slots[0].String()
 	}
-	a.Message = reason.New(reason.FoundUnused, has, w.NameOf(w.NodeOfVolume(primary)), task, argument(w, n)+flag).String()
+	a.Message = reason.New(reason.FoundUnused, summary, w.NameOf(w.NodeOfVolume(primary)), task, argument(w, n)+flag).String()
 	a.Command = fmt.Sprintf(reason.RunDismiss, name)
 	return a
 }

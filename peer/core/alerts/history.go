@@ -13,25 +13,25 @@ import (
 
 const (
 	historyKept = time.Hour       // how long a fault is remembered after its end
-	historyGap  = 2 * time.Minute // a node that has not looked for longer knows nothing of the time between, and begins anew
+	historyGap  = 2 * time.Minute // the history is reset if two checks are further apart than this
 
-	minSpells = 3               // from which on a fault comes and goes
-	flapTotal = 2 * time.Minute // how long an alert that comes and goes has to have lasted in all
-	flapCalm  = 5 * time.Minute // how long it has to stay away to end
+	minSpells = 3               // how often a fault must occur to count as flapping
+	flapTotal = 2 * time.Minute // the minimum total duration of a flapping alert
+	flapCalm  = 5 * time.Minute // how long a flapping alert must stay resolved before it ends
 
-	manyAbsences = 5 // from which on a node comes and goes, however short they are
+	manyAbsences = 5 // a node with this many outages is flapping, however short they are
 )
 
-// A History is what one node has seen in the last hour. It finds what no single instant shows: alerts that come and go, and services
-// that stay without a ready task. The zero value has seen nothing.
+// A History records what one node has observed in the last hour, in order to detect flapping alerts and services that stay without a ready
+// task. The zero value is ready to use.
 type History struct {
 	looked   time.Time
-	minority bool                  // at the last look, the node missed most members
+	minority bool                  // most members were unreachable at the last check
 	alerts   map[string]*pastAlert // by id
 	outages  map[string]*downtime  // by job
 }
 
-// A pastAlert is an alert as it was last seen, with the times at which it was there.
+// A pastAlert is the latest version of an alert, with the periods during which it was active.
 type pastAlert struct {
 	spells
 	alert api.Alert
@@ -39,7 +39,8 @@ type pastAlert struct {
 	event Event  // if it can be dismissed
 }
 
-// List is like the function [List], and adds what follows from earlier calls. It has to be called several times a minute.
+// List is like the function [List], but also reports flapping alerts and service outages based on earlier calls. It must be called several
+// times a minute.
 func (h *History) List(in Input) []api.Alert {
 	w := in.World
 	h.forgetUnsure(in)
@@ -75,14 +76,15 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 		return len(p.spells) == 0 || p.isDealtWith(w)
 	})
 
-	there := map[string]bool{}
+	// Record the active alerts, and mark the ones that are flapping.
+	active := map[string]bool{}
 	for i, a := range all {
 		if !canFlap(a.Kind) || isOfUnplacedRun(w, a) {
 			continue
 		}
 
 		p := cmp.Or(h.alerts[a.ID], &pastAlert{})
-		h.alerts[a.ID], there[a.ID] = p, true
+		h.alerts[a.ID], active[a.ID] = p, true
 		p.alert = a
 		if j := w.Index.Jobs[a.Job]; j != nil {
 			p.hash = j.Hash
@@ -94,14 +96,16 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 		}
 	}
 
+	// Remember the event behind each alert, so that a later dismissal is recognized.
 	for _, e := range events {
 		if p := h.alerts[e.Alert.ID]; p != nil {
 			p.event = e
 		}
 	}
 
+	// Keep listing flapping alerts between their occurrences.
 	for id, p := range h.alerts {
-		if !there[id] && p.isFlapping(w.Now) {
+		if !active[id] && p.isFlapping(w.Now) {
 			a := p.alert
 			a.Message = reason.New(reason.CameAndWent, a.Message, len(p.spells)).String()
 			a.Dismissible = false // no event is left to dismiss
@@ -111,7 +115,8 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 	return all
 }
 
-// isFlapping reports whether the alert comes and goes. Each failure of a node interrupts its tasks, so many count even if they are short.
+// isFlapping reports whether the alert keeps clearing and returning. Frequent node outages count however short they are, because each
+// outage interrupts the node's tasks.
 func (p *pastAlert) isFlapping(now time.Time) bool {
 	if p.alert.Kind == api.AlertNodeAway && len(p.spells) >= manyAbsences {
 		return p.flaps(now, 0)
@@ -119,7 +124,7 @@ func (p *pastAlert) isFlapping(now time.Time) bool {
 	return p.flaps(now, flapTotal)
 }
 
-// canFlap reports whether alerts of that kind can end and begin again by themselves within minutes.
+// canFlap reports whether alerts of the given kind can clear and return on their own within minutes.
 func canFlap(kind api.AlertKind) bool {
 	switch kind {
 	case api.AlertNodeAway, api.AlertNodeCutOff, api.AlertEngineDown, api.AlertDiskLow, api.AlertMemoryLow, api.AlertPortClosed,
@@ -129,7 +134,8 @@ func canFlap(kind api.AlertKind) bool {
 	return false
 }
 
-// isOfUnplacedRun reports whether a says that a scheduled run waits. That begins anew with each run, and run_missed tells of the series.
+// isOfUnplacedRun reports whether the alert is about a scheduled run that is waiting for a node. Such an alert recurs with every run but
+// does not count as flapping, because the run_missed alert covers the series.
 func isOfUnplacedRun(w *world.World, a api.Alert) bool {
 	j := w.Index.Jobs[a.Job]
 	return a.Kind == api.AlertTaskUnserved && j != nil && j.Lifecycle().Scheduled
@@ -159,28 +165,30 @@ type spell struct{ first, last time.Time }
 // spells lists the periods of one fault, oldest first.
 type spells []spell
 
-// note adds that the look at the time now has seen the fault. The look before was at previous.
-func (s *spells) note(previous, now time.Time) {
-	if n := len(*s); n > 0 && (*s)[n-1].last.Equal(previous) {
+// note records that the current check saw the fault. It extends the latest period if the previous check saw the fault too, and starts a new
+// period otherwise.
+func (s *spells) note(previousCheck, now time.Time) {
+	if n := len(*s); n > 0 && (*s)[n-1].last.Equal(previousCheck) {
 		(*s)[n-1].last = now
 		return
 	}
 	*s = append(*s, spell{now, now})
 }
 
-// expire drops the spells that ended more than historyKept ago.
+// expire drops the periods that ended more than historyKept ago.
 func (s *spells) expire(now time.Time) {
 	*s = slices.DeleteFunc(*s, func(one spell) bool { return now.Sub(one.last) > historyKept })
 }
 
-// flaps reports whether the fault comes and goes: it has come several times, has lasted for least in all, and was there lately.
-func (s *spells) flaps(now time.Time, least time.Duration) bool {
+// flaps reports whether the fault is flapping: it has occurred several times, has lasted at least minTotal altogether, and was seen
+// recently.
+func (s *spells) flaps(now time.Time, minTotal time.Duration) bool {
 	var total time.Duration
-	for _, one := range *s {
-		total += one.last.Sub(one.first)
+	for _, period := range *s {
+		total += period.last.Sub(period.first)
 	}
-	return len(*s) >= minSpells && total >= least && now.Sub(s.latest().last) < flapCalm
+	return len(*s) >= minSpells && total >= minTotal && now.Sub(s.latest().last) < flapCalm
 }
 
-// latest returns the latest spell. There has to be one.
+// latest returns the most recent period. The list must not be empty.
 func (s *spells) latest() *spell { return &(*s)[len(*s)-1] }

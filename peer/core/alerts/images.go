@@ -13,9 +13,11 @@ import (
 
 // One node searches the cluster and the registries for images, and reports a [MissingImage] for each that it finds nowhere.
 
-// ImagesToSearch returns the images that this node should search for, each with whether some job may pull it. Those are the images of
-// jobs that are going to start tasks with that driver, and have none that runs. It returns nil unless the search is up to this node: the
-// first by id among the live ones of its release that have the driver.
+// ImagesToSearch returns the images whose availability this node should check, mapped to whether any job allows pulling the image. It
+// covers the jobs that use the driver, need to start tasks, and have no running task.
+//
+// Only one node searches: the node with the lowest id among the live nodes that have the driver and run the same release. On all other
+// nodes the result is nil.
 func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
 	self := w.Node(w.Self)
 	for id, n := range w.Nodes {
@@ -38,7 +40,8 @@ func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
 	return mayPull
 }
 
-// needsImages reports whether j is going to start tasks, and no running task shows that a node has its images.
+// needsImages reports whether the job will have to start tasks and has no running task of its current version. A running task would prove
+// that some node has the images.
 func needsImages(w *world.World, j *record.Job) bool {
 	if !isActive(j) {
 		return false
@@ -54,6 +57,7 @@ func needsImages(w *world.World, j *record.Job) bool {
 		case a == nil:
 			needs = needs || hasLasted(w, j.UpdatedAt, placeGrace)
 		case a.State == api.Complete, w.Condition(j, k) == world.Spent:
+			// This task will not be started again.
 		case a.Failures > 0, a.Hash != j.Hash, w.Condition(j, k) != world.Served:
 			needs = true
 		}
@@ -61,7 +65,7 @@ func needsImages(w *world.World, j *record.Job) bool {
 	return needs
 }
 
-// aboutImages returns an alert for each job that needs an image which a live node has searched for in vain.
+// aboutImages returns an alert for each job that needs an image that a live node has reported as unavailable.
 func aboutImages(in Input) (out []api.Alert) {
 	w, missing := in.World, map[string]time.Time{}
 	for id, report := range in.Reports {
@@ -89,7 +93,7 @@ func aboutImages(in Input) (out []api.Alert) {
 	return out
 }
 
-// ofImage returns the alert that an image of j is missing. Its command has to be run where the image is, or can be built.
+// ofImage builds the alert for a job's missing image. The suggested command must be run on a host that has the image or can build it.
 func ofImage(j *record.Job, image string, since time.Time) api.Alert {
 	name, _, pinned := strings.Cut(image, "@")
 	message := reason.New(reason.ImageNowhere, j.Spec.Name, name)

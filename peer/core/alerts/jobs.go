@@ -10,10 +10,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// The sentences about jobs are made of names, states and times alone. The reasons in records are left to the commands that the alerts
-// name, since they may quote what a task or its health check has written.
+// Alert messages about jobs contain only names, states and times. They omit the reasons stored in records, which may quote the output of a
+// task or its health check. The suggested command shows those reasons.
 
-// aboutJobsAndData returns the alerts about jobs and data, and those of the events, in any order.
+// aboutJobsAndData returns the alerts about jobs and volumes, together with the alerts of the given events. The result is unordered.
 func aboutJobsAndData(in Input, events []Event) []api.Alert {
 	out := slices.Concat(aboutCopies(in), aboutStuckData(in), aboutImages(in), aboutServices(in), aboutOverlaps(in), aboutPreStart(in.World))
 	out = append(out, aboutUncopied(in)...)
@@ -24,11 +24,13 @@ func aboutJobsAndData(in Input, events []Event) []api.Alert {
 	queue := &batchQueue{w: in.World}
 	for _, j := range in.World.Index.Jobs {
 		if isActive(j) {
-			ofTasks := aboutTasks(in, j, queue)
-			if len(ofTasks) == 0 { // else they say why
-				ofTasks = slices.Concat(aboutUpdate(in.World, j), aboutSlowRun(in.World, j))
+			taskAlerts := aboutTasks(in, j, queue)
+
+			// Report a stalled update or a slow run only if no task alert already explains it.
+			if len(taskAlerts) == 0 {
+				taskAlerts = slices.Concat(aboutUpdate(in.World, j), aboutSlowRun(in.World, j))
 			}
-			out = append(out, ofTasks...)
+			out = append(out, taskAlerts...)
 			out = append(out, aboutPreemptions(in.World, j)...)
 			out = append(out, aboutCanaries(in.World, j)...)
 		}
@@ -36,12 +38,12 @@ func aboutJobsAndData(in Input, events []Event) []api.Alert {
 	return out
 }
 
-// isActive reports whether j is to run, now or by its schedule.
+// isActive reports whether the job should run tasks, either now or on its schedule.
 func isActive(j *record.Job) bool {
 	return !j.Removed && !j.Stopped && (j.Spec.Replicas > 0 || j.Lifecycle().Global)
 }
 
-// ofJob returns an alert about j. A job has at most one of each kind.
+// ofJob builds an alert about the job. The command is a format string that takes the job's name. A job has at most one alert of each kind.
 func ofJob(kind api.AlertKind, j *record.Job, since time.Time, message *reason.Reason, command string) api.Alert {
 	name := j.Spec.Name
 	return api.Alert{
@@ -53,5 +55,5 @@ func ofJob(kind api.AlertKind, j *record.Job, since time.Time, message *reason.R
 // latest returns the latest of the times.
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// timestamp formats t for a sentence.
+// timestamp formats a time for an alert message.
 func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -11,10 +11,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task that has only the unnamed volumes of its image is replaced while its node is cut off. When the partition heals, the older
-// task stays, and lacks what its replacement has written. The node of the replacement reports [LeftData] for these volumes.
+// A task whose only data is in its image's anonymous volumes is replaced while its node is cut off. When the partition heals, the original
+// task keeps running, without the data that its replacement wrote. The replacement's node reports those volumes as [LeftData].
 
-// MayHaveLeftData reports whether another node may have reclaimed a slot with unnamed volumes.
+// MayHaveLeftData reports whether this node may hold anonymous volumes of a replacement task that was discarded. That is possible if
+// another node has taken back a slot with anonymous volumes, as happens after a partition.
 func MayHaveLeftData(w *world.World) bool {
 	for _, slots := range w.Index.Slots {
 		for _, a := range slots {
@@ -26,7 +27,8 @@ func MayHaveLeftData(w *world.World) bool {
 	return false
 }
 
-// LeftIn returns the fact about v, an unnamed volume of this node, if its task goes on with one that is older.
+// LeftIn checks whether one of this node's anonymous volumes was left behind because its task continues on another node with an older
+// volume. If so, it returns the fact to report.
 func LeftIn(w *world.World, v runtime.TaskVolume) (fact LeftData, ok bool) {
 	k := record.SlotKey{Job: v.Job, Incarnation: v.Incarnation, Slot: v.Slot}
 	a := w.Slots(k)
@@ -36,8 +38,8 @@ func LeftIn(w *world.World, v runtime.TaskVolume) (fact LeftData, ok bool) {
 	return LeftData{Volume: v.Name, Slot: k, Path: v.Path, Made: v.Made}, true
 }
 
-// leftData returns an event for each job of which nodes report [LeftData], or that has left data in a move, dismissed
-// or not. It is about the latest of these.
+// leftData returns an event for each job that left data behind in anonymous volumes, after a partition or in a move. Each event describes
+// the job's latest such case. Dismissed events are included.
 func leftData(in Input) []Event {
 	w := in.World
 	byJob := map[string]Event{}

@@ -12,10 +12,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// An engine lets users delete a volume that no container has, and nothing would show that before the next start of a task. So nodes
-// look for such volumes, and report a [LostVolume] for each that is gone.
+// Docker lets users delete a volume that no container uses, which would go unnoticed until a task next starts. Nodes therefore check their
+// idle volumes and report a [LostVolume] for each one that is missing.
 
-// IdleVolumes lists the volumes whose primaries have data on this node's engine, that a job needs, and with which no task runs, sorted.
+// IdleVolumes returns the sorted names of the volumes that a job needs but no running task uses. It considers only volumes whose primary is
+// on this node's engine and holds data.
 func IdleVolumes(w *world.World) []string {
 	idle := map[string]bool{}
 	for _, j := range w.Index.Jobs {
@@ -26,24 +27,25 @@ func IdleVolumes(w *world.World) []string {
 			a := w.Slots(j.Slot(i))
 			for _, name := range j.Spec.BindingVolumes(i) {
 				if v := w.PrimaryOf(name); v != nil && v.Key.Engine == w.Engine && !v.Unused && !v.MayBeEmpty {
-					was, seen := idle[name]
-					idle[name] = (was || !seen) && (a == nil || a.State != api.Running)
+					// A volume is idle only if none of the slots that mount it is running.
+					idleSoFar, seen := idle[name]
+					idle[name] = (idleSoFar || !seen) && (a == nil || a.State != api.Running)
 				}
 			}
 		}
 	}
 
-	maps.DeleteFunc(idle, func(_ string, is bool) bool { return !is })
+	maps.DeleteFunc(idle, func(_ string, isIdle bool) bool { return !isIdle })
 	return slices.Sorted(maps.Keys(idle))
 }
 
-// isLost reports whether the engine of a primary does not have it any more, by its record or by the report of its node.
+// isLost reports whether the primary volume is missing from its engine, according to either its record or its node's report.
 func isLost(in Input, primary *record.Volume) bool {
 	_, _, gone := reported[LostVolume](in, primary)
 	return gone || primary.Lost
 }
 
-// ofLost returns the alert that a primary is lost.
+// ofLost builds the alert for a primary volume that is missing from its engine. The message states whether a copy exists.
 func ofLost(w *world.World, primary *record.Volume) api.Alert {
 	name := primary.Key.Name
 	node := w.NameOf(w.NodeOfVolume(primary))
@@ -52,6 +54,7 @@ func ofLost(w *world.World, primary *record.Volume) api.Alert {
 		message = reason.New(reason.GoneButCopied, name, node)
 	}
 
+	// Attribute the alert to the first job, by name, that mounts the volume.
 	var d demand
 	for _, j := range w.Index.Jobs {
 		mounts := !j.Removed && len(j.Spec.Volumes) > 0 && j.Spec.Mounts(name)

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// For how long an alarm has no alert, since ordinary work raises it too.
+// Grace periods before an alarm becomes an alert. Normal operation also raises these alarms briefly, in the cases noted.
 const (
 	startGrace      = 5 * time.Minute  // an agent starts
 	unreadableGrace = 10 * time.Minute // a job is changed during a rolling upgrade
@@ -34,13 +34,15 @@ func aboutNodes(in Input, away absences) []api.Alert {
 	return append(out, unconfirmed(in, out)...)
 }
 
-// nodeAlert returns an alert about n without its sentence and command. The parts tell it from others of its kind about n.
+// nodeAlert builds an alert about the node. The caller fills in the message and the command. The parts are appended to the id to
+// distinguish several alerts of one kind about the same node.
 func nodeAlert(w *world.World, n *world.Node, kind api.AlertKind, parts ...string) api.Alert {
 	name := w.NameOf(n.ID)
 	return api.Alert{ID: ID(kind, append([]string{n.ID.Short()}, parts...)...), Kind: kind, About: "node " + name, Node: name}
 }
 
-// argument returns what names n in a command: its name, or its short id if another member has that name too.
+// argument returns the command-line argument that identifies the node in a suggested command. This is the node's name, or its short id if
+// the name is ambiguous or not usable as an argument.
 func argument(w *world.World, n *world.Node) string {
 	name := w.NameOf(n.ID)
 	for _, other := range w.Nodes {
@@ -54,7 +56,8 @@ func argument(w *world.World, n *world.Node) string {
 	return name
 }
 
-// gossiped returns the alerts that follow from what the live node n gossips about itself. Nodes of earlier releases do that too.
+// gossiped returns the alerts derived from what the node gossips about itself. Unlike reports, gossip is also available from nodes that run
+// earlier releases.
 func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 	add := func(kind api.AlertKind, code reason.Code, facts ...any) *api.Alert {
 		a := nodeAlert(w, n, kind)
@@ -75,6 +78,7 @@ func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 		}
 	}
 
+	// The remaining checks apply only to live nodes.
 	if !n.Alive {
 		return out
 	}
@@ -93,7 +97,7 @@ func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 	return out
 }
 
-// twinsOf returns the addresses of the other agents that have the key of n.
+// twinsOf returns the gossip addresses of the other agents that use the node's key.
 func twinsOf(w *world.World, n *world.Node) (twins reason.List) {
 	for _, m := range w.Clones {
 		if m.ID == string(n.ID) {
@@ -103,9 +107,9 @@ func twinsOf(w *world.World, n *world.Node) (twins reason.List) {
 	return slices.Compact(twins)
 }
 
-// unconfirmed carries over the gossip-based alerts of members that are down or starting, since such a member cannot report that the
-// fault is over. It skips the alerts that are already in present.
-func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
+// unconfirmed carries over the previous gossip-based alerts of members that are down or starting, since such a member cannot report that
+// the fault is over. It skips the alerts that are already in the current list.
+func unconfirmed(in Input, current []api.Alert) (out []api.Alert) {
 	if len(in.Before) == 0 {
 		return nil
 	}
@@ -116,7 +120,7 @@ func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
 			continue
 		}
 		for _, a := range in.Before {
-			if isGossipOf(n, a) && !slices.ContainsFunc(present, func(p api.Alert) bool { return p.ID == a.ID }) {
+			if isGossipOf(n, a) && !slices.ContainsFunc(current, func(p api.Alert) bool { return p.ID == a.ID }) {
 				out = append(out, a)
 			}
 		}
@@ -124,18 +128,20 @@ func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
 	return out
 }
 
-// isGossipOf reports whether a is about n, and of a kind that can follow from its gossip.
+// isGossipOf reports whether the alert is about the given node and is of a kind that can be derived from the node's gossip.
 func isGossipOf(n *world.Node, a api.Alert) bool {
 	switch a.Kind {
 	case api.AlertEngineDown, api.AlertDockerSnap, api.AlertTableLost:
 		return a.ID == ID(a.Kind, n.ID.Short())
-	case api.AlertDiskLow: // of any of its disks
+	case api.AlertDiskLow:
+		// The id ends with the name of the disk, so match the prefix.
 		return strings.HasPrefix(a.ID, ID(a.Kind, n.ID.Short(), ""))
 	}
 	return false
 }
 
-// ofConditions returns the alerts that follow from the report of n alone.
+// ofConditions converts the conditions reported by one node into alerts. It handles only the conditions that map directly to an alert about
+// that node, and skips the rest.
 func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []api.Alert) {
 	for _, c := range conditions {
 		a := nodeAlert(w, n, c.kind())
@@ -172,7 +178,8 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			message = reason.New(reason.JobsTooNew, a.Node, f.Jobs)
 			a.Command = reason.ShowNodes
 		case OtherSecret:
-			if n.ID != w.Self || !hasLasted(w, c.Since, secretGrace) { // the others may have put it out on purpose
+			// Only the affected node raises this alert, because the others may have excluded it on purpose.
+			if n.ID != w.Self || !hasLasted(w, c.Since, secretGrace) {
 				continue
 			}
 			message = reason.New(reason.SecretDiffers, a.Node)
@@ -201,12 +208,12 @@ func JobsSetAside(jobs []string) Condition {
 	return Condition{Fact: QuarantinedJobs{inWords(jobs)}}
 }
 
-// inWords names the first few of names for a sentence, sorted and each once.
+// inWords formats names for a message. It sorts them, removes duplicates, and shows only the first few.
 func inWords(names []string) string {
 	return reason.List(slices.Compact(slices.Sorted(slices.Values(names)))).String()
 }
 
-// driverFaultCode returns the sentence for the fault that a node gossips, which begins with the name of the driver.
+// driverFaultCode selects the message for a driver fault that a node has gossiped. The fault text starts with the driver's name.
 func driverFaultCode(fault string) reason.Code {
 	switch {
 	case strings.HasPrefix(fault, "docker: "+reason.FilterFault):

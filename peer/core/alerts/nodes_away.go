@@ -12,13 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// isAway reports whether n gets an alert for being away. A node that restarts gets none while the others wait for it.
+// isAway reports whether the node should get an alert for being unreachable. This excludes a restarting node that the others are still
+// waiting for, and a node that was shut down on purpose.
 func isAway(in Input, n *world.Node) bool {
 	return n.IsMember() && n.PresenceAt(in.World.Now, 0) == world.Gone && !isOffOnPurpose(in, n)
 }
 
-// Ready returns nil if w is complete enough for a list, and otherwise a NotReady error. A node that has just started may not have seen
-// all members yet, and cannot tell whether these are away.
+// Ready returns a NotReady error if this node does not know enough yet to list alerts. A node that has just started may not have heard from
+// all members, and cannot tell whether they are down.
 func Ready(w *world.World) error {
 	if err := w.Ready(); err != nil {
 		return err
@@ -32,20 +33,21 @@ func Ready(w *world.World) error {
 	return nil
 }
 
-// stranded counts the wanted tasks that a node had when it went away, and that no other node has taken.
+// stranded describes the work that is blocked by one unreachable node. It counts the node's wanted tasks that no other node has taken over.
 type stranded struct {
-	jobs     reason.List // of these tasks, sorted
-	failOver int         // their volumes are about to fail over
-	tied     int         // they start nowhere else unless a user says so
-	free     int         // any node with room may take them
+	jobs     reason.List // the jobs that the tasks belong to, sorted
+	failOver int         // tasks whose volumes are about to fail over
+	tied     int         // tasks that will not move without user action
+	free     int         // tasks that can move to any node with capacity
 
-	waiting []string       // the jobs with a task that no node has, and that only this one can take; sorted
-	needed  *reason.Reason // who else misses the node, or nil
+	waiting []string       // the jobs with an unplaced task that only the unreachable node can run, sorted
+	needed  *reason.Reason // why the node is needed apart from its tasks, or nil
 }
 
-// absences has the nodes that are away.
+// absences maps each unreachable node to the work that it blocks.
 type absences map[api.NodeID]*stranded
 
+// awayNodes finds the unreachable nodes and the work that each one blocks.
 func awayNodes(in Input) absences {
 	w := in.World
 	away := absences{}
@@ -60,10 +62,11 @@ func awayNodes(in Input) absences {
 	return away
 }
 
-// fewJobs is how many jobs may have alerts of their own for tasks on one node that is away. More would bury their cause.
+// fewJobs is the maximum number of jobs that get their own alerts for tasks on one unreachable node. More alerts would bury the cause.
 const fewJobs = 3
 
-// covers reports whether the job alert a only repeats the alert about an unreachable node.
+// covers reports whether a job alert is redundant because the alert about an unreachable node already explains it. That applies to
+// scheduled runs that wait for the node, and to the node's tasks if more than fewJobs jobs are affected.
 func (away absences) covers(w *world.World, a api.Alert) bool {
 	if (a.Kind == api.AlertTaskUnserved || a.Kind == api.AlertRunMissed) && away.holdsUpRun(w, a.Job) {
 		return true
@@ -73,14 +76,14 @@ func (away absences) covers(w *world.World, a api.Alert) bool {
 	}
 
 	id, err := api.ParseTaskID(a.Task)
-	if err != nil { // it is about no single task
+	if err != nil { // the alert is not about a specific task
 		return false
 	}
 	attempt := w.Slots(w.Job(a.Job).Slot(id.Index))
 	return attempt != nil && !attempt.State.Final() && away[attempt.Owner()] != nil && len(away[attempt.Owner()].jobs) > fewJobs
 }
 
-// holdsUpRun reports whether the named job has a schedule, and its run waits for an absent node.
+// holdsUpRun reports whether the named job is scheduled and its run is waiting for an unreachable node.
 func (away absences) holdsUpRun(w *world.World, job string) bool {
 	for _, s := range away {
 		if slices.Contains(s.waiting, job) {
@@ -90,7 +93,7 @@ func (away absences) holdsUpRun(w *world.World, job string) bool {
 	return false
 }
 
-// names reports whether the alert about an absent node counts tasks of the named job.
+// names reports whether the named job has tasks stranded on an unreachable node, so that the node's alert already covers them.
 func (away absences) names(job string) bool {
 	for _, s := range away {
 		if slices.Contains(s.jobs, job) {
@@ -100,7 +103,7 @@ func (away absences) names(job string) bool {
 	return false
 }
 
-// alerts returns an alert for each node.
+// alerts returns an alert for each unreachable node. The message describes what depends on the node.
 func (away absences) alerts(w *world.World) (out []api.Alert) {
 	for id, s := range away {
 		n := w.Nodes[id]
@@ -116,7 +119,8 @@ func (away absences) alerts(w *world.World) (out []api.Alert) {
 		case w.SeesHalf() && len(s.waiting) == 0:
 			message = reason.New(reason.AwayIdle, a.Node)
 			a.Command = reason.ShowNode + argument(w, n)
-		default: // it may be this node that is cut off
+		default:
+			// Do not call the node idle: tasks are waiting for it, or the local node may be the one that is cut off.
 			message = reason.New(reason.AwayBare, a.Node)
 			a.Command = reason.ShowNodes
 		}
@@ -131,7 +135,8 @@ func (away absences) alerts(w *world.World) (out []api.Alert) {
 	return out
 }
 
-// count counts the tasks of each node.
+// count fills in the work that each unreachable node blocks. It classifies the node's tasks by whether they will fail over, stay or move,
+// and records the jobs that are waiting for the node.
 func (away absences) count(w *world.World) {
 	for _, j := range w.CurrentJobs() {
 		away.noteAwarder(w, j)
@@ -151,11 +156,11 @@ func (away absences) count(w *world.World) {
 				s.jobs = append(s.jobs, j.Spec.Name)
 			}
 
-			bound := w.AbsentHolders(j, k) != nil
+			dataUnreachable := w.AbsentHolders(j, k) != nil
 			switch {
-			case bound && status.FailsOver(w, j, k):
+			case dataUnreachable && status.FailsOver(w, j, k):
 				s.failOver++
-			case bound || j.Spec.Frozen() || j.Lifecycle().AtMostOnce:
+			case dataUnreachable || j.Spec.Frozen() || j.Lifecycle().AtMostOnce:
 				s.tied++
 			default:
 				s.free++
@@ -164,7 +169,8 @@ func (away absences) count(w *world.World) {
 	}
 }
 
-// noteAwarder notes j at the absent node that alone may begin its runs, if there is one and nothing else misses it.
+// noteAwarder records that an unreachable node is needed because it is the only node that may start the job's scheduled runs. It does not
+// overwrite a reason that is already recorded.
 func (away absences) noteAwarder(w *world.World, j *record.Job) {
 	if j.Due.IsZero() || !lacksAwarder(w, j) {
 		return
@@ -174,7 +180,8 @@ func (away absences) noteAwarder(w *world.World, j *record.Job) {
 	}
 }
 
-// noteWaiting notes j at the absent node for which its slot k waits, if there is one. No node has that slot.
+// noteWaiting handles a slot that is not running on any node. If only an unreachable node could run the slot, the job is added to that
+// node's waiting list. Global jobs and finished tasks are ignored.
 func (away absences) noteWaiting(w *world.World, j *record.Job, k record.SlotKey) {
 	if a := w.Slots(k); j.Lifecycle().Global || a != nil && (a.State == api.Complete || a.IsOver(j)) {
 		return
@@ -185,15 +192,15 @@ func (away absences) noteWaiting(w *world.World, j *record.Job, k record.SlotKey
 	}
 }
 
-// String says how many tasks there are, and what becomes of them.
+// String summarizes how many tasks are stranded and what will happen to them.
 func (s stranded) String() string {
-	all := s.failOver + s.tied + s.free
+	total := s.failOver + s.tied + s.free
 	var parts []string
-	add := func(count int, future string) {
-		if count == all {
-			parts = append(parts, "which will "+future)
+	add := func(count int, outcome string) {
+		if count == total {
+			parts = append(parts, "which will "+outcome)
 		} else if count > 0 {
-			parts = append(parts, fmt.Sprintf("%d will %s", count, future))
+			parts = append(parts, fmt.Sprintf("%d will %s", count, outcome))
 		}
 	}
 
@@ -201,8 +208,8 @@ func (s stranded) String() string {
 	add(s.failOver, reason.WillFailOver)
 	add(s.free, reason.WillMove)
 
-	tasks := fmt.Sprintf("%d tasks", all)
-	if all == 1 {
+	tasks := fmt.Sprintf("%d tasks", total)
+	if total == 1 {
 		tasks = "1 task"
 	}
 	tasks += " (" + s.jobs.String() + ")"

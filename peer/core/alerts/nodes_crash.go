@@ -9,11 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// crashMemory is how long a crash has an alert if nobody dismisses it. Receivers hear of no further crash while the alert lasts.
+// crashMemory is how long a crash alert stays listed unless it is dismissed. Further crashes cause no notifications during that time.
 const crashMemory = 7 * 24 * time.Hour
 
-// Crashed returns the condition that an agent of this node has crashed, unless that is long ago. The text of a panic is not sent, since it
-// may quote a secret.
+// Crashed returns the condition for a crash of this node's agent, or nil if the crash is older than crashMemory. The panic message is not
+// included, because it may contain a secret.
 func Crashed(c Crash, now time.Time) []Condition {
 	if now.Sub(c.At) >= crashMemory {
 		return nil
@@ -31,6 +31,8 @@ func crashes(in Input) (out []Event) {
 
 		a := nodeAlert(in.World, n, api.AlertAgentCrashed)
 		a.Since = since
+
+		// An agent that left no stack trace was killed from outside.
 		when := timestamp(c.At)
 		if c.Trace == "" {
 			a.Message = reason.New(reason.AgentKilled, a.Node, when).String()
@@ -49,8 +51,8 @@ func crashes(in Input) (out []Event) {
 	return out
 }
 
-// latestCrash returns the latest crash in a report and the beginning of its condition, or zero values. Right after a
-// restart, a report also has the conditions of the agent before.
+// latestCrash returns the most recent crash in a report and the start time of its condition, or zero values if there is none. A report can
+// contain several crashes, because it keeps the previous agent's conditions for a moment after a restart.
 func latestCrash(report []Condition) (latest Crash, since time.Time) {
 	for c, began := range facts[Crash](report) {
 		if c.At.After(latest.At) {

@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A disk is low when less than one lowShare-th of its bytes or inodes is free, and fewer than lowBytes or lowInodes. It has room again
-// with a quarter more, so that the alert does not come and go with every file.
+// A disk is low when its free bytes or inodes fall below both 1/lowShare of the total and the absolute limit, lowBytes or lowInodes. It
+// recovers at a threshold that is 25% higher, so that the alert does not flap with every file.
 const (
 	lowShare  = 10
 	lowBytes  = 20 << 30
@@ -19,27 +19,30 @@ const (
 // DataDisk names the disk with a node's data directory. Another disk is named by a directory on it.
 const DataDisk = "data"
 
-// lack returns what d will soon run out of, or "". Was says whether it was low before.
-func lack(d world.Disk, was bool) world.Shortage {
-	low := func(free, all, most int64) bool {
-		limit := min(all/lowShare, most)
-		if was {
+// lack returns the resource that the disk is running out of, bytes or inodes, or "" if it has enough of both. If the disk was already low,
+// the threshold is 25% higher to prevent flapping.
+func lack(d world.Disk, wasLow bool) world.Shortage {
+	isLow := func(free, total, maxLimit int64) bool {
+		limit := min(total/lowShare, maxLimit)
+		if wasLow {
 			limit += limit / 4
 		}
 		return free < limit
 	}
+
 	switch {
-	case low(d.Free, d.Size, lowBytes):
+	case isLow(d.Free, d.Size, lowBytes):
 		return world.NoBytes
-	case low(d.FreeInodes, d.Inodes, lowInodes):
+	case isLow(d.FreeInodes, d.Inodes, lowInodes):
 		return world.NoInodes
 	}
 	return ""
 }
 
-// DiskLow returns the condition that the disk d with dir is nearly full, or nothing. Before has this node's last conditions.
-func DiskLow(dir string, d world.Disk, before []Condition) []Condition {
-	lacks := lack(d, hasLowDisk(before, dir))
+// DiskLow returns a condition if the disk that holds the directory is nearly full, or nil. This node's previous conditions show whether the
+// disk was already low, which raises the threshold.
+func DiskLow(dir string, d world.Disk, previous []Condition) []Condition {
+	lacks := lack(d, hasLowDisk(previous, dir))
 	if lacks == "" {
 		return nil
 	}
@@ -55,9 +58,9 @@ func hasLowDisk(conditions []Condition, dir string) bool {
 	return false
 }
 
-// diskAlerts returns an alert for each disk of n that is full or nearly so.
+// diskAlerts returns an alert for each of the node's disks that is full or nearly full.
 func diskAlerts(w *world.World, n *world.Node, alarms []Alarm, report []Condition) (out []api.Alert) {
-	// Gossip says sooner than a report that a disk is full, and also of a node that is not ready.
+	// Gossip announces a full data disk sooner than a report does, and also works while the node is not ready.
 	full := slices.ContainsFunc(alarms, func(a Alarm) bool { return a.Cause == CauseDisk })
 	if full && !hasLowDisk(report, DataDisk) {
 		report = append(slices.Clone(report), Condition{Fact: LowDisk{Dir: DataDisk}})
@@ -81,7 +84,7 @@ func diskAlerts(w *world.World, n *world.Node, alarms []Alarm, report []Conditio
 	return out
 }
 
-// room says how much room a disk has that lacks something.
+// room describes a low disk: either that few inodes are left, or how many bytes are free.
 func room(free, size api.Bytes, lacks world.Shortage) *reason.Reason {
 	if lacks == world.NoInodes {
 		return reason.New(reason.FewInodes)

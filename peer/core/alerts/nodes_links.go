@@ -12,19 +12,21 @@ import (
 // cutOffAfter is how long a node may be alive in gossip without a connection to this one.
 const cutOffAfter = 30 * time.Second
 
-// Links remembers the nodes that gossip calls alive and to which this node has no connection, or only a relayed one in place of a direct
-// one that has broken. The zero value is ready to use.
+// Links tracks this node's broken links. A link is broken if gossip considers the other node alive but there is no connection to it, or if
+// a relay has replaced a failed direct connection. The zero value is ready to use.
 type Links struct {
 	at     time.Time // of the last call of Observe
 	broken map[api.NodeID]outage
 }
 
+// An outage tracks a broken link to one boot of a node.
 type outage struct {
 	boot   string
-	lasted time.Duration // only while the node was alive: gossip calls a node behind a firewall dead and alive by turns
+	lasted time.Duration // counts only time when the node is alive; a firewalled node alternates between dead and alive
 }
 
-// Observe notes to which nodes this one is connected now, and returns a condition for each link that has been broken for long.
+// Observe updates the state of this node's links to the other members, and returns a condition for each link that has been broken for at
+// least cutOffAfter.
 func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []Condition) {
 	broken := map[api.NodeID]outage{}
 	for id, n := range w.Nodes {
@@ -34,11 +36,13 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		case id == w.Self || !n.IsMember():
 			continue
 		case !n.Alive && !known, connected(id) && !n.LinkBroken:
+			// Either the node is simply down, or the link works.
 			continue
 		case !known:
 			link = outage{boot: n.Boot}
 		case n.Alive:
-			link.lasted += min(w.Now.Sub(l.at), cutOffAfter/3) // more is a stall of this agent
+			// Cap the increment, because a longer gap between calls means that this agent stalled.
+			link.lasted += min(w.Now.Sub(l.at), cutOffAfter/3)
 		}
 
 		broken[id] = link
@@ -51,10 +55,10 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 	return out
 }
 
-// cutOffAlerts returns the alerts about nodes that live and do not reach others.
+// cutOffAlerts returns alerts about nodes that are alive but cannot reach other nodes.
 //
-// A broken link has two ends, and the alert is about the one that has more broken links. So a node behind a firewall is one alert, although
-// all others report it, and its own report reaches nobody.
+// Each broken link is blamed on the end that has more broken links, or on the lower id in a tie. A node behind a firewall therefore
+// produces a single alert, even though every other node reports the problem and its own report reaches nobody.
 func cutOffAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	links := brokenLinks(in)
@@ -70,6 +74,7 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 			}
 		}
 
+		// If the local node is in the minority, it gets a different alert below.
 		if len(names) == 0 || id == w.Self && inMinority(in) {
 			continue
 		}
@@ -91,7 +96,7 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 	return out
 }
 
-// inMinority reports whether more than half of the members are away.
+// inMinority reports whether more than half of the members are unreachable from this node.
 func inMinority(in Input) bool {
 	w := in.World
 	away := 0
@@ -104,7 +109,8 @@ func inMinority(in Input) bool {
 	return 2*away > all
 }
 
-// brokenLinks returns since when each link between two nodes that are up has been broken, under both of its ends.
+// brokenLinks collects the reported broken links between members that are up, with the earliest start time of each. The result is
+// symmetric: every link is stored under both of its ends. Reports about an earlier boot of a node are ignored.
 func brokenLinks(in Input) map[api.NodeID]map[api.NodeID]time.Time {
 	links := map[api.NodeID]map[api.NodeID]time.Time{}
 	up := func(id api.NodeID) bool {

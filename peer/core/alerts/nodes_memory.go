@@ -13,28 +13,32 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node is short of memory when less than one lowShare-th of it is free, and less than lowMemory. It has enough again with a quarter more.
+// A node is short of memory when its free memory falls below both 1/lowShare of the total and lowMemory. It recovers at a threshold that is
+// 25% higher.
 const (
 	lowMemory      = 1 << 30
 	lowMemoryGrace = 3 * time.Minute // how long a shortage lasts before it is reported
-	lowMemoryAnew  = 5 * time.Minute // how long its figures stay, since each change is sent to all nodes
+	lowMemoryAnew  = 5 * time.Minute // how often the reported numbers are refreshed; each change is sent to all nodes
 	namedUsers     = 3
 )
 
-// MemoryWatch finds out whether this node has long been short of memory. The zero value is ready to use.
+// MemoryWatch detects a sustained memory shortage on this node. The zero value is ready to use.
 type MemoryWatch struct {
 	since  time.Time // when the shortage began, or zero
 	fact   LowMemory
 	factAt time.Time // when fact was made; zero while the shortage is not reported
 }
 
-// Observe returns the condition that a node with that capacity is short of memory, or nothing. S is its latest sample.
+// Observe takes the node's latest memory sample and returns a condition if memory has been low for at least lowMemoryGrace. Otherwise it
+// returns nil.
 func (m *MemoryWatch) Observe(s world.MemorySample, capacity api.Bytes, listing action.Listing, now time.Time) []Condition {
+	// Prefer the kernel's numbers if they apply, because working sets include caches that the kernel can drop.
 	free := s.Free(capacity)
-	if s.Total > 0 && s.Total <= capacity { // the kernel knows best: working sets include caches that it can drop
+	if s.Total > 0 && s.Total <= capacity {
 		free, capacity = s.Available, s.Total
 	}
 
+	// Raise the threshold once the shortage is reported, to prevent flapping.
 	limit := min(capacity/lowShare, lowMemory)
 	if !m.factAt.IsZero() {
 		limit += limit / 4
@@ -50,6 +54,7 @@ func (m *MemoryWatch) Observe(s world.MemorySample, capacity api.Bytes, listing 
 		return nil
 	}
 
+	// Refresh the numbers only occasionally, because each change is sent to all nodes.
 	if now.Sub(m.factAt) >= lowMemoryAnew {
 		m.fact = LowMemory{Free: free, Size: capacity, Users: largestUsers(s, capacity, listing)}
 		m.factAt = now
@@ -77,8 +82,8 @@ func largestUsers(s world.MemorySample, capacity api.Bytes, listing action.Listi
 	return strings.Join(words, ", ")
 }
 
-// NoMemoryLimit returns the condition of a node whose engine drops limits of memory: the jobs that have one, and run there. Without
-// such a job nothing is wrong.
+// NoMemoryLimit returns the condition to report when this node's engine ignores memory limits. The condition lists the Docker jobs that set
+// a limit and run on this node. If there are none, the result is nil.
 func NoMemoryLimit(w *world.World) []Condition {
 	var jobs []string
 	for name, j := range w.Index.Jobs {

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// isOffOnPurpose reports whether the absent node n was drained and shut down properly, and nobody needs it. A node that has started
-// since has heard no goodbye, and assumes one.
+// isOffOnPurpose reports whether an unreachable node was drained and shut down cleanly, and nothing depends on it. If the local agent
+// started later and never saw the node, it assumes that the shutdown was clean.
 func isOffOnPurpose(in Input, n *world.Node) bool {
 	saidGoodbye := n.Contact.GoodbyeBoot == n.Boot || !n.Contact.Seen
 	return drained(n) && saidGoodbye && whyNeeded(in, n) == nil
@@ -19,7 +19,8 @@ func isOffOnPurpose(in Input, n *world.Node) bool {
 
 func drained(n *world.Node) bool { return n.Record != nil && n.Record.Draining && n.Tasks == 0 }
 
-// whyNeeded says who misses the absent node n, apart from tasks, or returns nil.
+// whyNeeded explains why an unreachable node is needed apart from its tasks: clients connect through it, or it was the relay for members
+// that are now unreachable too. It returns nil if neither applies.
 func whyNeeded(in Input, n *world.Node) *reason.Reason {
 	w := in.World
 	hadClients := slices.ContainsFunc(in.Reports[n.ID], func(c Condition) bool { return c.Fact == HasClients{} })
@@ -39,7 +40,7 @@ func whyNeeded(in Input, n *world.Node) *reason.Reason {
 	return nil
 }
 
-// isLastPublic reports whether n has a public address, and no live node has.
+// isLastPublic reports whether the given node has a public address while no live node has one.
 func isLastPublic(w *world.World, n *world.Node) bool {
 	for _, other := range w.Nodes {
 		if other.Alive && isPublic(other) {
@@ -64,8 +65,9 @@ func takesClients(w *world.World) bool {
 	return false
 }
 
-// awaitedNode returns the absent member without which slot k of j cannot run, since no live node has its data, meets its constraints,
-// or is in service. Of several it returns the first by id, and nil if there is none.
+// awaitedNode returns the unreachable member that the slot is waiting for. A slot waits if every suitable node is down. A node is suitable
+// if it holds the slot's data or, for a slot without such ties, is in service and meets the job's constraints. If several nodes qualify,
+// the lowest id wins. The result is nil if a suitable node is up or none exists.
 func awaitedNode(w *world.World, j *record.Job, k record.SlotKey) (first *world.Node) {
 	holders := w.Holders(j, k)
 	suits := func(n *world.Node) bool {
@@ -78,6 +80,7 @@ func awaitedNode(w *world.World, j *record.Job, k record.SlotKey) (first *world.
 	for _, n := range w.Nodes {
 		switch {
 		case !n.IsMember() || !suits(n):
+			// This node could not run the slot anyway.
 		case n.Up():
 			return nil
 		case first == nil || n.ID < first.ID:

@@ -6,7 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// NarrowPaths returns a condition for each member to which this node has a narrow path.
+// NarrowPaths returns a condition for each member whose network path to this node drops large packets.
 func NarrowPaths(w *world.World) (out []Condition) {
 	for id, n := range w.Nodes {
 		if n.IsMember() && n.PathNarrow {
@@ -16,7 +16,8 @@ func NarrowPaths(w *world.World) (out []Condition) {
 	return out
 }
 
-// narrowPathsAlert returns one alert for all narrow paths, since one router makes many, and no node can tell at which end it is.
+// narrowPathsAlert returns a single alert for all network paths that drop large packets, or nil if there are none. The paths are combined
+// because one router can affect many of them, and the nodes cannot tell which end is at fault.
 func narrowPathsAlert(in Input) []api.Alert {
 	w := in.World
 	isMember := func(id api.NodeID) bool { return w.Nodes[id] != nil && w.Nodes[id].IsMember() }

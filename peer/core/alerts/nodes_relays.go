@@ -13,27 +13,29 @@ import (
 // A route belongs to a pair of nodes, so no node knows by itself who could relay for whom. Each node that has relayed members reports
 // three lists of members. Any member that is dialable for both nodes of a relayed pair can be their relay.
 //
-// A long list takes several conditions, each a [RouteList] that is identified by all that it says. So a
-// change is a new condition, which is sent at once, and whose age says for how long the routes have been as they are.
+// A long list is split into several [RouteList] conditions, each identified by its entire content. Any change therefore creates a new
+// condition, which is sent immediately and whose age shows how long the routes have been stable.
 
 // The names of the lists.
 const (
 	listRelayed  = "relayed"  // the members that the node reaches through a relay
-	listRelays   = "relays"   // these relays
+	listRelays   = "relays"   // the relays that the node uses
 	listDialable = "dialable" // the members that answer at their addresses
 )
 
 const (
-	idsPerCondition = 50               // they fit maxText
+	idsPerCondition = 50               // this many short ids fit in maxText
 	routesSettle    = 30 * time.Second // how long members and routes have to stay as they are before an alert about a relay begins or ends
 )
 
-// Routes returns the conditions that say how this node reaches the others, or none if it needs no relay.
+// Routes returns conditions that list the members this node reaches through a relay, the relays it uses, and the members it can dial
+// directly. It returns nil if this node uses no relay.
 func Routes(w *world.World) (out []Condition) {
 	lists := map[string][]string{}
 	for id, n := range w.Nodes {
 		switch {
-		case id == w.Self || !n.IsMember() || n.LinkBroken: // a broken link has its own alert
+		case id == w.Self || !n.IsMember() || n.LinkBroken:
+			// Leave the node out. A broken link has its own alert.
 		case n.Via != "":
 			lists[listRelayed], lists[listRelays] = append(lists[listRelayed], id.Short()), append(lists[listRelays], n.Via.Short())
 		case !n.Undialable && n.Contact.Seen:
@@ -44,16 +46,17 @@ func Routes(w *world.World) (out []Condition) {
 		return nil
 	}
 
+	// Split each list into chunks that fit in a condition.
 	for name, ids := range lists {
 		slices.Sort(ids)
-		for some := range slices.Chunk(slices.Compact(ids), idsPerCondition) {
-			out = append(out, Condition{Fact: RouteList{name, some}})
+		for chunk := range slices.Chunk(slices.Compact(ids), idsPerCondition) {
+			out = append(out, Condition{Fact: RouteList{name, chunk}})
 		}
 	}
 	return sorted(out)
 }
 
-// listed returns the short ids in the list with that name, among the conditions of one node.
+// listed reassembles the named route list from one node's conditions and returns its short node ids.
 func listed(conditions []Condition, name string) (ids []string) {
 	for list := range facts[RouteList](conditions) {
 		if list.Name == name {
@@ -63,7 +66,7 @@ func listed(conditions []Condition, name string) (ids []string) {
 	return ids
 }
 
-// RelayedBy returns, for each relay, the sorted names of the living members that say that they reach others through it.
+// RelayedBy maps each relay to the sorted names of the live members that report using it.
 func RelayedBy(w *world.World, reports map[api.NodeID][]Condition) map[api.NodeID][]string {
 	present := presentMembers(w)
 	out := map[api.NodeID][]string{}
@@ -91,14 +94,14 @@ func presentMembers(w *world.World) map[string]*world.Node {
 	return out
 }
 
-// onlyRelays returns an event for each member that is the only possible relay of some pair, dismissed or not. While members come and go or
-// routes change, the reports contradict each other, so the alerts stay as they were.
+// onlyRelays returns an event for each member that is the only possible relay between some pair of nodes, including dismissed events.
 func onlyRelays(in Input) (out []Event) {
 	w := in.World
 	add := func(relay *world.Node, a api.Alert) {
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: string(relay.ID)}, lastJoined(w)})
 	}
 
+	// While membership or routes are changing, the reports contradict each other. Keep the previous alerts.
 	if !routesSettled(in) {
 		for _, a := range in.Before {
 			if a.Kind != api.AlertOnlyRelay {
@@ -122,7 +125,8 @@ func onlyRelays(in Input) (out []Event) {
 	return out
 }
 
-// OnlyRelayOf returns the sorted names of the members that meet through the relay only, by the latest reports, settled or not.
+// OnlyRelayOf returns the sorted names of the members that have no alternative to the given relay for reaching some other member. It uses
+// the latest reports, even if routes are still changing.
 func OnlyRelayOf(in Input, relay api.NodeID) reason.List {
 	return namesOf(in.World, dependentsOfRelays(in)[in.World.Nodes[relay]])
 }
@@ -136,7 +140,8 @@ func namesOf(w *world.World, nodes map[*world.Node]bool) (names reason.List) {
 	return names
 }
 
-// routesSettled reports whether no member restarts, and none has come, gone or reported other routes for routesSettle.
+// routesSettled reports whether routes are stable: no member is restarting, and no member has come up, gone down or reported different
+// routes within routesSettle.
 func routesSettled(in Input) bool {
 	w := in.World
 	recent := func(t time.Time) bool { return w.Now.Sub(t) < routesSettle }
@@ -149,10 +154,11 @@ func routesSettled(in Input) bool {
 	return true
 }
 
-// dependentsOfRelays returns, for each member that is the only possible relay of some pairs, the members in these pairs.
+// dependentsOfRelays finds the relays that are single points of failure, and maps each one to the members that depend on it. Two members
+// that need a relay depend on a node if it is the only node that both can dial.
 func dependentsOfRelays(in Input) map[*world.Node]map[*world.Node]bool {
 	present := presentMembers(in.World)
-	dialable := map[*world.Node]map[*world.Node]bool{} // by the node that dials
+	dialable := map[*world.Node]map[*world.Node]bool{} // for each node, the nodes that it can dial
 	for _, n := range present {
 		for _, short := range listed(in.Reports[n.ID], listDialable) {
 			if present[short] != nil {
@@ -174,7 +180,7 @@ func dependentsOfRelays(in Input) map[*world.Node]map[*world.Node]bool {
 	return out
 }
 
-// insert adds n to the set of key.
+// insert adds the node to the set stored under the key, creating the set if needed.
 func insert(sets map[*world.Node]map[*world.Node]bool, key, n *world.Node) {
 	if sets[key] == nil {
 		sets[key] = map[*world.Node]bool{}
@@ -196,8 +202,8 @@ func onlyCommon(a, b map[*world.Node]bool) (only *world.Node) {
 	return only
 }
 
-// lastJoined returns when the youngest member has joined, in Unix ms. A dismissal holds until another machine does, which may add a home
-// or be meant as a second relay.
+// lastJoined returns when the newest member joined, in Unix milliseconds. A dismissed relay alert returns when another node joins, because
+// that node may add a home network or be intended as a second relay.
 func lastJoined(w *world.World) (last int64) {
 	for _, m := range w.Index.Members {
 		last = max(last, int64(m.Stamp.Major))

@@ -14,7 +14,7 @@ import (
 // upgradeTime is how long the members may run different versions.
 const upgradeTime = 24 * time.Hour
 
-// versions returns the names of the members by their version, as far as that is known.
+// versions groups the members' names by the orch version that they run. Members with an unknown version are omitted.
 func versions(w *world.World) map[string][]string {
 	out := map[string][]string{}
 	for _, n := range w.Nodes {
@@ -25,22 +25,22 @@ func versions(w *world.World) map[string][]string {
 	return out
 }
 
-// VariedSince returns since when the members have run different versions, or the zero time if they do not. Before is its last result,
-// which may be that of an earlier boot.
-func VariedSince(w *world.World, before time.Time) time.Time {
+// VariedSince returns when the members started running different versions, or the zero time if they all run the same version. The caller
+// passes the previous result, which may come from an earlier boot. That result is kept while this node is not ready.
+func VariedSince(w *world.World, previous time.Time) time.Time {
 	switch {
 	case Ready(w) != nil:
-		return before
+		return previous
 	case len(versions(w)) < 2:
 		return time.Time{}
-	case before.IsZero() || before.After(w.Now):
+	case previous.IsZero() || previous.After(w.Now):
 		return w.Now
 	}
-	return before
+	return previous
 }
 
-// VersionsVary returns the condition that the members have run different versions for too long, or nothing. Since is the result of
-// VariedSince. It is reported so that a node which has joined later knows it too.
+// VersionsVary returns a condition if the members have run different versions for longer than upgradeTime, given the start time from
+// [VariedSince]. Reporting it informs the nodes that joined later.
 func VersionsVary(since, now time.Time) []Condition {
 	if since.IsZero() || now.Sub(since) <= upgradeTime {
 		return nil
@@ -48,7 +48,7 @@ func VersionsVary(since, now time.Time) []Condition {
 	return []Condition{{Fact: MixedVersions{}, Since: since}}
 }
 
-// versionsAlert returns the alert that the members run different versions, if they do and a live one says that it has been too long.
+// versionsAlert returns an alert if the members run different versions and a live node reports that this has lasted too long.
 func versionsAlert(in Input) []api.Alert {
 	a := api.Alert{ID: ID(api.AlertVersionsVary), Kind: api.AlertVersionsVary, About: "cluster", Command: reason.ShowNodes}
 	for id, conditions := range in.Reports {
@@ -75,7 +75,7 @@ func versionsAlert(in Input) []api.Alert {
 	return []api.Alert{a}
 }
 
-// conflictAlerts returns an alert for each node that a live one keeps out because of its version.
+// conflictAlerts returns an alert for each node that a live member rejects because their protocol versions are incompatible.
 func conflictAlerts(in Input) (out []api.Alert) {
 	seen := map[api.NodeID]bool{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {

@@ -13,20 +13,20 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// outageGrace is how long a service may be without a ready task, at a stretch or in sum, unless its job allows a longer start.
+// outageGrace is how long a service may be without a ready task, continuously or in total, unless its job allows a longer startup.
 const outageGrace = 5 * time.Minute
 
-// A downtime has the times at which a service was without a ready task.
+// A downtime records the periods during which a service had no ready task.
 type downtime struct {
 	spells
 	hash   string // the template hash of the job
-	listed bool   // the last list had its alert
+	listed bool   // the outage's alert was in the previous list
 }
 
-// withOutages notes which services have no ready task, and returns all with the alerts about these.
+// withOutages records which services have no ready task, and adds alerts to the list for outages that have lasted too long.
 //
-// An outage produces one alert. If the alert about its cause came first, that alert represents the outage. A later cause is appended to
-// the outage's message instead, so that alternating causes do not keep opening and closing alerts.
+// An outage produces one alert. If the alert about its cause came first, that alert represents the outage. A later cause is appended to the
+// outage's message instead, so that alternating causes do not keep opening and closing alerts.
 func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Alert {
 	w := in.World
 	h.noteOutages(w, away)
@@ -46,8 +46,9 @@ func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Al
 
 		o.listed = o.isDue(w, j) && (o.listed || !explained)
 		if !o.listed {
+			// Forget the outage once the service is back, or its alert would appear when the alert about the cause clears.
 			if explained && why == nil && o.isDue(w, j) {
-				delete(h.outages, name) // or its alert would follow that of the cause
+				delete(h.outages, name)
 			}
 			continue
 		}
@@ -62,7 +63,8 @@ func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Al
 	return slices.DeleteFunc(all, func(a api.Alert) bool { return replaced[a.ID] })
 }
 
-// alert returns the alert about j, which is down now for that reason, or up for the moment if why is nil.
+// alert builds the service_down alert for the job. A non-nil reason explains why the service is down now. A nil reason means that the
+// service is flapping and currently up.
 func (o *downtime) alert(j *record.Job, why *reason.Reason) api.Alert {
 	if why == nil {
 		return ofJob(api.AlertServiceDown, j, o.spells[0].first, reason.New(reason.ServiceFlaps, j.Spec.Name, len(o.spells)), reason.RunTasks)
@@ -70,19 +72,22 @@ func (o *downtime) alert(j *record.Job, why *reason.Reason) api.Alert {
 	return ofJob(api.AlertServiceDown, j, o.latest().first, reason.New(reason.ServiceDown, j.Spec.Name, why), reason.RunTasks)
 }
 
-// explainsOutage reports whether a says why tasks of its job are not ready.
+// explainsOutage reports whether the alert gives a cause for a job's tasks not being ready.
 func explainsOutage(a api.Alert) bool {
 	return a.Kind == api.AlertTaskUnserved || a.Kind == api.AlertTaskUnhealthy || a.Kind == api.AlertTaskCrashing
 }
 
-// noteOutages brings h.outages up to date. It begins none that the alert about an absent node tells of.
+// noteOutages updates the outage history: it drops obsolete entries and records each service that has no ready task now. It does not start
+// an outage that the alert about an unreachable node already covers.
 func (h *History) noteOutages(w *world.World, away absences) {
 	maps.DeleteFunc(h.outages, func(name string, o *downtime) bool {
 		j := w.Index.Jobs[name]
 		if j == nil || !isActive(j) {
 			return true
 		}
-		if j.Hash != o.hash { // the pauses of several updates do not add up
+
+		// After an update, keep only the ongoing period, so that the interruptions of several updates do not add up.
+		if j.Hash != o.hash {
 			o.hash = j.Hash
 			o.spells = slices.DeleteFunc(o.spells, func(s spell) bool { return !s.last.Equal(h.looked) })
 		}
@@ -101,20 +106,23 @@ func (h *History) noteOutages(w *world.World, away absences) {
 
 		h.outages[name] = o
 		o.note(h.looked, w.Now)
+
+		// The first check has no history, so estimate the start of the outage from the task records.
 		if h.looked.IsZero() {
 			o.latest().first = startingSince(w, j)
 		}
 	}
 }
 
-// isDue reports whether the outage of j has lasted for too long, or keeps coming back.
+// isDue reports whether the job's outage warrants an alert, because it has exceeded the grace period or keeps recurring.
 func (o *downtime) isDue(w *world.World, j *record.Job) bool {
 	grace := max(outageGrace, time.Duration(j.Spec.StartTimeout), time.Duration(j.Spec.Healthcheck.StartPeriod))
 	s := o.latest()
 	return s.last.Equal(w.Now) && s.last.Sub(s.first) >= grace || o.flaps(w.Now, grace)
 }
 
-// whyDown says why the first task of the service j is not ready, if none is. It returns nil if one is, or none should be.
+// whyDown explains why a service has no ready task, using the reason of its first affected slot. It returns nil if any task is ready, if no
+// task should be running, or if the tasks are only waiting for another job.
 func whyDown(w *world.World, j *record.Job) (first *reason.Reason) {
 	if !isActive(j) || j.Lifecycle().Batch {
 		return nil
@@ -122,6 +130,8 @@ func whyDown(w *world.World, j *record.Job) (first *reason.Reason) {
 
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
+
+		// A task that has exited for good without failing is not an outage.
 		if a := w.Slots(k); a != nil && a.IsOver(j) && a.State != api.Failed {
 			continue
 		}
@@ -136,8 +146,10 @@ func whyDown(w *world.World, j *record.Job) (first *reason.Reason) {
 	return first
 }
 
-// whyUnready says why no instance of slot k of j is ready, or returns nil. A task need not listen, since many are only clients.
+// whyUnready explains why the slot has no ready instance, or returns nil if it has one. A task does not have to listen on a port to be
+// ready, because many tasks are only clients.
 func whyUnready(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	// The previous instance keeps serving while it is being replaced.
 	if e := w.Earlier(j, k); e != nil && w.Node(e.Node).Up() {
 		return nil
 	}
@@ -158,8 +170,8 @@ func whyUnready(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason 
 	return nil
 }
 
-// startingSince returns since when all tasks of j have been starting by their records, or now if these do not tell. With it, the
-// restart of an agent does not end an alert.
+// startingSince returns the time since which all of the job's tasks have been starting, according to their records. It returns the current
+// time if the records do not show that. This estimate lets an outage alert survive a restart of the agent.
 func startingSince(w *world.World, j *record.Job) (since time.Time) {
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))

@@ -9,34 +9,34 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// preStartGrace is how long a deploy may take to go on after a task has ended.
+// preStartGrace is how long a deploy may take to continue after a task has exited.
 const preStartGrace = 30 * time.Second
 
-// aboutPreStart returns an alert for each service that a deploy has stopped for its pre_start, and has not started again, as when the
-// command was killed. A step that runs counts as progress for as long as an update may stand still.
+// aboutPreStart returns an alert for each service that a deploy stopped to run a pre_start step and never restarted, for example because
+// the deploy command was killed. While the service is still stopping or the step is still running, the longer updateGrace applies.
 func aboutPreStart(w *world.World) (out []api.Alert) {
-	last := map[*record.Job]*record.Job{} // the latest step of each stopped service
+	lastStep := map[*record.Job]*record.Job{} // the latest step of each stopped service
 	for _, step := range w.Index.Jobs {
 		j := w.Index.StoppedFor(step)
-		if j != nil && (last[j] == nil || record.CompareAges(last[j], step) < 0) {
-			last[j] = step
+		if j != nil && (lastStep[j] == nil || record.CompareAges(lastStep[j], step) < 0) {
+			lastStep[j] = step
 		}
 	}
 
-	for j, step := range last {
-		stopped, stops := lastActivity(w, j)
-		ran, runs := lastActivity(w, step)
-		runs = runs && !step.Spec.Attended // that has only fetched an image
+	for j, step := range lastStep {
+		stoppedAt, stopping := lastActivity(w, j)
+		ranAt, stepRunning := lastActivity(w, step)
+		stepRunning = stepRunning && !step.Spec.Attended // an attended step has only fetched an image
 		grace := preStartGrace
-		if stops || runs {
+		if stopping || stepRunning {
 			grace = updateGrace
 		}
 
-		if hasLasted(w, latest(stopped, ran), grace) {
+		if hasLasted(w, latest(stoppedAt, ranAt), grace) {
 			why := reason.New(reason.StoppedForPreStart, j.Spec.Name, step.Spec.Name)
 			a := ofJob(api.AlertTaskUnserved, j, j.UpdatedAt, why, reason.RunExplain)
 			a.Command = reason.RunRedeploy
-			if runs { // the service must not start beside it
+			if stepRunning { // the service must not start while the step is running
 				a.Message = reason.New(reason.AwaitsPreStart, j.Spec.Name, step.Spec.Name).String()
 			}
 			out = append(out, a)
@@ -45,7 +45,7 @@ func aboutPreStart(w *world.World) (out []api.Alert) {
 	return out
 }
 
-// lastActivity returns when j was last written or one of its tasks ended, and whether one has yet to end.
+// lastActivity returns the last time that the job was updated or one of its tasks exited. It also reports whether any task is still active.
 func lastActivity(w *world.World, j *record.Job) (at time.Time, active bool) {
 	at = j.UpdatedAt
 	for k, a := range w.Index.Slots[j.Spec.Name] {

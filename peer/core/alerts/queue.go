@@ -13,25 +13,28 @@ import (
 )
 
 const (
-	stallAfter       = time.Hour // how long batch tasks may run without any starting or ending, until the queue counts as stuck
-	maxWaitingAlerts = 10        // the alerts about more waiting batch jobs become one
+	stallAfter       = time.Hour // the queue is stuck if no batch task starts or exits for this long
+	maxWaitingAlerts = 10        // above this number, the alerts about waiting batch jobs are merged
 	minPreemptions   = 3         // the length of a series of preemptions that raises an alert
 )
 
-// batchQueue tells batch tasks that only wait for their turn from those that are stuck. It reads the table when it is first asked.
+// batchQueue distinguishes batch tasks that are waiting their turn from tasks that are stuck. It reads the table on first use.
 type batchQueue struct {
 	w       *world.World
-	moves   bool
+	moves   bool                         // the queue is making progress
 	lasting map[api.NodeID]api.Resources // what services have reserved; nil until the table was read
 }
 
-// willServe reports whether the unserved slot k of j only waits for other batch tasks to end, and these make progress.
+// willServe reports whether an unplaced slot can be expected to run eventually: it is only waiting for other batch tasks to finish, and the
+// queue is making progress.
 func (q *batchQueue) willServe(j *record.Job, k record.SlotKey) bool {
 	w := q.w
 	if capacity.ClassOf(&j.Spec) != capacity.ClassBatch || !capacity.Queueing(w).IsInQueue(j, k) {
 		return false
 	}
-	if v := w.VacancyOf(k); v != nil && v.Skips > 0 { // it has not used capacity that was free
+
+	// A slot that did not use capacity when it was free has some other problem.
+	if v := w.VacancyOf(k); v != nil && v.Skips > 0 {
 		return false
 	}
 
@@ -41,11 +44,14 @@ func (q *batchQueue) willServe(j *record.Job, k record.SlotKey) bool {
 	return q.moves && capacity.Queueing(w).FitsBeside(j, k, q.lasting)
 }
 
+// read computes the resources that services reserve on each node, and whether the batch queue is making progress. Progress means that a
+// batch task started or exited recently. The timeout is much longer while a batch task is running.
 func (q *batchQueue) read() {
 	w := q.w
 	q.lasting = map[api.NodeID]api.Resources{}
 	var lastProgress time.Time
-	patience := placeGrace
+	timeout := placeGrace
+
 	for name, j := range w.Index.Jobs {
 		for _, a := range w.Index.Slots[name] {
 			isLive := a.State.Live() && w.Node(a.Owner()).Up()
@@ -53,17 +59,19 @@ func (q *batchQueue) read() {
 			case j.Lifecycle().Batch:
 				lastProgress = latest(lastProgress, a.AcceptedAt, a.FinishedAt)
 				if isLive {
-					patience = stallAfter
+					timeout = stallAfter
 				}
 			case isLive:
 				q.lasting[a.Owner()] = q.lasting[a.Owner()].Add(j.SpecFor(a).Resources)
 			}
 		}
 	}
-	q.moves = !hasLasted(w, lastProgress, patience)
+
+	q.moves = !hasLasted(w, lastProgress, timeout)
 }
 
-// mergeWaitingJobs returns the alerts with one in place of those about batch jobs that have no node, if these are many.
+// mergeWaitingJobs replaces the alerts about unplaced batch jobs with a single summary alert if there are more than maxWaitingAlerts of
+// them. All other alerts are returned unchanged.
 func mergeWaitingJobs(w *world.World, all []api.Alert) []api.Alert {
 	var waiting, others []api.Alert
 	for _, a := range all {
@@ -85,7 +93,7 @@ func mergeWaitingJobs(w *world.World, all []api.Alert) []api.Alert {
 	})
 }
 
-// aboutPreemptions returns the alert about the first task of j that is preempted again and again, if there is one.
+// aboutPreemptions returns an alert for the job's first task that keeps being preempted, or nil if there is none.
 func aboutPreemptions(w *world.World, j *record.Job) []api.Alert {
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))

@@ -10,10 +10,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// receiverGrace is how long all calls of a receiver may fail: its service may restart, and several nodes get their turn.
+// receiverGrace is how long a webhook may fail before it gets an alert. This leaves time for its service to restart and for several nodes
+// to try.
 const receiverGrace = 5 * time.Minute
 
-// aboutReceivers returns an alert for each receiver that takes no calls. Nobody would notice that otherwise, until an alert is missed.
+// aboutReceivers returns an alert for each notification receiver whose webhook keeps failing. Otherwise the failure would go unnoticed
+// until a notification is missed.
 func aboutReceivers(w *world.World) (out []api.Alert) {
 	for _, r := range w.Index.SortedReceivers() {
 		if since := notifications.FailingSince(w, r); !r.Off && !since.IsZero() && hasLasted(w, since, receiverGrace) {

@@ -16,20 +16,20 @@ const (
 	maxAge        = 100 * 365 * 24 * time.Hour
 )
 
-// A Report is all conditions of one node, as they are sent to another.
+// A Report is the wire format of all conditions of one node.
 type Report struct {
 	Boot       string `json:"boot,omitempty"`
-	Seq        uint64 `json:"seq,omitempty"` // rises with each change during the boot; 0 if the node has not looked yet
+	Seq        uint64 `json:"seq,omitempty"` // increases with each change within a boot; 0 before the first check
 	Conditions []Aged `json:"conditions,omitempty"`
 }
 
-// Aged is an encoded Condition with its age in place of its beginning, since the clock of its node may be wrong.
+// Aged is an encoded Condition. It carries an age instead of a start time, because the sender's clock may be wrong.
 type Aged struct {
 	Encoded
 	Age int64 `json:"age,omitempty"` // in seconds
 }
 
-// NewReport returns the report of the conditions as it is sent at the time now.
+// NewReport encodes the conditions for sending, converting their start times to ages.
 func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) Report {
 	r := Report{Boot: boot, Seq: seq}
 	for _, c := range conditions {
@@ -38,21 +38,22 @@ func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) R
 	return r
 }
 
-// Continue returns the found conditions, sorted and cut to the limits of a report. A condition that is also in before keeps its start
-// time. A new condition without a start time starts now.
-func Continue(before, found []Condition, now time.Time) []Condition {
+// Continue returns the newly found conditions, sorted and truncated to the limits of a report. A condition that is also in the previous
+// list, which must be sorted, keeps its start time. A new condition without a start time starts now.
+func Continue(previous, found []Condition, now time.Time) []Condition {
+	// Pass each fact through its wire encoding, so that the reporting node builds the same alert as the other nodes.
 	out := slices.Clone(found)
 	for i := range out {
 		e := out[i].Fact.encode()
 		e.Subject = reason.Shorten(e.Subject, maxText)
 		e.Detail = reason.Shorten(e.Detail, maxText)
-		out[i].Fact = e.decode() // so the finder makes the same alert of it as the others
+		out[i].Fact = e.decode()
 	}
 
 	out = share(sorted(out))
 	for i := range out {
-		if at, ok := slices.BinarySearchFunc(before, out[i], compareConditions); ok {
-			out[i].Since = before[at].Since
+		if at, ok := slices.BinarySearchFunc(previous, out[i], compareConditions); ok {
+			out[i].Since = previous[at].Since
 		} else if out[i].Since.IsZero() {
 			out[i].Since = now
 		}
@@ -60,13 +61,14 @@ func Continue(before, found []Condition, now time.Time) []Condition {
 	return out
 }
 
-// sorted sorts all, and keeps the first of conditions that are the same.
+// sorted sorts the conditions in place and removes duplicates, keeping the first of each.
 func sorted(all []Condition) []Condition {
 	slices.SortStableFunc(all, compareConditions)
 	return slices.CompactFunc(all, Same)
 }
 
-// share cuts sorted conditions down to MaxConditions. Each kind gets as many places as the others, so that none is crowded out.
+// share limits a sorted list to MaxConditions. If the list is too long, every kind of condition gets the same quota, so that no kind is
+// crowded out.
 func share(all []Condition) []Condition {
 	if len(all) <= MaxConditions {
 		return all
@@ -76,10 +78,11 @@ func share(all []Condition) []Condition {
 	for _, c := range all {
 		taken[c.kind()] = 0
 	}
-	places := MaxConditions / len(taken)
+
+	quota := MaxConditions / len(taken)
 	return slices.DeleteFunc(all, func(c Condition) bool {
 		taken[c.kind()]++
-		return taken[c.kind()] > places
+		return taken[c.kind()] > quota
 	})
 }
 
@@ -90,36 +93,39 @@ func compareConditions(a, b Condition) int {
 	return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Subject, y.Subject))
 }
 
-// Same reports whether a and b are the same condition, whatever their details.
+// Same reports whether two conditions have the same kind and subject. Their details may differ.
 func Same(a, b Condition) bool { return compareConditions(a, b) == 0 }
 
-// Equal reports whether a and b also have the same details and beginning.
+// Equal reports whether two conditions are identical, including their details and start times.
 func Equal(a, b Condition) bool { return a.Fact.encode() == b.Fact.encode() && a.Since.Equal(b.Since) }
 
-// lookTime is how long an agent that has started may take to find the conditions of its machine again.
+// lookTime is how long a restarted agent may take to detect the conditions of its host again.
 const lookTime = 20 * time.Second
 
-// Heard is what a node has heard of the conditions of another one. The zero value has heard nothing.
+// Heard holds the conditions received from one other node. The zero value means that no report has arrived.
 type Heard struct {
 	Boot string // of the latest report
 
 	seq       uint64
 	latest    []Condition
-	earlier   []Condition // those of the boot before, which count until restarted + lookTime
+	earlier   []Condition // the previous boot's conditions, which still apply until restarted + lookTime
 	restarted time.Time   // when the first report of Boot came
 }
 
-// With returns h after the report r has come at the time now. A report that was overtaken changes nothing.
+// With returns the state updated with a newly received report. It ignores a report that is out of date or was sent before the node's first
+// check.
 func (h Heard) With(r Report, now time.Time) Heard {
 	if r.Seq == 0 || r.Boot == h.Boot && r.Seq <= h.seq {
 		return h
 	}
 
+	// If the agent has restarted, keep its old conditions until it has had time to detect them again.
 	before := h.Conditions(now)
 	if r.Boot != h.Boot {
 		h.earlier, h.restarted = before[:min(len(before), MaxConditions)], now
 	}
 
+	// Convert the ages to start times on the local clock.
 	var found []Condition
 	for _, c := range r.Conditions {
 		age := time.Duration(min(max(c.Age, 0), int64(maxAge/time.Second))) * time.Second
@@ -131,8 +137,8 @@ func (h Heard) With(r Report, now time.Time) Heard {
 	return h
 }
 
-// Conditions returns the conditions that the node has at the time now, sorted. A restart of its agent ends none at once. The caller must
-// not change the result.
+// Conditions returns the node's current conditions, sorted. For lookTime after its agent restarts, the result includes the conditions of
+// the previous boot. The caller must not modify the result.
 func (h Heard) Conditions(now time.Time) []Condition {
 	if len(h.earlier) == 0 || now.Sub(h.restarted) >= lookTime {
 		return h.latest

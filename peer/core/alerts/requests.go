@@ -10,39 +10,40 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Requests are judged by the minute, and minutes without any are left out. So a burst of errors weighs no more than its minute, and a
-// site with few visitors has an alert too. A minute is bad if at least half of its requests have failed.
+// Requests are evaluated per minute, and minutes without requests are ignored. A burst of errors therefore counts only as one minute, and a
+// site with few visitors can still raise an alert. A minute is bad if at least half of its requests failed.
 const (
 	minutesJudged = 5
-	minBadMinutes = 3               // of those judged, for the alert to begin
-	minFailures   = 5               // in these bad minutes
+	minBadMinutes = 3               // the number of bad minutes that raises the alert
+	minFailures   = 5               // the minimum number of failed requests in the bad minutes
 	failingCalm   = 3 * time.Minute // from the last bad minute to the end of the alert, if a good one has followed
 )
 
 // RequestCount counts requests at the domains of a job.
 type RequestCount struct{ All, Failed uint64 }
 
-// Requests finds the conditions that follow from the requests which this node passes on. The zero value has seen none.
+// Requests tracks the HTTP requests that this node proxies, and derives conditions from them. The zero value is ready to use.
 type Requests struct {
 	jobs     map[string]*traffic
 	servedAt time.Time // when the last request was seen
 }
 
-// traffic is what became of the requests for one job.
+// traffic holds the recent request statistics of one job.
 type traffic struct {
-	total   RequestCount // at the last look
+	total   RequestCount // the cumulative counts at the last check
 	current minute
-	minutes []minute // the latest whole ones with requests, oldest first
+	minutes []minute // the latest complete minutes that had requests, oldest first
 	failing bool
 }
 
-// A minute counts the requests until its end.
+// A minute holds the request counts of a one-minute window.
 type minute struct {
 	RequestCount
 	end time.Time
 }
 
-// Observe takes the counts of each job since the agent started, and returns the conditions.
+// Observe takes each job's cumulative request counts since the agent started. It returns a condition for each job whose requests are mostly
+// failing, and [HasClients] if this node has received any request recently.
 func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out []Condition) {
 	jobs := make(map[string]*traffic, len(totals))
 	for name, total := range totals {
@@ -51,6 +52,7 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 			continue
 		}
 
+		// Start over if the job is new or its counters were reset.
 		t := r.jobs[name]
 		if t == nil || total.All < t.total.All || total.Failed < t.total.Failed {
 			t = &traffic{total: total}
@@ -60,7 +62,9 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 		if total.All > t.total.All {
 			r.servedAt = w.Now
 		}
-		if shouldAnswer(w, name) || servesWithoutTasks(j) { // else the failures have an alert that says more
+
+		// Count requests only while the job should be able to answer. Otherwise a more specific alert explains the failures.
+		if shouldAnswer(w, name) || servesWithoutTasks(j) {
 			t.current.All += total.All - t.total.All
 			t.current.Failed += total.Failed - t.total.Failed
 		}
@@ -81,7 +85,8 @@ func (r *Requests) Observe(w *world.World, totals map[string]RequestCount) (out 
 	return out
 }
 
-// endMinute begins the next minute, and judges those that are over.
+// endMinute closes the current one-minute window, starts the next, and decides from the recent windows whether the job's requests count as
+// failing.
 func (t *traffic) endMinute(now time.Time) {
 	if t.current.All > 0 {
 		t.minutes = append(t.minutes, t.current)
@@ -90,6 +95,7 @@ func (t *traffic) endMinute(now time.Time) {
 	t.minutes = t.minutes[max(0, len(t.minutes)-minutesJudged):]
 	t.minutes = slices.DeleteFunc(t.minutes, func(m minute) bool { return now.Sub(m.end) > historyKept })
 
+	// A minute is bad if at least half of its requests failed.
 	var bad, failures uint64
 	var lastBad, lastGood time.Time
 	for _, m := range t.minutes {
@@ -102,6 +108,7 @@ func (t *traffic) endMinute(now time.Time) {
 		lastBad = m.end
 	}
 
+	// If neither threshold is reached, the state stays as it is.
 	switch {
 	case bad == 0, lastGood.After(lastBad) && now.Sub(lastBad) >= failingCalm:
 		t.failing = false
@@ -110,7 +117,8 @@ func (t *traffic) endMinute(now time.Time) {
 	}
 }
 
-// withFailingRequests returns all with an alert for each job most of whose requests fail on some node, unless one of all says why.
+// withFailingRequests appends an alert for each job whose requests are mostly failing on some node. It skips a job that has no healthy task
+// if an alert in the list already explains why.
 func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 	w := in.World
 	nodes := map[string][]string{}
@@ -135,13 +143,15 @@ func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 
 		message := reason.New(reason.RequestsFail, name, inWords(servedDomains(j)), inWords(nodes[name]))
 		a := ofJob(api.AlertDomainFailing, j, slices.MinFunc(began[name], time.Time.Compare), message, reason.RunRequestLog)
-		a.Node = slices.Min(nodes[name]) // while that is away, the alert is only out of sight
+
+		// Name a reporting node, so that the alert is not considered resolved just because that node is unreachable.
+		a.Node = slices.Min(nodes[name])
 		all = append(all, a)
 	}
 	return all
 }
 
-// servedDomains returns the domains whose requests go to the tasks of j or to a server outside, with their paths.
+// servedDomains returns the job's domains, including their paths, whose requests are proxied to its tasks or to an external server.
 func servedDomains(j *record.Job) (names []string) {
 	for _, d := range j.Spec.Domains {
 		if !d.Redirects() && j.Serves(d) {
@@ -151,12 +161,13 @@ func servedDomains(j *record.Job) (names []string) {
 	return names
 }
 
-// servesWithoutTasks reports whether j, which may be nil, wants no tasks, but leads requests to a server outside.
+// servesWithoutTasks reports whether the job wants no tasks but proxies requests to an external server. The job may be nil.
 func servesWithoutTasks(j *record.Job) bool {
 	return j != nil && !isActive(j) && len(servedDomains(j)) > 0
 }
 
-// MarkFailing adds to the site s what the list of alerts says of its requests.
+// MarkFailing updates a domain's status from the domain_failing alerts of the jobs that serve it. It appends their messages to the reason,
+// and changes the state from ready to failing.
 func MarkFailing(s *api.DomainStatus, list []api.Alert) {
 	for _, a := range list {
 		leadsToJob := func(r api.DomainRoute) bool { return r.Job == a.Job && !r.Domain.Redirects() }

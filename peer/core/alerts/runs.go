@@ -10,17 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A run is slow once it has taken slowFactor times as long as the longest good one that is remembered, and slowMargin longer.
+// A run is slow once it exceeds the longest recorded successful run both by a factor of slowFactor and by slowMargin.
 const (
 	slowFactor = 3
 	slowMargin = 15 * time.Minute
 )
 
-// minUnfinished is how many runs in a row may be cut short before that is an alert. A user may have stopped one or two.
+// minUnfinished is the number of consecutive unfinished runs that raises an alert. A user may have stopped one or two on purpose.
 const minUnfinished = 3
 
-// aboutSlowRun returns the alert that the current run of j seems to hang, or nothing. A job with a time limit has said how long it may
-// take, and one that has skipped a run has an alert for that.
+// aboutSlowRun returns an alert if the current run of a scheduled job is taking much longer than usual. It ignores jobs with an explicit
+// time limit, and jobs that have skipped a run, which already have an alert.
 func aboutSlowRun(w *world.World, j *record.Job) []api.Alert {
 	if !j.Lifecycle().Scheduled || j.Spec.TimeLimit > 0 || !j.Timer.Skipped.IsZero() {
 		return nil
@@ -45,7 +45,8 @@ func aboutSlowRun(w *world.World, j *record.Job) []api.Alert {
 	return nil
 }
 
-// longestGoodRun returns the longest time that a task of an earlier run of j took to complete, at least a second, or 0 if none has.
+// longestGoodRun returns the longest duration of a completed task in the job's earlier runs. The result is at least one second, or 0 if no
+// task has completed.
 func longestGoodRun(w *world.World, j *record.Job) (longest time.Duration) {
 	for _, run := range earlierRuns(w, j) {
 		for _, t := range run.Tasks {
@@ -57,8 +58,8 @@ func longestGoodRun(w *world.World, j *record.Job) (longest time.Duration) {
 	return longest
 }
 
-// unfinishedRun returns the start time of the previous run of j, if that run was placed and none of the remembered runs succeeded.
-// Otherwise it returns zero.
+// unfinishedRun detects a job whose runs never finish. It returns the start time of the previous run if that run was placed, at least
+// minUnfinished runs are recorded, and none of them succeeded. Otherwise it returns the zero time.
 func unfinishedRun(w *world.World, j *record.Job) time.Time {
 	runs := earlierRuns(w, j)
 	if len(runs) < minUnfinished || slices.ContainsFunc(runs, isGood) || len(runs[len(runs)-1].Tasks) == 0 {

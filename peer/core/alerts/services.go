@@ -11,20 +11,20 @@ import (
 )
 
 const (
-	refusalLasts = time.Minute     // for how long a refused connection is an alarm
-	refusalGrace = 5 * time.Minute // for how long that alarm has no alert, since updates and moves refuse some too
+	refusalLasts = time.Minute     // how long the alarm lasts after a refused connection
+	refusalGrace = 5 * time.Minute // the delay before the alert, since updates and moves also refuse some connections
 )
 
-// A Service says how this node has failed to carry connections to a service.
+// A Service describes this node's failures to proxy connections to one service.
 type Service struct {
-	Name         string // mostly that of a job
+	Name         string // usually the name of a job
 	ListenErrors []string
-	Inner        bool   // not all ListenErrors are about ingress ports, which have alerts of their own
+	Inner        bool   // some ListenErrors are not about ingress ports, which have their own alerts
 	Refusal      string // why the last refused connection reached no task
 	RefusedAt    time.Time
 }
 
-// serviceAlarms returns an alarm for each service to which this node refuses connections.
+// serviceAlarms returns an alarm for each service for which this node cannot listen or has recently refused a connection.
 func serviceAlarms(w *world.World, services []Service) (out []Alarm) {
 	for _, s := range services {
 		a := Alarm{Cause: CauseService, Subject: s.Name}
@@ -38,6 +38,8 @@ func serviceAlarms(w *world.World, services []Service) (out []Alarm) {
 		}
 
 		a.Event = reason.Cut("connections to "+s.Name+" are refused: "+why, 300)
+
+		// Report the problem to other nodes only if no more specific alert covers it.
 		if s.Inner || refuses && shouldAnswer(w, s.Name) {
 			a.fact = RefusedConnections{s.Name}
 		}
@@ -46,8 +48,8 @@ func serviceAlarms(w *world.World, services []Service) (out []Alarm) {
 	return out
 }
 
-// shouldAnswer reports whether the named job has a task that seems well. Otherwise it is stopped, starts, or has an
-// alert that says more.
+// shouldAnswer reports whether the named job has a task that appears healthy, so that connections should succeed. A job without such a task
+// is stopped, is starting, or has a more specific alert.
 func shouldAnswer(w *world.World, job string) bool {
 	j := w.Index.Jobs[job]
 	if j == nil || !isActive(j) {
@@ -63,7 +65,7 @@ func shouldAnswer(w *world.World, job string) bool {
 	return false
 }
 
-// aboutServices returns an alert for each service to which live nodes have long refused connections.
+// aboutServices returns an alert for each service to which live nodes have been refusing connections for at least refusalGrace.
 func aboutServices(in Input) (out []api.Alert) {
 	w := in.World
 	nodes := map[string][]string{}

@@ -9,7 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// aboutStuckData returns the alerts about volumes that cannot change their role or their node.
+// aboutStuckData returns alerts for volumes that cannot be promoted or demoted, and for primaries that should move to another node but
+// cannot.
 func aboutStuckData(in Input) (out []api.Alert) {
 	w := in.World
 	for name, records := range w.Index.Volumes {
@@ -41,7 +42,8 @@ func aboutStuckData(in Input) (out []api.Alert) {
 	return out
 }
 
-// whyBlocked says that v is a replica that could not be promoted, or a former primary that cannot be demoted. Otherwise it returns nil.
+// whyBlocked explains why a volume cannot change its role: demoting a former primary fails, or a running container prevents a copy from
+// being promoted. It returns nil if the volume is not blocked.
 func whyBlocked(in Input, v *record.Volume) *reason.Reason {
 	w := in.World
 	if v.Role() == record.RoleDemoting && v.Fault != "" && w.IsReachable(v) {

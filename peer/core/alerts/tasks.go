@@ -17,25 +17,29 @@ import (
 )
 
 const (
-	placeGrace  = 15 * time.Second // how long a task may be without a node: an auction, also one for which a lower rank steps in
+	placeGrace  = 15 * time.Second // how long a task may be unplaced; enough for an auction, even by a fallback coordinator
 	listenGrace = time.Minute      // how long a task without health checks may run before it listens
-	minCrashes  = 3                // the crashes in a series from which on a task counts as crashing
-	minRelapses = 3                // likewise for a task that runs steadily between its crashes
+	minCrashes  = 3                // the number of consecutive crashes at which a task counts as crashing
+	minRelapses = 3                // the same threshold for a task that runs steadily between crashes
 	minCalm     = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
 )
 
-// aboutTasks returns the alerts about the tasks that j wants now. Each task counts for one kind at most, and the alert of a kind
-// describes the first such task.
+// aboutTasks returns the alerts about the job's wanted tasks. Each task contributes at most one problem. Tasks with the same kind of
+// problem share one alert, which describes the first task and states how many are affected.
 func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
-	var counts []int
+	var counts []int // the number of affected tasks for each alert in out
 	w, wanted := in.World, 0
 	for i := range w.Wanted(j) {
 		wanted++
 		k := j.Slot(i)
 		kind, since := troubleOf(w, j, k)
-		if a := w.Slots(k); kind == "" && relapses(w, j, a) { // that lasts for hours, and must hide nothing worse
+
+		// Check for occasional crashes last. That alert lasts for hours and must not hide a worse problem.
+		if a := w.Slots(k); kind == "" && relapses(w, j, a) {
 			kind, since = api.AlertTaskCrashing, a.Crashes.First
 		}
+
+		// Skip healthy tasks, and batch tasks that are only waiting their turn.
 		if kind == "" || kind == api.AlertTaskUnserved && queue.willServe(j, k) {
 			continue
 		}
@@ -58,26 +62,34 @@ func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
 		}
 	}
 
+	// A global job has no slots if no node is eligible to run it.
 	if wanted == 0 && j.Lifecycle().Global && hasLasted(w, j.UpdatedAt, placeGrace) {
 		return []api.Alert{ofJob(api.AlertTaskUnserved, j, j.UpdatedAt, reason.New(reason.JobNowhere, j.Spec.Name), reason.RunExplain)}
 	}
 	return out
 }
 
-// hasLasted reports whether d has passed since t. A time that far in the future counts too: it is from a wrong clock, which must not
-// hide an alert.
-func hasLasted(w *world.World, t time.Time, d time.Duration) bool { return w.Now.Sub(t).Abs() >= d }
+// hasLasted reports whether at least the given duration has passed since the start time. A start time equally far in the future also
+// counts, because it comes from a wrong clock, which must not hide an alert.
+func hasLasted(w *world.World, start time.Time, d time.Duration) bool {
+	return w.Now.Sub(start).Abs() >= d
+}
 
-// troubleOf returns what is wrong with the wanted slot k of j and since when, or "" if nothing is.
+// troubleOf classifies the problem of a wanted slot as unserved, crashing or unhealthy, and returns when the problem began. The kind is ""
+// if the slot needs no alert.
 func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertKind, since time.Time) {
 	a := w.Slots(k)
 	switch {
 	case a == nil:
+		// The slot has not been placed. This is handled below.
 	case a.State == api.Complete, a.IsOver(j) && a.State != api.Failed, isRun(j) && hasFailed(w, j, a):
+		// The task has finished normally, or belongs to a failed run, which is reported as an event.
 		return "", since
 	case a.IsOver(j):
+		// The task has failed and will not be restarted.
 		return api.AlertTaskUnserved, a.FinishedAt
-	case !a.State.Final() && isGone(w, a): // its record is out of date; while its node restarts, the last word holds
+	case !a.State.Final() && isGone(w, a):
+		// The node is down, so the record is out of date. This is handled below. While a node merely restarts, its record is still trusted.
 	case isUnseen(w, j, a):
 		return api.AlertTaskUnserved, w.Node(a.Owner()).LostDrivers[j.Spec.Driver]
 	case isCrashing(w, j, a):
@@ -94,27 +106,28 @@ func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertK
 	return "", since
 }
 
-// isGone reports whether the owner of a is away, and nobody expects it back in a moment.
+// isGone reports whether the assignment's node is unreachable and is not expected back shortly.
 func isGone(w *world.World, a *record.Assignment) bool {
 	return w.Node(a.Owner()).PresenceAt(w.Now, 0) == world.Gone
 }
 
-// earlierVersionServes reports whether an instance of another version of j serves slot k, as during an update. One of the same version,
-// as after a move, is no better than the latest attempt.
+// earlierVersionServes reports whether the slot is still served by an instance of a different job version, as during an update. An earlier
+// instance of the same version, as after a move, does not count, because it is no better than the latest attempt.
 func earlierVersionServes(w *world.World, j *record.Job, k record.SlotKey) bool {
 	e := w.Earlier(j, k)
 	return e != nil && e.Hash != j.HashFor(k.Slot)
 }
 
-// isUnseen reports whether the attempt a is tied by its data to a live node whose engine has not answered for long. Other tasks have
-// started elsewhere by then.
+// isUnseen reports whether the task is stuck on a live node whose engine has been unresponsive for a long time. This applies only to tasks
+// that their data ties to the node, since other tasks have been started elsewhere by then.
 func isUnseen(w *world.World, j *record.Job, a *record.Assignment) bool {
 	engineLost := !a.State.Final() && w.Node(a.Owner()).Up() && w.WhyDriverLost(j, a) != nil
 	return engineLost && !j.Lifecycle().Global && w.BoundNodes(j, a.Key) != nil
 }
 
-// troubleOfRunning is troubleOf for the attempt a, which runs on a live node. It does not serve if it is paused for longer than a
-// snapshot takes, or if no ingress port leads to it, or a domain does not.
+// troubleOfRunning checks whether a task that is running on a live node nevertheless fails to serve, and returns the alert kind and start
+// time if so. That is the case if the task has been paused for longer than a snapshot takes, or does not listen on the port behind its
+// ingress ports or one of its domains.
 func troubleOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind api.AlertKind, since time.Time) {
 	changed := w.Changed(a.Key)
 	switch {
@@ -126,18 +139,20 @@ func troubleOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind
 	return "", since
 }
 
-// deadPort returns the first ingress port for TCP of j if the good attempt a listens on none of them, and otherwise nil. One open port is
-// enough, since many Compose files publish ports that only some configurations use, unless an update waits for another.
+// deadPort returns an ingress port of the job that the assignment's task should listen on but does not, or nil. It checks only tasks that
+// run the current version, are otherwise ready, and have their own network namespace.
 func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
 	if a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
 		return nil
 	}
 
-	owed := a.MissingPort(&j.Spec)
-	if i := slices.IndexFunc(j.Spec.Ports, func(p api.Port) bool { return p.Ingress() && record.TargetOf(p) == owed }); i >= 0 {
+	// A port that an update is waiting for is always required.
+	awaited := a.MissingPort(&j.Spec)
+	if i := slices.IndexFunc(j.Spec.Ports, func(p api.Port) bool { return p.Ingress() && record.TargetOf(p) == awaited }); i >= 0 {
 		return &j.Spec.Ports[i]
 	}
 
+	// Otherwise one open TCP port is enough, since many Compose files publish ports that only some configurations use.
 	for i, p := range j.Spec.Ports {
 		if !p.Ingress() || !record.IsTCP(p) {
 			continue
@@ -150,28 +165,31 @@ func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
 	return first
 }
 
-// isCrashing reports whether the task of the attempt a ends again and again.
+// isCrashing reports whether the assignment's task is in a crash loop.
 //
-// A task that runs again has to outlast twice the time for which it has crashed, within limits. So one that crashes every few minutes
-// stays alerted, and one that only had to wait for its database is soon forgotten.
+// To count as recovered, a task must stay up for twice as long as its series of crashes lasted, within fixed bounds. A task that crashes
+// every few minutes thus keeps its alert, while a task that only had to wait for its database recovers quickly.
 func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
-	c := a.Crashes
+	crashes := a.Crashes
 	switch {
 	case !a.IsCurrent(j), a.State == api.Stopping, a.State == api.Stopped:
 		return false
-	case c.Count == 0 && w.Node(a.Owner()).Version != w.Node(w.Self).Version: // an earlier release records no crashes
+	case crashes.Count == 0 && w.Node(a.Owner()).Version != w.Node(w.Self).Version:
+		// The node may run an earlier release, which does not record crashes. Use the failure and restart counters instead.
 		return (a.Failures > 0 || a.Restarts >= minCrashes) && (a.State != api.Running || w.Now.Sub(a.StartedAt) < minCalm)
-	case c.Count < minCrashes:
+	case crashes.Count < minCrashes:
 		return false
 	}
 
-	calm := min(max(2*c.Last.Sub(c.First), minCalm), record.SteadyAfter)
-	down := a.State != api.Running && a.StartedAt.Before(c.Last) && (a.Failures > 0 || a.Restarts > 0) // not merely moved
-	return down || !hasLasted(w, c.Last, calm)
+	recoveryTime := min(max(2*crashes.Last.Sub(crashes.First), minCalm), record.SteadyAfter)
+
+	// The counters distinguish a task that is still down after a crash from one that was merely moved.
+	down := a.State != api.Running && a.StartedAt.Before(crashes.Last) && (a.Failures > 0 || a.Restarts > 0)
+	return down || !hasLasted(w, crashes.Last, recoveryTime)
 }
 
-// relapses reports whether the task of the attempt a, which may be nil, crashes several times a day. It has to outlast twice the longest
-// time between two crashes.
+// relapses reports whether the task crashes several times a day while running steadily in between. To count as recovered, it must stay up
+// for twice the longest interval between its crashes. The assignment may be nil.
 func relapses(w *world.World, j *record.Job, a *record.Assignment) bool {
 	if a == nil || !a.IsCurrent(j) || a.IsOver(j) || a.State == api.Complete || isRun(j) {
 		return false
@@ -179,29 +197,32 @@ func relapses(w *world.World, j *record.Job, a *record.Assignment) bool {
 	return a.Crashes.Relapses >= minRelapses && !hasLasted(w, a.Crashes.Last, 2*a.Crashes.LongestGap)
 }
 
-// unservedSince returns since when nothing has served the wanted slot k of j. It returns false if something does, or if a live node is
-// starting or stopping its task in the usual way.
+// unservedSince returns the time since which no task has served a wanted slot. It returns false if the slot is served, or if a live node is
+// starting or stopping its task normally.
 func unservedSince(w *world.World, j *record.Job, k record.SlotKey) (since time.Time, ok bool) {
 	a := w.Slots(k)
 	switch {
 	case a == nil && j.Lifecycle().Global:
+		// The slot of a global job cannot have been waiting for longer than its node has been up.
 		return latest(j.UpdatedAt, w.Node(w.Holders(j, k).Nodes[0]).Since), true
 	case a == nil:
 		return j.UpdatedAt, true
 	case w.Earlier(j, k) != nil:
+		// The previous instance is still serving.
 		return since, false
 	case a.State.Final():
 		return latest(a.FinishedAt, j.UpdatedAt), true
 	}
 
-	if n := w.Node(a.Owner()); !n.Up() { // the task of a global job belongs to its node, whose alert says enough
+	// A global job's task is not reported when its node is down, because the node's alert is enough.
+	if n := w.Node(a.Owner()); !n.Up() {
 		return n.AbsentSince, n.PresenceAt(w.Now, 0) == world.Gone && !j.Lifecycle().Global
 	}
 	return w.Changed(k), a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || w.Condition(j, k) == world.Unserved
 }
 
-// waitsInOrder reports whether slot k of j waits for another job, which has an alert of its own if it is in trouble: for the task whose
-// network it joins, or for the first replica of a volume that it reads.
+// waitsInOrder reports whether the slot is only waiting for another job: either for the task whose network it joins, or for the first copy
+// of a volume that it reads. If that job has a problem, it gets its own alert.
 func waitsInOrder(w *world.World, j *record.Job, k record.SlotKey) bool {
 	if h := w.AbsentHolders(j, k); h != nil && h.Why.Is(reason.AwaitsNetworkOwner) {
 		return true
@@ -209,7 +230,7 @@ func waitsInOrder(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return policy.Replicas(w).WhyNoReplica(j, k).Is(reason.ReplicaSoon)
 }
 
-// ofTask returns the alert of that kind about slot k of j.
+// ofTask builds an alert of the given kind about one slot of the job.
 func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
 	w := in.World
 	a := w.Slots(k)
@@ -227,18 +248,21 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 	return alert
 }
 
-// describeTask returns the sentence and the command of the alert of that kind about slot k of j.
+// describeTask returns the message and the suggested command for an alert of the given kind about the slot.
 func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind) (*reason.Reason, string) {
 	w := in.World
 	a := w.Slots(k)
 	logs := fmt.Sprintf(reason.RunLogs, k.Job)
 	tasks := fmt.Sprintf(reason.RunTasks, k.Job)
 	runs := a != nil && a.State == api.Running && !isGone(w, a)
+
 	switch {
 	case a == nil:
+		// The slot has not been placed, so it is described as waiting below.
 	case kind == api.AlertTaskCrashing:
 		return describeCrashes(a)
-	case kind == api.AlertTaskUnhealthy: // only the task itself has the output of the check
+	case kind == api.AlertTaskUnhealthy:
+		// Suggest inspecting the task, because only the task has the output of the health check.
 		return reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
 	case isUnseen(w, j, a):
 		return reason.New(reason.TaskUnseen, k, w.NameOf(a.Owner())), tasks
@@ -258,7 +282,8 @@ func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind)
 	return describeWaiting(in, j, k)
 }
 
-// describeCrashes is [describeTask] for the attempt a, whose task is crashing.
+// describeCrashes returns the alert message and the suggested command for a crashing task. It distinguishes tasks that never start, tasks
+// that crash occasionally, and crash loops.
 func describeCrashes(a *record.Assignment) (*reason.Reason, string) {
 	c, logs := a.Crashes, fmt.Sprintf(reason.RunLogs, a.Key.Job)
 	switch {
@@ -270,7 +295,7 @@ func describeCrashes(a *record.Assignment) (*reason.Reason, string) {
 	return withExit(reason.New(reason.TaskCrashes, a.Key), c), logs
 }
 
-// withExit adds to a sentence how the last of the crashes has ended, if that is known.
+// withExit extends the message with the exit code of the last crash and whether the task ran out of memory, if known.
 func withExit(message *reason.Reason, c record.Crashes) *reason.Reason {
 	switch {
 	case c.OOM:
@@ -281,7 +306,7 @@ func withExit(message *reason.Reason, c record.Crashes) *reason.Reason {
 	return message
 }
 
-// describeWaiting is [describeTask] for a slot that no node runs.
+// describeWaiting returns the alert message and the suggested command for a slot that is not running on any node.
 func describeWaiting(in Input, j *record.Job, k record.SlotKey) (*reason.Reason, string) {
 	w, tasks := in.World, fmt.Sprintf(reason.RunTasks, k.Job)
 	if j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent {
@@ -294,7 +319,7 @@ func describeWaiting(in Input, j *record.Job, k record.SlotKey) (*reason.Reason,
 	return waits, fmt.Sprintf(reason.RunExplain, k.Job)
 }
 
-// isHeld reports whether slot k of j waits for its absent owner, as opposed to being on offer to other nodes.
+// isHeld reports whether the slot is waiting for its unreachable node to return, rather than being offered to other nodes.
 func isHeld(w *world.World, j *record.Job, k record.SlotKey) bool {
 	if w.Condition(j, k) == world.Undecided {
 		return true
@@ -303,7 +328,7 @@ func isHeld(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return h != nil && slices.Contains(h.Nodes, w.Slots(k).Owner())
 }
 
-// whatFollows says what becomes of slot k of j while its owner stays away.
+// whatFollows explains what will happen to the slot if its node remains unreachable: it fails over, stays, or moves after a delay.
 func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	switch {
 	case w.AbsentHolders(j, k) != nil && w.BoundNodes(j, k) != nil && !j.Lifecycle().AtMostOnce:
@@ -316,10 +341,11 @@ func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	return reason.New(reason.MovesAfter, j.FailoverAfter())
 }
 
-// whyUnserved says why slot k of j does not run. It goes by what all nodes know, and not by the auctions, which only the coordinator has.
+// whyUnserved explains why the slot is not running. It uses only information that every node has, and not auction results, which only the
+// job's coordinator knows.
 func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	w := in.World
-	a, h := w.Slots(k), w.AbsentHolders(j, k)
+	a, holders := w.Slots(k), w.AbsentHolders(j, k)
 	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k), whyLost(in, j, k), w.WhyDataMisplaced(j, k)); why != nil {
 		return why
 	}
@@ -332,10 +358,10 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 		return reason.New(reason.AwaitsMount, w.NameOf(a.Owner()))
 	case a != nil && a.AwaitsQuorum():
 		return reason.New(reason.AwaitsLease, w.NameOf(a.Owner()))
-	case h != nil && len(h.Nodes) > 0 && !h.Sidecar:
-		return reason.New(reason.HolderAway, h.Why)
-	case h != nil:
-		return h.Why
+	case holders != nil && len(holders.Nodes) > 0 && !holders.Sidecar:
+		return reason.New(reason.HolderAway, holders.Why)
+	case holders != nil:
+		return holders.Why
 	case held != nil:
 		return held.Why
 	case j.Lifecycle().AtMostOnce && !w.Node(j.Awarder.Node).IsAwarderOf(j):
@@ -352,7 +378,7 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	return reason.New(reason.NoneTakes)
 }
 
-// whyLost says that a volume of slot k of j is gone from the engine of its primary, or returns nil.
+// whyLost returns a reason if the primary of one of the slot's volumes is missing from its engine, or nil otherwise.
 func whyLost(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	w := in.World
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
@@ -363,9 +389,10 @@ func whyLost(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	return nil
 }
 
-// lacksRoom reports whether some node could take slot k of j if its tasks needed no resources, and none can as it is.
+// lacksRoom reports whether capacity is all that keeps the slot from being placed: no node can take it now, but some node could if the job
+// reserved no resources.
 func lacksRoom(w *world.World, j *record.Job, k record.SlotKey) bool {
-	small := *j
-	small.Spec.Resources = api.Resources{}
-	return !capacity.Preemption(w).AnyHasRoom(j, k) && capacity.Preemption(w).AnyHasRoom(&small, k)
+	unreserved := *j
+	unreserved.Spec.Resources = api.Resources{}
+	return !capacity.Preemption(w).AnyHasRoom(j, k) && capacity.Preemption(w).AnyHasRoom(&unreserved, k)
 }

@@ -14,35 +14,41 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// overlapGrace is how long a container may run beside a good successor, beyond the time that it gets to stop.
+// overlapGrace is how long a container may keep running after its replacement is ready, in addition to its stop timeout.
 const overlapGrace = 2 * time.Minute
 
-// Overlaps finds the containers of this node that go on although their tasks run in others. Each update has such overlaps, so only
-// those that last are reported. The zero value has seen none.
+// Overlaps detects containers on this node that keep running after another container has taken over their task. Every update causes a brief
+// overlap, so only lasting overlaps are reported. The zero value is ready to use.
 type Overlaps struct {
 	since map[string]time.Time // by the id of the container
 }
 
-// Observe takes the containers of this node, and returns the conditions.
+// Observe checks this node's containers and returns a condition for each one that has kept running for too long after its replacement
+// became ready.
 func (o *Overlaps) Observe(w *world.World, listing action.Listing) (out []Condition) {
 	since := map[string]time.Time{}
 	for _, c := range listing.Containers {
 		if c.State != runtime.Running || listing.Unlisted[c.Driver] {
 			continue
 		}
+
+		// There is no overlap if the slot has no ready task, or if this container is that task.
 		if a := goodAttempt(w, c.Labels.Job, c.Labels.Slot); a == nil || a.Owner() == w.Self && a.ContainerID == c.ID {
 			continue
 		}
+
 		since[c.ID] = cmp.Or(o.since[c.ID], w.Now)
 		if hasLasted(w, since[c.ID], overlapGrace+time.Duration(c.Labels.StopTimeout)) {
 			out = append(out, Condition{SecondInstance{c.Labels.Job, c.Labels.Slot}, since[c.ID]})
 		}
 	}
+
 	o.since = since
 	return out
 }
 
-// goodAttempt returns the attempt at a slot of the named job if it is good and its node is not gone, and otherwise nil.
+// goodAttempt returns the assignment of a slot of the named job if its task is ready and its node is not considered dead. Otherwise it
+// returns nil.
 func goodAttempt(w *world.World, job string, slot int) *record.Assignment {
 	j := w.Index.Jobs[job]
 	if j == nil || !isActive(j) {

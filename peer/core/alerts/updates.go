@@ -14,13 +14,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// updateGrace is how long an update may replace no task. A node may fetch a large image before it accepts one.
+// updateGrace is how long an update may go without replacing a task. A node may have to pull a large image before it accepts a task.
 const updateGrace = 10 * time.Minute
 
 // canaryGrace is how long canaries may wait before they count as forgotten.
 const canaryGrace = time.Hour
 
-// aboutCanaries returns the alert that nobody has decided about the canaries of j, or nothing.
+// aboutCanaries returns an alert if the job's canaries have been neither promoted nor rolled back within canaryGrace.
 func aboutCanaries(w *world.World, j *record.Job) []api.Alert {
 	if !j.HasCanaries() || !hasLasted(w, j.UpdatedAt, canaryGrace) {
 		return nil
@@ -28,25 +28,27 @@ func aboutCanaries(w *world.World, j *record.Job) []api.Alert {
 	return []api.Alert{ofJob(api.AlertCanaryWaiting, j, j.UpdatedAt, reason.New(reason.CanariesForgotten, j.Spec.Name), reason.RunStats)}
 }
 
-// aboutUpdate returns the alert that the update of j stands still, as when no node has room for the new version, or nothing. An update
-// that a user has paused, or whose latest task is still starting, does not.
+// aboutUpdate returns an alert if the job's rolling update has stalled, for example because no node has capacity for the new version. An
+// update does not count as stalled if a user has paused it or a new task is still starting.
 func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 	if j.Lifecycle().Batch || j.Spec.Update.Paused || !hasLasted(w, j.UpdatedAt, updateGrace) {
 		return nil
 	}
 
-	var old *record.Assignment
-	progress := j.UpdatedAt
+	// Find the first outdated task, and the last time that a task of the new version started.
+	var outdated *record.Assignment
+	lastProgress := j.UpdatedAt
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))
 		switch {
 		case a == nil || a.State.Final() || !w.Node(a.Owner()).Up():
+			// Ignore slots that have no task on a live node.
 		case a.IsCurrent(j) && (!a.Good() || a.OwesPort(j)):
 			return nil
 		case a.IsCurrent(j):
-			progress = latest(progress, a.StartedAt)
-		case old == nil:
-			old = a
+			lastProgress = latest(lastProgress, a.StartedAt)
+		case outdated == nil:
+			outdated = a
 		}
 	}
 
@@ -54,16 +56,16 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 	if monitor := j.Spec.Update.Monitor; monitor != nil {
 		grace += time.Duration(*monitor)
 	}
-	if old == nil || !hasLasted(w, progress, grace) {
+	if outdated == nil || !hasLasted(w, lastProgress, grace) {
 		return nil
 	}
 
-	a := ofJob(api.AlertUpdateStuck, j, progress, reason.New(reason.UpdateStands, j.Spec.Name, old.Key), reason.RunExplain)
-	a.Task = old.Key.String()
+	a := ofJob(api.AlertUpdateStuck, j, lastProgress, reason.New(reason.UpdateStands, j.Spec.Name, outdated.Key), reason.RunExplain)
+	a.Task = outdated.Key.String()
 	return []api.Alert{a}
 }
 
-// aboutProjects returns an alert for each project that was left between two releases.
+// aboutProjects returns an alert for each project whose services were left on different releases.
 func aboutProjects(w *world.World) (out []api.Alert) {
 	for _, p := range deploys.All(w) {
 		split := p.Split()

@@ -13,22 +13,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Two sides watch the replicas of a volume. The primary writes what goes wrong into the records of its tasks. It may hang, or have no
-// task, so the node of each replica also reports an [OldReplica] or a [DamagedReplica].
+// The copies of a volume are monitored from both ends. The primary records replication errors in the assignments of its tasks. Because the
+// primary may hang or have no task, each node with a copy also reports an [OldReplica] or a [DamagedReplica].
 
 const (
-	copyGrace = time.Minute      // a first replica may take this long to be placed
-	awayGrace = 10 * time.Minute // a replica counts while its node is away for less than this, after which the primary replaces it
+	copyGrace = time.Minute      // how long placing the first copy may take
+	awayGrace = 10 * time.Minute // how long a copy on an unreachable node still counts, until the primary replaces it
 )
 
-// A demand is which replicas a volume is to have, with what alerts say about its jobs.
+// A demand describes the copies that a volume should have, along with the job details that its alerts need.
 type demand struct {
 	record.ReplicaDemand
-	job   *record.Job        // the job that asks for them, or else the first that mounts the volume, or nil
-	fault *record.Assignment // a live attempt in which the primary has noted what is wrong, or nil
+	job   *record.Job        // the job that requests the copies, or else the first that mounts the volume, or nil
+	fault *record.Assignment // a live assignment in which the primary has recorded a replication error, or nil
 }
 
-// demands returns the demand of each volume that is to have replicas, by name.
+// demands returns the replication requirements of every volume that should have copies, keyed by volume name. Each entry also has the job
+// to name in alerts, and an assignment with a replication error if there is one.
 func demands(w *world.World) map[string]demand {
 	out := map[string]demand{}
 	for _, name := range w.Index.ReplicatedVolumes() {
@@ -49,27 +50,28 @@ func demands(w *world.World) map[string]demand {
 	return out
 }
 
-// asker returns who asks for the replicas, as the subject of a sentence about the volume.
+// asker returns the name of the job that requests the copies, for use in a message. Without such a job it returns "it", meaning the volume.
 func (d demand) asker() string { return cmp.Or(d.Job, "it") }
 
-// A Replica is what a node has found in one of its replicas.
+// A Replica is the state of a volume copy, as observed by the node that stores it.
 type Replica struct {
 	Writer       string    // a running container that uses the volume, or ""
-	SnapshotTime time.Time // zero if the replica is not complete
+	SnapshotTime time.Time // zero if the copy is incomplete
 	Damaged      bool
-	// Unchanged is for how long the node has seen this SnapshotTime. It needs no clocks that agree.
+	// Unchanged is how long the node has seen the same SnapshotTime. It does not depend on synchronized clocks.
 	Unchanged time.Duration
 }
 
-// ReplicaConditions returns the conditions of this node's replicas, which are given by the names of their volumes, in any order. The
-// primary takes a snapshot at each interval even if nothing was written, so an idle volume does not get old.
-func ReplicaConditions(w *world.World, replicas map[string]Replica) (out []Condition) {
-	if len(replicas) == 0 {
+// ReplicaConditions returns a condition for each of this node's volume copies that is blocked by a container, damaged, or out of date. The
+// map is keyed by volume name, and the result is unordered. The copy of an idle volume does not become outdated, because the primary takes
+// a snapshot at every interval even if nothing was written.
+func ReplicaConditions(w *world.World, copies map[string]Replica) (out []Condition) {
+	if len(copies) == 0 {
 		return nil
 	}
 
 	wanted := demands(w)
-	for name, r := range replicas {
+	for name, r := range copies {
 		if r.Writer != "" {
 			out = append(out, Condition{Fact: BlockedReplica{name, r.Writer}})
 		}
@@ -83,7 +85,7 @@ func ReplicaConditions(w *world.World, replicas map[string]Replica) (out []Condi
 	return out
 }
 
-// aboutCopies returns the alerts about the replicas of all volumes.
+// aboutCopies returns the replication alerts of all volumes: damaged copies, lost primaries, and copies that are missing or out of date.
 func aboutCopies(in Input) (out []api.Alert) {
 	w, wanted := in.World, demands(in.World)
 	for name, records := range w.Index.Volumes {
@@ -108,9 +110,10 @@ func aboutCopies(in Input) (out []api.Alert) {
 			continue
 		}
 
-		// While the primary is away nothing is written or copied, and the alert about its tasks says what follows.
+		// While the primary is unreachable, nothing is written or copied, and the alert about its tasks explains what happens next.
 		if d.Count > 0 && primary != nil && !primary.Unused && w.IsReachable(primary) {
-			first := len(out) // too few copies must not hide that the others are old, so each kind has its alert
+			// Add at most one alert of each kind. A missing copy must not hide that the remaining copies are outdated.
+			first := len(out)
 			for _, a := range []*api.Alert{fewCopies(in, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)} {
 				if a != nil && !slices.ContainsFunc(out[first:], func(b api.Alert) bool { return b.Kind == a.Kind }) {
 					out = append(out, *a)
@@ -121,7 +124,8 @@ func aboutCopies(in Input) (out []api.Alert) {
 	return out
 }
 
-// reported returns the fact of type F that the node of v reports of that volume, and its beginning.
+// reported looks up a fact of type F about the volume in the reports of the nodes on the volume's engine. It returns the fact, its start
+// time, and whether it was found.
 func reported[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 	for id, report := range in.Reports {
 		for f, since := range facts[F](report) {
@@ -134,7 +138,8 @@ func reported[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 	return none, time.Time{}, false
 }
 
-// ofVolume returns an alert about the named volume, for which d may be the zero value.
+// ofVolume builds an alert about the named volume. If the demand names a job, the alert and its suggested command refer to that job. The
+// demand may be the zero value.
 func ofVolume(kind api.AlertKind, name string, d demand, since time.Time, message *reason.Reason) api.Alert {
 	a := api.Alert{ID: ID(kind, name), Kind: kind, About: "volume " + name, Volume: name, Since: since, Message: message.String()}
 	a.Command = reason.RunAllVolumes
@@ -145,7 +150,8 @@ func ofVolume(kind api.AlertKind, name string, d demand, since time.Time, messag
 	return a
 }
 
-// usableReplicas lists the replicas of the named volume whose nodes are there, or may soon be back.
+// usableReplicas lists the copies of the named volume whose node is a member and is either up or has been unreachable for less than
+// awayGrace.
 func usableReplicas(w *world.World, name string) []*record.Volume {
 	return slices.DeleteFunc(slices.Clone(w.Volumes(name)), func(v *record.Volume) bool {
 		if !v.Replica {
@@ -156,7 +162,8 @@ func usableReplicas(w *world.World, name string) []*record.Volume {
 	})
 }
 
-// primarySince returns since when the primary has been able to keep its replicas current.
+// primarySince returns the time since which the primary has been able to update its copies. This is the latest of its creation, its node
+// coming up, a move, and a failover.
 func primarySince(w *world.World, primary *record.Volume) time.Time {
 	since := latest(time.UnixMilli(int64(primary.Stamp.Major)), w.Node(w.NodeOfVolume(primary)).Since)
 	for _, v := range w.Volumes(primary.Key.Name) {
@@ -168,12 +175,14 @@ func primarySince(w *world.World, primary *record.Volume) time.Time {
 	return since
 }
 
-// fewCopies returns an alert if the primary has fewer replicas than d requires, or nil. The primary gets copyGrace to place them, unless
-// it has reported a fault. Once the alert is listed, a move or a job update does not restart the grace period.
+// fewCopies returns an alert if the volume has fewer usable copies than requested, or nil. The primary gets copyGrace to place the copies,
+// unless it has reported an error. Once the alert is listed, a move or a job update does not restart the grace period.
 func fewCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 	w, name := in.World, primary.Key.Name
 	since := primarySince(w, primary)
-	if d.job != nil && !d.job.Lifecycle().Scheduled { // each run is a change of the job
+
+	// Ignore the update time of a scheduled job, because every run updates the job.
+	if d.job != nil && !d.job.Lifecycle().Scheduled {
 		since = latest(since, d.job.UpdatedAt)
 	}
 
@@ -193,32 +202,36 @@ func fewCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 	return &a
 }
 
-// faultyCopies returns the alert for what a primary has noted to be wrong with its replicas, or nil.
+// faultyCopies returns an alert for the replication error that the primary's node has recorded in a task's assignment, or nil if there is
+// none.
 func faultyCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
 	if d.fault == nil || !slices.Contains(w.NodesWith(primary), d.fault.Owner()) {
 		return nil
 	}
+
 	kind, name := api.AlertCopyOld, primary.Key.Name
 	if d.fault.ReplicationKind == reason.KindLacksReplica {
 		kind = api.AlertCopyMissing
 	}
+
 	why := reason.New(reason.TaskIs, d.fault.Key, d.fault.ReplicationError)
 	a := ofVolume(kind, name, d, time.Time{}, reason.New(reason.CopiesFault, name, d.asker(), why))
 	return &a
 }
 
-// oldCopies returns the alert that too few replicas of a primary are current, by the reports of their nodes, or nil. A replica beyond
-// those that d asks for may be old.
+// oldCopies returns an alert if outdated or incomplete copies leave the volume with fewer current copies than requested, or nil. It relies
+// on the reports of the nodes that store the copies. Surplus copies may be outdated without raising an alert.
 func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 	w, name := in.World, primary.Key.Name
 	if !hasLasted(w, primarySince(w, primary), copyGrace) {
 		return nil
 	}
 
+	// Count the current copies, and prepare an alert about the first outdated one.
 	var first *api.Alert
 	current := 0
 	for _, v := range usableReplicas(w, name) {
-		replica, since, old := reported[OldReplica](in, v)
+		fact, since, old := reported[OldReplica](in, v)
 		if !old {
 			current++
 			continue
@@ -228,8 +241,8 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 		}
 
 		node := w.NameOf(w.NodeOfVolume(v))
-		a := ofVolume(api.AlertCopyOld, name, d, since, reason.New(reason.CopyStale, name, node, timestamp(replica.Snapshot)))
-		if replica.Snapshot.IsZero() {
+		a := ofVolume(api.AlertCopyOld, name, d, since, reason.New(reason.CopyStale, name, node, timestamp(fact.Snapshot)))
+		if fact.Snapshot.IsZero() {
 			a = ofVolume(api.AlertCopyMissing, name, d, since, reason.New(reason.CopyNotWhole, name, node))
 		}
 		if !primary.Demand.OutlastsJobs() {

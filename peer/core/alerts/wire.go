@@ -10,19 +10,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Encoded is a [Fact] as it travels between nodes. Other releases read these strings, so no encoding may change.
-// A fact of an unknown kind stays in this form, and makes no alert.
+// Encoded is the wire format of a [Fact]. Other releases parse these strings, so the encodings must not change. A fact of an unknown kind
+// stays in this form and produces no alert.
 type Encoded struct {
 	Kind    api.AlertKind `json:"kind"`
-	Subject string        `json:"subject,omitempty"` // tells the fact from the node's others of its kind
+	Subject string        `json:"subject,omitempty"` // distinguishes a node's facts of the same kind
 	Detail  string        `json:"detail,omitempty"`
 	Cause   string        `json:"cause,omitempty"` // releases before 0.6.0 ignore it
 }
 
-// causeStuck is the cause of a [Crash] in which the agent has ended itself.
+// causeStuck marks a [Crash] in which a stuck agent terminated itself.
 const causeStuck = "stuck"
 
-// foundDetail is the detail of [FoundData]: the incarnation, whether it is only a replica, and Unix seconds or 0.
+// foundDetail is the detail format of [FoundData]: the incarnation, whether it is only a copy, and the last change in Unix seconds or 0.
 const foundDetail = "%d %t %d"
 
 // leftDetail is the detail of [LeftData]: the job, incarnation and number of the slot, Unix ms, and the path.
@@ -168,12 +168,12 @@ func (f SecondInstance) encode() Encoded {
 	return Encoded{Kind: api.AlertTaskTwice, Subject: f.Job + "/" + strconv.Itoa(f.Slot)}
 }
 
-// wholeMinutes formats d as in "1h2m".
+// wholeMinutes rounds a duration to minutes and formats it like "1h2m".
 func wholeMinutes(d time.Duration) string {
 	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
 }
 
-// decode returns the fact that e stands for.
+// decode returns the typed fact, or the encoded value itself if its kind is unknown.
 func (e Encoded) decode() Fact {
 	if decode := decoders[e.Kind]; decode != nil {
 		return decode(e)
@@ -181,8 +181,8 @@ func (e Encoded) decode() Fact {
 	return e
 }
 
-// decoders has the inverse of encode for each kind. A figure that cannot be read is zero, since an alert without it
-// is better than none.
+// decoders holds the inverse of encode for each kind. A number that cannot be parsed decodes as zero, because an alert without the number
+// is better than no alert.
 var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertAddressUnheld:      func(e Encoded) Fact { return HeldAddress{e.Subject} },
 	api.AlertAddressConflict:    func(e Encoded) Fact { return ContestedAddress{e.Subject, e.Detail} },
@@ -225,7 +225,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	},
 	api.AlertAgentCrashed: func(e Encoded) Fact {
 		ms, err := strconv.ParseInt(e.Subject, 10, 64)
-		if err != nil || ms <= 0 { // it could not be dismissed
+		if err != nil || ms <= 0 { // an alert without a valid time could not be dismissed
 			return e
 		}
 		return Crash{At: time.UnixMilli(ms), Trace: e.Detail, Stuck: e.Cause == causeStuck}
