@@ -8,14 +8,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// showAnonymous adds to t, which shows slot k of j, where its anonymous volumes are and how their migration stands.
+// showAnonymous adds the location and the migration status of the slot's anonymous volumes to the API task.
 func showAnonymous(w *world.World, t *api.Task, j *record.Job, k record.SlotKey) {
 	set := policy.Anonymous(w).Following(j, k)
 	if set == nil {
 		return
 	}
 
-	// No node runs such a task, so a move is over when its volumes have arrived.
+	// A task that should not run has no node, so show where its volumes are. Its move is complete once they arrive.
 	if !w.IsToRun(j, k) && t.Home == "" {
 		t.Home = set.Node
 	}
@@ -34,7 +34,8 @@ func showAnonymous(w *world.World, t *api.Task, j *record.Job, k record.SlotKey)
 	}
 }
 
-// leftOn returns [api.Node.Leaves] for n.
+// leftOn returns a message for each task that leaves anonymous volumes behind on a draining or leaving node. The result is used for
+// [api.Node.Leaves].
 func leftOn(w *world.World, n *world.Node) (all []string) {
 	draining := n.Record != nil && n.Record.Draining
 	if !draining && !n.Moving() {
@@ -52,7 +53,8 @@ func leftOn(w *world.World, n *world.Node) (all []string) {
 	return all
 }
 
-// whyLeftOn returns the paths of the anonymous volumes that slot k of j leaves, or has left, on n, and why. Why is nil if there are none.
+// whyLeftOn returns the paths of the anonymous volumes that the slot has left or will leave behind on the node, and the reason. The reason
+// is nil if nothing is left behind.
 func whyLeftOn(w *world.World, j *record.Job, k record.SlotKey, n *world.Node) (paths []string, why *reason.Reason) {
 	set, a := w.AnonymousOf(j, k), w.Slots(k)
 	switch {
@@ -61,17 +63,21 @@ func whyLeftOn(w *world.World, j *record.Job, k record.SlotKey, n *world.Node) (
 	case set == nil:
 		return nil, nil
 	case set.Left != nil && set.Left.Node == n.ID:
+		// The task has already moved without these volumes.
 		return set.Left.Paths, reason.FromText(set.Left.Why)
 	case set.Node != n.ID:
 		return nil, nil
 	case policy.Anonymous(w).WhyStay(set) == nil && !w.IsToRun(j, k):
+		// The volumes of this idle task can move, so only a migration error keeps them here.
 		return set.Paths(), reason.FromText(set.Error)
 	}
 	return set.Paths(), policy.Anonymous(w).WhyStay(set)
 }
 
-// whyUnrecorded is [whyLeftOn] for the attempt a, whose anonymous volumes the table does not know.
+// whyUnrecorded handles a task whose anonymous volumes are not recorded in the table. It returns the paths of the volumes that a move would
+// leave behind, and the reason. The reason is nil if there is nothing to report.
 func whyUnrecorded(w *world.World, j *record.Job, a *record.Assignment) (paths []string, why *reason.Reason) {
+	// Skip a task that never started, and a slot that does have a record on a node that can move anonymous volumes.
 	if a.StartedAt.IsZero() || w.Index.Anonymous[a.Key.Pin()].Exists() && w.Node(a.Owner()).MovesAnonymous {
 		return nil, nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// PlannedSlots lists, for a dry run, the slots that j wants and what would happen to each: "keep", "move" or "create".
+// PlannedSlots lists the job's wanted slots for a dry run, each with the action that would be taken: "keep", "move" or "create".
 func PlannedSlots(w *world.World, j *record.Job) []api.PlanSlot {
 	var out []api.PlanSlot
 	for i := range w.Wanted(j) {
@@ -35,7 +35,8 @@ func PlannedSlots(w *world.World, j *record.Job) []api.PlanSlot {
 	return out
 }
 
-// SlotsToStop lists, for a dry run, the slots that live nodes run for a job of that name and that j does not want.
+// SlotsToStop lists the tasks that a dry run of the job would stop. These are active tasks on live nodes that belong to another incarnation
+// of the job, or to a slot that is no longer wanted.
 func SlotsToStop(w *world.World, j *record.Job) []api.PlanSlot {
 	var out []api.PlanSlot
 	for k, a := range w.Index.Slots[j.Spec.Name] {
@@ -43,14 +44,16 @@ func SlotsToStop(w *world.World, j *record.Job) []api.PlanSlot {
 			out = append(out, api.PlanSlot{Task: k.String(), Action: "stop", From: a.Owner(), FromName: w.NameOf(a.Owner())})
 		}
 	}
+
+	// Compare lengths first, so that web.2 sorts before web.10.
 	slices.SortFunc(out, func(a, b api.PlanSlot) int {
 		return cmp.Or(cmp.Compare(len(a.Task), len(b.Task)), cmp.Compare(a.Task, b.Task))
 	})
 	return out
 }
 
-// FillPlan writes the result of a dry auction into job.Plan: which node would take each slot that is created or moved, or why
-// none would.
+// FillPlan writes the result of a dry-run auction into job.Plan. Each slot to be created or moved gets the node that would take it, or the
+// reason why no node would.
 func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 	bySlot := map[string]*api.PlanSlot{}
 	for i := range job.Plan.Slots {
@@ -71,7 +74,7 @@ func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 		}
 	}
 
-	for _, left := range result.Unplaced {
-		bySlot[name(left.Slot)].Reason = left.Why
+	for _, unplaced := range result.Unplaced {
+		bySlot[name(unplaced.Slot)].Reason = unplaced.Why
 	}
 }

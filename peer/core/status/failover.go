@@ -8,15 +8,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// FailsOver reports whether slot k of j, whose data are on a node that is away, will go on with a replica without a user's decision.
+// FailsOver reports whether a slot whose data is on an unreachable node will fail over to a copy automatically.
 func FailsOver(w *world.World, j *record.Job, k record.SlotKey) bool {
+	// If the slot is tied to another slot's data, that slot decides.
 	if h := w.AbsentHolders(j, k); h != nil && h.DataOf != (record.SlotKey{}) {
 		j, k = w.Job(h.DataOf.Job), h.DataOf
 	}
 	return !j.Lifecycle().AtMostOnce && WhyNoFailoverYet(w, j, k).Is(reason.FailsOver)
 }
 
-// whyAllRefuse says that no node with a usable replica of the named volume can run slot k, or returns nil.
+// whyAllRefuse returns a reason if every node with a usable copy of the named volume refuses to run the slot. The reason describes the last
+// such node. It returns nil if any of these nodes accepts, or if there is no usable copy.
 func whyAllRefuse(w *world.World, k record.SlotKey, name string) (why *reason.Reason) {
 	for _, v := range w.Volumes(name) {
 		if !v.IsReplica() || v.Damaged || !w.IsReachable(v) {

@@ -11,11 +11,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// History lists the known versions of j as users see them, newest first.
+// History returns the API representation of the job's known versions, newest first.
 func History(w *world.World, j *record.Job) []api.Generation {
-	all := versionsOf(w, j)
-	out := make([]api.Generation, 0, len(all))
-	for i, v := range all {
+	versions := versionsOf(w, j)
+	out := make([]api.Generation, 0, len(versions))
+	for i, v := range versions {
 		spec := v.AsRead()
 		g := api.Generation{
 			Generation: spec.Generation, ETag: spec.ETag, ID: spec.ID, Time: spec.UpdatedAt,
@@ -23,14 +23,14 @@ func History(w *world.World, j *record.Job) []api.Generation {
 			State: "replaced", Changed: []string{},
 		}
 
-		back := rollbackFrom(all[:i], v)
+		rollback := rollbackFrom(versions[:i], v)
 		switch {
 		case v.Job == j:
 			g.State = "current"
 		case v.Void:
 			g.State = "void"
-		case back != nil:
-			g.State, g.Reason = "failed", back.Why
+		case rollback != nil:
+			g.State, g.Reason = "failed", rollback.Why
 		case v.Spec.Update.Canary > 0:
 			g.State = "canary"
 		}
@@ -41,39 +41,40 @@ func History(w *world.World, j *record.Job) []api.Generation {
 			g.Reason = fmt.Sprintf("version %d failed: %s", v.Rollback.From, v.Rollback.Why)
 		}
 
-		if i+1 < len(all) {
-			g.Changed = changedFields(all[i+1].Job, v.Job)
+		if i+1 < len(versions) {
+			g.Changed = changedFields(versions[i+1].Job, v.Job)
 		}
-		g.Unproven = g.State == "replaced" && isUnproven(j, all, i)
+		g.Unproven = g.State == "replaced" && isUnproven(j, versions, i)
 		out = append(out, g)
 	}
 	return out
 }
 
-// isUnproven reports whether all[i] is newer than the last working version of j, and its task template differs from both that version
-// and the current one.
-func isUnproven(j *record.Job, all []index.Version, i int) bool {
-	good := slices.IndexFunc(all, func(v index.Version) bool {
+// isUnproven reports whether the job version at index i is not known to have worked. That is the case if it is newer than the last working
+// version, and its task template differs from both that version and the current one. The versions are sorted newest first.
+func isUnproven(j *record.Job, versions []index.Version, i int) bool {
+	// The last working version is the one that a rollback restored, or else the job's Previous version.
+	lastWorking := slices.IndexFunc(versions, func(v index.Version) bool {
 		if j.Rollback != nil {
 			return v.Job != j && v.Hash == j.Hash
 		}
 		return j.Previous != nil && v.ETag == j.Previous.ETag
 	})
-	if good <= i {
+	if lastWorking <= i {
 		return false
 	}
 
-	tasks := all[i].Spec.TemplateHash(0)
-	return tasks != all[good].Spec.TemplateHash(0) && tasks != j.Spec.TemplateHash(0)
+	template := versions[i].Spec.TemplateHash(0)
+	return template != versions[lastWorking].Spec.TemplateHash(0) && template != j.Spec.TemplateHash(0)
 }
 
-// Version returns the version of j whose ETag or generation number is which, or nil if it is not known.
-func Version(w *world.World, j *record.Job, which string) *api.Job {
+// Version returns the job version identified by an ETag or a generation number, or nil if no such version is known.
+func Version(w *world.World, j *record.Job, ref string) *api.Job {
 	for _, v := range versionsOf(w, j) {
-		if which == v.ETag || which == strconv.FormatUint(v.Version(), 10) && !v.Void {
+		if ref == v.ETag || ref == strconv.FormatUint(v.Version(), 10) && !v.Void {
 			spec := v.AsRead()
 			if v.Job != j {
-				spec.Update.Canary = 0 // a rollback to this version must not wait
+				spec.Update.Canary = 0 // a rollback to this version must not pause at canaries
 			}
 			return spec
 		}
@@ -81,7 +82,7 @@ func Version(w *world.World, j *record.Job, which string) *api.Job {
 	return nil
 }
 
-// versionsOf lists the known versions of the job whose current record is cur, newest first.
+// versionsOf lists the known versions of a job, newest first, given its current record.
 func versionsOf(w *world.World, cur *record.Job) []index.Version {
 	all := []index.Version{{Job: cur}}
 	for _, v := range w.Index.Versions.Of[cur.Spec.Name] {
@@ -90,6 +91,7 @@ func versionsOf(w *world.World, cur *record.Job) []index.Version {
 		}
 	}
 
+	// The current record embeds the previous version. Add it if the history does not have it.
 	if prev := cur.Previous; prev != nil && !slices.ContainsFunc(all, func(v index.Version) bool { return v.ETag == prev.ETag }) {
 		old := &record.Job{Spec: prev.Spec(), UpdatedAt: prev.UpdatedAt, ETag: prev.ETag, Hash: prev.Template}
 		old.Stamp.Major = uint64(prev.CreatedAt.UnixMilli())
@@ -101,7 +103,7 @@ func versionsOf(w *world.World, cur *record.Job) []index.Version {
 	return all
 }
 
-// specWithHash returns the version of j whose tasks have that template hash, or the current version if no such one is
+// specWithHash returns the spec of the job version with the given template hash. It falls back to the current spec if no such version is
 // known.
 func specWithHash(w *world.World, j *record.Job, hash string) api.Job {
 	if !j.Removed {
@@ -114,7 +116,7 @@ func specWithHash(w *world.World, j *record.Job, hash string) api.Job {
 	return j.Spec
 }
 
-// rollbackFrom returns the rollback that undid the version v of a job, if one of the newer versions records it, or nil.
+// rollbackFrom searches the newer versions of a job for the rollback that undid the given version. It returns nil if there is none.
 func rollbackFrom(newer []index.Version, v index.Version) *record.Rollback {
 	for _, n := range newer {
 		if n.Rollback != nil && n.Rollback.From == v.Version() && n.Incarnation() == v.Incarnation() {
@@ -124,7 +126,7 @@ func rollbackFrom(newer []index.Version, v index.Version) *record.Rollback {
 	return nil
 }
 
-// changedFields names what differs between two versions of a job.
+// changedFields returns the names of the fields that differ between two versions of a job.
 func changedFields(a, b *record.Job) []string {
 	out := a.Spec.Differs(b.Spec)
 	if a.Stopped != b.Stopped {

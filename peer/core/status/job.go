@@ -13,10 +13,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Job returns j as users see it, with its status and its coordinator.
+// Job returns the API representation of the job, including its status and its coordinator.
 func Job(w *world.World, j *record.Job) api.Job {
 	out := *j.AsRead()
-	// The result must share nothing with j.
+
+	// The result must not share memory with the record.
 	out.Command = slices.Clone(out.Command)
 	out.Env = maps.Clone(out.Env)
 	out.Labels = maps.Clone(out.Labels)
@@ -25,8 +26,8 @@ func Job(w *world.World, j *record.Job) api.Job {
 	return out
 }
 
-// OfJob returns the status of j: what [api.Job.StatusOf] makes of its tasks, and why the job is not as wanted. If one task
-// has failed and another waits, the reason is that of the failure.
+// OfJob computes the job's status from its tasks, using [api.Job.StatusOf], and adds the reason why the job is not in its desired state.
+// The reason of a failed task takes precedence over the reason of a waiting task.
 func OfJob(w *world.World, j *record.Job) *api.Status {
 	switch {
 	case j.Removed:
@@ -40,19 +41,22 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 	}
 
 	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
-	var failed, waits *reason.Reason
-	if j.Lifecycle().AtMostOnce { // in a job that version 0.1.0 stored, tasks are replaced despite the policy
+	var whyFailed, whyWaiting *reason.Reason
+
+	// Apply the restart policy only to at-most-once jobs. In a job stored by release 0.1.0, tasks are replaced despite the policy.
+	if j.Lifecycle().AtMostOnce {
 		job.Restart = j.Spec.Restart
 	}
 
+	// While summarizing the tasks, remember the first reason for a failure and the first reason for waiting.
 	s := job.StatusOf(func(yield func(api.Task) bool) {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
 			t := taskSummary(w, j, k)
 			if job.Fails(t) {
-				failed = cmp.Or(failed, whyNotAsWanted(w, j, k, t.State))
-			} else if waits == nil {
-				waits = whyNotAsWanted(w, j, k, t.State)
+				whyFailed = cmp.Or(whyFailed, whyNotAsWanted(w, j, k, t.State))
+			} else if whyWaiting == nil {
+				whyWaiting = whyNotAsWanted(w, j, k, t.State)
 			}
 			if !yield(t) {
 				return
@@ -61,9 +65,9 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 	})
 
 	if j.HasCanaries() {
-		waits = cmp.Or(waits, reason.New(reason.CanariesWait, j.Spec.Name))
+		whyWaiting = cmp.Or(whyWaiting, reason.New(reason.CanariesWait, j.Spec.Name))
 	}
-	s.Reason = cmp.Or(failed, waits).String()
+	s.Reason = cmp.Or(whyFailed, whyWaiting).String()
 
 	showSchedule(w, j, &s)
 	if s.State == api.JobRunning && s.Running > 1 {
@@ -75,7 +79,7 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 	return &s
 }
 
-// taskSummary returns slot k of j as a task with only the fields that the status of its job depends on.
+// taskSummary returns a partial API task for the slot, with only the fields needed to compute the job's status.
 func taskSummary(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t := api.Task{State: TaskState(w, j, k), Serving: showOldInstance(w, k, w.Earlier(j, k))}
 	if a := w.Slots(k); a != nil {
@@ -90,8 +94,8 @@ func taskSummary(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	return t
 }
 
-// whyNotAsWanted says why the wanted slot k, whose task is in that state, is not as j wants it, as far as this node knows.
-// It returns nil if the slot is as wanted, or no reason is known.
+// whyNotAsWanted explains why a wanted slot is not in its desired state, given the current state of its task. It returns nil if the slot is
+// fine or this node knows no reason.
 func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
 	a := w.Slots(k)
 	var why *reason.Reason
@@ -104,11 +108,13 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 	case state == api.Complete, state == api.Running && a.IsCurrent(j):
 		return nil
 	case state == api.Running:
+		// The task is running an outdated version.
 		why = whyStays(w, j, k)
 		if why != nil {
 			return reason.New(reason.TaskIs, k, why)
 		}
 	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent:
+		// The task has used up its only attempt.
 		why = cmp.Or(whyAtMostOnce(w, j, k), reason.FromText(a.Reason))
 	case state == api.Failed:
 		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, whyNotRolledBack(w, j, a).String()))
@@ -124,8 +130,8 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 	return reason.New(reason.OfTask, k, why)
 }
 
-// whyNotRolledBack says that j is not rolled back although a, an attempt of its new version, has failed, because too many
-// members are away. It returns nil otherwise.
+// whyNotRolledBack returns a reason if the assignment is a failed update whose automatic rollback is blocked because too many members are
+// unreachable. Otherwise it returns nil.
 func whyNotRolledBack(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	updateFailed := a.State == api.Failed && a.Hash == j.Hash && a.Replaces != "" && !a.OnRebalanceTrial()
 	if !updateFailed || !j.MayRollBack() || w.SeesHalf() || w.SeesAllDataOf(j) {
@@ -135,12 +141,13 @@ func whyNotRolledBack(w *world.World, j *record.Job, a *record.Assignment) *reas
 	return reason.New(reason.NotRolledBack, alive, all, j.Spec.Name)
 }
 
-// showSchedule adds to s, the status of a job with a schedule, when its next run is due, when one was last skipped, and why
-// runs do not begin.
+// showSchedule adds the schedule details to a job's status: when the next run is due, when a run was last skipped, and why runs are not
+// starting. It does nothing for a job without an upcoming run.
 func showSchedule(w *world.World, j *record.Job, s *api.Status) {
 	if j.Removed || j.Stopped || j.Due.IsZero() {
 		return
 	}
+
 	s.NextRun, s.SkippedRun = record.TimeOrNil(j.Due), record.TimeOrNil(j.Timer.Skipped)
 	switch {
 	case !j.Lifecycle().AtMostOnce:
@@ -148,14 +155,15 @@ func showSchedule(w *world.World, j *record.Job, s *api.Status) {
 			s.Reason = reason.Join(s.Reason, w.Stale.String())
 		}
 	case w.IsDue(j) && !w.Node(j.Awarder.Node).IsAwarderOf(j):
+		// Only one node, the awarder, may start the runs of an at-most-once job, and that node is unavailable.
 		s.Reason = reason.New(reason.RunsAwarderAway, w.NameOf(j.Awarder.Node)).String()
 	case j.Awarder.Node == w.Self && w.Clock == world.ClockWrong:
 		s.Reason = reason.New(reason.RunsClockWrong, w.NameOf(w.Self)).String()
 	}
 }
 
-// CountStates adds the wanted slots of j to states, by the state of their tasks. A slot that an old instance serves counts as
-// running.
+// CountStates increments the counter for the task state of each of the job's wanted slots. A slot that is still served by an old instance
+// counts as running.
 func CountStates(w *world.World, j *record.Job, states map[api.TaskState]int) {
 	for i := range w.Wanted(j) {
 		t := taskSummary(w, j, j.Slot(i))
@@ -166,7 +174,7 @@ func CountStates(w *world.World, j *record.Job, states map[api.TaskState]int) {
 	}
 }
 
-// CountHealth adds the running tasks of j that have health checks to health, by their health.
+// CountHealth increments the counter for the health status of each of the job's running tasks. Tasks without health checks are not counted.
 func CountHealth(w *world.World, j *record.Job, health map[runtime.Health]int) {
 	for i := range w.Wanted(j) {
 		if k := j.Slot(i); TaskState(w, j, k) == api.Running {
@@ -189,7 +197,7 @@ func CheckReadable(w *world.World, name string) error {
 		WithHint("upgrade this node, or connect to a node with the newer version of orch")
 }
 
-// UnreadableJobs returns a sentence for each job that this node cannot read, in no order.
+// UnreadableJobs returns a message for each job that this node cannot read. The result is unordered.
 func UnreadableJobs(w *world.World) (why []string) {
 	for name, u := range w.Index.Unreadable {
 		why = append(why, fmt.Sprintf("cannot read job %s, written by node %s, and does not manage its tasks: %v",

@@ -11,7 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// showMigration adds to t how a user's move stands for those volumes of slot k of j on whose nodes it has no attempt.
+// showMigration adds the progress or the error of a user-requested volume move to the API task. It covers only the slot's volumes on
+// engines where the slot has no active task.
 func showMigration(w *world.World, t *api.Task, j *record.Job, k record.SlotKey) {
 	var sending *reason.Reason
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
@@ -32,16 +33,17 @@ func showMigration(w *world.World, t *api.Task, j *record.Job, k record.SlotKey)
 	}
 }
 
-// HomeAfterMove returns the node that t shows once its volumes have migrated to the node to. A task that does not
-// start shows the first node of that engine.
-func HomeAfterMove(w *world.World, t api.Task, to api.NodeID) api.NodeID {
+// HomeAfterMove returns the node that the task will show as its home once its volumes have migrated to the target node. Several nodes can
+// share an engine, so a stopped or completed task shows the first node of the target's engine.
+func HomeAfterMove(w *world.World, t api.Task, target api.NodeID) api.NodeID {
 	if t.Desired != "stopped" && t.State != api.Complete {
-		return to
+		return target
 	}
-	return w.NodesWith(&record.Volume{Node: to, Key: record.VolumeKey{Engine: w.Node(to).Engine()}})[0]
+	return w.NodesWith(&record.Volume{Node: target, Key: record.VolumeKey{Engine: w.Node(target).Engine()}})[0]
 }
 
-// volumesToEvacuate returns the volumes for which the drain or the leave of n waits. A drain waits for none after its deadline.
+// volumesToEvacuate returns the volumes that must move off the node before it can finish draining or leaving. It returns nil once the drain
+// deadline has passed.
 func volumesToEvacuate(w *world.World, n *world.Node) []*record.Volume {
 	if !n.Alive || !n.Moving() || w.IsDrainOver(n) {
 		return nil
@@ -49,7 +51,8 @@ func volumesToEvacuate(w *world.World, n *world.Node) []*record.Volume {
 	return policy.Moves(w).NeededOn(n.ID)
 }
 
-// whyNotEmpty returns [api.Node.Stays] for n. Tasks say themselves why they stay.
+// whyNotEmpty explains which volumes are stuck on a draining or leaving node, for [api.Node.Stays]. It returns nil while any of these
+// volumes is still moving. Volumes with an active task are skipped, because the task reports its own reason.
 func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
 	active := func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }
 	for _, v := range volumesToEvacuate(w, n) {
@@ -67,23 +70,25 @@ func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
 	return all
 }
 
-// whyVolumeStays says why the primary v, which slot k needs, does not leave n. It returns nil if v is on its way.
+// whyVolumeStays explains why a primary volume, which the given slot needs, is not moving off the node. It returns nil if nothing blocks
+// the move.
 func whyVolumeStays(w *world.World, n *world.Node, v *record.Volume, k record.SlotKey) *reason.Reason {
-	g, j := policy.Moves(w).GroupAt(v), w.Index.Jobs[k.Job]
-	starts := w.Wants(j, k.Slot) && w.Condition(j, k) == world.Unserved
+	group, j := policy.Moves(w).GroupAt(v), w.Index.Jobs[k.Job]
+	awaitsStart := w.Wants(j, k.Slot) && w.Condition(j, k) == world.Unserved
 	switch {
 	case policy.Moves(w).WhyNotSendable(v) != nil:
 		return reason.New(reason.CopyByHand, policy.Moves(w).WhyNotSendable(v), k)
-	case len(g.Volumes) == 0 && !starts:
+	case len(group.Volumes) == 0 && !awaitsStart:
 		return reason.New(reason.NotUsedYet, k.Job)
-	case !n.MovesByVolume && v.MigrateTo == "" && !starts:
+	case !n.MovesByVolume && v.MigrateTo == "" && !awaitsStart:
 		return reason.New(reason.UpgradeToMove, w.NameOf(n.ID))
 	}
-	return cmp.Or(policy.Moves(w).WhyGroupStays(g, v.MigrateTo), reason.FromText(v.MigrationError))
+	return cmp.Or(policy.Moves(w).WhyGroupStays(group, v.MigrateTo), reason.FromText(v.MigrationError))
 }
 
-// WhyStuck says why the primary v does not leave its node, although a user has moved it or the node drains or leaves. It also
-// returns a slot that needs v. The reason is nil if v is on its way, need not leave, or has a task there.
+// WhyStuck explains why a primary volume is not leaving its node, even though a user has moved it or the node is draining or leaving. It
+// also returns a slot that needs the volume. The reason is nil if the volume is moving, does not have to move, or is used by a task on that
+// node.
 func WhyStuck(w *world.World, v *record.Volume) (k record.SlotKey, why *reason.Reason) {
 	n := w.Node(w.NodeOfVolume(v))
 	if !n.Up() || v.MigrateTo == "" && !n.Moving() {

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Node returns n as users see it, except for whether this node is connected to it.
+// Node returns the API representation of the node. It does not fill in whether the local node is connected to it.
 func Node(w *world.World, n *world.Node) api.Node {
 	out := api.Node{
 		ID: n.ID, ShortID: n.ID.Short(), Name: n.Name, Self: n.ID == w.Self,
@@ -47,6 +47,7 @@ func Node(w *world.World, n *world.Node) api.Node {
 		out.GPUs = n.Record.GPUs
 	}
 
+	// The last reported task count and free capacity of an unreachable node are out of date.
 	if !n.Alive && !n.Left {
 		out.SeenAt = n.Since.UTC()
 		out.Tasks = 0
@@ -58,7 +59,8 @@ func Node(w *world.World, n *world.Node) api.Node {
 	return out
 }
 
-// OfNode returns the status of n that users see, such as ready, draining or failed.
+// OfNode returns the node's user-visible status, such as ready, draining or failed. A node counts as drained only when it has no tasks and
+// no volumes left to move.
 func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
@@ -75,7 +77,7 @@ func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	return api.NodeFailed
 }
 
-// driverFault says which drivers of n do not work, why, and since when. It returns "" if all work.
+// driverFault returns the node's driver error, with the time of the earliest failure if known. It returns "" if all drivers work.
 func driverFault(n *world.Node) string {
 	var first time.Time
 	for _, since := range n.LostDrivers {
@@ -89,7 +91,7 @@ func driverFault(n *world.Node) string {
 	return fmt.Sprintf("%s (since %s)", n.Fault, first.UTC().Format(time.RFC3339))
 }
 
-// TasksOn counts the wanted slots that the node id owns and whose attempts have not ended.
+// TasksOn counts the wanted tasks that are assigned to the given node and have not exited.
 func TasksOn(w *world.World, id api.NodeID) (count int) {
 	for _, j := range w.Jobs {
 		for i := range w.Wanted(j) {
@@ -101,7 +103,7 @@ func TasksOn(w *world.World, id api.NodeID) (count int) {
 	return count
 }
 
-// Disk returns the disk of a node as users see it, or nil if the node is not alive or does not say.
+// Disk returns the API representation of the node's disk usage, or nil if the node is not alive or does not report it.
 func Disk(n *world.Node) *api.Disk {
 	if !n.Alive || n.DiskSize == 0 && n.Shortage == "" {
 		return nil
@@ -109,25 +111,25 @@ func Disk(n *world.Node) *api.Disk {
 	return &api.Disk{Size: n.DiskSize, Free: n.DiskFree, Full: n.Shortage != ""}
 }
 
-// MatchesNodeExactly reports whether want, which a user typed, is the name, the id or the short id of a node.
-func MatchesNodeExactly(want string, id api.NodeID, name string) bool {
-	return want == name || want == string(id) || want == id.Short()
+// MatchesNodeExactly reports whether the user's query equals the node's name, id or short id.
+func MatchesNodeExactly(query string, id api.NodeID, name string) bool {
+	return query == name || query == string(id) || query == id.Short()
 }
 
-// MatchesNode reports whether want, which a user typed, names a node exactly or is a prefix of its id, with or without the
-// characters that all ids begin with.
-func MatchesNode(want string, id api.NodeID, name string) bool {
-	const common = 8
-	if MatchesNodeExactly(want, id, name) {
+// MatchesNode reports whether the user's query matches the node exactly or is a prefix of its id. The query may include or omit the leading
+// characters that all node ids share.
+func MatchesNode(query string, id api.NodeID, name string) bool {
+	const sharedLen = 8
+	if MatchesNodeExactly(query, id, name) {
 		return true
 	}
-	if len(id) <= common || want == "" {
+	if len(id) <= sharedLen || query == "" {
 		return false
 	}
-	return len(want) >= common && strings.HasPrefix(string(id), want) || strings.HasPrefix(string(id[common:]), want)
+	return len(query) >= sharedLen && strings.HasPrefix(string(id), query) || strings.HasPrefix(string(id[sharedLen:]), query)
 }
 
-// SnapWarning says that the named node has Docker from snap, and what to do.
+// SnapWarning returns the warning, with advice, for a node whose Docker was installed from snap.
 func SnapWarning(node string) string {
 	return "node " + node + " uses Docker from snap, which cannot start containers with no-new-privileges " +
 		"or access the agent's files, so tasks fail there. " +

@@ -5,8 +5,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Pending is what the coordinator of a job tells other nodes about a slot that no node has, or that stays on its node
-// because no other takes it.
+// Pending is the explanation that a job's coordinator gives other nodes for a slot that is unplaced, or that stays on its node because no
+// other node accepts it.
 type Pending struct {
 	Why       string `json:"why"`             // why the slot is unserved, or stays
 	AuctionID string `json:"sheet"`           // the id of the auction in which no node took the slot
@@ -14,11 +14,11 @@ type Pending struct {
 	Soon      string `json:"soon,omitempty"`  // in place of Why: what is being done before the attempt is replaced
 	// Code is the code of Soon, or of Why if the slot is unserved. Releases up to 0.3.0 send none.
 	Code api.ReasonCode `json:"code,omitempty"`
-	// Stale says that the slot waits since the view of the coordinator is not current.
+	// Stale is set if the slot is waiting because the coordinator's view of the cluster is out of date.
 	Stale bool `json:"stale,omitempty"`
 }
 
-// Sentence returns p as a sentence about the named task, for the reason of its job, or "" if p has no Why.
+// Sentence formats the explanation as a sentence about the named task, for use in the job's status. It returns "" if Why is empty.
 func (p Pending) Sentence(task string) string {
 	switch {
 	case p.Why == "":
@@ -32,8 +32,8 @@ func (p Pending) Sentence(task string) string {
 // maxPending is the most slots that a coordinator reports in one response.
 const maxPending = 1000
 
-// PendingOf returns what this node, as the coordinator of that incarnation of a job, knows of the slots that are unserved
-// or stay where they should not, by slot number.
+// PendingOf explains, by slot number, why slots of the given job incarnation are unplaced or have not been moved or updated yet. It is
+// called on the job's coordinator, which remembers the results of the auctions. The result has at most maxPending entries.
 func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 	out := map[int]Pending{}
 	j := w.Index.Jobs[job]
@@ -43,16 +43,17 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
-		m := w.Memory[k]
-		if m == nil || len(out) >= maxPending {
+		memory := w.Memory[k]
+		if memory == nil || len(out) >= maxPending {
 			continue
 		}
 
+		// A Vacancy describes an unplaced slot. A Stay describes a running task that is waiting to be replaced.
 		stale := w.WhySlotStale(j, k) != nil
-		if m.Vacancy != nil && (m.Vacancy.AuctionID != "" || m.Vacancy.Why != "" || stale) {
+		if memory.Vacancy != nil && (memory.Vacancy.AuctionID != "" || memory.Vacancy.Why != "" || stale) {
 			why := WhyWaits(w, j, k)
-			out[i] = Pending{Why: why.String(), Code: why.Kind().Public(), AuctionID: m.Vacancy.AuctionID, Stale: stale}
-		} else if m.Stay == (world.Stay{}) {
+			out[i] = Pending{Why: why.String(), Code: why.Kind().Public(), AuctionID: memory.Vacancy.AuctionID, Stale: stale}
+		} else if memory.Stay == (world.Stay{}) {
 			continue
 		} else if why := whyStays(w, j, k); why != nil {
 			out[i] = Pending{Why: why.String(), Epoch: w.Slots(k).Epoch()}
@@ -63,8 +64,8 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 	return out
 }
 
-// PendingReason returns the reason to show for a job: what its coordinator says of the pending slot with the lowest number, or
-// "".
+// PendingReason returns the reason to show for a job, which is the coordinator's explanation for its lowest pending slot. It returns "" if
+// no slot is pending.
 func PendingReason(job string, pending map[int]Pending) string {
 	first := -1
 	for slot := range pending {

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// WhyFailedOver says that slot k of j runs where it does because a quorum promoted the replica there, and from which node.
-// It returns nil if there was no such failover.
+// WhyFailedOver describes the automatic failover that moved the slot: the new node, the votes, and the former node. It returns nil if no
+// quorum has promoted a copy of the slot's data.
 func WhyFailedOver(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	primary := w.PromotedVolume(j, k)
 	if primary == nil || primary.Failover.Agreed == 0 {
@@ -24,8 +24,8 @@ func WhyFailedOver(w *world.World, j *record.Job, k record.SlotKey) *reason.Reas
 	return reason.New(reason.FailedOver, w.NameOf(w.NodesWith(primary)[0]), f.Agreed, f.Of, w.NameOf(f.Node))
 }
 
-// whyDataOlder says that slot k of j works with a promoted replica, and where the later writes to the old primary are. It
-// returns nil if no such writes are known.
+// whyDataOlder warns that the slot runs on a promoted copy that lacks the last writes to the former primary, and explains where those
+// writes are. It returns nil if no such writes are known.
 func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	primary := w.PromotedVolume(j, k)
 	if primary == nil {
@@ -38,6 +38,7 @@ func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 		return reason.New(reason.LaterKept, failover.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
 	}
 
+	// The writes have not been set aside, but may still be on a former primary that was seen alive after the snapshot.
 	for _, v := range w.Volumes(primary.Key.Name) {
 		if v.AwaitsDemotion && v.Key.Engine == failover.Engine && failover.Seen.After(failover.SnapshotTime) {
 			missing := failover.Seen.Sub(failover.SnapshotTime).Round(time.Second)
@@ -47,10 +48,11 @@ func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 	return nil
 }
 
-// divergedVolume returns the name of the volume in which the old primary of a volume has kept its diverged data since the
-// failover, or "".
+// divergedVolume returns the name of the volume in which the former primary preserved its unreplicated writes after the failover. It
+// returns "" if there is no such volume.
 func divergedVolume(w *world.World, volume string, failover *record.Failover) string {
-	if name := policy.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 { // as version 0.3.0 names it
+	// First try the name that release 0.3.0 uses.
+	if name := policy.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 {
 		return name
 	}
 
@@ -65,8 +67,8 @@ func divergedVolume(w *world.World, volume string, failover *record.Failover) st
 	return ""
 }
 
-// whyPrimaryLost says that the node with the primary of a volume of slot k of j has recorded its loss, and what a user can
-// do. It returns nil if that node has all its volumes, or is away.
+// whyPrimaryLost returns a reason, with recovery advice, if the primary of one of the slot's volumes is recorded as lost. It returns nil if
+// no primary is lost or the affected node is unreachable.
 func whyPrimaryLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if primary := w.PrimaryOf(name); primary != nil && primary.Lost && w.IsReachable(primary) {
@@ -76,46 +78,48 @@ func whyPrimaryLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Rea
 	return nil
 }
 
-// hasReplicas reports whether a volume of slot k of j has a replica.
+// hasReplicas reports whether any of the slot's volumes has a copy.
 func hasReplicas(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
 		return slices.ContainsFunc(w.Volumes(name), (*record.Volume).IsReplica)
 	})
 }
 
-// whySpare says that the replica v, which a list of volumes has as shown, can be removed: enough others have a longer
-// history, and are current. It returns nil otherwise, and while anything is wrong with the primary or the replication,
-// since v may then have data that no other machine has.
-func whySpare(w *world.World, v *record.Volume, shown api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
+// whySpare returns advice that a volume copy can be removed, because no copies are wanted or enough other copies are current and have a
+// longer history. It takes the copy's record, its entry in a volume listing, and the whole listing.
+//
+// It returns nil if the copy is needed. That includes any problem with the primary or with replication, since the copy may then hold data
+// that no other node has.
+func whySpare(w *world.World, v *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
 	if !v.IsReplica() || w.LacksPrimary(v.Key.Name) {
 		return nil
 	}
 
-	// Without a healthy primary, or after a failover to an older snapshot, v may hold the newest data.
+	// Without a healthy primary, or after a failover to an older snapshot, this copy may hold the newest data.
 	primary := w.PrimaryOf(v.Key.Name)
-	if primary == nil || primary.Lost || !w.IsReachable(primary) || isAheadOfFailover(shown.Shows, primary.Failover) {
+	if primary == nil || primary.Lost || !w.IsReachable(primary) || isAheadOfFailover(entry.Shows, primary.Failover) {
 		return nil
 	}
 
-	// While replication fails, the other replicas cannot be trusted to replace v.
-	g := policy.Replicas(w).CopyGroupOf(v.Key.Name)
-	for _, k := range g.Slots {
+	// While replication is failing, the other copies cannot be trusted to replace this one.
+	group := policy.Replicas(w).CopyGroupOf(v.Key.Name)
+	for _, k := range group.Slots {
 		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
 			return nil
 		}
 	}
 
-	switch wanted := policy.Replicas(w).Wanted(g.Volumes...); {
+	switch wanted := policy.Replicas(w).Wanted(group.Volumes...); {
 	case wanted == 0:
-		return reason.New(reason.ReplicaUnwanted, v.Key.Name, shown.NodeName)
-	case countBetter(w, v, dueTime(w, primary, shown.Shows), list) >= wanted:
-		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, shown.NodeName)
+		return reason.New(reason.ReplicaUnwanted, v.Key.Name, entry.NodeName)
+	case countBetter(w, v, dueTime(w, primary, entry.Shows), list) >= wanted:
+		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, entry.NodeName)
 	}
 	return nil
 }
 
-// whyIrreplaceable says that v, whose snapshot time may be nil, is an old primary that has had no update since its failover. It returns
-// nil for any other record.
+// whyIrreplaceable returns a warning if the volume is a former primary that has not been updated since the failover, and so may hold writes
+// that exist nowhere else. Otherwise it returns nil. The snapshot time may be nil.
 func whyIrreplaceable(v *record.Volume, snapshot *time.Time) *reason.Reason {
 	if !v.MayHaveLateWrites(snapshot) {
 		return nil
@@ -123,30 +127,32 @@ func whyIrreplaceable(v *record.Volume, snapshot *time.Time) *reason.Reason {
 	return reason.New(reason.LateWrites)
 }
 
-// whyOutdated advises to upgrade the node that has v, a primary or a replica, if its release puts data at risk. Otherwise it returns nil.
-func whyOutdated(w *world.World, v *record.Volume, shown api.VolumeCopy) *reason.Reason {
-	n := w.Node(shown.Node)
+// whyOutdated returns advice to upgrade the node that stores a primary or a copy, if that node's release puts the data at risk. Otherwise
+// it returns nil.
+func whyOutdated(w *world.World, v *record.Volume, entry api.VolumeCopy) *reason.Reason {
+	n := w.Node(entry.Node)
 	switch {
 	case !n.Up():
 		return nil
-	case !n.SetsAside && (shown.Used || shown.Copy):
-		return reason.New(reason.UpgradeNode, shown.NodeName)
-	case !n.MovesByVolume && shown.Used && len(policy.Replicas(w).CopyGroupOf(v.Key.Name).Volumes) > 1:
-		// Version 0.4.0 completes a group without asking the replica's node, with a stamp that beats [record.Overruling].
-		return reason.New(reason.UpgradeToYield, shown.NodeName)
+	case !n.SetsAside && (entry.Used || entry.Copy):
+		// The node's release overwrites diverged data instead of preserving it.
+		return reason.New(reason.UpgradeNode, entry.NodeName)
+	case !n.MovesByVolume && entry.Used && len(policy.Replicas(w).CopyGroupOf(v.Key.Name).Volumes) > 1:
+		// Release 0.4.0 completes a volume group without consulting the copy's node, using a stamp that beats [record.Overruling].
+		return reason.New(reason.UpgradeToYield, entry.NodeName)
 	}
 	return nil
 }
 
-// isAheadOfFailover reports whether a replica with that snapshot time has later writes to the old primary than the replica that a failover
-// has promoted. Both arguments may be nil.
+// isAheadOfFailover reports whether a copy with the given snapshot time contains writes to the former primary that the promoted copy lacks.
+// Both arguments may be nil.
 func isAheadOfFailover(snapshot *time.Time, f *record.Failover) bool {
 	return snapshot != nil && f != nil && snapshot.After(f.SnapshotTime) && !snapshot.After(f.At)
 }
 
-// dueTime returns the oldest snapshot time that a replica may have in order to replace a replica with the given snapshot, which may be
-// nil. The substitute must be at least as new, up to date, and taken from the current primary: a former primary may have been rolled
-// back, so its later snapshots can hold older data.
+// dueTime returns the oldest snapshot time that another copy may have in order to replace a copy with the given snapshot, which may be nil.
+// The substitute must be at least as new, up to date, and taken from the current primary: a former primary may have been rolled back, so
+// its later snapshots can hold older data.
 func dueTime(w *world.World, primary *record.Volume, snapshot *time.Time) time.Time {
 	demand, _ := policy.Replicas(w).DemandOf(primary.Key.Name)
 	times := []time.Time{w.Now.Add(-demand.Patience())}
@@ -159,24 +165,24 @@ func dueTime(w *world.World, primary *record.Volume, snapshot *time.Time) time.T
 	return slices.MaxFunc(times, time.Time.Compare)
 }
 
-// countBetter counts the intact replicas in a list of volumes that are in reach, were made before v, and have no earlier snapshot time
-// than oldest.
-func countBetter(w *world.World, v *record.Volume, oldest time.Time, list []api.VolumeCopy) (count int) {
-	for _, shown := range list {
-		o := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
-		if shown.Name != v.Key.Name || !o.IsReplica() || o.Damaged {
+// countBetter counts the copies in a volume listing that could replace the given copy. Such a copy is undamaged, is reachable, was created
+// earlier, and has a snapshot no older than the cutoff.
+func countBetter(w *world.World, v *record.Volume, cutoff time.Time, list []api.VolumeCopy) (count int) {
+	for _, entry := range list {
+		other := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
+		if entry.Name != v.Key.Name || !other.IsReplica() || other.Damaged {
 			continue
 		}
-		asNew := shown.Shows != nil && !shown.Shows.Before(oldest)
-		if asNew && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
+		recentEnough := entry.Shows != nil && !entry.Shows.Before(cutoff)
+		if recentEnough && record.PrimaryFirst(other, v) < 0 && w.IsReachable(other) {
 			count++
 		}
 	}
 	return count
 }
 
-// whyUpgrade advises to upgrade a node of version 0.3.0 that has the primary or a replica of the data of slot k, since
-// that release overwrites diverged data. It returns nil if there is no such node.
+// whyUpgrade returns advice to upgrade if a node on release 0.3.0 stores the primary or a copy of the slot's data, because that release
+// overwrites diverged data. It returns nil if there is no such node.
 func whyUpgrade(w *world.World, k record.SlotKey) *reason.Reason {
 	for _, name := range w.GroupOf(k).Volumes {
 		for _, v := range w.Index.Volumes[name] {
@@ -188,8 +194,8 @@ func whyUpgrade(w *world.World, k record.SlotKey) *reason.Reason {
 	return nil
 }
 
-// faultOf returns the error with which the node of the replicated volume v keeps failing to work on it, as long as that
-// node is up and still tries, or "".
+// faultOf returns the recurring error recorded for a replicated volume, or "". The error is shown only while the volume's node is still
+// retrying: the node must be up, and the volume must be the primary or be awaiting demotion.
 func faultOf(w *world.World, v *record.Volume) string {
 	if v.Fault == "" || !w.Node(w.NodeOfVolume(v)).Up() || !v.AwaitsDemotion && v != w.PrimaryOf(v.Key.Name) {
 		return ""
@@ -200,7 +206,7 @@ func faultOf(w *world.World, v *record.Volume) string {
 	return v.Fault
 }
 
-// whyFaulty names the first volume of slot k of j on which some node keeps failing to work, with the error, or returns nil.
+// whyFaulty returns the first recurring error that a node has recorded for one of the slot's replicated volumes, or nil if there is none.
 func whyFaulty(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		for _, v := range w.Index.Volumes[name] {

@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Services lists the services of the cluster, sorted by project and name: every job but batch jobs, and which of its tasks
-// take connections. The lists of tasks, TCP ports and ingress ports in them are never nil.
+// Services lists the cluster's services, sorted by project and name, and shows which of their tasks accept connections. Every job other
+// than a batch job is a service. The Tasks, Ports and Ingress fields are never nil.
 func Services(w *world.World) []api.NamedService {
 	jobs := slices.DeleteFunc(w.Index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
 	ingress := record.IngressOwners(jobs)
@@ -39,30 +39,33 @@ func Services(w *world.World) []api.NamedService {
 		switch {
 		case strings.Contains(host, "."):
 			s.Hostname = host
-		case host != "" && host != s.Name: // as Docker has it
+		case host != "" && host != s.Name: // as in Docker, a short host name is also an alias
 			s.Aliases = append(slices.Clip(s.Aliases), host)
 		}
 		if j.ShouldRun() {
 			s.Networks = j.Spec.Networks()
 		}
 
+		// Fall back to the full job name if the short name is the name of another job in the project.
 		var reasons []string
 		if s.Name != s.Job && taken[name{s.Project, s.Name}] {
 			reasons = append(reasons, reason.New(reason.NameTaken, s.Name).String())
 			s.Name = s.Job
 		}
 
+		// The service's ports are the union of the ports of its ready tasks.
 		for _, t := range s.Tasks {
 			if t.Ready {
 				s.Ports = append(s.Ports, t.Ports...)
 				if len(t.UDPPorts) > 0 {
-					s.UDPPorts = t.UDPPorts // all that get datagrams have the same
+					s.UDPPorts = t.UDPPorts // all tasks that receive UDP have the same ports
 				}
 			}
 		}
 		slices.Sort(s.Ports)
 		s.Ports = slices.Compact(s.Ports)
 
+		// Only one job can own an ingress port. The other jobs that request it get a reason instead.
 		for _, p := range j.Spec.Ports {
 			if owner := ingress[p.Published]; p.Ingress() && owner == j {
 				s.Ingress = append(s.Ingress, currentIngress(w, j, p, s.Ports))
@@ -84,28 +87,29 @@ func Services(w *world.World) []api.NamedService {
 	return out
 }
 
-// currentIngress returns the ingress port p of j with the target to which it leads now. During an update that changes the
-// target, tasks of the previous version still listen on the old one. The ports of the ready tasks are in open.
-func currentIngress(w *world.World, j *record.Job, p api.Port, open []int) api.Port {
-	if slices.Contains(open, p.Target) || j.Previous == nil {
-		return p
+// currentIngress returns the mapping that is currently in effect for one of the job's ingress ports, given the ports that its ready tasks
+// listen on. During an update that changes the target port, it returns the previous version's mapping until a ready task listens on the new
+// target.
+func currentIngress(w *world.World, j *record.Job, port api.Port, openPorts []int) api.Port {
+	if slices.Contains(openPorts, port.Target) || j.Previous == nil {
+		return port
 	}
 
-	earlier := slices.IndexFunc(j.Previous.Ports, func(q api.Port) bool {
-		return q.Ingress() && q.Published == p.Published && slices.Contains(open, q.Target)
+	earlier := slices.IndexFunc(j.Previous.Ports, func(old api.Port) bool {
+		return old.Ingress() && old.Published == port.Published && slices.Contains(openPorts, old.Target)
 	})
 	updating := slices.ContainsFunc(SlotsToShow(w, j, false), func(k record.SlotKey) bool {
 		a := w.Slots(k)
 		return a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash)
 	})
 	if earlier < 0 || !updating {
-		return p
+		return port
 	}
 	return j.Previous.Ports[earlier]
 }
 
-// whyNoneReady says why none of the tasks of the service j takes connections. The reason of the first task is first.
-func whyNoneReady(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) *reason.Reason {
+// whyNoneReady explains why none of the service's tasks accepts connections, given the reason of its first task.
+func whyNoneReady(j *record.Job, tasks []api.ServiceTask, firstReason *reason.Reason) *reason.Reason {
 	switch {
 	case j.Stopped:
 		return reason.New(reason.JobStopped)
@@ -113,22 +117,23 @@ func whyNoneReady(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) 
 		return reason.New(reason.NoTasks)
 	case len(tasks) == 0:
 		return reason.New(reason.NoneRuns)
-	case first.Is(reason.NotListening), first.Is(reason.NetworkOwnerPorts):
-		return first // which is normal for a program that is only a client
+	case firstReason.Is(reason.NotListening), firstReason.Is(reason.NetworkOwnerPorts):
+		return firstReason // this is normal for a program that is only a client
 	}
-	return reason.New(reason.NobodyAnswers, tasks[0].Task, first)
+	return reason.New(reason.NobodyAnswers, tasks[0].Task, firstReason)
 }
 
-// serviceTasks lists the placed tasks of the service j by slot number, and returns why the first task takes no connections. A slot's old
-// instance is listed before its replacement, and takes all connections until the replacement is good. If no task is ready, tasks that
-// have never been healthy take connections too, because a health check may use its own service's name.
+// serviceTasks lists the service's placed tasks by slot number and marks the ones that accept connections. It also returns why the first
+// task accepts none. A slot's old instance is listed before its replacement, and gets all connections until the replacement has proved
+// healthy.
 func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
-	ready, early := false, []int{}
+	anyReady, fallbacks := false, []int{}
 	out = []api.ServiceTask{}
-	named := j.Spec.UDPPorts()
+	udpPorts := j.Spec.UDPPorts()
 
-	add := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
-		udp := named
+	// addTask lists one instance. It is ready if the caller gives no reason, its node accepts connections, and it has an open port.
+	addTask := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
+		udp := udpPorts
 		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // version 0.2.0 does not proxy UDP
 			udp = nil
 		}
@@ -149,7 +154,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 			Task: id.String(), Node: node, NodeName: w.NameOf(node),
 			Ports: record.ParsePorts(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String(),
 		})
-		ready = ready || why == nil
+		anyReady = anyReady || why == nil
 		if len(out) == 1 {
 			whyFirst = why
 		}
@@ -163,7 +168,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 
 		why := cmp.Or(whyClosed(j, a), a.WhyUnhealthy())
 		if e := w.Earlier(j, k); e != nil && !a.Good() {
-			add(k, e.Epoch, e.Node, e.Listens, nil)
+			addTask(k, e.Epoch, e.Node, e.Listens, nil)
 			if out[len(out)-1].Ready {
 				why = cmp.Or(why, reason.New(reason.NotProved))
 			}
@@ -171,19 +176,21 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 
 		if a.Accepted() && !a.State.Final() {
 			if opensEarly(w, j, a) {
-				early = append(early, len(out))
+				fallbacks = append(fallbacks, len(out))
 			}
-			add(k, a.Ran(), a.Owner(), a.Listens, why)
+			addTask(k, a.Ran(), a.Owner(), a.Listens, why)
 		}
 	}
 
-	for _, i := range early {
-		out[i].Ready = !ready
+	// If no task is ready, use the tasks that have never been healthy, because a health check may connect to its own service's name.
+	for _, i := range fallbacks {
+		out[i].Ready = !anyReady
 	}
 	return out, whyFirst
 }
 
-// avoidSilentNodes takes connections away from those tasks of j that are on silent nodes, provided that another one is ready.
+// avoidSilentNodes marks tasks as not ready if their node has stopped responding but has not been declared dead yet. It does so only if a
+// task on a responsive node is ready to take the connections.
 func avoidSilentNodes(w *world.World, j *record.Job, tasks []api.ServiceTask) {
 	isSilent := func(t api.ServiceTask) bool { return w.Node(t.Node).IsSilent() }
 	if !slices.ContainsFunc(tasks, func(t api.ServiceTask) bool { return t.Ready && !isSilent(t) }) {
@@ -201,16 +208,17 @@ func avoidSilentNodes(w *world.World, j *record.Job, tasks []api.ServiceTask) {
 	}
 }
 
-// opensEarly reports whether the attempt a, which has never been healthy, gets connections while no task of its service is
-// ready. Health checks that the node makes itself use no names, so with those a task waits until it is healthy.
+// opensEarly reports whether a task that has never been healthy may receive connections while its service has no ready task. This lets a
+// health check connect to its own service's name. Checks that the node performs itself use no names, so tasks with such checks must become
+// healthy first.
 func opensEarly(w *world.World, j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
 	awaitsHealth := whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero()
 	return awaitsHealth && open && w.Node(a.Owner()).TakesConnections() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
-// whyClosed says why the attempt a can get no connections even if its node is alive: it is stopping, does not run, or is
-// paused. It returns nil otherwise.
+// whyClosed explains why the assignment's task cannot accept connections even if its node is alive: the task is stopping, not running, or
+// paused. Otherwise it returns nil.
 func whyClosed(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case !j.Wants(a.Key.Slot), a.State == api.Stopping:

@@ -11,25 +11,26 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// ShouldReplace reports whether slot k of j is wanted and runs, but should move to another node or be updated to the job's
+// ShouldReplace reports whether the slot is wanted and has a running task that should move to another node or be updated to the job's
 // current version.
 func ShouldReplace(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return w.Wants(j, k.Slot) && shouldReplace(w, j, w.Slots(k))
 }
 
-// shouldReplace reports whether the attempt a, which may be nil, runs and is to be moved or updated.
+// shouldReplace reports whether the assignment's task is running and should be moved or updated. The assignment may be nil.
 func shouldReplace(w *world.World, j *record.Job, a *record.Assignment) bool {
 	return a != nil && a.State == api.Running && (!a.IsCurrent(j) || w.WhyMove(j, a) != nil)
 }
 
-// whyStays says why the task of slot k of j has not been moved or updated although it should be, as far as this node knows.
-// It returns nil otherwise.
+// whyStays explains why the slot's task has not been moved or updated even though it should be. It returns nil if the task does not need to
+// be replaced or this node knows no reason.
 func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	a, s := w.Slots(k), w.MemoryOf(k).Stay
+	a, stay := w.Slots(k), w.MemoryOf(k).Stay
 	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && shouldReplace(w, j, a) {
 		return reason.New(reason.StaysOnce)
 	}
 
+	// An up-to-date task may be held on its node by data or by the task whose network it joins.
 	live := a != nil && a.State.Live()
 	outdated := live && !a.IsCurrent(j)
 	if live && !outdated && w.Wants(j, k.Slot) {
@@ -38,6 +39,7 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 		}
 	}
 
+	// An outdated task may be waiting for a paused update, a missing secret, or data that is split across nodes.
 	if j.Spec.Update.Paused && outdated && w.Wants(j, k.Slot) {
 		return reason.New(reason.UpdatePaused, j.Spec.Name)
 	}
@@ -47,16 +49,18 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 		}
 	}
 
-	if s.Why == "" || !stayHolds(w, j, a, s) {
+	// Otherwise report the result of the last auction, if it still applies.
+	if stay.Why == "" || !stayHolds(w, j, a, stay) {
 		return nil
 	}
 	if !a.IsCurrent(j) {
-		return reason.New(reason.CannotReplace, s.Why)
+		return reason.New(reason.CannotReplace, stay.Why)
 	}
-	return reason.New(reason.CannotMove, s.Why)
+	return reason.New(reason.CannotMove, stay.Why)
 }
 
-// WhyDataApart says that the data of slot k of j lie on several nodes, so that none can take it, or returns nil.
+// WhyDataApart returns a reason if the slot's data is split across several nodes, so that no node can run the slot. Otherwise it returns
+// nil.
 func WhyDataApart(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if h := w.DataHolders(j, k); h != nil && len(h.Nodes) == 0 && h.Why.Is(reason.Both) {
 		return reason.New(reason.DataApart, h.Why, k)
@@ -64,8 +68,8 @@ func WhyDataApart(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 	return nil
 }
 
-// whyReplacedSoon says what another node is doing before it replaces the task of slot k of j, such as pulling the image, or
-// for whom this node waits first. It returns nil otherwise.
+// whyReplacedSoon explains what the replacement of the slot's task is waiting for. Either another node is still preparing, for example by
+// pulling the image, or this node must first catch up with other nodes. It returns nil if neither applies.
 func whyReplacedSoon(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if s := w.MemoryOf(k).Stay; s.Soon != "" && stayHolds(w, j, w.Slots(k), s) {
 		return reason.New(reason.ReplacedSoon, s.Soon)
@@ -76,54 +80,59 @@ func whyReplacedSoon(w *world.World, j *record.Job, k record.SlotKey) *reason.Re
 	return nil
 }
 
-// stayHolds reports whether s, the result of an earlier auction, still explains why the attempt a stays: neither the
-// attempt nor the job has changed since.
+// stayHolds reports whether the result of an earlier auction still explains why the task stays on its node. The task must still need
+// replacing, and neither the assignment nor the job may have changed since the auction.
 func stayHolds(w *world.World, j *record.Job, a *record.Assignment, s world.Stay) bool {
 	return shouldReplace(w, j, a) && w.Wants(j, a.Key.Slot) && a.Epoch() == s.Epoch && j.Hash == s.Hash
 }
 
-// whyDataStays says why data keeps the attempt a on its node, although that node drains or leaves or a user has moved the
-// slot. It returns nil otherwise.
+// whyDataStays explains why data keeps the task on its node, even though the node is draining or leaving or a user has moved the slot. It
+// returns nil if data does not block a move.
 func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	if why := whyNotMigrated(w, j, a); why != nil {
 		return why
 	}
 
-	h := w.Holders(j, a.Key)
-	if h == nil || !w.Node(a.Owner()).Moving() || !slices.Contains(w.EligibleHolders(h), a.Owner()) {
+	holders := w.Holders(j, a.Key)
+	if holders == nil || !w.Node(a.Owner()).Moving() || !slices.Contains(w.EligibleHolders(holders), a.Owner()) {
 		return nil
 	}
-	if h.Sidecar {
+	if holders.Sidecar {
 		return whySidecarStays(w, j, a)
 	}
 
-	of := cmp.Or(h.DataOf, a.Key)
-	why := cmp.Or(policy.Moves(w).WhyNotMigratable(jobOf(w, j, of), of), reason.Stored(a.MigrationError, a.MigrationKind))
+	// The data may belong to another slot that shares this task's network.
+	dataSlot := cmp.Or(holders.DataOf, a.Key)
+	why := cmp.Or(policy.Moves(w).WhyNotMigratable(jobOf(w, j, dataSlot), dataSlot), reason.Stored(a.MigrationError, a.MigrationKind))
 	if why == nil {
 		return nil // its node migrates the volumes, and the task follows them
 	}
-	if kind := why.Kind(); kind == reason.KindAdvisesMove || kind == reason.KindNoWholeCopy { // better advice than to copy the data by hand
+
+	// These reasons already contain better advice than copying the data by hand.
+	if kind := why.Kind(); kind == reason.KindAdvisesMove || kind == reason.KindNoWholeCopy {
 		return reason.New(reason.StaysSince, why)
 	}
-	return reason.New(reason.DataStays, h.Why, why, of.Job, of)
+	return reason.New(reason.DataStays, holders.Why, why, dataSlot.Job, dataSlot)
 }
 
-// whyNotMigrated says why the attempt a has not migrated to the node that a user has named, or returns nil.
+// whyNotMigrated returns the error that keeps the task's data from migrating to the node that a user has chosen, or nil. It ignores the
+// error while the task's node is down, so that an old error does not hide why the task is lost.
 func whyNotMigrated(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	to := policy.Moves(w).MigratesTo(j, a.Key)
-	if to == "" || a.MigrationError == "" || !w.Node(a.Owner()).Up() { // an old error must not hide why the task is lost
+	target := policy.Moves(w).MigratesTo(j, a.Key)
+	if target == "" || a.MigrationError == "" || !w.Node(a.Owner()).Up() {
 		return nil
 	}
-	return reason.New(reason.NotMigratedYet, w.NameOf(to), a.MigrationError, a.Key, w.NameOf(a.Owner()))
+	return reason.New(reason.NotMigratedYet, w.NameOf(target), a.MigrationError, a.Key, w.NameOf(a.Owner()))
 }
 
-// whySidecarStays says that the sidecar a stays on a node that drains or leaves, because data keeps its network owner
-// there. It returns nil otherwise.
+// whySidecarStays returns a reason if a sidecar cannot leave a draining or leaving node because data holds its network owner there. The
+// network owner is the task whose network the sidecar joins. Otherwise it returns nil.
 func whySidecarStays(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	owner := w.Job(j.Spec.NetworkOf())
 	if owner == nil || owner.Spec.NetworkOf() != "" {
 		return nil
 	}
+
 	slot := owner.NetworkSlot(a.Key.Slot)
 	ownerAttempt := w.Slots(slot)
 	if ownerAttempt == nil || ownerAttempt.Owner() != a.Owner() || whyDataStays(w, owner, ownerAttempt) == nil {
@@ -132,25 +141,26 @@ func whySidecarStays(w *world.World, j *record.Job, a *record.Assignment) *reaso
 	return reason.New(reason.SidecarStays, slot)
 }
 
-// whyMisplacedStays says that the attempt a stays on a node that its job's constraints exclude, because its data or its
-// network owner is there. It returns nil otherwise.
+// whyMisplacedStays returns a reason if the task stays on a node that violates its job's constraints, because that node has its data or the
+// task whose network it joins. Otherwise it returns nil.
 func whyMisplacedStays(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	h := w.Holders(j, a.Key)
-	if h == nil || !slices.Contains(h.Nodes, a.Owner()) {
+	holders := w.Holders(j, a.Key)
+	if holders == nil || !slices.Contains(holders.Nodes, a.Owner()) {
 		return nil
 	}
+
 	why := w.WhyMisplaced(j, a)
 	switch {
 	case why == nil:
 		return nil
-	case h.Sidecar:
-		return reason.New(reason.MisplacedSidecar, h.Why, why)
+	case holders.Sidecar:
+		return reason.New(reason.MisplacedSidecar, holders.Why, why)
 	default:
-		return reason.New(reason.MisplacedHolder, h.Why, why)
+		return reason.New(reason.MisplacedHolder, holders.Why, why)
 	}
 }
 
-// jobOf returns the job of slot k, which is j or shares a network with it.
+// jobOf returns the job that the slot belongs to. This is either the given job or a job that shares its network.
 func jobOf(w *world.World, j *record.Job, k record.SlotKey) *record.Job {
 	if k.Job == j.Spec.Name {
 		return j

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Task returns slot k of j as users see it. The slot may be one of an earlier run of the job.
+// Task returns the API representation of one of the job's slots. The slot may belong to an earlier run of the job.
 func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t := showSlot(w, j, k)
 	if k.Incarnation == j.Incarnation() {
@@ -28,16 +28,18 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	return t
 }
 
-// showSlot is [Task] without what only the records of volumes say of a migration.
+// showSlot builds the API task for a slot from the job and the slot's assignment. [Task] adds the storage, migration and canary details.
 func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
-	due := j.ForSlot(k.Slot)
+	// Start with a pending task of the job version that the slot should run.
+	target := j.ForSlot(k.Slot)
 	t := api.Task{
-		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Incarnation, Index: k.Slot, State: api.Pending, TemplateHash: due.Hash,
-		Driver: due.Spec.Driver, Image: due.Spec.Image, Digest: due.Spec.Digest, Resources: due.Spec.Resources,
-		Ports: slices.Clone(due.Spec.Ports), Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: AuctionID(w, k),
+		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Incarnation, Index: k.Slot, State: api.Pending, TemplateHash: target.Hash,
+		Driver: target.Spec.Driver, Image: target.Spec.Image, Digest: target.Spec.Digest, Resources: target.Spec.Resources,
+		Ports: slices.Clone(target.Spec.Ports), Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: AuctionID(w, k),
 	}
 
-	if k.Incarnation != j.Incarnation() { // an earlier run
+	// A slot of an earlier run shows only what was recorded.
+	if k.Incarnation != j.Incarnation() {
 		if a := w.Slots(k); a != nil {
 			t.Epoch, t.State = a.Ran(), a.State
 			t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
@@ -56,8 +58,8 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		t.Home = h.Nodes[0]
 	}
 
-	waits := WhyWaits(w, j, k)
-	setReason(&t, cmp.Or(whyAtMostOnce(w, j, k), waits))
+	whyWaiting := WhyWaits(w, j, k)
+	setReason(&t, cmp.Or(whyAtMostOnce(w, j, k), whyWaiting))
 
 	a := w.Slots(k)
 	if a == nil {
@@ -70,17 +72,17 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t.State = TaskState(w, j, k)
 	if t.State == api.Pending {
 		if !a.Declined && a.FinishedAt.After(t.CreatedAt) {
-			t.CreatedAt = a.FinishedAt // it has waited only since its last attempt was stopped
+			t.CreatedAt = a.FinishedAt // the task has been pending only since its last attempt stopped
 		}
 		return t
 	}
 
 	showAttempt(w, &t, j, a)
 	if t.State == api.Lost {
-		once := whyAtMostOnce(w, j, k)
-		setReason(&t, once)
-		if once == nil {
-			t.Reason = reason.Join("node "+t.NodeName+" failed", waits.String())
+		whyNotRetried := whyAtMostOnce(w, j, k)
+		setReason(&t, whyNotRetried)
+		if whyNotRetried == nil {
+			t.Reason = reason.Join("node "+t.NodeName+" failed", whyWaiting.String())
 		}
 		t.Auction = cmp.Or(AuctionID(w, k), t.Auction)
 	}
@@ -94,13 +96,14 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	return t
 }
 
-// setReason makes why the reason of t, and sets its code. More text may be joined to the sentence afterwards.
+// setReason sets the task's reason text and the matching reason code. Callers may append more text afterward.
 func setReason(t *api.Task, why *reason.Reason) {
 	t.Reason, t.ReasonCode = why.String(), why.Kind().Public()
 }
 
-// showAttempt adds to t what the record a of its slot says, and the reasons that follow from it.
+// showAttempt copies the details of an assignment into the API task, and derives the task's reason and warnings.
 func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignment) {
+	// An outdated task shows the spec that it was started with.
 	if !a.IsCurrent(j) {
 		old := specWithHash(w, j, a.Hash)
 		t.Driver = old.Driver
@@ -129,12 +132,13 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 
 	why := reason.Stored(t.Reason, reason.Kind(t.ReasonCode))
 	switch {
-	case a.RunsWell(&j.Spec, w.Now): // what happened before would look like a present fault
+	case a.RunsWell(&j.Spec, w.Now):
+		// Hide past problems of a healthy task, which would look like current faults.
 		why = a.CurrentReason()
 	case a.Reason != "":
 		why = reason.Stored(a.Reason, a.ReasonKind)
 	case a.State.Live() && a.AuctionReason != "" && a.AuctionKind != reason.KindFirstPlacement:
-		why = reason.FromText(a.AuctionReason) // it came from another node, and users want to know why
+		why = reason.FromText(a.AuctionReason) // the task came from another node, and users want to know why
 	}
 	if a.Migration != "" {
 		why = reason.New(reason.Migrating, a.Migration)
@@ -148,16 +152,19 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	addWarnings(w, t, j, a)
 }
 
-// addWarnings adds to the reasons of t what is amiss with the data or the node of its attempt a.
+// addWarnings adds warnings about the assignment's data and node to the API task, such as a pending failover, replication errors, or an
+// unreachable node.
 func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignment) {
+	// If the node with the task's data is unreachable, explain whether a failover will follow.
 	var failover string
 	if t.State != api.Lost && !t.State.Final() && !w.Node(a.Owner()).Up() && w.AbsentHolders(j, a.Key) != nil {
 		failover = WhyNoFailoverYet(w, j, a.Key).String()
 	}
-	if t.Unknown != "" { // tables show it in place of the reason
+	if t.Unknown != "" { // listings show Unknown in place of the reason
 		t.Unknown = reason.Join(t.Unknown, failover)
 	}
 
+	// Add the warnings about the task's volumes.
 	if t.State == api.Running {
 		t.OlderData = whyDataOlder(w, j, a.Key).String()
 		t.Reason = reason.Join(t.Reason, t.OlderData)
@@ -173,6 +180,7 @@ func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 		t.Reason = reason.Join(t.Reason, policy.Recovery(w).AdviseReplica(a.Key).String())
 	}
 
+	// Point out when the recorded state cannot be confirmed.
 	n := w.Node(a.Owner())
 	switch {
 	case t.State == api.Running && !n.Up():
@@ -188,7 +196,8 @@ func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	}
 }
 
-// showOldInstance returns e, the older attempt that still serves slot k, as users see it. It returns nil if e is nil.
+// showOldInstance returns the API representation of the earlier instance that still serves a slot while it is being replaced. It returns
+// nil if there is no such instance.
 func showOldInstance(w *world.World, k record.SlotKey, e *record.Earlier) *api.Copy {
 	if e == nil {
 		return nil
@@ -199,8 +208,8 @@ func showOldInstance(w *world.World, k record.SlotKey, e *record.Earlier) *api.C
 	}
 }
 
-// TaskState returns the state of slot k of j that users see, in tasks, lists, jobs and metrics alike. A task on a node that
-// is away has the state of its record until the node counts as dead; then it is lost.
+// TaskState returns the user-visible state of a slot, as used in tasks, listings, job status and metrics. A task on an unreachable node
+// keeps its recorded state until the node is considered dead, and is then reported as lost.
 func TaskState(w *world.World, j *record.Job, k record.SlotKey) api.TaskState {
 	a := w.Slots(k)
 	switch {
@@ -209,19 +218,18 @@ func TaskState(w *world.World, j *record.Job, k record.SlotKey) api.TaskState {
 	case !a.State.Final() && w.Node(a.Owner()).PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) == world.Gone:
 		return api.Lost
 	case a.State == record.Awarded:
-		return api.Pending // its owner has not decided yet
+		return api.Pending // the node has not accepted the task yet
 	case a.State == api.Stopped && a.IsOver(j):
 		return api.Complete
 	case a.State == api.Stopped && w.Wants(j, k.Slot) && (a.Declined || !j.Lifecycle().AtMostOnce):
-		return api.Pending // it was stopped for an earlier version of the job, or never began
+		return api.Pending // the task was stopped for an earlier version of the job, or never started
 	}
 	return a.State
 }
 
-// SlotsToShow lists the wanted slots of j, and those that are not wanted but still live, unless their node was removed.
-// With all it adds every other slot that has a record, those of earlier runs too. The list is sorted by slot number, and
-// then the newest run first.
-func SlotsToShow(w *world.World, j *record.Job, all bool) []record.SlotKey {
+// SlotsToShow lists the job's wanted slots, plus unwanted slots whose task may still be running on a node that has not left. If showAll is
+// set, it includes every slot that has a record, even from earlier runs. The result is sorted by slot number, then newest run first.
+func SlotsToShow(w *world.World, j *record.Job, showAll bool) []record.SlotKey {
 	var out []record.SlotKey
 	for i := range w.Wanted(j) {
 		out = append(out, j.Slot(i))
@@ -230,11 +238,11 @@ func SlotsToShow(w *world.World, j *record.Job, all bool) []record.SlotKey {
 	for k, a := range w.Index.Slots[j.Spec.Name] {
 		n := w.Nodes[a.Owner()]
 		mayRun := !a.State.Final() && n != nil && !n.Left
-		if k.Incarnation == j.Incarnation() && !w.Wants(j, k.Slot) && (all || mayRun) {
+		if k.Incarnation == j.Incarnation() && !w.Wants(j, k.Slot) && (showAll || mayRun) {
 			out = append(out, k)
 		}
 	}
-	if all {
+	if showAll {
 		out = append(out, EarlierRuns(w, j, -1)...)
 	}
 
@@ -242,15 +250,15 @@ func SlotsToShow(w *world.World, j *record.Job, all bool) []record.SlotKey {
 	return out
 }
 
-// EarlierRuns lists the slots of the earlier runs of the batch job j: slot i of each run or, if i is negative, all.
-func EarlierRuns(w *world.World, j *record.Job, i int) (out []record.SlotKey) {
+// EarlierRuns lists the slots with the given number from a batch job's earlier runs. A negative number selects all slots.
+func EarlierRuns(w *world.World, j *record.Job, number int) (out []record.SlotKey) {
 	r := w.Index.Runs[j.Spec.Name]
 	if r == nil || r.Removed || j.Removed || int64(r.Stamp.Major) != j.Incarnation() {
 		return nil
 	}
 	for _, run := range r.Runs {
 		for _, t := range run.Tasks {
-			if i < 0 || t.Slot == i {
+			if number < 0 || t.Slot == number {
 				out = append(out, t.Ended.Key)
 			}
 		}
@@ -258,8 +266,8 @@ func EarlierRuns(w *world.World, j *record.Job, i int) (out []record.SlotKey) {
 	return out
 }
 
-// whyUnproven says what the attempt a still has to show before it counts as good: that it listens on a port, or that it
-// keeps running. It returns nil if there is nothing.
+// whyUnproven explains what a new task must still do before the update can continue: listen on a port, or keep running for the monitoring
+// period. It returns nil if the task is not holding up an update.
 func whyUnproven(j *record.Job, a *record.Assignment) *reason.Reason {
 	if !a.HoldsUpUpdate(j) {
 		return nil
@@ -273,8 +281,8 @@ func whyUnproven(j *record.Job, a *record.Assignment) *reason.Reason {
 	return reason.New(reason.AwaitsTime, api.Duration(j.Spec.Monitor()))
 }
 
-// whyUnknown says why nobody knows how the attempt a stands: its engine does not answer, or its node does not keep its
-// record up to date. It returns nil if the record can be believed.
+// whyUnknown explains why the task's actual state is unknown: its engine is not responding, or its node is not updating the record. It
+// returns nil if the record can be trusted. The assignment may be nil.
 func whyUnknown(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	if a == nil || a.State.Final() || a.State == record.Awarded {
 		return nil
@@ -282,9 +290,9 @@ func whyUnknown(w *world.World, j *record.Job, a *record.Assignment) *reason.Rea
 	return cmp.Or(whyEngineSilent(w, j, a), whyOwnerSilent(w, j, a))
 }
 
-// whyOwnerSilent says that the owner of the wanted attempt a is away but does not count as dead yet, or that it is back and
-// has yet to list its containers. Its machine may have been switched off since it wrote the record. It returns nil
-// otherwise.
+// whyOwnerSilent returns a reason if a wanted task's record may be out of date because its host may have been powered off since the last
+// write. That applies while the node is unreachable but not yet considered dead, and while it is starting and has not listed its
+// containers. Otherwise it returns nil.
 func whyOwnerSilent(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	switch {
@@ -297,16 +305,16 @@ func whyOwnerSilent(w *world.World, j *record.Job, a *record.Assignment) *reason
 	}
 }
 
-// ownerAway says that the node n, which has that name, is away, and why if that is known.
+// ownerAway returns the message that a task's node is unreachable, including the cause if known.
 func ownerAway(name string, n *world.Node) *reason.Reason {
 	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("unreachable, "+n.Reason, ", "))
 }
 
-// whyEngineSilent says that the engine which runs the attempt a does not answer, or returns nil.
+// whyEngineSilent returns a reason if the engine that runs the task is not responding, or nil otherwise.
 //
-// An engine can stop or hang while the agent of its node lives. Its containers may go on, as with Docker's live-restore, or
-// have ended, so their records stay as they are. After [world.DriverGrace] the tasks start elsewhere. Those with data do
-// not: a second writer would be worse than a pause.
+// An engine can stop or hang while the node's agent is alive. Its containers may have exited or may still be running, as with Docker's
+// live-restore, so their records are left unchanged. After [world.DriverGrace], tasks are started elsewhere. Tasks with data are not,
+// because a second writer would be worse than an outage.
 func whyEngineSilent(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	if len(n.LostDrivers) == 0 {

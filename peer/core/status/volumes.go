@@ -15,17 +15,17 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Volumes lists the records of all named volumes or, with a name, of that one, as users see them. They are sorted by name,
-// each primary first. A name that no volume has is an error.
+// Volumes returns the API representation of all named volumes and their copies, sorted by name with each primary first. If a name is given,
+// it returns only that volume's entries, or an error if the volume does not exist.
 func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 	out := []api.VolumeCopy{}
-	for _, named := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		if name != "" && named != name {
+	for _, volumeName := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
+		if name != "" && volumeName != name {
 			continue
 		}
 
-		jobs := append([]string{}, w.Index.JobsMounting(named)...)
-		for _, v := range w.Index.Volumes[named] {
+		jobs := append([]string{}, w.Index.JobsMounting(volumeName)...)
+		for _, v := range w.Index.Volumes[volumeName] {
 			out = append(out, showVolume(w, v, jobs))
 		}
 	}
@@ -36,8 +36,9 @@ func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 	return out, nil
 }
 
-// showVolume returns the volume record v as users see it, given the jobs that mount the volume.
+// showVolume returns the API representation of a volume record, given the jobs that mount the volume.
 func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy {
+	// Several nodes can share the volume's engine. Prefer one that is up.
 	nodes, primary := w.NodesWith(v), w.PrimaryOf(v.Key.Name)
 	n := w.Node(nodes[0])
 	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
@@ -49,6 +50,8 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 		Used: policy.Replicas(w).IsUsed(v), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
 		Origin: cmp.Or(record.OriginOf(w.Index.Volumes[v.Key.Name]), api.OriginUnknown), Project: w.Index.ProjectOfVolume(v.Key.Name),
 	}
+
+	// The cluster forgets the name of a removed node, but the volume record keeps it.
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
 	}
@@ -63,8 +66,8 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 	return out
 }
 
-// describePurpose says that the volume v on node n, which the jobs mount, is no ordinary one: it is awaited, set
-// aside, or scratch space. It returns nil otherwise.
+// describePurpose describes a volume that has a special role: it is waiting for its data, preserves set-aside data, is a task's anonymous
+// volume, or is scratch space. It takes the volume's node and the jobs that mount the volume, and returns nil for an ordinary volume.
 func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []string) *reason.Reason {
 	switch {
 	case v.Awaited():
@@ -85,31 +88,34 @@ func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []str
 	return nil
 }
 
-// isAnonymous reports whether one of the jobs has the named volume as an anonymous one.
+// isAnonymous reports whether any of the jobs mounts the named volume as an anonymous volume.
 func isAnonymous(w *world.World, name string, jobs []string) bool {
 	return slices.ContainsFunc(jobs, func(job string) bool {
 		return slices.ContainsFunc(w.Job(job).Spec.AnonymousVolumes(), func(v api.Volume) bool { return v.Source == name })
 	})
 }
 
-// describeDisuse says why tasks do not use v although it is no replica, or returns "". Primary may be nil.
-func describeDisuse(v, primary *record.Volume, shown api.VolumeCopy) string {
+// describeDisuse explains why tasks do not use a volume: it was abandoned, or the primary is elsewhere. It returns "" for a copy and for a
+// volume that is in use. The primary may be nil.
+func describeDisuse(v, primary *record.Volume, entry api.VolumeCopy) string {
 	switch {
 	case v.IsReplica():
 		return ""
 	case v.IsGivenUp():
 		return "abandoned: tasks start without this volume"
-	case primary == nil || shown.Used:
+	case primary == nil || entry.Used:
 		return ""
 	}
+
 	why := fmt.Sprintf("tasks use the volume on %s", cmp.Or(primary.NodeName, primary.Node.Short()))
-	if primary.NodeName == shown.NodeName {
-		why += fmt.Sprintf("; this entry belongs to %s, another node with the same name", shown.Node.Short())
+	if primary.NodeName == entry.NodeName {
+		why += fmt.Sprintf("; this entry belongs to %s, another node with the same name", entry.Node.Short())
 	}
 	return why
 }
 
-// describeAbsence says that the data of v are out of reach with their node n, or returns "".
+// describeAbsence explains that the volume is unavailable because its node is unreachable or has left the cluster. It returns "" if the
+// node is up or the volume is shared.
 func describeAbsence(v *record.Volume, n *world.Node) string {
 	switch {
 	case v.Shared || n.Up():
@@ -120,7 +126,8 @@ func describeAbsence(v *record.Volume, n *world.Node) string {
 	return "its node has been unreachable since " + n.AbsentSince.UTC().Format(time.RFC3339)
 }
 
-// describePrimary says that the named node has lost the primary v or fails to replicate it, or returns "".
+// describePrimary describes the problem of a primary volume on the named node: the volume is lost, or its replication is failing. It
+// returns "" if there is no problem.
 func describePrimary(w *world.World, v *record.Volume, node string) string {
 	var lost string
 	if slots := w.Index.SlotsMounting(v.Key.Name); v.Lost && len(slots) > 0 {
@@ -129,8 +136,8 @@ func describePrimary(w *world.World, v *record.Volume, node string) string {
 	return cmp.Or(lost, policy.Replicas(w).ReplicationError(v.Key.Name))
 }
 
-// TaskVolume returns an anonymous volume of a task of this node as users see it. It counts as used as long as the task's
-// next attempt would find it.
+// TaskVolume returns the API representation of a task's anonymous volume on this node. The volume counts as used as long as the task's next
+// attempt would mount it.
 func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	k := record.SlotKey{Job: v.Job, Incarnation: v.Incarnation, Slot: v.Slot}
 	out := api.VolumeCopy{
@@ -141,6 +148,7 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 		return showRecorded(out, slot, recorded)
 	}
 
+	// The table has no record of the volume, so infer its status from the job and the assignment.
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
 	j, a := w.Index.Jobs[v.Job], w.Index.Slot(k)
 	switch {
@@ -152,6 +160,7 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	case w.AnonymousFor(&j.Spec, k) != nil:
 		out.Reason += ", left behind when the task moved to another node"
 	case a != nil && a.Owner() == w.Self && a.Since == v.Since:
+		// The slot has stayed on this node since the volume was created.
 		out.Used = true
 	default:
 		out.Reason += ", which started on another node without this volume"
@@ -160,64 +169,66 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	return out
 }
 
-// showRecorded completes shown, the entry for v, a recorded anonymous volume of slot k.
-func showRecorded(shown api.VolumeCopy, k record.SlotKey, v record.AnonymousVolume) api.VolumeCopy {
-	shown.Jobs = []string{k.Job}
-	shown.Reason = fmt.Sprintf("%s of %s", v.Path, k)
-	shown.Used = !v.Idle
+// showRecorded completes the listing entry for an anonymous volume that the table records for the given slot.
+func showRecorded(entry api.VolumeCopy, k record.SlotKey, v record.AnonymousVolume) api.VolumeCopy {
+	entry.Jobs = []string{k.Job}
+	entry.Reason = fmt.Sprintf("%s of %s", v.Path, k)
+	entry.Used = !v.Idle
 	if v.Idle {
-		shown.Reason += ", which no longer mounts it"
+		entry.Reason += ", which no longer mounts it"
 	}
-	return shown
+	return entry
 }
 
-// AdviseOnVolumes adds advice to the reasons of the entries of a list: whether a replica or an old primary can be removed,
-// or that a node should be upgraded. It also sets their LateWrites, which depends on their snapshot times.
-func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
-	for i := range all {
-		shown := &all[i]
-		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+// AdviseOnVolumes appends advice to the entries of a volume listing: whether a copy or a former primary can be removed, and whether a node
+// should be upgraded. It also sets each entry's LateWrites field, which depends on the entry's snapshot time.
+func AdviseOnVolumes(w *world.World, entries []api.VolumeCopy) {
+	for i := range entries {
+		entry := &entries[i]
+		v := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
 		if !v.Exists() {
 			continue
 		}
 
-		shown.LateWrites = policy.Replicas(w).HasLateWrites(v, shown.Shows)
-		advice := whyIrreplaceable(v, shown.Shows)
+		entry.LateWrites = policy.Replicas(w).HasLateWrites(v, entry.Shows)
+		advice := whyIrreplaceable(v, entry.Shows)
 		var upgrade *reason.Reason
-		if slices.ContainsFunc(w.Index.Volumes[shown.Name], (*record.Volume).IsReplica) {
-			advice = cmp.Or(advice, whySpare(w, v, *shown, all))
-			upgrade = whyOutdated(w, v, *shown)
+		if slices.ContainsFunc(w.Index.Volumes[entry.Name], (*record.Volume).IsReplica) {
+			advice = cmp.Or(advice, whySpare(w, v, *entry, entries))
+			upgrade = whyOutdated(w, v, *entry)
 		}
-		shown.Reason = reason.Join(shown.Reason, advice.String(), upgrade.String())
+		entry.Reason = reason.Join(entry.Reason, advice.String(), upgrade.String())
 	}
 }
 
-// NameDirectories gives each entry of a list the directory for which it stands, if any, and the jobs that have that by its path. The
-// directory outlasts the volume, so it also ends the reason of each entry that a user could remove.
-func NameDirectories(w *world.World, all []api.VolumeCopy) {
-	for i := range all {
-		shown := &all[i]
-		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+// NameDirectories annotates the entries of a volume listing that are backed by a host directory. It sets the directory and the jobs that
+// mount the same directory by path.
+func NameDirectories(w *world.World, entries []api.VolumeCopy) {
+	for i := range entries {
+		entry := &entries[i]
+		v := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
 		if !v.IsOriginal() || v.Awaited() {
 			continue
 		}
-		shown.Directory = api.Volume{Type: "volume", Options: v.Options}.Directory()
-		if shown.Directory == "" {
+		entry.Directory = api.Volume{Type: "volume", Options: v.Options}.Directory()
+		if entry.Directory == "" {
 			continue
 		}
 
-		where := reason.New(reason.InDirectory, shown.Directory)
-		if jobs := jobsPinnedTo(w, shown.Node, shown.Directory); len(jobs) > 0 {
-			shown.DirectoryJobs = jobs
+		where := reason.New(reason.InDirectory, entry.Directory)
+		if jobs := jobsPinnedTo(w, entry.Node, entry.Directory); len(jobs) > 0 {
+			entry.DirectoryJobs = jobs
 			where = reason.New(reason.MountedBy, where, jobs)
 		}
-		if !shown.Used || len(shown.Jobs) == 0 {
-			shown.Reason = reason.Join(shown.Reason, where.String())
+
+		// Removing the volume does not remove the directory, so mention the directory for any volume that a user could remove.
+		if !entry.Used || len(entry.Jobs) == 0 {
+			entry.Reason = reason.Join(entry.Reason, where.String())
 		}
 	}
 }
 
-// jobsPinnedTo lists the jobs with a slot that a directory ties to that node, sorted.
+// jobsPinnedTo returns the sorted names of the jobs that keep data in the host directory and have a slot pinned to the node.
 func jobsPinnedTo(w *world.World, node api.NodeID, dir string) (jobs reason.List) {
 	for name, j := range w.Index.Jobs {
 		if j.Removed || !slices.Contains(j.Spec.Data(), dir) {
@@ -234,22 +245,22 @@ func jobsPinnedTo(w *world.World, node api.NodeID, dir string) (jobs reason.List
 	return jobs
 }
 
-// IsAside reports whether an entry of a list of volumes is one that orch created to keep diverged data.
-func IsAside(w *world.World, shown api.VolumeCopy) bool {
-	v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+// IsAside reports whether an entry of a volume listing is a volume that orch created to preserve diverged data.
+func IsAside(w *world.World, entry api.VolumeCopy) bool {
+	v := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
 	return v != nil && v.Aside != nil
 }
 
-// SnapshotAt returns the latest snapshot time among the entries of one volume that is not after at, or the latest of all if at
-// is nil, and the node that can restore that snapshot. If there is none, the node is "". The earliest snapshot time of any
-// entry is oldest, or zero.
-func SnapshotAt(volumes []api.VolumeCopy, at *time.Time) (node api.NodeID, snapshot, oldest time.Time) {
+// SnapshotAt searches the listing entries of one volume for the latest snapshot taken at or before the cutoff, or the latest overall if the
+// cutoff is nil. It returns the node that can restore the snapshot, or "" if none matches, and the snapshot's time. It also returns the
+// time of the oldest available snapshot, which is zero if there are no snapshots.
+func SnapshotAt(volumes []api.VolumeCopy, cutoff *time.Time) (node api.NodeID, snapshot, oldest time.Time) {
 	for _, v := range volumes {
 		for _, t := range v.Past {
 			if oldest.IsZero() || t.Before(oldest) {
 				oldest = t
 			}
-			if t.After(snapshot) && (at == nil || !t.After(*at)) {
+			if t.After(snapshot) && (cutoff == nil || !t.After(*cutoff)) {
 				node, snapshot = v.Node, t
 			}
 		}

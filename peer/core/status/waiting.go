@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// WhyWaits says why the wanted slot k of j is not placed, as far as this node knows, or returns nil.
+// WhyWaits explains why a wanted slot has not been placed. It returns nil if the slot is not wanted or this node knows no reason.
 func WhyWaits(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if !w.Wants(j, k.Slot) {
 		return nil
@@ -27,15 +27,16 @@ func WhyWaits(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	return nil
 }
 
-// whyVacant says why no node has taken a slot since its last attempt a, which may be nil.
+// whyVacant explains why no node has taken an unplaced slot, and mentions if its last task was preempted. The last assignment may be nil.
 func whyVacant(v *world.Vacancy, a *record.Assignment) *reason.Reason {
-	if v.RoomComes { // a code is about the first part of its reason
+	// Capacity is being freed. Put that first, because a reason code describes the first part of the text.
+	if v.RoomComes {
 		return reason.Stored(reason.Join(v.Why, whyPreempted(a)), reason.KindAwaitsRoom)
 	}
 	return reason.FromText(reason.Join(whyPreempted(a), v.Why))
 }
 
-// whyPreempted says for which task the attempt a, which may be nil, was stopped, or returns "".
+// whyPreempted returns the recorded reason if the assignment was preempted by another task, or "" otherwise. The assignment may be nil.
 func whyPreempted(a *record.Assignment) string {
 	if a == nil || !a.Preempted() {
 		return ""
@@ -43,7 +44,7 @@ func whyPreempted(a *record.Assignment) string {
 	return a.Reason
 }
 
-// AuctionID returns the id of this node's last auction in which no node took the unserved slot k, or "".
+// AuctionID returns the id of the last auction in which this node failed to place the slot, or "" if there is none.
 func AuctionID(w *world.World, k record.SlotKey) string {
 	if v := w.VacancyOf(k); v != nil {
 		return v.AuctionID
@@ -51,12 +52,14 @@ func AuctionID(w *world.World, k record.SlotKey) string {
 	return ""
 }
 
-// whyAtMostOnce says why slot k of j does not run, if the cause is that it runs at most once: the node that awards it is
-// away, an award is not answered, or the task may have run on a node that is lost. It returns nil otherwise.
+// whyAtMostOnce explains why the at-most-once guarantee keeps a slot from running. Either the awarder (the only node that may assign the
+// job's tasks) is unavailable, the chosen node has not answered, or the task may already have run on a lost node. It returns nil in all
+// other cases.
 func whyAtMostOnce(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if !j.Lifecycle().AtMostOnce {
 		return nil
 	}
+
 	a, awarder := w.Slots(k), w.Node(j.Awarder.Node)
 	condition := w.Condition(j, k)
 	switch {
@@ -76,77 +79,84 @@ func whyAtMostOnce(w *world.World, j *record.Job, k record.SlotKey) *reason.Reas
 	return nil
 }
 
-// whyDataAway says that slot k of j waits for a secret, for a replica that it reads, or for the node that has its data or
-// on which it was deployed, and how a user can start it elsewhere. It returns nil if the slot waits for none of these.
+// whyDataAway explains which unavailable dependency the slot is waiting for: a secret, a volume copy that it reads, the node that has its
+// data, or the node on which it was deployed. Where possible, the reason tells the user how to start the task elsewhere. It returns nil if
+// the slot is waiting for none of these.
 func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k)); why != nil {
 		return why
 	}
 
-	h := w.AbsentHolders(j, k)
+	absent := w.AbsentHolders(j, k)
 	switch {
-	case h == nil && w.Holders(j, k) == nil:
+	case absent == nil && w.Holders(j, k) == nil:
+		// No data ties the slot to a node, but a constraint may.
 		return whyDeployedElsewhere(w, j)
-	case h == nil:
+	case absent == nil:
 		return nil
-	case h.Sidecar, h.Why.Is(reason.OldPrimaryMayWrite), h.Why.Is(reason.OldPrimaryStops):
-		return h.Why
-	case h.DataOf != record.SlotKey{}:
-		j, k = w.Job(h.DataOf.Job), h.DataOf
+	case absent.Sidecar, absent.Why.Is(reason.OldPrimaryMayWrite), absent.Why.Is(reason.OldPrimaryStops):
+		return absent.Why
+	case absent.DataOf != record.SlotKey{}:
+		// The slot is tied to another slot's data, so the advice must refer to that slot.
+		j, k = w.Job(absent.DataOf.Job), absent.DataOf
 	}
 
 	if why := policy.Recovery(w).WhyAwaits(j, k); why != nil {
 		return why
 	}
-	return whyHoldersAway(w, j, k, h)
+	return whyHoldersAway(w, j, k, absent)
 }
 
-// whyHoldersAway says that slot k of j waits for the absent holders h of its data, and what a user can do.
-func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Holders) *reason.Reason {
-	how := reason.New(reason.StartsWithout, k)
-	advice := policy.Recovery(w).AdviseReplica(k)
-	if without := policy.Recovery(w).AdviseEmpty(j, k); advice != nil && without != nil {
-		advice = reason.New(reason.OneAndOther, advice, without)
+// whyHoldersAway explains that the slot is waiting for the unavailable nodes that hold its data, and lists the user's recovery options.
+func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, holders *world.Holders) *reason.Reason {
+	options := reason.New(reason.StartsWithout, k)
+	copyAdvice := policy.Recovery(w).AdviseReplica(k)
+	if emptyAdvice := policy.Recovery(w).AdviseEmpty(j, k); copyAdvice != nil && emptyAdvice != nil {
+		copyAdvice = reason.New(reason.OneAndOther, copyAdvice, emptyAdvice)
 	}
-	if h.Why.Is(reason.OnlyReplicas) && advice != nil {
-		return reason.New(reason.OneAndOther, h.Why, advice)
+	if holders.Why.Is(reason.OnlyReplicas) && copyAdvice != nil {
+		return reason.New(reason.OneAndOther, holders.Why, copyAdvice)
 	}
 
+	// An empty list of holders means that no single node has all of the data.
 	warning := whyUnfenced(w, j, k)
-	if len(h.Nodes) == 0 && warning != nil {
-		return reason.New(reason.OneAndOther, reason.New(reason.DataApart, h.Why, k), warning)
+	if len(holders.Nodes) == 0 && warning != nil {
+		return reason.New(reason.OneAndOther, reason.New(reason.DataApart, holders.Why, k), warning)
 	}
-	if len(h.Nodes) == 0 {
-		return afterBackup(w, j, k, reason.New(reason.DataApart, h.Why, k))
+	if len(holders.Nodes) == 0 {
+		return afterBackup(w, j, k, reason.New(reason.DataApart, holders.Why, k))
 	}
 
-	if h.Fenced {
-		how = reason.New(reason.StartsIfSure, k)
-	} else if advice != nil {
-		how = advice
+	// Choose the advice for starting the task on another node.
+	if holders.Fenced {
+		options = reason.New(reason.StartsIfSure, k)
+	} else if copyAdvice != nil {
+		options = copyAdvice
 	} else if old, hint := policy.Recovery(w).LiveOldData(j, k, policy.Recovery(w).OldDataOf(j, k)); hint != nil {
-		how = reason.New(reason.OneAndOther, old, hint)
+		options = reason.New(reason.OneAndOther, old, hint)
 	}
-	if !h.Fenced && advice == nil && !j.Lifecycle().Global {
-		how = reason.New(reason.OneAndOther, adviseRestore(w, j, k, h.Nodes[0]), how)
+	if !holders.Fenced && copyAdvice == nil && !j.Lifecycle().Global {
+		options = reason.New(reason.OneAndOther, adviseRestore(w, j, k, holders.Nodes[0]), options)
 	}
 
-	how = afterBackup(w, j, k, how)
+	// Each step prepends its text, so the failover status comes first, then the warning, then the recovery options.
+	options = afterBackup(w, j, k, options)
 	if warning != nil {
-		how = reason.New(reason.OneAndOther, warning, how)
+		options = reason.New(reason.OneAndOther, warning, options)
 	}
-	if soon := WhyNoFailoverYet(w, j, k); soon != nil {
-		how = reason.New(reason.OneAndOther, soon, how)
+	if failover := WhyNoFailoverYet(w, j, k); failover != nil {
+		options = reason.New(reason.OneAndOther, failover, options)
 	}
 
-	last := lastSeen(w, h.Nodes)
+	last := lastSeen(w, holders.Nodes)
 	if !last.IsMember() {
-		return reason.New(reason.DataLeft, h.Why, how)
+		return reason.New(reason.DataLeft, holders.Why, options)
 	}
-	return reason.New(reason.DataGone, h.Why, last.AbsentSince.UTC().Format(time.RFC3339), how)
+	return reason.New(reason.DataGone, holders.Why, last.AbsentSince.UTC().Format(time.RFC3339), options)
 }
 
-// lastSeen returns the first of the absent nodes, or the member among them that went away last, if that was later.
+// lastSeen returns the node that became unreachable most recently. The list must not be empty. Nodes that are no longer members are
+// ignored, except for the first node, which is the default.
 func lastSeen(w *world.World, nodes []api.NodeID) *world.Node {
 	last := w.Node(nodes[0])
 	for _, id := range nodes {
@@ -157,15 +167,16 @@ func lastSeen(w *world.World, nodes []api.NodeID) *world.Node {
 	return last
 }
 
-// whyUnfenced warns that the primary of a replicated volume of slot k of j is away, and that no lease stops its tasks. A
-// user who moves the task then has to make sure that the two instances do not run at once. It returns nil if there is no
-// such primary.
+// whyUnfenced warns if the primary of one of the slot's replicated volumes is unreachable and has no lease that would stop its tasks. A
+// user who moves the task must then make sure that two instances do not run at once. It returns nil if there is no such primary.
 func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := w.PrimaryOf(name)
 		if primary == nil || primary.MayBeEmpty && !w.HasData(name) {
 			continue
 		}
+
+		// No warning is needed if a lease stops the tasks, the primary is reachable, or the data is not replicated.
 		if primary.Quorum.Fences() || w.IsReachable(primary) || j.Spec.Copies == 0 && w.ReplicasOf(k) == nil {
 			continue
 		}
@@ -176,8 +187,8 @@ func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	return nil
 }
 
-// WhyNoFailoverYet says when a replica of the data of slot k of j will be promoted, now that the primary is away, or why
-// none will. It returns nil if the volumes have no quorum, or no undamaged replica on a live node.
+// WhyNoFailoverYet explains, for a slot whose primary is unreachable, when a copy of its data will be promoted or why that will not happen.
+// It returns nil if the slot's volumes have no quorum configured, or no undamaged copy on a live node.
 func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if !slices.ContainsFunc(w.Volumes(name), (*record.Volume).IsReplica) {
@@ -195,18 +206,19 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 			return reason.New(reason.LostTooSoon)
 		}
 
-		up, left := 0, 0
+		// Count the voters that are still members, and how many of them are up.
+		up, members := 0, 0
 		for _, id := range primary.Quorum.Voters {
 			if n := w.Node(id); n.IsMember() {
-				left++
+				members++
 				if n.Up() {
 					up++
 				}
 			}
 		}
 
-		if need := policy.QuorumSize(len(primary.Quorum.Voters), left, true); up < need {
-			return reason.New(reason.TooFewMembers, up, left, need)
+		if need := policy.QuorumSize(len(primary.Quorum.Voters), members, true); up < need {
+			return reason.New(reason.TooFewMembers, up, members, need)
 		}
 		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.IsReplica() && !v.Damaged && w.IsReachable(v) }) {
 			return nil
@@ -216,8 +228,8 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 	return nil
 }
 
-// adviseRestore says how a user can start slot k of j with data restored from a backup or a disk, while holder, the node
-// that had the data, is away.
+// adviseRestore tells the user how to start the slot with data restored from a backup or a disk, while the holder of the original data is
+// unreachable.
 func adviseRestore(w *world.World, j *record.Job, k record.SlotKey, holder api.NodeID) *reason.Reason {
 	advice := reason.New(reason.StartsRestored, k)
 	if name := successor(w, holderName(w, j, k, holder)); name != "" {
@@ -229,7 +241,8 @@ func adviseRestore(w *world.World, j *record.Job, k record.SlotKey, holder api.N
 	return advice
 }
 
-// afterBackup returns advice, and before it the way to a backup of the first volume of slot k of j that is gone, if one is.
+// afterBackup prepends instructions for restoring a backup to the advice if one of the slot's volumes is gone. The instructions cover the
+// first such volume. Otherwise the advice is returned unchanged.
 func afterBackup(w *world.World, j *record.Job, k record.SlotKey, advice *reason.Reason) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if policy.Recovery(w).IsGone(name) {
@@ -239,10 +252,11 @@ func afterBackup(w *world.World, j *record.Job, k record.SlotKey, advice *reason
 	return advice
 }
 
-// successor returns name, that of a node that is away, if exactly one live node has the same name, and "" otherwise.
+// successor checks whether an unreachable node has been replaced by a node with the same name. It returns the name if exactly one live node
+// has it, and "" otherwise.
 //
-// A machine that is installed anew has another key, so it is another node, even with the old name and the old data. Only a
-// user knows whether the data is back. So tasks wait for the old node, and their reasons say how to go on with the new one.
+// A reinstalled host has a new key, so it is a different node even if it has the old name and the old data. Only a user knows whether the
+// data is back. Tasks therefore keep waiting for the old node, and their reasons explain how to continue on the new one.
 func successor(w *world.World, name string) string {
 	count := 0
 	for _, n := range w.Nodes {
@@ -256,8 +270,8 @@ func successor(w *world.World, name string) string {
 	return name
 }
 
-// holderName returns the name of the node id, which has the data of slot k of j. The pin and the volume records know the
-// name even after that node was removed.
+// holderName returns the name of the given node, which holds the slot's data. It prefers the name stored in the slot's pin or volume
+// records, because those records keep the name after the node is removed.
 func holderName(w *world.World, j *record.Job, k record.SlotKey, id api.NodeID) string {
 	if pin := w.Pin(j, k); pin != nil && pin.Node == id && pin.NodeName != "" {
 		return pin.NodeName
@@ -270,7 +284,8 @@ func holderName(w *world.World, j *record.Job, k record.SlotKey, id api.NodeID) 
 	return w.NameOf(id)
 }
 
-// deployedOn returns the node to which a constraint ties j, if j is a service of a Compose project, or "".
+// deployedOn returns the node to which a node.id constraint ties a Compose service. It returns "" if the job has no such constraint or is
+// not part of a project.
 func deployedOn(j *record.Job) api.NodeID {
 	const prefix = "node.id=="
 	i := slices.IndexFunc(j.Spec.Constraints, func(c string) bool { return strings.HasPrefix(c, prefix) })
@@ -280,8 +295,8 @@ func deployedOn(j *record.Job) api.NodeID {
 	return api.NodeID(strings.TrimPrefix(j.Spec.Constraints[i], prefix))
 }
 
-// whyDeployedElsewhere says that the Compose service j is tied to a node that has left, or that a new node of the same name
-// has replaced. It returns nil otherwise.
+// whyDeployedElsewhere returns a reason if a Compose service is tied to a node that has left the cluster or has been replaced by a new node
+// with the same name. Otherwise it returns nil.
 func whyDeployedElsewhere(w *world.World, j *record.Job) *reason.Reason {
 	id := deployedOn(j)
 	if id == "" {
