@@ -8,14 +8,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// This file damps alerts that keep coming back. Package alerts lists such an alert for five minutes after each spell. DampedClear
-// uses up most of the rest of the ten minutes within which its end has to be said. DampedHold exceeds those five minutes by Hold, so
-// that a spell of seconds does not make two more messages.
+// This file damps flapping alerts. Package alerts keeps such an alert listed for five minutes after each occurrence. Its resolution must be
+// announced within ten minutes, and DampedClear uses most of the remainder. DampedHold exceeds the five minutes by Hold, so that an
+// occurrence of a few seconds does not cause two more messages.
 
-// dampedAfter is the relapse after which an alert is damped.
+// dampedAfter is the number of recurrences after which an alert is damped.
 const dampedAfter = 3
 
-// clearOf returns for how long the alert of n has to be missing to be over.
+// clearOf returns how long the notice's alert must be absent to count as resolved. The time is longer for a flapping alert.
 func (t Times) clearOf(n record.Notice) time.Duration {
 	if n.Relapses >= dampedAfter {
 		return t.DampedClear
@@ -23,7 +23,8 @@ func (t Times) clearOf(n record.Notice) time.Duration {
 	return t.Clear
 }
 
-// holdsBack reports whether the alert of n is damped, and has come back too soon and too briefly to be said again.
+// holdsBack reports whether a new notification for a flapping alert is suppressed. That is the case if the alert was announced recently and
+// its latest occurrence is shorter than DampedHold. Urgent alerts and alerts that are raised late are never suppressed.
 func (v *watch) holdsBack(n record.Notice) bool {
 	s := v.seen[n.Alert.ID]
 	if s == nil || n.Open || n.Relapses < dampedAfter || isUrgent(n.Alert) || isListedLate(n.Alert) {
@@ -32,13 +33,13 @@ func (v *watch) holdsBack(n record.Notice) bool {
 	return v.looked.Sub(n.SaidAt) < v.times.Memory && s.last.Sub(s.since) < v.times.DampedHold
 }
 
-// isListedLate reports whether users have felt the fault for minutes when a begins.
+// isListedLate reports whether the alert is of a kind that is raised only after the fault has affected users for minutes.
 func isListedLate(a api.Alert) bool {
 	return a.Kind == api.AlertServiceDown || a.Kind == api.AlertDomainFailing
 }
 
-// coveredIDs returns the ids of the alerts for which no notice is to be opened: they have an open one, are held back, or are left
-// to the other side.
+// coveredIDs returns the ids of the alerts that need no new notice. These alerts already have an open notice, are suppressed as flapping,
+// or concern this node's unstable connection and are left for the other members to report.
 func (v *watch) coveredIDs(notices []record.Notice) map[string]bool {
 	covered := openIDs(notices)
 	for _, n := range notices {
@@ -52,7 +53,8 @@ func (v *watch) coveredIDs(notices []record.Notice) map[string]bool {
 	return covered
 }
 
-// leavesLineToOthers reports whether this node's line comes and goes, and the other members have said so, or still may.
+// leavesLineToOthers reports whether this node should keep quiet about its own unstable connection, because the other members have already
+// reported it or still have time to do so.
 func (v *watch) leavesLineToOthers(notices []record.Notice) bool {
 	if v.flaky == nil {
 		return false

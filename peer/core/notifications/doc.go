@@ -1,31 +1,31 @@
 // Package notifications decides what the receivers of notifications are told, when, and by which node. It does no I/O and reads no clock.
 //
-// While a cluster has receivers, every node watches the list of alerts, so each knows how long an alert has lasted if it has to take
-// over. One of them sends: see [IsFirst]. It keeps a [record.Notice] for each alert and receiver in the table, and writes there what it
-// is going to say before it says it, and again afterwards. So its death may repeat a message, but loses none.
+// While a cluster has receivers, every node watches the list of alerts, so that any node knows how long an alert has lasted if it has to
+// take over. Only one node sends; see [IsFirst]. The sender keeps a [record.Notice] for each alert and receiver in the table, and updates
+// it both before and after sending. If the sender dies, a message may be repeated but is never lost.
 //
 // There is no queue of messages. A message is the difference between the notices and what the receiver was last told, so a receiver
 // that was down gets one message with all that it has missed.
 //
 // # Rules
 //
-//   - An alert is said when it has lasted for Hold without a break; package alerts keeps one listed that comes and goes. It waits for
-//     those that began up to Gather later. The crash of an agent is said at once.
-//   - A node whose view may be old yields to any other. It tells only of crashes, which stay true, and sends heartbeats.
-//     So does one that has been cut off for less than Hold, or a line that comes and goes would make two senders each time.
-//   - A sender says that an alert lasts only while it sees that alert. One that ends unsaid is told as past, or dropped if only a
-//     node that was cut off has seen it.
-//   - An alert is over when it has been missing for Clear. The node must have watched for Hold, since one that has just started may
-//     not know of it yet. It is not over while it is out of sight, nor while another alert about the same thing is too young to be
-//     said: the fault may only have changed its kind.
-//   - Relapses are said. After the third, DampedClear takes the place of Clear. DampedHold then takes that of Hold, unless the alert was
-//     last said Memory ago.
-//   - What lasts is said again after each Remind, and from the seventh time on after seven times as long.
-//   - Heartbeats stop while all receivers of messages fail.
-//   - If two senders have spoken, as in a partition, and their last words differ, the present state is said again.
-//   - No sender calls a receiver during a pause that it has asked for.
-//   - A message that a receiver rejects waits until it has taken another one. Then it is sent in ever smaller parts, and an alert that
-//     is rejected alone counts as said.
+//   - An alert is announced once it has lasted for Hold without a break; package alerts keeps flapping alerts listed. It is batched with
+//     alerts that began up to Gather later. An agent crash is announced immediately.
+//   - A node whose view may be stale yields to any other node. It sends only heartbeats and crashes, which remain true. The same applies
+//     to a node that has been cut off for less than Hold, or an unstable connection would create two senders each time it drops.
+//   - A sender reports an alert as active only while it sees the alert. An alert that ends before it is announced is reported as past, or
+//     dropped if only a cut-off node saw it.
+//   - An alert is resolved once it has been absent for Clear. The node must have watched for Hold, since a node that has just started may
+//     not know of the alert yet. An alert is not resolved while it cannot be observed, or while another alert about the same subject is
+//     too recent to be announced, because the fault may only have changed its kind.
+//   - Recurrences are announced. After the third, DampedClear replaces Clear. DampedHold also replaces Hold, unless the alert was last
+//     announced at least Memory ago.
+//   - An active alert is repeated every Remind. After seven reminders, the interval is seven times as long.
+//   - Heartbeats stop while all alert receivers are failing.
+//   - If two senders were active, as in a partition, and their last messages disagree, the current state is announced again.
+//   - No sender calls a receiver during a pause that the receiver has requested.
+//   - A rejected message is held until the receiver accepts another one, and is then retried in ever smaller parts. An alert that is
+//     rejected on its own counts as delivered.
 //
 // # Terms
 //
@@ -36,17 +36,17 @@ import "time"
 
 // Times are the intervals that govern notifications.
 type Times struct {
-	Poll      time.Duration // between two looks at the alerts, and before the first retry
-	Hold      time.Duration // how long an alert lasts before it is said
-	Gather    time.Duration // alerts that begin or end within this time are said together; less than Clear
-	Clear     time.Duration // how long an alert is missing before it is over
-	Memory    time.Duration // an alert that begins so soon after its end has come back
+	Poll      time.Duration // the interval between checks of the alerts, and the first retry delay
+	Hold      time.Duration // how long an alert must last before it is announced
+	Gather    time.Duration // alerts that begin or end within this time are batched; less than Clear
+	Clear     time.Duration // how long an alert must be absent to count as resolved
+	Memory    time.Duration // an alert that returns within this time counts as a recurrence
 	Remind    time.Duration // between the first reminders
 	Heartbeat time.Duration // between two heartbeats
 	Retry     time.Duration // the longest pause between two attempts at a message
 
-	DampedHold  time.Duration // Hold of an alert that keeps coming back
-	DampedClear time.Duration // its Clear
+	DampedHold  time.Duration // replaces Hold for a flapping alert
+	DampedClear time.Duration // replaces Clear for a flapping alert
 }
 
 // DefaultTimes returns the times that the manual states, divided by speedup.

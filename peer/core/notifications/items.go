@@ -11,30 +11,33 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// An Item is what a message says of one alert. Its JSON goes over the wire.
+// An Item is the part of a notification that concerns one alert. It is sent between nodes as JSON.
 type Item struct {
 	Alert api.Alert `json:"alert"`
 	Over  bool      `json:"over,omitempty"`
-	Times int       `json:"times,omitempty"` // how often it has begun since the last message; 0 in the all-clear for one that was said
-	Again bool      `json:"again,omitempty"` // an earlier message has said that it had begun
+	Times int       `json:"times,omitempty"` // occurrences since the last message; 0 when resolving an announced alert
+	Again bool      `json:"again,omitempty"` // an earlier message has announced the alert
 
-	// A node of 0.4.0 that calls for the sender ignores the fields below.
-	Reminder bool          `json:"reminder,omitempty"` // the receiver knows that it lasts
-	Partly   bool          `json:"partly,omitempty"`   // it is over, but another alert about the same thing goes on
-	Lasted   time.Duration `json:"lasted,omitempty"`   // of one that is over; 0 if that is not known
-	SeenBy   string        `json:"seen_by,omitempty"`  // of one that is over: the name of the node that saw it begin
+	// A node on release 0.4.0 that delivers a message on the sender's behalf ignores the fields below.
+	Reminder bool          `json:"reminder,omitempty"` // the receiver already knows that the alert is active
+	Partly   bool          `json:"partly,omitempty"`   // resolved, but another alert about the same subject is active
+	Lasted   time.Duration `json:"lasted,omitempty"`   // the duration of a resolved alert; 0 if unknown
+	SeenBy   string        `json:"seen_by,omitempty"`  // for a resolved alert, the name of the node that saw it begin
 }
 
-// due returns what a receiver with these notices has not been told yet.
+// due returns an item for each notice with news for the receiver: an alert that has begun, recurred or been resolved since the last
+// message.
 func due(w *world.World, notices []record.Notice) (items []Item) {
-	troubled := map[string]bool{} // by About
+	// Collect the subjects that still have a problem. An only-relay alert does not mean that the relay is faulty.
+	troubled := map[string]bool{}
 	for _, n := range notices {
-		if n.Open && !isDoubtful(w, n) && n.Alert.Kind != api.AlertOnlyRelay { // nothing is wrong with that relay
+		if n.Open && !isDoubtful(w, n) && n.Alert.Kind != api.AlertOnlyRelay {
 			troubled[n.Alert.About] = true
 		}
 	}
 
 	for _, n := range notices {
+		// Skip a notice if the receiver is up to date. The planted bug, which only the simulator sets, also skips recurrences.
 		if n.Times == 0 && n.Open == n.Told || w.Bug == planted.HidesRelapses && n.Open && !n.SaidAt.IsZero() {
 			continue
 		}
@@ -52,10 +55,11 @@ func due(w *world.World, notices []record.Notice) (items []Item) {
 	return items
 }
 
-// isDoubtful reports whether only a node that was cut off has seen the alert of n, and it is left unsaid now that the members are back.
+// isDoubtful reports whether the notice may be an artifact of a partition and should not be announced. That is the case if only a cut-off
+// node saw the alert, the receiver has not been told, and at least half of the members are reachable again.
 func isDoubtful(w *world.World, n record.Notice) bool { return n.CutOff && !n.Told && w.SeesHalf() }
 
-// week is the number of daily reminders, and of the days between the later ones.
+// week is both the number of daily reminders and the number of days between later reminders.
 const week = 7
 
 // reminders returns the reminders that are due, along with any that will be due within half of Remind. Batching them keeps the number of
@@ -63,6 +67,7 @@ const week = 7
 func (v *watch) reminders(notices []record.Notice) (items []Item) {
 	anyDue := false
 	for _, n := range notices {
+		// Remind only of announced alerts that are still active and have no other news pending.
 		if !n.Open || !n.Told || n.Times > 0 || v.present(n.Alert.ID) == nil {
 			continue
 		}
@@ -91,6 +96,8 @@ func (v *watch) confirmed(items []Item) (out []Item) {
 		if s == nil && !item.Over && item.Alert.ID != tooMany.ID {
 			continue
 		}
+
+		// Refresh the text only if that at most doubles the item's size.
 		if s != nil && size(s.alert) <= 2*size(item.Alert) {
 			since := item.Alert.Since
 			item.Alert = s.alert
@@ -101,7 +108,7 @@ func (v *watch) confirmed(items []Item) (out []Item) {
 	return out
 }
 
-// ordered sorts the items of a message: first what lasts, and of that first nodes, then data, then jobs.
+// ordered sorts the items of a message in place. Active alerts come before resolved ones, and each group is ordered by section.
 func ordered(items []Item) []Item {
 	order := func(i Item) int {
 		if i.Over {
@@ -120,6 +127,7 @@ const (
 	aboutJobs
 )
 
+// section returns the section of a message in which the alert belongs.
 func section(a api.Alert) int {
 	switch {
 	case a.Volume != "":
@@ -130,11 +138,11 @@ func section(a api.Alert) int {
 	return aboutNodes
 }
 
-// said returns the notices after the receiver has taken a message with these items. It changes the given ones.
+// said updates the notices after the receiver has accepted a message with the given items. It modifies the slice in place and returns it.
 func said(notices []record.Notice, items []Item, now time.Time) []record.Notice {
 	for _, item := range items {
 		i := slices.IndexFunc(notices, func(n record.Notice) bool { return n.Alert.ID == item.Alert.ID })
-		if i < 0 { // another sender has been at work meanwhile
+		if i < 0 { // another sender has removed the notice in the meantime
 			i, notices = len(notices), append(notices, record.Notice{Alert: item.Alert})
 		}
 

@@ -7,11 +7,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// merge returns what a receiver was told by the senders that have written the records all. The caller owns the result.
-func merge(all []*record.Delivery) (out record.Delivery) {
-	var ids []string // of the alerts, in the order in which they first appear
+// merge combines the delivery records that different sender nodes wrote for one receiver into a single view of what the receiver has been
+// told. The caller owns the result.
+func merge(records []*record.Delivery) (out record.Delivery) {
+	var ids []string // alert ids, in order of first appearance
 	versions := map[string][]record.Notice{}
-	for i, d := range all {
+	for i, d := range records {
+		// The most recently written record provides the sender and the error state.
 		if i == 0 || d.WrittenAt.After(out.WrittenAt) {
 			out.WrittenAt = d.WrittenAt
 			out.Sender = d.Sender
@@ -30,22 +32,24 @@ func merge(all []*record.Delivery) (out record.Delivery) {
 		}
 	}
 
-	if slices.ContainsFunc(all, func(d *record.Delivery) bool { return d.Error == "" }) { // the fault may be that of a sender's line
+	// The receiver counts as failing only if every sender failed. Otherwise the fault may be one sender's own network connection.
+	if slices.ContainsFunc(records, func(d *record.Delivery) bool { return d.Error == "" }) {
 		out.FailingSince = time.Time{}
 		out.Error = ""
 	}
 
 	for _, id := range ids {
-		out.Notices = append(out.Notices, mergeNotice(versions[id], len(all)))
+		out.Notices = append(out.Notices, mergeNotice(versions[id], len(records)))
 	}
 	return out
 }
 
-// mergeNotice joins the versions of one notice. Senders counts all senders, also those that have no version of it.
+// mergeNotice combines the versions of one notice that different senders wrote. The sender count includes senders that have no version of
+// the notice.
 //
-// The result is open if any version is, and told if any is. Where the senders disagree, it is unsure what the receiver
-// has heard last: a sender for which the alert is over may have announced its end.
-func mergeNotice(versions []record.Notice, senders int) record.Notice {
+// The result is Open if any version is open, and Told if any version was announced. If the senders disagree, it is marked Unsure, because
+// the receiver's last message is unknown: a sender that considers the alert resolved may have announced that.
+func mergeNotice(versions []record.Notice, senderCount int) record.Notice {
 	versions = withoutOutdated(versions)
 	merged := slices.MaxFunc(versions, func(a, b record.Notice) int { return weight(a) - weight(b) })
 
@@ -69,7 +73,7 @@ func mergeNotice(versions []record.Notice, senders int) record.Notice {
 	merged.Told = told > 0
 
 	partlyOpen := merged.Open && open < len(versions)
-	partlyTold := merged.Told && told < senders
+	partlyTold := merged.Told && told < senderCount
 	if partlyOpen || partlyTold {
 		merged.Unsure = true
 	}
@@ -84,7 +88,8 @@ func withoutOutdated(versions []record.Notice) []record.Notice {
 	})
 }
 
-// weight says which version of a notice describes the alert best.
+// weight ranks the versions of a notice for merging. The version with the highest weight describes the alert best. A finished notice ranks
+// lowest, followed by a notice from a node that was cut off.
 func weight(n record.Notice) int {
 	switch {
 	case settled(n):

@@ -7,36 +7,44 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// probe is the alert that takes the place of a rejected message. It tells the reader where to look, and the sender that the receiver works.
+// probe is the alert that is sent in place of a rejected message. It tells the reader where to look, and its delivery proves that the
+// receiver works.
 var probe = api.Alert{
 	ID: "rejected", Kind: "rejected", About: "this receiver", Command: "orch status",
 	Message: "this receiver rejected a message and may miss alerts",
 }
 
-// A rejection is what a sender remembers from when a receiver rejects a message until nothing is left to say. The zero value is none.
+// A rejection tracks the recovery after a receiver has rejected a message, until nothing is left to send. The rejected alerts are held back
+// until the receiver accepts another message, and are then retried in smaller batches. The zero value means that nothing was rejected.
 type rejection struct {
-	held  map[string]bool // the ids of the alerts that wait until the receiver has taken another message
-	limit int             // once it has, how many items a message may have; before, 0
+	held  map[string]bool // the ids of the alerts that are held back
+	limit int             // the maximum number of items per message; 0 until the receiver accepts one
 }
 
-// choose returns the items of the next message, given those that are due. It may change due.
+// choose selects which of the due items go into the next message, taking earlier rejections by the receiver into account. It may modify the
+// slice.
 func (r *rejection) choose(due []Item, now time.Time) []Item {
 	if len(due) == 0 {
 		*r = rejection{}
 		return nil
 	}
+
+	// The receiver is known to work, so retry in batches of limited size.
 	if r.limit > 0 {
 		return due[:min(len(due), r.limit)]
 	}
 	if others := slices.DeleteFunc(due, func(item Item) bool { return r.held[item.Alert.ID] }); len(others) > 0 {
 		return others
 	}
+
+	// Only rejected items are left. Send a probe to find out whether the receiver accepts anything.
 	item := Item{Alert: probe, Times: 1}
 	item.Alert.Since = wall(now)
 	return []Item{item}
 }
 
-// taken notes that the receiver has taken a message with these items.
+// taken records that the receiver accepted a message with the given items. The first success after a rejection releases the held alerts.
+// After that, each full batch raises the batch limit by one.
 func (r *rejection) taken(items []Item) {
 	if r.held != nil {
 		*r = rejection{limit: len(r.held) + len(items)}
@@ -45,12 +53,14 @@ func (r *rejection) taken(items []Item) {
 	}
 }
 
-// rejected notes that the receiver has rejected a message with these items, and reports whether it is known to take others.
+// rejected records that the receiver rejected a message with the given items, and reports whether the receiver is known to accept other
+// messages. If so, the batch size is halved. Otherwise the items are held back until another message succeeds.
 func (r *rejection) rejected(items []Item) (works bool) {
 	if r.limit > 0 {
 		r.limit = max(len(items)/2, 1)
 		return true
 	}
+
 	if r.held == nil {
 		r.held = map[string]bool{}
 	}

@@ -11,57 +11,58 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// A Sender is the part that one boot of an agent has in notifications. At each poll its caller calls Look, if a receiver is on, and
-// then Step. It calls Done for each Send, and stores [Sender.Unstored] after Step and after Done. A Sender is not safe for concurrent use.
+// A Sender holds the notification state of one agent process. On every poll, the caller calls Look, if any receiver is enabled, and then
+// Step. It calls Done with the result of each Send, and stores [Sender.Unstored] after Step and after Done. A Sender is not safe for
+// concurrent use.
 type Sender struct {
 	times   Times
 	writer  record.Writer
 	watch   watch
-	first   bool                // it was up to this node to send at the last step
+	first   bool                // this node was the elected sender at the last step
 	alive   int                 // how many members were up at the last step
 	version uint64              // the Minor of the last record that this boot has written for itself
 	calls   map[string]*attempt // by receiver
 
-	// written has the records of this boot that the table does not have yet. They count all the same, so a table that takes nothing
-	// repeats no message.
+	// written holds this sender's records that are not in the table yet. They take effect anyway, so messages are not repeated when the
+	// table rejects writes.
 	written map[record.DeliveryKey]*record.Delivery
 }
 
-// An attempt is what a sender remembers of its calls of one receiver.
+// An attempt holds the retry state for one receiver.
 type attempt struct {
 	of         uint64    // the incarnation of the receiver
 	busy       bool      // a Send is under way
 	next       time.Time // no Send begins before this
-	failures   int       // in a row
+	failures   int       // the number of consecutive failures
 	unanswered int       // how many of these failures were calls without an answer
 	rejection  rejection
 }
 
-// A Send asks for one call of a receiver.
+// A Send is a request to call a receiver's webhook once.
 type Send struct {
 	Receiver *record.Receiver
 	Items    []Item // nil for a heartbeat
-	Others   int    // how many alerts go on besides those of Items
+	Others   int    // the number of active alerts that are not in Items
 	Failures int    // how many calls before it have failed in a row
 
 	began      time.Time
 	unanswered int           // see [attempt]
-	rest       time.Duration // how long the next Send waits if this one is taken
+	rest       time.Duration // the delay before the next Send if this one succeeds
 }
 
-// A Result says what became of a Send.
+// A Result is the outcome of a Send.
 type Result struct {
-	Node       string        // the name of the node from which the receiver took it, or else of the first that tried
-	Error      string        // why it failed; it must have no part of the URL
-	Rejected   bool          // the receiver objects to this message, and may take others
-	Pause      time.Duration // for how long it wants no call; may be 0
-	Unanswered bool          // it has not answered in time, and may have the message all the same
+	Node       string        // the name of the node that delivered the message, or else of the first that tried
+	Error      string        // why the call failed; must not contain any part of the URL
+	Rejected   bool          // the receiver rejected this message, but may accept others
+	Pause      time.Duration // how long the receiver asked not to be called; may be 0
+	Unanswered bool          // the call timed out, but the message may have arrived
 }
 
 // maxPause is the longest pause that a receiver can ask for.
 const maxPause = 24 * time.Hour
 
-// NewSender returns the sender of the boot that writes as writer.
+// NewSender returns a Sender that stamps its records with the given writer.
 func NewSender(times Times, writer record.Writer) *Sender {
 	return &Sender{
 		times: times, writer: writer, watch: watch{times: times},
@@ -69,14 +70,14 @@ func NewSender(times Times, writer record.Writer) *Sender {
 	}
 }
 
-// Look notes the alerts that there are at w.Now. It must be the whole list, of a node that is ready.
+// Look records the current alerts. The list must be complete, and this node must be ready.
 func (s *Sender) Look(w *world.World, alerts []api.Alert) {
 	s.first = s.first && s.Readiness(w.Now) != Idle // after a stall, another node has taken over
 	s.watch.look(w, alerts)
 }
 
-// Readiness returns how fit this node is to send. A node that was recently cut off reports Cold, so that better-informed nodes come
-// first. If it is chosen anyway, it still sends every message.
+// Readiness returns how well prepared this node is to send. A node that was recently cut off reports Cold, so that better-informed nodes
+// come first. If it is chosen anyway, it still sends every message.
 func (s *Sender) Readiness(now time.Time) Readiness {
 	r := s.watch.readiness(now)
 	if r == Warm && now.Sub(s.watch.cutTo) < s.times.DampedHold {
@@ -85,45 +86,48 @@ func (s *Sender) Readiness(now time.Time) Readiness {
 	return r
 }
 
-// Step returns the calls to make now. First is what [IsFirst] says. A node sends from the second step in a row at which that is true,
-// so that one late answer makes no second sender, and the records of the last one can arrive.
-func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
-	acts := first && s.first
-	s.first = first
+// Step returns the webhook calls to make now. The isFirst argument is the result of [IsFirst]. A node sends only once it has been first for
+// two consecutive steps. This keeps a single late answer from creating a second sender, and gives the previous sender's records time to
+// arrive.
+func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
+	isSender := isFirst && s.first
+	s.first = isFirst
 	s.tidy(w)
 	s.noteReturns(w)
 
-	var opens []map[string]bool
+	var covered []map[string]bool
 	for _, r := range w.Index.SortedReceivers() {
 		if r.Off {
 			continue
 		}
 
-		a := s.attempt(r)
-		send := Send{Receiver: r, Failures: a.failures, began: w.Now, unanswered: a.unanswered}
-		d := merge(s.deliveries(w, r))
+		retry := s.attempt(r)
+		send := Send{Receiver: r, Failures: retry.failures, began: w.Now, unanswered: retry.unanswered}
+		delivery := merge(s.deliveries(w, r))
 		var wanted bool
 		if r.Format == api.ReceiverHeartbeat {
+			// Heartbeats stop while alerts cannot be delivered to any receiver.
 			wanted = !s.times.allFail(w, s.deliveries)
 		} else {
-			if acts && s.watch.looked.Equal(w.Now) {
-				s.compose(w, &d, &send)
+			if isSender && s.watch.looked.Equal(w.Now) {
+				s.compose(w, &delivery, &send)
 			}
-			opens = append(opens, s.watch.coveredIDs(d.Notices))
+			covered = append(covered, s.watch.coveredIDs(delivery.Notices))
 			wanted = len(send.Items) > 0
 		}
 
-		if wanted && acts && !a.busy && !w.Now.Before(a.next) && !isPaused(d, w.Now) {
-			a.busy = true
+		if wanted && isSender && !retry.busy && !w.Now.Before(retry.next) && !isPaused(delivery, w.Now) {
+			retry.busy = true
 			sends = append(sends, send)
 		}
 	}
 
-	s.watch.noteOpen(opens)
+	s.watch.noteOpen(covered)
 	return sends
 }
 
-// noteReturns shortens the pauses after failed calls when a member has come back, since the fault may have been this node's line.
+// noteReturns shortens the retry delays when a member has become reachable again, because the calls may have failed due to this node's own
+// network connection. It skips receivers whose failures were all timeouts.
 func (s *Sender) noteReturns(w *world.World) {
 	alive, _ := w.MembersAlive()
 	soon := w.Now.Add(s.times.Gather) // the other members are back by then
@@ -135,7 +139,8 @@ func (s *Sender) noteReturns(w *world.World) {
 	s.alive = alive
 }
 
-// compose brings d, the delivery of the receiver of send, up to date. It puts into send what there is to say.
+// compose updates a receiver's delivery record from the observed alerts, queues the record for storage, and fills in the message to send. A
+// node that is not Warm sends only urgent alerts.
 func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 	r := send.Receiver
 	var items []Item
@@ -144,7 +149,9 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 		d.Notices = s.watch.update(w, d.Notices)
 		items = append(due(w, d.Notices), s.watch.reminders(d.Notices)...)
 		items = slices.DeleteFunc(items, func(i Item) bool { return saysDown(i, r) })
-		if len(items) == 0 { // no call would ever end the failure
+
+		// With nothing to send, no call could ever clear the error, so clear it here.
+		if len(items) == 0 {
 			d.FailingSince = time.Time{}
 			d.Error = ""
 		}
@@ -158,12 +165,14 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 
 	s.write(w, r, s.deliveries(w, r), *d)
 
-	// A line that returns may reach the receiver before the members. They get time to show that they are well.
+	// When this node's connection recovers, it may reach the receiver before it reaches the other members. Send only the alert about being
+	// cut off, and give the members time to show that they are healthy.
 	if at := slices.IndexFunc(items, func(i Item) bool { return i.Alert.ID == s.watch.cutOff }); at >= 0 && send.Failures > 0 {
 		items = items[at : at+1]
 		send.rest = s.times.Clear
 	}
 
+	// Count the active alerts that this message does not mention.
 	others := openIDs(slices.DeleteFunc(slices.Clone(d.Notices), func(n record.Notice) bool { return isDoubtful(w, n) }))
 	for _, item := range items {
 		delete(others, item.Alert.ID)
@@ -172,18 +181,20 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 	send.Others = len(others)
 }
 
-// saysDown reports whether item says that r takes no messages, which is wrong if r ever reads it.
+// saysDown reports whether the item announces that the given receiver is down. Such an item is not sent to that receiver, because it would
+// be false on arrival.
 func saysDown(item Item, r *record.Receiver) bool {
 	return !item.Over && item.Alert.Kind == api.AlertReceiverDown && item.Alert.About == "receiver "+r.Name
 }
 
-// allFail reports whether some receivers of messages are on, and each of them has failed for Heartbeat, by the records that of returns.
-func (t Times) allFail(w *world.World, of func(*world.World, *record.Receiver) []*record.Delivery) (fail bool) {
+// allFail reports whether every enabled alert receiver has been failing for at least one heartbeat interval. It returns false if there is
+// no such receiver. The callback supplies each receiver's delivery records.
+func (t Times) allFail(w *world.World, recordsOf func(*world.World, *record.Receiver) []*record.Delivery) (fail bool) {
 	for _, r := range w.Index.SortedReceivers() {
 		if r.Off || r.Format == api.ReceiverHeartbeat {
 			continue
 		}
-		if since := merge(of(w, r)).FailingSince; since.IsZero() || w.Now.Sub(since).Abs() < t.Heartbeat {
+		if since := merge(recordsOf(w, r)).FailingSince; since.IsZero() || w.Now.Sub(since).Abs() < t.Heartbeat {
 			return false
 		}
 		fail = true
@@ -191,13 +202,14 @@ func (t Times) allFail(w *world.World, of func(*world.World, *record.Receiver) [
 	return fail
 }
 
-// isPaused reports whether the receiver of d wants no call now. A pause beyond maxPause was written by a clock that was ahead.
+// isPaused reports whether a pause that the receiver requested is still in effect. A pause longer than maxPause is ignored, because it was
+// written by a clock that was ahead.
 func isPaused(d record.Delivery, now time.Time) bool {
 	left := d.PausedUntil.Sub(now)
 	return left > 0 && left <= maxPause+record.ClockLimit
 }
 
-// attempt returns what this node remembers of its calls of r.
+// attempt returns the retry state for the receiver. The state starts fresh if the receiver is new or was recreated.
 func (s *Sender) attempt(r *record.Receiver) *attempt {
 	if a := s.calls[r.Name]; a == nil || a.of != r.Stamp.Major {
 		s.calls[r.Name] = &attempt{of: r.Stamp.Major}
@@ -205,24 +217,28 @@ func (s *Sender) attempt(r *record.Receiver) *attempt {
 	return s.calls[r.Name]
 }
 
-// Done takes in the result of a Send. After a failure, a later step tries again with what is due then.
+// Done records the result of a Send and schedules the next call to the receiver. A failed message is not queued: a later step sends
+// whatever is due at that time.
 func (s *Sender) Done(w *world.World, send Send, result Result) {
+	// Ignore the result if the receiver was removed or recreated during the call.
 	r := w.Index.Receiver(send.Receiver.Name)
 	if r == nil || r.Stamp.Major != send.Receiver.Stamp.Major {
 		return
 	}
 
-	a, all := s.attempt(r), s.deliveries(w, r)
-	d := merge(all)
-	a.busy = false
+	retry, records := s.attempt(r), s.deliveries(w, r)
+	d := merge(records)
+	retry.busy = false
 
-	if result.Rejected && send.Items != nil && a.rejection.rejected(send.Items) { // the message is at fault, and not the receiver
+	// If the receiver accepts other messages, this message is at fault and the receiver is not failing.
+	if result.Rejected && send.Items != nil && retry.rejection.rejected(send.Items) {
+		// Give up on an alert that is rejected on its own, by treating it as delivered.
 		if len(send.Items) == 1 {
 			d.Notices = said(d.Notices, send.Items, w.Now)
 		}
 		d.Error = ""
 		d.FailingSince = time.Time{}
-		s.write(w, r, all, d)
+		s.write(w, r, records, d)
 		return
 	}
 
@@ -234,18 +250,21 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 
 	wait := send.rest
 	if result.Error != "" {
-		wait = timing.Backoff{Min: s.times.Poll, Max: s.times.Retry}.At(a.failures)
+		wait = timing.Backoff{Min: s.times.Poll, Max: s.times.Retry}.At(retry.failures)
 		d.FailingSince = cmp.Or(d.FailingSince, wall(w.Now))
-		a.failures = a.failures + 1
+		retry.failures = retry.failures + 1
 	} else {
-		d.FailingSince, a.failures = time.Time{}, 0
-		a.unanswered = 0
-	}
-	if result.Unanswered { // each further call may be one more copy of the message
-		wait = s.times.Retry
-		a.unanswered++
+		d.FailingSince, retry.failures = time.Time{}, 0
+		retry.unanswered = 0
 	}
 
+	// A call that timed out may have been delivered. Wait as long as possible, because each retry may create a duplicate.
+	if result.Unanswered {
+		wait = s.times.Retry
+		retry.unanswered++
+	}
+
+	// A Send without items is a heartbeat.
 	switch {
 	case send.Items == nil && result.Error == "":
 		wait = s.times.Heartbeat
@@ -253,19 +272,20 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 		wait = min(wait, s.times.Heartbeat)
 	case result.Error == "":
 		d.Notices, d.SentAt = said(d.Notices, send.Items, w.Now), wall(w.Now)
-		a.rejection.taken(send.Items)
+		retry.rejection.taken(send.Items)
 	}
 
-	a.next = send.began.Add(wait - s.times.Poll/2) // the step that is nearest to that time
-	s.write(w, r, all, d)
+	// Subtract half a poll interval to round to the nearest step.
+	retry.next = send.began.Add(wait - s.times.Poll/2)
+	s.write(w, r, records, d)
 }
 
-// FailingSince returns since when all calls of r have failed, or the zero time if the last one has not.
+// FailingSince returns when calls to the receiver started failing, or the zero time if the last call succeeded.
 func FailingSince(w *world.World, r *record.Receiver) time.Time {
 	return merge(inTable(w, r)).FailingSince
 }
 
-// Show returns the receiver r as users see it.
+// Show returns the API representation of the receiver, including its delivery status.
 func Show(w *world.World, r *record.Receiver, times Times) api.Receiver {
 	d := merge(inTable(w, r))
 	if r.Format == api.ReceiverHeartbeat && !r.Off && times.allFail(w, inTable) {

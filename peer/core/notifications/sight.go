@@ -9,27 +9,34 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// recount is how long an agent that has started counts requests before it knows that most of them fail.
+// recount is how long a restarted agent needs to count requests before it can detect that most of them fail.
 const recount = 5 * time.Minute
 
-// missingFor returns for how long the alert of n has been missing although this node would have seen it.
+// missingFor returns how long the notice's alert has been absent, counting only time during which this node would have seen the alert. It
+// returns 0 if the absence does not prove that the problem is resolved.
 func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
-	if by := w.Node(n.SeenBy); n.SeenBy != w.Self && by.Alive && (by.Unsynced || by.GossipOnly) {
-		return 0 // neither node can ask the other, so both send, and that one may still see the alert
+	// If this node and the node that saw the alert cannot query each other, both act as senders, and the other may still see it.
+	if observer := w.Node(n.SeenBy); n.SeenBy != w.Self && observer.Alive && (observer.Unsynced || observer.GossipOnly) {
+		return 0
 	}
 	if isUnproven(w, n.Alert) || lacksPrimary(w, n.Alert) || v.isOfOwnLine(n) {
 		return 0
 	}
+
+	// A restarted agent needs time to detect failing requests again.
 	if n.Alert.Kind == api.AlertDomainFailing && v.looked.Sub(v.booted) < recount {
 		return 0
 	}
 
-	from := cmp.Or(v.openAt[n.Alert.ID], v.looked) // until then the other side of a partition may have seen it
-	if s := v.seen[n.Alert.ID]; s != nil && from.Sub(s.last) <= v.times.Hold+v.times.Clear {
-		from = s.last
+	// Count from the last sighting if it is recent enough. Otherwise count from when this node learned of the notice, because the other
+	// side of a partition may have seen the alert until then.
+	start := cmp.Or(v.openAt[n.Alert.ID], v.looked)
+	if s := v.seen[n.Alert.ID]; s != nil && start.Sub(s.last) <= v.times.Hold+v.times.Clear {
+		start = s.last
 	}
 
-	missing := v.looked.Sub(later(from, v.stale))
+	// Exclude the time when this node's view was stale or the affected node was unreachable.
+	missing := v.looked.Sub(later(start, v.stale))
 	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert) {
 		missing = min(missing, v.looked.Sub(at))
 	}
@@ -39,8 +46,8 @@ func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	return missing
 }
 
-// isUnproven reports whether a is about a task that is still wanted, and is not known to be well: it is only starting, its node is
-// away, or it was unhealthy and has not passed a check since.
+// isUnproven reports whether the alert is about a wanted task that has not yet proved to be healthy. The task is still starting, is on an
+// unreachable node, or was unhealthy and has not passed a health check since.
 func isUnproven(w *world.World, a api.Alert) bool {
 	id, err := api.ParseTaskID(a.Task)
 	if a.Dismissible || err != nil {
@@ -62,7 +69,8 @@ func isUnproven(w *world.World, a api.Alert) bool {
 	return !attempt.State.Final() && (attempt.State != api.Running || !w.Node(attempt.Owner()).Up())
 }
 
-// lacksPrimary reports whether a is about the replicas of a volume whose primary is away, so that nothing can have mended them.
+// lacksPrimary reports whether the alert is about missing or outdated copies of a volume whose primary is unreachable. The copies cannot
+// have been repaired without the primary.
 func lacksPrimary(w *world.World, a api.Alert) bool {
 	if a.Kind != api.AlertCopyOld && a.Kind != api.AlertCopyMissing {
 		return false
@@ -75,8 +83,8 @@ func lacksPrimary(w *world.World, a api.Alert) bool {
 	return n.IsMember() && !n.Up()
 }
 
-// needsItsNode reports whether the end of a can only be told while its node is up. Other alerts about jobs and data also end when
-// another node takes the place of theirs.
+// needsItsNode reports whether the alert's resolution can be observed only while the node that it names is up. Other alerts about jobs and
+// data can also be resolved by another node taking over.
 func needsItsNode(a api.Alert) bool {
 	ofCopy := a.Kind == api.AlertCopyDamaged || a.Kind == api.AlertCopyBlocked
 	return section(a) == aboutNodes || a.Kind == api.AlertPortClosed || a.Kind == api.AlertDomainFailing || ofCopy

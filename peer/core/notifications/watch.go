@@ -12,36 +12,38 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A watch is what one node has seen of the alerts. It goes by that node's clock alone, and not by their Since, which may come from
-// any other.
+// A watch tracks how long this node has observed each alert. It uses only the local clock and ignores the alerts' Since fields, which may
+// come from other nodes' clocks.
 type watch struct {
 	times         Times
-	began         time.Time             // the first look of those that have followed each other without a gap
-	looked        time.Time             // the last look
-	stale         time.Time             // the last look at which the view of this node was not current
-	seen          map[string]*sighting  // by the id of the alert; also of those that have ended lately
-	listed        []*sighting           // those of seen, in the order of the list of alerts, and then those that have ended
-	awayAt        map[string]time.Time  // by name: when a member was last away or starting
-	relayedAwayAt time.Time             // when a member behind NAT was last away
-	openAt        map[string]time.Time  // by the id of the alert: since when this node has known of an open notice
-	boots         map[api.NodeID]string // of all nodes
-	booted        time.Time             // when one of these was last new
-	cutOff        string                // the id of the alert that this node misses most members, or ""
-	cutAt         time.Time             // since when there is a cutOff, if there is one
-	cutTo         time.Time             // the last look with a cutOff
-	flaky         *sighting             // of that alert, while it is listed although the members are back; or nil
+	began         time.Time             // the start of the current uninterrupted series of checks
+	looked        time.Time             // the time of the last check
+	stale         time.Time             // the last check at which this node's view was stale
+	seen          map[string]*sighting  // by alert id; includes recently ended alerts
+	listed        []*sighting           // the values of seen in list order, followed by the ended alerts
+	awayAt        map[string]time.Time  // when each member was last unreachable or starting, by name
+	relayedAwayAt time.Time             // when a member behind NAT was last unreachable
+	openAt        map[string]time.Time  // when this node learned of each open notice, by alert id
+	boots         map[api.NodeID]string // the boot id of each node
+	booted        time.Time             // when a new boot id was last seen
+	cutOff        string                // the id of the alert that this node cannot reach most members, or ""
+	cutAt         time.Time             // when the current cutOff began
+	cutTo         time.Time             // the last check at which cutOff was set
+	flaky         *sighting             // the cut-off alert if it is still listed although the members are back, or nil
 }
 
-// A sighting is what a node has seen of one alert.
+// A sighting records when this node observed one alert.
 type sighting struct {
 	alert api.Alert
-	since time.Time // the first look of the last row of looks that saw it
-	last  time.Time // the last look that saw it
-	// lasted is the since of a row that has reached Hold. It is zero again once the notices of all receivers have that row.
+	since time.Time // the start of the alert's latest uninterrupted occurrence
+	last  time.Time // the last check that saw the alert
+	// lasted is the start of an occurrence that has lasted for Hold and should be announced. It is reset to zero once the notices of all
+	// receivers cover that occurrence.
 	lasted time.Time
 }
 
-// look notes the alerts that there are in w.
+// look records the current alerts, tracks how long each one has been continuously active, and marks the alerts that have lasted long enough
+// to be announced. After a long gap between calls, it starts from scratch.
 func (v *watch) look(w *world.World, alerts []api.Alert) {
 	now := w.Now
 	if v.readiness(now) == Idle {
@@ -61,19 +63,24 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 		case s.last.Equal(now):
 			continue // the list has the id twice
 		case !s.last.Equal(v.looked):
+			// The alert was absent at the previous check, so a new occurrence starts.
 			s.since = now
 		}
 
 		s.alert = a
 		s.last = now
 		listed = append(listed, s)
+
+		// Mark the alert as ready to be announced. Only the simulator sets the planted bug.
 		if isUrgent(a) || v.ripe(s) && w.IsCurrent() || w.Bug == planted.SaysAlertsAtOnce {
 			s.lasted = s.since
 		}
 	}
 
+	// Remember ended alerts for a while.
 	for _, s := range v.listed {
-		if now.Sub(s.last) > v.times.Hold+v.times.Clear { // by now this node would have taken over from a dead sender
+		// Drop the pending announcement. If the sender had died, this node would have taken over by now.
+		if now.Sub(s.last) > v.times.Hold+v.times.Clear {
 			s.lasted = time.Time{}
 		}
 		if now.Sub(s.last) > v.times.Memory {
@@ -87,7 +94,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 	v.noteMembers(w, alerts)
 }
 
-// noteMembers notes which members are away or have restarted, and whether this node is cut off from most of them.
+// noteMembers records which members are unreachable or have restarted, and whether this node is cut off from the majority.
 func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 	if v.cutOff == "" {
 		v.cutAt = w.Now
@@ -98,7 +105,9 @@ func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 	for _, a := range alerts {
 		switch {
 		case a.Kind != api.AlertNodeCutOff || a.Node != w.NameOf(w.Self):
+			// The alert is not about this node being cut off.
 		case w.SeesHalf():
+			// The members are reachable but the alert is still listed, so the connection counts as unstable.
 			v.flaky = v.seen[a.ID]
 		default:
 			v.cutOff = a.ID
@@ -124,7 +133,8 @@ func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 	}
 }
 
-// noteOpen takes in the ids of the open notices of each receiver, with those that are held back.
+// noteOpen takes one set of alert ids per receiver: the alerts that have an open notice or are suppressed. It records when this node first
+// saw each id, and clears the pending announcement of every alert that is in all of the sets.
 func (v *watch) noteOpen(opens []map[string]bool) {
 	openAt := map[string]time.Time{}
 	for _, open := range opens {
@@ -141,7 +151,8 @@ func (v *watch) noteOpen(opens []map[string]bool) {
 	}
 }
 
-// readiness returns how fit the node is to send. After a long gap between two looks it starts anew.
+// readiness returns how well prepared this node is to send. It is Idle if it has not checked the alerts recently. It is Cold if it has
+// watched for less than Hold, has a stale view, or was cut off less than Hold ago. Otherwise it is Warm.
 func (v *watch) readiness(now time.Time) Readiness {
 	switch {
 	case v.looked.IsZero() || now.Sub(v.looked) > v.times.Clear:
@@ -154,17 +165,19 @@ func (v *watch) readiness(now time.Time) Readiness {
 	return Warm
 }
 
-// isOfOwnLine reports whether n is what the other members have seen of this node's line, which still comes and goes.
+// isOfOwnLine reports whether the notice is the other members' open report that this node is unreachable, while this node's connection is
+// still unstable.
 func (v *watch) isOfOwnLine(n record.Notice) bool {
 	return v.flaky != nil && n.Open && n.Alert.Kind == api.AlertNodeAway && n.Alert.Node == v.flaky.alert.Node
 }
 
-// ripe reports whether the last row of looks that saw s has reached Hold, or need not.
+// ripe reports whether an alert is old enough to be announced: its latest occurrence has lasted for Hold, or it is urgent.
 func (v *watch) ripe(s *sighting) bool {
 	return isUrgent(s.alert) || s.last.Sub(s.since) >= v.times.Hold
 }
 
-// isUrgent reports whether a is said without Hold, and by a Cold node too. Agents that keep crashing never become Warm.
+// isUrgent reports whether the alert is announced immediately, even by a Cold node. Agent crashes are urgent, because agents that keep
+// crashing never become Warm.
 func isUrgent(a api.Alert) bool { return a.Kind == api.AlertAgentCrashed }
 
 // seesUrgent reports whether the node has lately seen an urgent alert.
@@ -172,7 +185,7 @@ func (v *watch) seesUrgent() bool {
 	return slices.ContainsFunc(v.listed, func(s *sighting) bool { return isUrgent(s.alert) })
 }
 
-// present returns the sighting of the alert with that id if the last look saw it, and otherwise nil.
+// present returns the sighting of the alert with the given id, or nil if the alert was not active at the last check.
 func (v *watch) present(id string) *sighting {
 	if s := v.seen[id]; s != nil && s.last.Equal(v.looked) {
 		return s
@@ -205,7 +218,7 @@ func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
 	return alerts
 }
 
-// young returns the About of each alert that is too young to be said, and not open.
+// young returns the subjects (the About fields) of the active alerts that have no open notice and are still too recent to be announced.
 func (v *watch) young(open map[string]bool) map[string]bool {
 	about := map[string]bool{}
 	for _, s := range v.listed {
