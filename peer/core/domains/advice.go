@@ -6,54 +6,60 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// adviceTime is the time between two questions when to renew a certificate, unless the authority names another one.
+// adviceTime is the default interval for asking the certificate authority when to renew a certificate.
 const adviceTime = 6 * time.Hour
 
-// Advice is the authority's answer to the question when to renew a certificate. It is zero if the authority gives none.
+// Advice is the renewal window that the certificate authority suggests for a certificate. It is zero if the authority suggests none.
 type Advice struct {
 	Start, End time.Time
-	At         time.Time // a random time between them
+	At         time.Time // a random time within the window
 	AskAt      time.Time // when to ask again; may be zero
 }
 
-// longestSilence returns the longest time between two questions about c. The answer is how the cluster learns of a revocation.
+// longestSilence returns the maximum interval between two requests for the certificate's renewal window. The interval is limited because
+// these requests are how the cluster learns of a revocation.
 func longestSilence(c *record.Certificate) time.Duration {
 	return max(min(24*time.Hour, c.Lifetime()/10), time.Second)
 }
 
-// AskEvery returns the usual time between two questions when to renew c.
+// AskEvery returns the default interval between two requests for the certificate's renewal window.
 func AskEvery(c *record.Certificate) time.Duration { return min(adviceTime, longestSilence(c)) }
 
-// NeedsAdvice reports whether some node should ask the authority now when to renew the certificate.
+// NeedsAdvice reports whether it is time to ask the certificate authority for the certificate's renewal window.
 func (n Name) NeedsAdvice() bool {
 	c := n.Certificate()
 	if !n.Runs || c == nil || n.Unreadable || c.Authority != Authority(n.World) {
 		return false
 	}
+
+	// A time too far in the future was written by a clock that was ahead, and counts as due.
 	left := c.AskAt.Sub(n.World.Now)
-	return left <= 0 || left > longestSilence(c)+record.ClockLimit // by a clock that was ahead
+	return left <= 0 || left > longestSilence(c)+record.ClockLimit
 }
 
-// MayAsk reports whether this node should ask now, given since when it has seen that advice is needed. Each answer is recorded, so the next
-// rank steps in for one that gets none.
+// MayAsk reports whether it is this node's turn to request the renewal window, given when it first saw that a request was due. Every answer
+// is recorded, so the next node takes over if a node gets no answer.
 func (n Name) MayAsk(neededSince time.Time) bool { return n.NeedsAdvice() && n.hasTurn(neededSince) }
 
-// Advised returns the record of the present certificate after the authority has answered. RenewAt stays if it lies in the window.
-func (n Name) Advised(a Advice, by record.Writer) *record.Certificate {
+// Advised returns the current certificate's record, updated with the renewal window that the certificate authority suggested. The renewal
+// time changes only if it is outside that window.
+func (n Name) Advised(advice Advice, writer record.Writer) *record.Certificate {
 	c := *n.Certificate()
-	c.Stamp = by.Next(c.Stamp)
+	c.Stamp = writer.Next(c.Stamp)
 
+	// Schedule the next request, at the time that the authority asks for if that is within bounds.
 	wait := AskEvery(&c)
-	if asked := a.AskAt.Sub(n.World.Now); asked > time.Minute {
+	if asked := advice.AskAt.Sub(n.World.Now); asked > time.Minute {
 		wait = min(asked, longestSilence(&c))
 	}
 	c.AskAt = n.World.Now.Add(wait).UTC()
 
-	if last := c.NotAfter.Add(-c.Lifetime() / 6); a.At.After(last) {
-		a.At, a.Start = last, last
+	// Do not let the authority postpone renewal into the last sixth of the certificate's lifetime.
+	if deadline := c.NotAfter.Add(-c.Lifetime() / 6); advice.At.After(deadline) {
+		advice.At, advice.Start = deadline, deadline
 	}
-	if !a.At.IsZero() && (c.RenewAt.Before(a.Start) || c.RenewAt.After(a.End)) {
-		c.RenewAt = a.At.UTC()
+	if !advice.At.IsZero() && (c.RenewAt.Before(advice.Start) || c.RenewAt.After(advice.End)) {
+		c.RenewAt = advice.At.UTC()
 	}
 	return &c
 }

@@ -20,12 +20,12 @@ const (
 	week        = 7 * 24 * time.Hour
 )
 
-// Authority returns the URL of the directory from which certificates are ordered.
+// Authority returns the ACME directory URL of the certificate authority that the cluster uses.
 func Authority(w *world.World) string {
 	return cmp.Or(w.Index.DomainSettings.Authority, api.DefaultAuthority)
 }
 
-// hostOf returns the host of a directory's URL as DNS compares it, or "".
+// hostOf returns the host name of an ACME directory URL, in lowercase and without a trailing dot. It returns "" for an invalid URL.
 func hostOf(directory string) string {
 	u, err := url.Parse(directory)
 	if err != nil {
@@ -34,36 +34,38 @@ func hostOf(directory string) string {
 	return strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
 }
 
-// IsPublic reports whether the authority with that directory is known to be on the internet, and so reaches no private address.
+// IsPublic reports whether the ACME directory belongs to an authority that is known to be on the internet, and therefore cannot reach
+// private addresses.
 func IsPublic(directory string) bool { return strings.HasSuffix(hostOf(directory), ".letsencrypt.org") }
 
-// IsStaging reports whether the authority with that directory is known to issue certificates for tests.
+// IsStaging reports whether the ACME directory is known to issue test certificates.
 func IsStaging(directory string) bool {
 	return IsPublic(directory) && strings.Contains(hostOf(directory), "staging")
 }
 
-// isProduction reports whether a directory is the one of Let's Encrypt whose certificates browsers trust.
+// isProduction reports whether the ACME directory is Let's Encrypt's production directory, whose certificates browsers trust.
 func isProduction(directory string) bool { return hostOf(directory) == hostOf(api.DefaultAuthority) }
 
-// isStagingIssuer reports whether the issuer of a certificate has the mark that Let's Encrypt gives those for tests.
+// isStagingIssuer reports whether the issuer name has the marker that Let's Encrypt puts on test certificates.
 func isStagingIssuer(issuer string) bool { return strings.Contains(issuer, "(STAGING)") }
 
-// hasStaging reports whether the certificate of s is one for tests.
+// hasStaging reports whether the domain's current certificate is a test certificate.
 func hasStaging(s api.DomainStatus) bool { return IsStaging(s.Authority) || isStagingIssuer(s.Issuer) }
 
-// CheckAuthority returns an Invalid error if going from one directory to another would replace good certificates of the sites all by ones
-// that may be worse. Only those of Let's Encrypt are known not to be. Sites whose jobs are stopped count, since they order when they start.
-func CheckAuthority(from, to string, all []api.DomainStatus, now time.Time) error {
-	to = cmp.Or(to, api.DefaultAuthority)
-	if to == from || isProduction(to) {
+// CheckAuthority returns an Invalid error if switching to another ACME directory would replace valid certificates with certificates that
+// clients may not trust. Only Let's Encrypt's production directory is known to be safe. Sites with stopped jobs count too, because they
+// order a certificate when they start.
+func CheckAuthority(oldDirectory, newDirectory string, sites []api.DomainStatus, now time.Time) error {
+	newDirectory = cmp.Or(newDirectory, api.DefaultAuthority)
+	if newDirectory == oldDirectory || isProduction(newDirectory) {
 		return nil
 	}
 
 	var names reason.List
-	for _, s := range all {
-		s.Authority = cmp.Or(s.Authority, from) // a node of 0.4.0 does not say
+	for _, s := range sites {
+		s.Authority = cmp.Or(s.Authority, oldDirectory) // release 0.4.0 does not report the authority
 		good := s.ExpiresAt != nil && s.ExpiresAt.After(now) && !hasStaging(s)
-		if good && s.Source == api.SourceAuthority && s.Authority != to {
+		if good && s.Source == api.SourceAuthority && s.Authority != newDirectory {
 			names = append(names, s.Name)
 		}
 	}
@@ -71,16 +73,17 @@ func CheckAuthority(from, to string, all []api.DomainStatus, now time.Time) erro
 		return nil
 	}
 
-	worse := "certificates that clients may not trust"
-	if IsStaging(to) {
-		worse = "staging certificates, which no browser trusts"
+	newCerts := "certificates that clients may not trust"
+	if IsStaging(newDirectory) {
+		newCerts = "staging certificates, which no browser trusts"
 	}
-	return api.Errorf(api.Invalid, "changing the certificate authority would replace the valid certificates of %s with %s", names, worse).
+	return api.Errorf(api.Invalid, "changing the certificate authority would replace the valid certificates of %s with %s", names, newCerts).
 		WithHint(reason.TryForceAuthority)
 }
 
-// WarnOfLimit adds a warning to the reason of each site in all that waits for its first certificate of Let's Encrypt, if more names
-// below its registered domain have got or need one this week than the limit allows. They are still ordered: a limit can be raised.
+// WarnOfLimit adds a rate limit warning to the sites that are waiting for their first Let's Encrypt certificate. A site gets the warning if
+// the certificates issued in the past week plus those still needed exceed the weekly limit of its registered domain. The certificates are
+// ordered anyway, because the limit may have been raised.
 func WarnOfLimit(w *world.World, all []api.DomainStatus) {
 	if !isProduction(Authority(w)) {
 		return
@@ -112,6 +115,7 @@ func WarnOfLimit(w *world.World, all []api.DomainStatus) {
 	}
 }
 
+// countsThisWeek reports whether the certificate counts toward Let's Encrypt's weekly limit.
 func countsThisWeek(c *record.Certificate, now time.Time) bool {
 	return !c.Removed && now.Sub(c.OrderedAt) < week && isProduction(c.Authority)
 }

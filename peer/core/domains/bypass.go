@@ -12,14 +12,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// An entrance is a route as its tasks, or its server outside the cluster, see it.
+// An entrance describes a route from the side of its backend, which is either the job's tasks or an external server.
 type entrance struct {
 	domain api.Domain
-	port   int     // of the tasks, also if domain names none
-	inner  string  // what they get in place of domain.Path
-	beside []Route // all routes of its site
+	port   int     // the backend port, resolved even if the domain specifies none
+	inner  string  // the path prefix that the backend receives in place of domain.Path
+	beside []Route // all routes of the same site
 }
 
+// entranceOf resolves the backend port and the backend path prefix of one of the site's routes.
 func entranceOf(w *world.World, s Site, r Route) entrance {
 	e := entrance{domain: r.Domain, port: r.Domain.Port, beside: s.Routes}
 	if e.port == 0 {
@@ -31,7 +32,7 @@ func entranceOf(w *world.World, s Site, r Route) entrance {
 	return e
 }
 
-// defaultPort returns the port to which the domains of j lead that name none. While no task listens, it assumes 80.
+// defaultPort returns the task port for the job's domains that do not specify a port. It assumes 80 while no task is listening.
 func defaultPort(w *world.World, j *record.Job) int {
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a != nil && a.Listens != "" {
@@ -41,7 +42,7 @@ func defaultPort(w *world.World, j *record.Job) int {
 	return api.HTTPPort
 }
 
-// guardedEntrances returns the routes with a guard, by job.
+// guardedEntrances returns the routes that have access rules, keyed by job. Redirects are omitted.
 func guardedEntrances(w *world.World) map[string][]entrance {
 	all := map[string][]entrance{}
 	for _, s := range Sites(w) {
@@ -54,25 +55,27 @@ func guardedEntrances(w *world.World) map[string][]entrance {
 	return all
 }
 
-// addressOf returns the name and path at which e leads to a path of the tasks, which is e.inner or below it. It returns "" if a longer
-// route gets those requests.
-func (e entrance) addressOf(inner string) string {
-	path := e.domain.Path + strings.TrimPrefix(inner, e.inner)
-	takes := func(r Route) bool {
+// addressOf returns the public host and path at which this route exposes a backend path, which must be at or below e.inner. It returns ""
+// if a route with a longer path would receive those requests instead.
+func (e entrance) addressOf(backendPath string) string {
+	path := e.domain.Path + strings.TrimPrefix(backendPath, e.inner)
+	shadows := func(r Route) bool {
 		return len(r.Domain.Path) > len(e.domain.Path) && urlpath.IsBelow(path, r.Domain.Path)
 	}
-	if slices.ContainsFunc(e.beside, takes) {
+	if slices.ContainsFunc(e.beside, shadows) {
 		return ""
 	}
 	return e.domain.Name + path
 }
 
-// isWeaker reports whether d lacks a guard of other, and has none of its own instead.
+// isWeaker reports whether the first domain's access rules are a strict subset of the other's: it lacks at least one of the rules and has
+// no different rule of its own.
 func isWeaker(d, other api.Domain) bool {
 	return d.WithGuards(other) != d && other.WithGuards(d) == other
 }
 
-// bypass says how the route r of s leads to a path that another route of its job guards, or returns nil.
+// bypass returns a warning if the route lets clients bypass access rules, or nil. That happens if another route of the same job protects a
+// backend path that this route exposes with weaker rules. A route with allow=all is open on purpose.
 func (e Exposure) bypass(s Site, r Route) *reason.Reason {
 	if r.Domain.Allow == api.AllowAll || len(e.guarded[r.Job]) == 0 {
 		return nil
@@ -81,12 +84,14 @@ func (e Exposure) bypass(s Site, r Route) *reason.Reason {
 	open := entranceOf(e.w, s, r)
 	for _, guarded := range e.guarded[r.Job] {
 		sameServer := open.port == guarded.port && open.domain.To == guarded.domain.To
-		shared := max(open.inner, guarded.inner) // the longer one, if one includes the other
+		shared := max(open.inner, guarded.inner) // the longer path, if one is a prefix of the other
 		if !sameServer || !urlpath.IsBelow(shared, min(open.inner, guarded.inner)) || !isWeaker(open.domain, guarded.domain) {
 			continue
 		}
-		if around, through := open.addressOf(shared), guarded.addressOf(shared); around != "" && through != "" {
-			return reason.New(reason.GuardBypassed, around, cmp.Or(shared, "/"), r.Job, through, r.Domain.Name+r.Domain.Path)
+
+		// Warn only if both routes actually receive requests for the shared path.
+		if openURL, guardedURL := open.addressOf(shared), guarded.addressOf(shared); openURL != "" && guardedURL != "" {
+			return reason.New(reason.GuardBypassed, openURL, cmp.Or(shared, "/"), r.Job, guardedURL, r.Domain.Name+r.Domain.Path)
 		}
 	}
 	return nil

@@ -13,7 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// settleGuards gives each route of s the guards that other jobs ask for at its path, and finds the jobs that forward-auth names.
+// settleGuards finalizes the access rules of the site's routes. Each route inherits the rules that other jobs set for its path, unless it
+// has allow=all, and its forward-auth service is resolved to a job.
 func (s *Site) settleGuards(w *world.World) {
 	for i := range s.Routes {
 		r := &s.Routes[i]
@@ -26,18 +27,19 @@ func (s *Site) settleGuards(w *world.World) {
 	}
 }
 
-// inheritGuards gives r each kind of guard that it lacks, from the other job with the longest path that includes that of r. Stopped
-// jobs count, and those whose routes are shadowed.
+// inheritGuards fills in each kind of access rule that the route lacks from other jobs whose paths contain the route's path. The longest
+// path takes precedence. Rules are also inherited from stopped jobs and from shadowed routes.
 func (s *Site) inheritGuards(w *world.World, r *Route) {
-	var above []api.DomainRoute
+	var enclosing []api.DomainRoute
 	for _, job := range s.guarding {
 		if d, ok := api.MatchDomain(w.Index.Jobs[job].Spec.Domains, s.Name, r.Domain.Path); ok && job != r.Job {
-			above = append(above, api.DomainRoute{Job: job, Domain: d})
+			enclosing = append(enclosing, api.DomainRoute{Job: job, Domain: d})
 		}
 	}
 
-	slices.SortStableFunc(above, func(a, b api.DomainRoute) int { return cmp.Compare(len(b.Domain.Path), len(a.Domain.Path)) })
-	for _, other := range above {
+	slices.SortStableFunc(enclosing, func(a, b api.DomainRoute) int { return cmp.Compare(len(b.Domain.Path), len(a.Domain.Path)) })
+	for _, other := range enclosing {
+		// Apply the route's own rules last, so that they override the inherited ones.
 		merged := r.Domain.WithGuards(other.Domain).WithGuards(r.Domain)
 		if merged != r.Domain {
 			r.Domain = merged
@@ -46,16 +48,17 @@ func (s *Site) inheritGuards(w *world.World, r *Route) {
 	}
 }
 
-// An Exposure has the members by which clients may get to a site that is not meant for them.
+// An Exposure holds the facts needed to warn about unintended ways for clients to reach a site.
 type Exposure struct {
 	w      *world.World
 	public string // the name of a member with a public address, or ""
-	old    string // the name of a member whose release knows no guards, or ""
+	old    string // the name of a member whose release does not support access rules, or ""
 
 	guarded map[string][]entrance // by job
 }
 
-// ExposureOf returns the exposure of the sites of w.
+// ExposureOf gathers the cluster-wide facts for [Exposure.Warnings]: the routes with access rules, a member with a public address, and a
+// member too old to support access rules. If several members qualify, it picks the first by name.
 func ExposureOf(w *world.World) Exposure {
 	e := Exposure{w: w, guarded: guardedEntrances(w)}
 	private := api.Domain{Allow: api.AllowPrivate}.AllowedNetworks()
@@ -77,10 +80,11 @@ func ExposureOf(w *world.World) Exposure {
 	return e
 }
 
-// IgnoresGuards reports whether n is known to run a release without guards.
+// IgnoresGuards reports whether the node is known to run a release that does not support access rules.
 func IgnoresGuards(n *world.Node) bool { return n.ReadsFormat != 0 && !n.CanRead(api.FormatFive) }
 
-// Warnings says how clients may get to s although it is guarded, or has a private name.
+// Warnings lists the ways in which clients may reach the site despite its access rules or its private name. It also points out rules that a
+// route inherits from another job.
 func (e Exposure) Warnings(s Site) (all []string) {
 	warn := func(r *reason.Reason) {
 		if r != nil && !slices.Contains(all, r.String()) {
@@ -101,6 +105,7 @@ func (e Exposure) Warnings(s Site) (all []string) {
 			}
 			continue
 		}
+
 		if r.GuardedBy != "" {
 			warn(reason.New(reason.GuardInherited, d.Name+d.Path, r.Job, r.GuardedBy))
 		}
@@ -119,15 +124,17 @@ func isPrivateName(name string) bool {
 	return api.Domain{Name: name}.Source() == api.SourceCluster || !strings.Contains(name, ".") || strings.HasSuffix(name, ".local")
 }
 
-// openPort says how other machines reach the tasks of spec past the guard of a name, or returns nil.
+// openPort returns a warning if other hosts can bypass the named domain's access rules by connecting to the job's tasks directly, through a
+// published TCP port or the host network. Otherwise it returns nil.
 func openPort(spec *api.Job, name string) *reason.Reason {
 	var open reason.List
 	for _, p := range spec.Ports {
-		ip, _ := netip.ParseAddr(p.HostIP) // it is zero for all addresses
+		ip, _ := netip.ParseAddr(p.HostIP) // zero if the port is bound to all addresses
 		if record.IsTCP(p) && !ip.IsLoopback() {
 			open = append(open, strconv.Itoa(p.Published))
 		}
 	}
+
 	switch {
 	case len(open) > 0:
 		return reason.New(reason.GuardBesidePort, spec.Name, open, name)
@@ -137,7 +144,8 @@ func openPort(spec *api.Job, name string) *reason.Reason {
 	return nil
 }
 
-// whyNoLogin says why the service that r has to ask cannot let anybody in, or returns nil.
+// whyNoLogin returns a reason if the route's forward-auth service has no ready task on the configured port, so that nobody can log in.
+// Otherwise it returns nil.
 func whyNoLogin(r Route, services map[string]api.NamedService) *reason.Reason {
 	_, port, _ := r.Domain.AuthService()
 	if r.Runs && r.AuthJob != "" && !slices.Contains(services[r.AuthJob].Ports, port) {
@@ -146,8 +154,8 @@ func whyNoLogin(r Route, services map[string]api.NamedService) *reason.Reason {
 	return nil
 }
 
-// WhyLoginFails returns a reason if the login service of r has run for a while, and none of its tasks listens on the port of forward-auth.
-// It returns nil for a service without running tasks, which has alerts of its own.
+// WhyLoginFails returns a reason if the route's login service has been running for a while but none of its tasks listens on the
+// forward-auth port. It returns nil for a service without running tasks, which has its own alerts.
 func WhyLoginFails(w *world.World, r Route) (why *reason.Reason) {
 	login := w.Index.Jobs[r.AuthJob]
 	if !r.Runs || login == nil || login.Spec.NetworkOf() != "" {
@@ -158,6 +166,7 @@ func WhyLoginFails(w *world.World, r Route) (why *reason.Reason) {
 	for _, a := range w.Index.Slots[r.AuthJob] {
 		switch {
 		case a.Earlier != nil, a.State == api.Running && slices.Contains(record.ParsePorts(a.Listens), port):
+			// This task listens on the port, or its previous instance may still be serving.
 			return nil
 		case a.Good() && w.Now.Sub(a.StartedAt) >= record.ListenWait:
 			why = reason.New(reason.LockedByAuthPort, r.Domain.Name+r.Domain.Path, r.AuthJob, port)
@@ -166,7 +175,7 @@ func WhyLoginFails(w *world.World, r Route) (why *reason.Reason) {
 	return why
 }
 
-// ClosedPaths returns the paths of s that nobody gets, since the service that should guard them has no route there.
+// ClosedPaths returns the site's paths that are closed to all clients, because the service that should protect them has no route for them.
 func (s Site) ClosedPaths(w *world.World) (closed []api.DomainRoute) {
 	for _, r := range s.Routes {
 		for _, d := range w.Index.Jobs[r.Job].Spec.GuardedPaths() {

@@ -20,25 +20,26 @@ const (
 
 	longestPause = 24 * time.Hour
 	triesPerHour = 4
-	stepIn       = 30 * time.Second // how long each rank waits for the one before
-	longestRest  = 24 * time.Hour   // how long a new certificate is not due, whatever a clock or the authority says
+	stepIn       = 30 * time.Second // how long each node waits for the node ranked before it
+	longestRest  = 24 * time.Hour   // how long a new certificate is not renewed, whatever a clock or the authority says
 	maxError     = 600              // bytes
 )
 
-// pauses are the times from one failed try to the next that Let's Encrypt suggests. The last one repeats.
+// pauses are the retry delays that Let's Encrypt recommends after failed attempts. The last delay repeats.
 var pauses = [...]time.Duration{time.Minute, 10 * time.Minute, 100 * time.Minute, longestPause}
 
-// A Name is what decides about the certificate of one site that has it from the authority.
+// A Name holds everything needed to decide when, and on which node, a site's certificate is ordered from the certificate authority.
 type Name struct {
 	Site
 	World *world.World
-	// Account names the ACME account that follows from this node's secret of the cluster.
+	// Account identifies the ACME account derived from this node's cluster secret.
 	Account string
-	// Unreadable says that the present certificate cannot be opened, as when it was sealed with a secret that the cluster has forgotten.
+	// Unreadable is set if the current certificate cannot be decrypted, for example because it was sealed with a secret that the cluster no
+	// longer has.
 	Unreadable bool
 }
 
-// Certificate returns the present certificate, which may have expired, or nil.
+// Certificate returns the current certificate, which may have expired, or nil.
 func (n Name) Certificate() *record.Certificate { return n.World.Index.Certificate(n.Name) }
 
 // hasValid reports whether the name has a certificate that can be served and has not expired.
@@ -47,9 +48,9 @@ func (n Name) hasValid() bool {
 	return c != nil && n.World.Now.Before(c.NotAfter) && !n.Unreadable
 }
 
-// exposure identifies the latest removal of a member that may still have the keys of certificates, by the ACME account
-// that the cluster had then. It returns "" if there was none. It also does while that account is still in use: until the
-// cluster's secret has changed, the removed member could read the key of a new certificate too.
+// exposure identifies the latest removal of a member that may still have certificate keys. The identifier is the ACME account that the
+// cluster used at the time. The result is "" if there was no such removal, and also while that account is still in use: until the cluster
+// secret changes, the removed member could read the key of a new certificate too.
 func (n Name) exposure() string {
 	if exposed := n.World.Index.DomainSettings.Exposed; exposed != n.Account {
 		return exposed
@@ -57,13 +58,14 @@ func (n Name) exposure() string {
 	return ""
 }
 
-// Exposed reports whether a removed member has the key of the present certificate.
+// Exposed reports whether a removed member has the private key of the current certificate.
 func (n Name) Exposed() bool {
 	c := n.Certificate()
 	return c != nil && n.exposure() != "" && c.Exposure != n.exposure()
 }
 
-// goal returns the Goal of the orders that count now.
+// goal returns a fingerprint of what the next order is for. It changes with the current certificate, the authority settings, and any key
+// exposure. An order record with a different Goal is obsolete.
 func (n Name) goal() string {
 	var present uint64
 	if c := n.Certificate(); c != nil {
@@ -73,7 +75,8 @@ func (n Name) goal() string {
 	return fmt.Sprintf("%d %x", present, world.FNV1a(world.FNVOffset, Authority(n.World)+" "+s.AuthorityRoot+" "+n.exposure()))
 }
 
-// Order returns a copy of the tries for the next certificate. It has none if the record is about an earlier one.
+// Order returns a copy of the record that tracks the attempts to get the next certificate. If the stored record is missing or obsolete, it
+// returns a fresh record without attempts.
 func (n Name) Order() record.Order {
 	if o := n.World.Index.Orders[n.Name]; o != nil && !o.Removed && o.Goal == n.goal() {
 		return *o
@@ -81,23 +84,28 @@ func (n Name) Order() record.Order {
 	return record.Order{Name: n.Name, Goal: n.goal()}
 }
 
-// dueAt returns from when on the name needs another certificate. That is the zero time if it does at once.
+// dueAt returns when the domain needs a new certificate, or the zero time if it needs one immediately.
 func (n Name) dueAt() time.Time {
 	c := n.Certificate()
 	unfit := c == nil || c.Authority != Authority(n.World) || n.Exposed() || n.Unreadable
 	if unfit || n.Order().Asked {
 		return time.Time{}
 	}
-	if rested := c.OrderedAt.Add(min(longestRest, c.Lifetime()/3)); rested.After(c.RenewAt) && !c.OrderedAt.After(n.World.Now) {
-		return rested
+
+	// Enforce a minimum age before renewal, even if the recorded renewal time is earlier.
+	if earliest := c.OrderedAt.Add(min(longestRest, c.Lifetime()/3)); earliest.After(c.RenewAt) && !c.OrderedAt.After(n.World.Now) {
+		return earliest
 	}
 	return c.RenewAt
 }
 
-// NextTry returns when the next try is due. That is the zero time if it is at once.
+// NextTry returns when the next attempt to order a certificate is due, considering the renewal time, the retry delay and rate limits. The
+// zero time means immediately.
 func (n Name) NextTry() time.Time {
 	o := n.Order()
 	next := o.Next
+
+	// Ignore the recorded delay if the ordering node has died, or if the delay is implausibly long.
 	orphaned := o.By != "" && !n.World.Node(o.By).Alive
 	clockWasAhead := next.Sub(n.World.Now) > longestPause+record.ClockLimit
 	if orphaned || clockWasAhead {
@@ -106,7 +114,8 @@ func (n Name) NextTry() time.Time {
 	return slices.MaxFunc([]time.Time{n.dueAt(), next, allowedAt(o, n.World.Now)}, time.Time.Compare)
 }
 
-// allowedAt returns from when on the limits of the authority allow another try.
+// allowedAt returns the earliest time at which rate limits allow another attempt. It respects both the limit of triesPerHour and any wait
+// that the certificate authority has requested.
 func allowedAt(o record.Order, now time.Time) time.Time {
 	if len(o.Recent) == triesPerHour && !o.Recent[0].After(now) && o.Recent[0].Add(time.Hour).After(o.Hold) {
 		return o.Recent[0].Add(time.Hour)
@@ -117,7 +126,8 @@ func allowedAt(o record.Order, now time.Time) time.Time {
 // IsDue reports whether some node should order a certificate now.
 func (n Name) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry()) }
 
-// ExpectsChallenge reports whether some node may be ordering a certificate for the name. That node's clock may be ahead of this one's.
+// ExpectsChallenge reports whether some node may be ordering a certificate for the domain, so that an ACME challenge can arrive. It allows
+// for that node's clock being a minute ahead.
 func (n Name) ExpectsChallenge() bool {
 	if alive, all := n.World.MembersAlive(); alive < all {
 		return true // the other side of a partition may order without this node's knowledge
@@ -125,8 +135,8 @@ func (n Name) ExpectsChallenge() bool {
 	return n.Order().Tries > 0 || !n.World.Now.Add(time.Minute).Before(n.dueAt())
 }
 
-// Turn returns how many nodes come before this one for the next try, or -1 if it takes no turn. Each try passes the turn on, since a
-// failure may be that of the node.
+// Turn returns how many nodes are ahead of this node for the next order attempt, or -1 if this node does not take part. The order of nodes
+// rotates with each attempt, because a failure may be specific to one node.
 func (n Name) Turn() int {
 	if !n.World.Clock.Usable() {
 		return -1
@@ -134,30 +144,33 @@ func (n Name) Turn() int {
 	return n.World.Duty(record.CertificatePrefix+n.Name, api.FormatFour).TurnAfter(n.Order().Tries)
 }
 
-// MayBegin reports whether this node should order now, given since when it has seen that an order is due.
+// MayBegin reports whether this node should order a certificate now, given when it first saw that an order was due.
 func (n Name) MayBegin(dueSince time.Time) bool { return n.IsDue() && n.hasTurn(dueSince) }
 
-// hasTurn reports whether the nodes before this one have had their time for something that has been due since then.
-func (n Name) hasTurn(since time.Time) bool {
+// hasTurn reports whether this node may start work that became due at the given time. Each node ranked ahead of it first gets stepIn to do
+// the work.
+func (n Name) hasTurn(dueSince time.Time) bool {
 	turn := n.Turn()
-	return turn >= 0 && n.World.Now.Sub(since) >= time.Duration(turn)*stepIn
+	return turn >= 0 && n.World.Now.Sub(dueSince) >= time.Duration(turn)*stepIn
 }
 
-// isUrgent reports whether the present certificate is in the last sixth of its lifetime.
+// isUrgent reports whether the current certificate is in the last sixth of its lifetime.
 func (n Name) isUrgent() bool {
 	c := n.Certificate()
 	return c != nil && c.NotAfter.Sub(n.World.Now) < c.Lifetime()/6
 }
 
-// stamped returns o as the next version of the name's record.
+// stamped returns the order with a stamp that supersedes the domain's stored order record.
 func (n Name) stamped(o record.Order, by record.Writer) *record.Order {
 	o.Stamp = by.First(record.NextIncarnation(n.World.Now.UnixMilli(), n.World.Index.Orders[n.Name]))
 	return &o
 }
 
-// Begin returns the record that this node begins a try.
+// Begin returns the order record to store when this node starts an attempt. The record keeps other nodes from trying for TryTime.
 func (n Name) Begin(by record.Writer) *record.Order {
 	o, now := n.Order(), n.World.Now.UTC()
+
+	// Keep the start times of the last triesPerHour attempts for rate limiting.
 	o.Recent = append(slices.Clone(o.Recent[max(0, len(o.Recent)-triesPerHour+1):]), now)
 	o.Tries++
 	o.By = n.World.Self
@@ -165,7 +178,8 @@ func (n Name) Begin(by record.Writer) *record.Order {
 	return n.stamped(o, by)
 }
 
-// Abandon returns the record that the try of this node has ended without a result, as when its agent stops, or nil if it has none.
+// Abandon returns the order record to store when this node gives up its attempt without a result, for example because the agent is
+// stopping. It returns nil if this node has no attempt in progress.
 func (n Name) Abandon(by record.Writer) *record.Order {
 	o := n.Order()
 	if o.By != n.World.Self {
@@ -175,19 +189,20 @@ func (n Name) Abandon(by record.Writer) *record.Order {
 	return n.stamped(o, by)
 }
 
-// A Failure is how a try has ended without a certificate.
+// A Failure describes a failed attempt to order a certificate.
 type Failure struct {
 	Error string
 	Fault string    // why the name does not lead to the cluster, or ""
-	Hold  time.Time // before which the authority wants no try; may be zero
-	// Outage says that the authority was unavailable, and has not refused the name.
+	Hold  time.Time // the authority wants no retry before this time; may be zero
+	// Outage is set if the authority was unavailable, as opposed to rejecting the domain.
 	Outage bool
 }
 
 // maxHold is the longest wait that an authority can ask for.
 const maxHold = 7 * 24 * time.Hour
 
-// Fail returns the record that the try of this node has failed, or nil if another certificate has come meanwhile.
+// Fail returns the order record to store after this node's attempt has failed, including the time of the next retry. It returns nil if the
+// order has become obsolete, for example because another certificate has arrived.
 func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 	o, now := n.Order(), n.World.Now.UTC()
 	if o.Tries == 0 {
@@ -197,6 +212,8 @@ func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 	o.By = ""
 	o.Error = reason.Cut(f.Error, maxError)
 	o.Fault = reason.Cut(f.Fault, maxError)
+
+	// Count only consecutive outages of the authority.
 	o.Outages++
 	if !f.Outage {
 		o.Outages = 0
@@ -210,30 +227,34 @@ func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 	return n.stamped(o, by)
 }
 
-// pause returns the time from the failure of o to the next try. An outage begins with the shortest pause, whatever has failed before it.
+// pause returns the delay before retrying a failed order. The delay grows with the number of failures. An outage of the certificate
+// authority starts again at the shortest delay, regardless of earlier failures.
 func (n Name) pause(o record.Order) time.Duration {
 	failures := max(cmp.Or(o.Outages, o.Tries), 1)
 	pause := pauses[min(failures, len(pauses))-1]
-	if c := n.Certificate(); c != nil { // one that lasts a day gets ten tries in its last third
+
+	// Cap the delay so that even a short-lived certificate gets ten attempts in the last third of its lifetime.
+	if c := n.Certificate(); c != nil {
 		return min(pause, max(c.Lifetime()/30, pauses[0]))
 	}
 	return pause
 }
 
-// Waits reports whether a try has failed, and the next one is not due yet.
+// Waits reports whether an order attempt has failed and the retry is not due yet.
 func (n Name) Waits() bool {
 	o := n.Order()
 	return n.Runs && o.Error != "" && o.By == "" && !n.IsDue()
 }
 
-// Checked returns the record of what a check of the name has found while it waits, or nil if that is known. When the name begins to lead
-// to the cluster, the pause ends.
+// Checked returns the order record updated with the result of checking whether the domain points to the cluster. An empty fault means that
+// it now does, which ends the retry delay. Checked returns nil if the result is unchanged or the order is not waiting for a retry.
 func (n Name) Checked(fault string, by record.Writer) *record.Order {
 	o := n.Order()
 	fault = reason.Cut(fault, maxError)
 	if !n.Waits() || fault == o.Fault {
 		return nil
 	}
+
 	o.Fault = fault
 	if fault == "" {
 		o.Next = time.Time{}
@@ -241,13 +262,15 @@ func (n Name) Checked(fault string, by record.Writer) *record.Order {
 	return n.stamped(o, by)
 }
 
-// isFresh reports whether Let's Encrypt has issued the present certificate so recently that another one each time would exceed its limit.
+// isFresh reports whether Let's Encrypt issued the current certificate less than two days ago and renewal is not due. Renewing that often
+// would exceed its rate limit.
 func (n Name) isFresh() bool {
 	c, now := n.Certificate(), n.World.Now
 	return c != nil && isProduction(c.Authority) && now.Before(n.dueAt()) && now.Sub(c.OrderedAt).Abs() < 48*time.Hour
 }
 
-// Renew returns the record that a user wants a new certificate now, or nil if a try is under way.
+// Renew handles a user's request for a new certificate, and returns the order record that makes an attempt due immediately. It returns nil
+// without an error if an attempt is already in progress.
 func (n Name) Renew(by record.Writer) (*record.Order, error) {
 	o := n.Order()
 	at := allowedAt(o, n.World.Now)
@@ -273,9 +296,10 @@ func (n Name) Renew(by record.Writer) (*record.Order, error) {
 	return n.stamped(o, by), nil
 }
 
-// Issued returns the record of the certificate c, which has Sealed, its times, Issuer and Authority. It is due after two thirds of its
-// lifetime, until the authority names another time. It returns nil if the cluster has left the authority of c during the order, and has a
-// valid certificate.
+// Issued completes the record of a newly issued certificate. The caller must have set Sealed, the validity period, Issuer and Authority.
+// Renewal is scheduled after two thirds of the lifetime, until the authority suggests another time.
+//
+// Issued returns nil if the cluster switched to another authority during the order and still has a valid certificate.
 func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate {
 	if c.Authority != Authority(n.World) && n.hasValid() {
 		return nil
@@ -289,9 +313,10 @@ func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate
 	return &c
 }
 
-// Unused returns the tombstones of the records about names that no job has, once their certificates have expired. Only one node
-// returns any.
+// Unused returns tombstones for the certificate and order records of domains that no job uses and that have no unexpired certificate. Only
+// one node performs this cleanup. All other nodes get an empty result.
 func Unused(w *world.World, sites []Site, by record.Writer) (out []gossip.Record, err error) {
+	// Delete nothing if the clock may be wrong, or if an unreadable job might still use a domain.
 	duty := w.Duty(record.CertificatePrefix, api.FormatFour)
 	trustsClock := w.Clock == world.ClockRight || !duty.IsShared()
 	if !duty.IsFirst() || !trustsClock || len(w.Index.Unreadable) > 0 {
@@ -311,8 +336,9 @@ func Unused(w *world.World, sites []Site, by record.Writer) (out []gossip.Record
 		}
 	}
 
+	// Keep an order until its delays have passed, so that recreating a job does not bypass the rate limits.
 	for name, o := range w.Index.Orders {
-		written := time.UnixMilli(int64(o.Stamp.Major)) // a job that is made anew must not get around the limits
+		written := time.UnixMilli(int64(o.Stamp.Major))
 		if !o.Removed && unused(name) && w.Now.Sub(written) > longestPause && w.Now.After(o.Hold) {
 			add((&record.Order{Name: name, Removed: true, Stamp: by.Removal(o.Stamp)}).Record(w.Now))
 		}
@@ -320,7 +346,7 @@ func Unused(w *world.World, sites []Site, by record.Writer) (out []gossip.Record
 	return out, err
 }
 
-// Find returns the site of that name among sites, which are sorted.
+// Find looks up a site by name. The sites must be sorted by name.
 func Find(sites []Site, name string) (Site, bool) {
 	at, found := slices.BinarySearchFunc(sites, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
 	if !found {
@@ -329,7 +355,8 @@ func Find(sites []Site, name string) (Site, bool) {
 	return sites[at], true
 }
 
-// Settings returns the record of the settings after edit has changed a copy of them.
+// Settings applies the edit function to a copy of the cluster's domain settings and returns the new record to store. Force and ClusterRoot
+// are never stored.
 func Settings(w *world.World, edit func(*record.DomainSettings), by record.Writer) *record.DomainSettings {
 	s := w.Index.DomainSettings
 	edit(&s)

@@ -9,17 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// ownWarning is how long before its end a certificate in a secret needs attention, unless a sixth of its lifetime is less.
+// ownWarning is how long before expiry a user-provided certificate triggers a warning. The period is capped at a sixth of the certificate's
+// lifetime.
 const ownWarning = 14 * 24 * time.Hour
 
-// Own is what a node has found in the secret with the certificate of a site.
+// Own describes a user-provided certificate that a node has read from a secret.
 type Own struct {
 	NotBefore, NotAfter time.Time
 	Issuer              string
 	Fault               string // why it cannot be used for the site, or ""
 }
 
-// WhyBad says why no browser would accept the certificate now, or returns "".
+// WhyBad explains why browsers would reject the certificate now. It returns "" if no problem is known.
 func (o Own) WhyBad(now time.Time) string {
 	switch {
 	case o.Fault != "":
@@ -34,8 +35,8 @@ func (o Own) WhyBad(now time.Time) string {
 	return ""
 }
 
-// Status returns the site of n as users see it, with only what is wrong with its certificate as the reason. Own counts if a secret is
-// the source.
+// Status returns the API representation of the site. Its reason covers certificate problems, but not routing problems. The argument
+// describes the user-provided certificate, and is used only if the site's certificate comes from a secret.
 func (n Name) Status(own Own) api.DomainStatus {
 	s := api.DomainStatus{Name: n.Name, Project: n.Project, Source: n.Source, State: api.DomainReady}
 	for _, r := range n.Routes {
@@ -59,7 +60,8 @@ func (n Name) Status(own Own) api.DomainStatus {
 	return s
 }
 
-// describeStaging adds to s that its certificate, or the next one, is for tests.
+// describeStaging adds a warning to the status if the current certificate, or the next one to be ordered, is a test certificate from a
+// staging authority.
 func (n Name) describeStaging(s *api.DomainStatus) {
 	switch {
 	case hasStaging(*s):
@@ -74,6 +76,8 @@ func (n Name) describeStaging(s *api.DomainStatus) {
 	}
 }
 
+// describeOwn fills in the status of a site with a user-provided certificate, and flags a certificate that is unusable, expired or about to
+// expire.
 func (n Name) describeOwn(s *api.DomainStatus, own Own) {
 	s.Issuer, s.ExpiresAt = own.Issuer, record.TimeOrNil(own.NotAfter)
 	left := own.NotAfter.Sub(n.World.Now)
@@ -87,6 +91,8 @@ func (n Name) describeOwn(s *api.DomainStatus, own Own) {
 	}
 }
 
+// describeOrdered fills in the certificate details, the order progress and the state of a site whose certificate is ordered from a
+// certificate authority.
 func (n Name) describeOrdered(s *api.DomainStatus) {
 	c := n.Certificate()
 	o := n.Order()
@@ -107,6 +113,7 @@ func (n Name) describeOrdered(s *api.DomainStatus) {
 	why := n.whyNoNext(o)
 	switch {
 	case !n.hasValid():
+		// A missing certificate is not a problem yet if the order is recent or user-requested, and has not failed.
 		s.State = api.DomainUncertified
 		if o.Error == "" && (now.Sub(n.Since).Abs() < TryTime || o.Asked) {
 			s.State = api.DomainOrdering
@@ -116,14 +123,17 @@ func (n Name) describeOrdered(s *api.DomainStatus) {
 			s.Reason = reason.Join(reason.New(reason.HasExpired, timestamp(c.NotAfter)).String(), why)
 		}
 	case now.Before(n.dueAt()):
+		// The certificate is valid and not due for renewal.
 	case o.Error != "" && now.Sub(n.dueAt()) > c.Lifetime()/90, n.isUrgent() && now.Sub(n.Since).Abs() >= TryTime:
+		// Renewal is failing and overdue by 1/90 of the lifetime (one day of 90), or the certificate is close to expiry.
 		s.State, s.Reason = api.DomainExpiring, reason.Join(why, reason.New(reason.CertificateEnd, timestamp(c.NotAfter)).String())
 	case o.Error != "" || o.By != "" || o.Asked:
 		s.Reason = why
 	}
 }
 
-// whyNoNext says how the order o stands. What a person can mend comes first.
+// whyNoNext describes the state of a certificate order: not started, in progress, or failed. For a failed order, a fault that the user can
+// fix is listed before the authority's error.
 func (n Name) whyNoNext(o record.Order) string {
 	switch {
 	case o.Error == "" && o.By == "":
@@ -139,11 +149,12 @@ func (n Name) whyNoNext(o record.Order) string {
 	return why
 }
 
-// loops reports whether d, a domain of s, redirects clients to a path that it serves itself.
+// loops reports whether one of the site's domains causes a redirect loop, because its redirect target is routed back to the same domain.
 func (s Site) loops(d api.Domain) bool {
 	if d.RedirectPath == "" || d.Redirect != "" && d.Redirect != s.Name {
 		return false
 	}
+
 	var all []api.Domain
 	for _, r := range s.Routes {
 		all = append(all, r.Domain)
@@ -152,13 +163,14 @@ func (s Site) loops(d api.Domain) bool {
 	return next == d
 }
 
-// WhyUnserved says what else than its certificate keeps requests for a site from their tasks, or returns "". Services has those of the
-// cluster by job.
+// WhyUnserved lists the problems, other than certificate problems, that keep the site's requests from reaching their tasks. It returns ""
+// if there are none. The services map is keyed by job name.
 func WhyUnserved(s Site, services map[string]api.NamedService) string {
 	var all []string
 	for _, note := range s.Notes {
 		all = append(all, note.String())
 	}
+
 	for _, r := range s.Routes {
 		service := services[r.Job]
 		if s.loops(r.Domain) {
@@ -167,9 +179,12 @@ func WhyUnserved(s Site, services map[string]api.NamedService) string {
 		if why := whyNoLogin(r, services); why != nil {
 			all = append(all, why.String())
 		}
+
 		switch {
 		case !s.Runs || !r.Domain.ReachesTasks():
+			// The route needs no task.
 		case slices.ContainsFunc(service.Tasks, func(t api.ServiceTask) bool { return Target(r.Domain, t) != 0 }):
+			// At least one task accepts the route's requests.
 		case len(service.Ports) > 0:
 			all = append(all, reason.New(reason.RouteDeaf, r.Job, r.Domain.Port, service.Ports).String())
 		default:
