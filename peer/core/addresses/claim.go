@@ -1,17 +1,17 @@
 // Package addresses decides which node holds a floating address.
 //
-// The table does not say that. ARP does, much as in RFC 5227: the holder announces the address each second. When it falls silent,
-// the others probe, and the one with the lowest MAC address takes over unless somebody answers. Gossip would take twice as long to miss
-// a machine, and would give two holders whenever only its ports are blocked.
+// The holder is not recorded in the table. It is elected over ARP, much as in RFC 5227: the holder announces the address every second. When
+// the announcements stop, the other nodes send probes, and the node with the lowest MAC address takes over unless a probe is answered.
+// Gossip would take twice as long to detect a failure, and would produce two holders whenever only the gossip ports are blocked.
 //
-// The holder has the address for a [Lifetime], and renews it. So the kernel takes it from an agent that is frozen or killed. Until
-// then that kernel answers probes, and nobody else takes the address early.
+// The holder assigns the address for one [Lifetime] and keeps renewing it, so the kernel removes the address if the agent is frozen or
+// killed. Until then the kernel still answers probes, which keeps other nodes from taking over early.
 //
-// A node that drains probes later than the others. While it holds the address, it offers it, and yields when one of them asks.
-// A node that refuses connections which another would accept does the same, see [Deference].
+// A draining node probes later than the others. If it holds the address, it offers the address and yields as soon as another node probes. A
+// node does the same if it refuses connections that another node would accept; see [Deference].
 //
-// If the LAN is cut, each side has a holder. When the two meet, one yields at once if its router has lately failed to answer. Otherwise
-// they yield after two seconds, and probes decide anew.
+// If the LAN is partitioned, each side elects a holder. When the partition heals, a holder yields immediately if its router has recently
+// failed to answer. Otherwise the holders yield after two seconds, and probing starts over.
 //
 // # Terms
 //
@@ -27,17 +27,17 @@ const (
 	announceEvery = time.Second
 	probeEvery    = 100 * time.Millisecond
 	probeCount    = 3
-	retryAfter    = time.Second            // from probes that have failed to the next ones
+	retryAfter    = time.Second            // the delay after a failed round of probes
 	drainDelay    = 500 * time.Millisecond // how much longer a draining node waits; more than all probes take
 
 	cutOffFor    = 10 * time.Second        // how long a holder counts as cut off after its router has failed to answer
-	defendEvery  = 500 * time.Millisecond  // keeps two holders from answering each other without end
-	conflictGap  = 1500 * time.Millisecond // without a claim, after which a conflict is over
-	conflictTime = 2 * time.Second         // after which a holder yields
-	rivalGap     = 30 * time.Second        // after which a silent rival is forgotten
+	defendEvery  = 500 * time.Millisecond  // keeps two holders from answering each other in a loop
+	conflictGap  = 1500 * time.Millisecond // a conflict is over after this long without a rival claim
+	conflictTime = 2 * time.Second         // a holder yields once a conflict has lasted this long
+	rivalGap     = 30 * time.Second        // a rival is forgotten after this much silence
 )
 
-// A MAC is a MAC address as package net prints it, so that texts compare as the addresses do.
+// A MAC is a MAC address as formatted by package net. These strings sort in the same order as the addresses.
 type MAC string
 
 // A Signal is what an ARP packet says about one address.
@@ -46,15 +46,15 @@ type Signal int
 // The signals.
 const (
 	Probe        Signal = iota + 1 // the sender asks whether anybody has the address
-	Release                        // the sender has given it up
-	Announce                       // the sender tells all that it has the address
-	Offer                          // likewise, and it drains
+	Release                        // the sender has given up the address
+	Announce                       // the sender broadcasts that it has the address
+	Offer                          // like Announce, but the sender is draining
 	Use                            // the sender has the address, and answers a probe or asks for another address
 	AskRouter                      // the holder asks for its router; others hear this as Use
 	RouterAnswer                   // the router has heard the holder
 )
 
-// Claims reports whether the sender of s has the address.
+// Claims reports whether the signal means that its sender has the address.
 func (s Signal) Claims() bool { return s == Announce || s == Offer || s == Use }
 
 // A Packet is a signal from another machine.
@@ -63,7 +63,7 @@ type Packet struct {
 	From   MAC
 }
 
-// A Change is what has to become of the address on the interface.
+// A Change is an operation to apply to the address on the network interface.
 type Change int
 
 // The changes.
@@ -73,26 +73,26 @@ const (
 	Unassign        // delete it
 )
 
-// A Step is what a node has to do, in this order.
+// A Step tells the caller what to do: first apply the change, then send the signals.
 type Step struct {
 	Change Change
 	Send   []Signal
 }
 
-// A Claim is the state of one node for one address: it stands by, probes or holds.
+// A Claim is one node's state machine for one floating address. The node is standing by, probing, or holding the address.
 type Claim struct {
 	HasRouter bool // the subnet has a router to ask
 
 	self     MAC
 	draining bool
 	due      time.Time
-	probes   int     // how many it has sent in this round
-	tenure   *tenure // nil unless it holds
+	probes   int     // the number of probes sent in this round
+	tenure   *tenure // nil unless the node holds the address
 	holder   spell   // the announcements of another machine
 	rival    spell   // the packets of a machine that uses the address, and is not its only announcer
 }
 
-// A tenure is what a node knows only while it holds the address.
+// A tenure is the state that a node keeps only while it holds the address.
 type tenure struct {
 	since, renewed, defended time.Time
 
@@ -101,13 +101,13 @@ type tenure struct {
 	conflict     spell
 }
 
-// A spell is a series of packets.
+// A spell is a series of packets without a long gap.
 type spell struct {
-	from        MAC // of the last one
+	from        MAC // the sender of the last packet
 	first, last time.Time
 }
 
-// note adds a packet. After a pause of more than gap, the spell begins anew.
+// note records a packet. If more than gap has passed since the previous packet, a new series starts.
 func (s *spell) note(from MAC, now time.Time, gap time.Duration) {
 	if now.Sub(s.last) > gap {
 		s.first = now
@@ -117,7 +117,7 @@ func (s *spell) note(from MAC, now time.Time, gap time.Duration) {
 
 func (s *spell) length() time.Duration { return s.last.Sub(s.first) }
 
-// NewClaim returns the claim of a node that stands by on the interface with that MAC address.
+// NewClaim returns a claim in the standby state for the interface with the given MAC address.
 func NewClaim(self MAC, draining bool, now time.Time) *Claim {
 	c := &Claim{self: self, draining: draining}
 	c.standBy(now, Lifetime)
@@ -130,7 +130,7 @@ func (c *Claim) Due() time.Time { return c.due }
 // Holds reports whether the node holds the address.
 func (c *Claim) Holds() bool { return c.tenure != nil }
 
-// Take has the node hold the address without probes. That is right if an earlier agent has left it on the interface.
+// Take makes the node the holder without further probing. Call it if a previous agent left the address on the interface.
 func (c *Claim) Take(now time.Time) Step {
 	c.tenure = &tenure{since: now}
 	c.holder = spell{}
@@ -138,7 +138,7 @@ func (c *Claim) Take(now time.Time) Step {
 	return c.renew(now)
 }
 
-// Yield has the node hand the address over, if it holds it.
+// Yield releases the address and returns to standby. It does nothing if the node is not the holder.
 func (c *Claim) Yield(now time.Time) Step {
 	if !c.Holds() {
 		return Step{}
@@ -147,17 +147,19 @@ func (c *Claim) Yield(now time.Time) Step {
 	return Step{Unassign, []Signal{Release}}
 }
 
-// SetDraining says whether the node drains. Then it holds the address only if no other node wants it.
+// SetDraining sets whether the node is draining. A draining node holds the address only if no other node wants it, so a holder offers the
+// address as soon as it starts draining.
 func (c *Claim) SetDraining(draining bool, now time.Time) Step {
-	begins := draining && !c.draining
+	startsDraining := draining && !c.draining
 	c.draining = draining
-	if begins && c.Holds() && !c.HasExpired(now) {
+	if startsDraining && c.Holds() && !c.HasExpired(now) {
 		return Step{Send: []Signal{Offer}}
 	}
 	return Step{}
 }
 
-// Tick does what is due.
+// Tick advances the state machine once its timer is due. A holder renews the address, or releases it if it has expired. A standby sends the
+// next probe, or takes the address if all probes went unanswered.
 func (c *Claim) Tick(now time.Time) Step {
 	switch {
 	case now.Before(c.due):
@@ -166,21 +168,25 @@ func (c *Claim) Tick(now time.Time) Step {
 		return c.Yield(now)
 	case c.Holds():
 		return c.renew(now)
-	case now.Sub(c.due) >= retryAfter: // after a stall, earlier probes prove nothing
+	case now.Sub(c.due) >= retryAfter:
+		// The agent has stalled, so the earlier probes are out of date. Start the round again.
 		c.probes = 0
 	case c.probes == probeCount:
 		return c.Take(now)
 	}
+
 	c.probes++
 	c.due = now.Add(probeEvery)
 	return Step{Send: []Signal{Probe}}
 }
 
-// Hear takes in a packet.
+// Hear handles an ARP packet from another host and returns the node's response.
 func (c *Claim) Hear(p Packet, now time.Time) Step {
 	switch {
 	case !c.Holds():
 		c.hearAsStandby(p, now)
+
+		// A probe accepts the offer: it makes the draining holder yield.
 		if p.Signal == Offer && !c.draining {
 			return Step{Send: []Signal{Probe}}
 		}
@@ -194,6 +200,8 @@ func (c *Claim) Hear(p Packet, now time.Time) Step {
 	return Step{}
 }
 
+// hearAsStandby handles a packet while this node does not hold the address. It records who uses the address and reschedules the next round
+// of probes.
 func (c *Claim) hearAsStandby(p Packet, now time.Time) {
 	probing := c.probes > 0
 	switch p.Signal {
@@ -210,6 +218,7 @@ func (c *Claim) hearAsStandby(p Packet, now time.Time) {
 			c.standBy(now, retryAfter)
 		}
 	case Probe:
+		// If two nodes probe at once, the lower MAC address wins. A draining node that is not probing yet lets the other go first.
 		outranked := probing && p.From < c.self
 		givesWay := !probing && c.draining
 		if outranked || givesWay {
@@ -218,7 +227,7 @@ func (c *Claim) hearAsStandby(p Packet, now time.Time) {
 	}
 }
 
-// standBy has the node probe after that wait.
+// standBy enters the standby state and schedules the first probe after the given wait. A draining node waits longer.
 func (c *Claim) standBy(now time.Time, wait time.Duration) {
 	if c.draining {
 		wait += drainDelay
@@ -233,8 +242,12 @@ func (c *Claim) HasExpired(now time.Time) bool {
 	return c.Holds() && now.Sub(c.tenure.renewed) >= Lifetime
 }
 
+// renew extends the address for another Lifetime and announces it. It also queries the router, if there is one, to detect whether this node
+// is cut off from the rest of the LAN.
 func (c *Claim) renew(now time.Time) Step {
 	t := c.tenure
+
+	// Check whether the query of the previous renewal went unanswered.
 	if t.awaitsRouter {
 		t.cutOffUntil = now.Add(cutOffFor)
 	}
@@ -252,17 +265,21 @@ func (c *Claim) renew(now time.Time) Step {
 	return step
 }
 
-// defend answers another machine's claim to the address that this node holds.
+// defend handles another host's claim to the address that this node holds. The node yields if it was recently cut off from its router or if
+// the conflict persists. Otherwise it announces the address again, at a limited rate.
 func (c *Claim) defend(from MAC, now time.Time) Step {
 	t := c.tenure
 	t.conflict.note(from, now, conflictGap)
 	c.rival.note(from, now, rivalGap)
+
 	switch {
 	case now.Before(t.cutOffUntil), t.conflict.length() >= conflictTime:
 		return c.Yield(now)
 	case now.Sub(t.defended) < defendEvery:
 		return Step{}
 	}
+
+	// Clients have heard the rival's claim too, so their ARP caches need to be corrected.
 	t.defended = now
-	return Step{Send: []Signal{Announce}} // clients have heard the claim too
+	return Step{Send: []Signal{Announce}}
 }

@@ -14,25 +14,26 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// rivalTime is how long another machine has to use an address before that is a fault. The kernel of a killed agent does so for less.
+// rivalTime is how long another host must use an address before this counts as a conflict. It is longer than the kernel keeps the address
+// of a killed agent.
 const rivalTime = 10 * time.Second
 
-// A Role is what one node does for one address, as it tells other nodes.
+// A Role is one node's state for one floating address, as reported to other nodes.
 type Role struct {
-	Node      string           `json:"-"` // its name
+	Node      string           `json:"-"` // the node's name
 	State     api.AddressState `json:"state"`
-	Why       string           `json:"why,omitempty"`     // it cannot hold the address, or its state is unknown
-	Pending   bool             `json:"pending,omitempty"` // that may change in a moment
+	Why       string           `json:"why,omitempty"`     // why the node cannot hold the address, or its state is unknown
+	Pending   bool             `json:"pending,omitempty"` // the node may be able to stand by shortly
 	Interface string           `json:"interface,omitempty"`
 	MAC       MAC              `json:"mac,omitempty"`
 	HeldFor   time.Duration    `json:"held_for,omitempty"`
 	Hears     MAC              `json:"hears,omitempty"` // the other machine that announces the address
-	Rival     MAC              `json:"rival,omitempty"` // one that uses it without announcing it, or although this node holds it
+	Rival     MAC              `json:"rival,omitempty"` // a host that uses the address unannounced, or while this node holds it
 	RivalFor  time.Duration    `json:"rival_for,omitempty"`
 	Service   Service          `json:"service,omitzero"`
 }
 
-// Role returns the role of the node, without the names of node and interface.
+// Role returns the node's current role. The caller fills in the node and interface names.
 func (c *Claim) Role(now time.Time) Role {
 	r := Role{State: api.AddressStandsBy, MAC: c.self}
 	if c.Holds() {
@@ -48,13 +49,13 @@ func (c *Claim) Role(now time.Time) Role {
 	return r
 }
 
-// HasConflict reports whether r.Rival keeps using the address.
+// HasConflict reports whether another host has used the address for long enough to count as a conflict.
 func (r Role) HasConflict() bool { return r.RivalFor >= rivalTime }
 
-// Roles has the role of each member for one address, sorted by name.
+// Roles lists the role of each member for one address, sorted by node name.
 type Roles []Role
 
-// In returns the roles that have that state.
+// In returns the roles that are in the given state.
 func (all Roles) In(state api.AddressState) Roles {
 	return slices.DeleteFunc(slices.Clone(all), func(r Role) bool { return r.State != state })
 }
@@ -67,7 +68,7 @@ func (all Roles) Names() (names reason.List) {
 	return names
 }
 
-// ArePending reports whether a node may yet stand by.
+// ArePending reports whether any node may still become a standby.
 func (all Roles) ArePending() bool {
 	return slices.ContainsFunc(all, func(r Role) bool { return r.Pending })
 }
@@ -77,13 +78,15 @@ func (all Roles) AreUnable() bool {
 	return len(all.In(api.AddressHolds))+len(all.In(api.AddressStandsBy)) == 0
 }
 
-// MayHideHolder reports whether the machine that announces the address may be a member that does not answer.
+// MayHideHolder reports whether the holder may be a member that did not report its role. That is possible if some member's state is unknown
+// and the address is announced from an unrecognized MAC address.
 func (all Roles) MayHideHolder() bool {
 	hearsStranger := func(r Role) bool { return r.Hears != "" && all.stranger(r) != "" }
 	return len(all.In(api.AddressUnknown)) > 0 && slices.ContainsFunc(all, hearsStranger)
 }
 
-// Check returns nil if one node holds the address, and all that stand by hear it. Otherwise it says what is wrong.
+// Check verifies that exactly one node holds the address and that every standby receives its announcements. Otherwise it returns an error
+// that describes the problem.
 func (all Roles) Check(ip netip.Addr) error {
 	const needsARP = "nodes in the subnet must receive each other's ARP broadcasts; in a cloud, use the provider's load balancer instead"
 	holders := all.In(api.AddressHolds)
@@ -114,7 +117,8 @@ func (all Roles) Check(ip netip.Addr) error {
 	return nil
 }
 
-// stranger returns the MAC address of a machine that r has seen with the address, unless that is one of the nodes.
+// stranger returns the MAC address of a foreign device that the role's node has seen using the floating address. It returns "" if the node
+// has seen no such host, or if the host is one of the nodes.
 func (all Roles) stranger(r Role) MAC {
 	mac := cmp.Or(r.Rival, r.Hears)
 	if slices.ContainsFunc(all, func(o Role) bool { return o.MAC == mac }) {
@@ -123,7 +127,7 @@ func (all Roles) stranger(r Role) MAC {
 	return mac
 }
 
-// reasons returns each reason once, with the nodes that give it.
+// reasons formats why the nodes cannot hold the address, grouped by reason: "reason (nodes); reason (nodes)".
 func (all Roles) reasons() string {
 	nodes := map[string]reason.List{}
 	for _, r := range all {
@@ -136,7 +140,7 @@ func (all Roles) reasons() string {
 	return strings.Join(parts, "; ")
 }
 
-// Show returns the address a as users see it.
+// Show returns the API representation of the floating address. Its nodes are ordered by state, with holders first.
 func (all Roles) Show(a *record.Address, now time.Time) api.FloatingAddress {
 	shown := api.FloatingAddress{Address: a.IP.String(), CreatedAt: a.Added(), Nodes: []api.AddressNode{}}
 	sorted := slices.Concat(all.In(api.AddressHolds), all.In(api.AddressStandsBy), all.In(api.AddressCannot), all.In(api.AddressUnknown))

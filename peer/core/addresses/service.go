@@ -24,8 +24,9 @@ type Service struct {
 // Failed returns the number of closed ports that no update explains.
 func (s Service) Failed() int { return s.Closed - s.Updating }
 
-// ServiceOf returns the service of this node. It counts the host ports of global jobs, and adds unopened, the number of ports that the
-// agent itself cannot open. Records do not change while a driver is down, so isDown has to report that.
+// ServiceOf counts the ports on which this node currently refuses connections. These are the host ports of global jobs whose local task is
+// not serving, plus the unopened ports, which the agent itself failed to open. The isDown callback is needed because task records are not
+// updated while a driver is down.
 func ServiceOf(w *world.World, unopened int, isDown func(driver string) bool) Service {
 	s := Service{Known: true, Closed: unopened}
 	for _, j := range w.Index.Jobs {
@@ -39,7 +40,9 @@ func ServiceOf(w *world.World, unopened int, isDown func(driver string) bool) Se
 		case a == nil || isDown(j.Spec.Driver):
 			s.Closed += ports
 		case a.State == api.Running && a.WhyUnhealthy() == nil:
+			// The task is serving, so its ports are open.
 		case a.State != api.Failed && w.Wants(j, a.Key.Slot) && (!a.IsCurrent(j) || a.Replaces != ""):
+			// The task is being replaced, so its ports are closed only temporarily.
 			s.Closed += ports
 			s.Updating += ports
 		default:
@@ -49,7 +52,7 @@ func ServiceOf(w *world.World, unopened int, isDown func(driver string) bool) Se
 	return s
 }
 
-// publicPorts counts the host ports of j that are open on all addresses of a node.
+// publicPorts counts the job's host ports that are bound to all addresses of a node.
 func publicPorts(j *record.Job) (count int) {
 	for _, p := range j.Spec.HostPorts() {
 		if ip, err := netip.ParseAddr(p.HostIP); err != nil || ip.IsUnspecified() {
@@ -59,13 +62,15 @@ func publicPorts(j *record.Job) (count int) {
 	return count
 }
 
-// A Deference says when a node leaves an address to one that serves it better.
+// A Deference describes whether a node should leave an address to another node that would serve clients better.
 type Deference struct {
-	AsStandby bool // it lets the others take over first
-	AsHolder  bool // it offers the address
+	AsStandby bool // as a standby, the node lets the others take over first
+	AsHolder  bool // as the holder, the node offers the address to the others
 }
 
-// DeferenceOf returns the deference of a node with the service own, which has had failed ports for failedFor.
+// DeferenceOf decides whether a node should leave the address to a node with fewer closed ports, given its own service and how long its
+// ports have been failing. A standby defers immediately. A holder defers only after YieldAfter, and does not count its ports that are
+// closed for an update.
 func (all Roles) DeferenceOf(own Service, failedFor time.Duration) (d Deference) {
 	allKnown := true
 	for _, r := range all {
