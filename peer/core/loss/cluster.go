@@ -12,10 +12,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A cluster is where the tasks are before any loss.
+// A cluster is a model of the current task placement, before any node is lost.
 type cluster struct {
 	*world.World
-	nodes    []*node                 // by name
+	nodes    []*node                 // sorted by name
 	eligible map[*record.Job][]*node // a cache of [cluster.eligibleFor]
 }
 
@@ -24,25 +24,26 @@ type node struct {
 	*world.Node
 	index int // in cluster.nodes
 	tasks []*task
-	free  api.Resources // what no task reserves
+	free  api.Resources // the unreserved resources
 	use   api.Bytes     // the memory in use
 }
 
 // A task is the live attempt of one slot.
 type task struct {
 	*record.Assignment
-	job  *record.Job // as it is for this slot
+	job  *record.Job // the job version that applies to this slot
 	need api.Resources
-	size api.Bytes // the memory that it counts as
+	size api.Bytes // the greater of its memory reservation and its usage
 	prey prey
 }
 
-// A prey is what may be stopped for the tasks of a job, see [capacity.PreemptionRules.Victims].
+// A prey is the set of tasks that a job may preempt, indexed by node and by slot. See [capacity.PreemptionRules.Victims].
 type prey struct {
 	on    map[api.NodeID][]bidding.Victim
 	slots map[record.SlotKey]bool
 }
 
+// preyOf returns the tasks that the job may preempt.
 func preyOf(w *world.World, j *record.Job) prey {
 	p := prey{on: capacity.Preemption(w).Victims(&j.Spec), slots: map[record.SlotKey]bool{}}
 	for _, victims := range p.on {
@@ -53,6 +54,7 @@ func preyOf(w *world.World, j *record.Job) prey {
 	return p
 }
 
+// slotsOf returns the slots of all tasks in the given preemption victims.
 func slotsOf(victims ...bidding.Victim) (slots []record.SlotKey) {
 	for _, v := range victims {
 		for _, t := range v.Tasks {
@@ -62,6 +64,7 @@ func slotsOf(victims ...bidding.Victim) (slots []record.SlotKey) {
 	return slots
 }
 
+// clusterOf builds a model of the cluster, with every live task placed on its node.
 func clusterOf(w *world.World) *cluster {
 	c := &cluster{World: w, eligible: map[*record.Job][]*node{}}
 	byID := map[api.NodeID]*node{}
@@ -75,31 +78,32 @@ func clusterOf(w *world.World) *cluster {
 		n.index = i
 	}
 
-	type rank struct { // jobs of one rank have the same prey
+	// Jobs with the same priority and network owner can preempt the same tasks, so that set is computed only once for them.
+	type rank struct {
 		priority     int
 		networkOwner string
 	}
-	preys := map[rank]prey{}
+	preemptible := map[rank]prey{}
 	for _, j := range w.CurrentJobs() {
 		r := rank{j.Spec.Priority, j.Spec.NetworkOf()}
-		if _, known := preys[r]; !known {
-			preys[r] = preyOf(w, j)
+		if _, known := preemptible[r]; !known {
+			preemptible[r] = preyOf(w, j)
 		}
 		for i := range w.Wanted(j) {
 			if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() && byID[a.Owner()] != nil {
 				version := j.ForSlot(i)
 				size := capacity.Sizes(w).SizeOf(j, i)
-				byID[a.Owner()].put(&task{Assignment: a, job: version, need: version.Spec.Resources, size: size, prey: preys[r]})
+				byID[a.Owner()].put(&task{Assignment: a, job: version, need: version.Spec.Resources, size: size, prey: preemptible[r]})
 			}
 		}
 	}
 	return c
 }
 
-// nodesWhere returns the nodes for which ok is true.
+// nodesWhere returns the nodes that satisfy the predicate.
 func (c *cluster) nodesWhere(ok func(*node) bool) []*node { return filter(c.nodes, ok) }
 
-// eligibleFor returns the nodes that may get a task of j that is tied to none.
+// eligibleFor returns the nodes that may run a task of the job, assuming that the task is not tied to a node. The result is cached.
 func (c *cluster) eligibleFor(j *record.Job) []*node {
 	if _, known := c.eligible[j]; !known {
 		c.eligible[j] = c.nodesWhere(func(n *node) bool { return c.IsEligible(n.Node, j) && n.runs(j) })
@@ -107,46 +111,49 @@ func (c *cluster) eligibleFor(j *record.Job) []*node {
 	return c.eligible[j]
 }
 
-// runs reports whether n is up, has what tasks of j run on, and allows them what they ask for.
+// runs reports whether the node is up, is able to run the job's tasks, and grants the privileges that they need.
 func (n *node) runs(j *record.Job) bool {
 	return n.Up() && n.CanRun(j) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == ""
 }
 
-// put adds t to n.
+// put adds the task to the node and accounts for its resources.
 func (n *node) put(t *task) {
 	n.tasks = append(n.tasks, t)
 	n.free = n.free.Sub(t.need)
 	n.use += t.size
 }
 
-// take undoes put. It leaves the old list of tasks as it is.
+// take removes the task from the node and releases its resources. It allocates a new task list, because the old list may be shared.
 func (n *node) take(t *task) {
 	n.tasks = filter(n.tasks, func(other *task) bool { return other != t })
 	n.free = n.free.Add(t.need)
 	n.use -= t.size
 }
 
-// roomWithout returns what n would have free without the tasks for which goes is true.
-func (n *node) roomWithout(goes func(*task) bool) api.Resources {
-	room := n.free
+// roomWithout returns the capacity that the node would have free if the tasks that match the predicate were removed.
+func (n *node) roomWithout(isRemoved func(*task) bool) api.Resources {
+	free := n.free
 	for _, t := range n.tasks {
-		if goes(t) {
-			room = room.Add(t.need)
+		if isRemoved(t) {
+			free = free.Add(t.need)
 		}
 	}
-	return room
+	return free
 }
 
-// admits reports whether the host ports of t, and its job's limit for each node, let n take it once n's batch tasks have ended.
+// admits reports whether the node can take the task without a host port conflict and without exceeding the job's per-node limit. It does
+// not check capacity.
 func (n *node) admits(t *task) bool {
 	limit := t.job.Spec.MaxPerNode
 	if limit == 0 && len(t.job.Spec.Ports) == 0 {
 		return true
 	}
+
 	siblings := 0
 	for _, other := range n.tasks {
 		switch {
 		case other.isBatch():
+			// Batch tasks exit eventually, so they do not block the node.
 		case t.sharesPort(other):
 			return false
 		case other.Key.Job == t.Key.Job:
@@ -158,14 +165,14 @@ func (n *node) admits(t *task) bool {
 
 func (t *task) isBatch() bool { return t.job.Lifecycle().Batch }
 
-// sharesPort reports whether the two tasks want the same port of their node.
+// sharesPort reports whether the two tasks have conflicting host ports.
 func (t *task) sharesPort(other *task) bool {
 	return slices.ContainsFunc(t.job.Spec.HostPorts(), func(p api.Port) bool {
 		return slices.ContainsFunc(other.job.Spec.HostPorts(), p.Collides)
 	})
 }
 
-// mayStop reports whether other may be stopped to make room for t.
+// mayStop reports whether this task may preempt the other task.
 func (t *task) mayStop(other *task) bool { return t.prey.slots[other.Key] }
 
 // filter returns a new list of the values for which keep is true.

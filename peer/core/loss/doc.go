@@ -1,16 +1,17 @@
-// Package loss works out from the table what would happen if one node died now. It changes nothing, and holds no auction.
+// Package loss predicts from the table what would happen if one node failed now. It changes nothing and holds no auction.
 //
-// The coordinators of the node's jobs would hold their auctions at the same time, so the order in which tasks are placed is open. The
-// package therefore keeps apart what is sure and what is likely:
+// The coordinators of the node's jobs would hold their auctions concurrently, so the order in which tasks are placed is unknown. The
+// package therefore separates certain outcomes from likely ones:
 //
-//   - A task surely stays down if no node could take it even if it came first, and surely moves if it finds room even if it comes last,
-//     after the others have been placed as badly for it as can be. All other tasks compete.
-//   - One likely order is played through. It says which of the competing tasks wait, who is stopped for a higher priority, and which
-//     nodes the real use of the tasks overfills.
+//   - A task certainly stays down if no node could take it even if it were placed first. It certainly moves if it finds capacity even
+//     when placed last, after the worst possible placement of the other tasks. All remaining tasks compete.
+//   - One likely order is simulated. It shows which competing tasks have to wait, which tasks are preempted, and on which nodes the
+//     actual memory use would exceed the capacity.
 //
-// Room means reservations, as in a bid. Tasks that wait already are left out, since a loss frees no room for them.
+// Capacity is measured in reservations, as in a bid. Tasks that are already waiting are ignored, since a failure frees no capacity.
 //
 // # Terms
 //
-// A forecast is the effect of losing one node, and a fate is the effect on one task. A seeker is a task that would need another node.
+// A forecast is the effect of losing one node, and a fate is the outcome for one task. A seeker is a displaced task, which needs another
+// node, and its takers are the candidate nodes.
 package loss

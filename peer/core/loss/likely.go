@@ -9,15 +9,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// A placement is where the tasks are while the likely order is played.
+// A placement is the working state of the simulation in [forecast.play].
 type placement struct {
 	nodes  []node           // a copy of each of cluster.nodes
-	groups map[string]*node // the node of each group of which a task is placed
+	groups map[string]*node // the node chosen for each group of tasks that must stay together
 }
 
-// play places the open seekers one by one, by priority and then the largest first, and after them the tasks that they stop. It notes who
-// lacks room, who is stopped, and which nodes are overfilled.
+// play simulates the likely rescheduling of the lost node's tasks whose outcome is still undecided. It places them one at a time, highest
+// priority first and then largest first. It records which tasks find no capacity, which tasks are preempted, and which nodes would use more
+// memory than they have.
 func (f *forecast) play() {
+	// Work on copies of the nodes. Clipping the task lists keeps appends from modifying the originals.
 	p := placement{nodes: make([]node, len(f.nodes)), groups: map[string]*node{}}
 	for i, n := range f.nodes {
 		p.nodes[i] = *n
@@ -37,6 +39,7 @@ func (f *forecast) play() {
 			continue
 		}
 
+		// Preempted tasks need a new node too, so they join the queue.
 		for _, t := range victims {
 			n.take(t)
 			victim := &seeker{task: t, fate: api.FatePreempted, why: reason.New(reason.LossPreempted, n.Name, s.Key)}
@@ -51,6 +54,7 @@ func (f *forecast) play() {
 		}
 	}
 
+	// Report a node that exceeds its memory only if the simulation increased its usage.
 	for i, n := range p.nodes {
 		if n.use > n.Capacity.Memory && n.use > f.nodes[i].use {
 			f.overfilled = append(f.overfilled, api.Overfill{Node: n.ID, NodeName: n.Name, Use: n.use, Capacity: n.Capacity.Memory})
@@ -58,61 +62,72 @@ func (f *forecast) play() {
 	}
 }
 
-// choose returns the node that takes s, or nil, and the tasks that it stops for that. Of the nodes with room it takes the one with the most
-// memory that is not in use.
+// choose picks a node for a displaced task, and returns any tasks that must be preempted there. Among the candidates with enough capacity,
+// it picks the node with the most unused memory. If there is none, it tries preemption. The node is nil if the task fits nowhere.
 func (p placement) choose(s *seeker) (best *node, victims []*task) {
-	takers := s.takers
+	// If another task of the same group is already placed, this task must follow it.
+	candidates := s.takers
 	if chosen := p.groups[s.group]; chosen != nil {
-		takers = filter(takers, func(n *node) bool { return n.index == chosen.index })
+		candidates = filter(candidates, func(n *node) bool { return n.index == chosen.index })
 	}
+
 	unused := func(n *node) api.Bytes { return n.Capacity.Memory - n.use }
-	for _, taker := range takers {
-		n := &p.nodes[taker.index]
+	for _, candidate := range candidates {
+		n := &p.nodes[candidate.index]
 		better := best == nil || unused(n) > unused(best)
 		if better && s.need.Fits(n.free) && n.admits(s.task) {
 			best = n
 		}
 	}
+
 	if best == nil {
-		return p.preempt(s.task, takers)
+		return p.preempt(s.task, candidates)
 	}
 	return best, nil
 }
 
-// preempt returns the one of the takers that loses least by making room for t, or nil, and the tasks that it stops.
-func (p placement) preempt(t *task, takers []*node) (best *node, victims []*task) {
-	const enough = 8 // offers; comparing those of a large cluster would take seconds
-	var least bidding.Preemption
+// preempt picks the candidate node on which freeing capacity for the task costs least, and returns that node with the tasks to preempt. The
+// node is nil if preemption helps on no candidate.
+func (p placement) preempt(t *task, candidates []*node) (best *node, victims []*task) {
+	// Compare only the first few feasible nodes. Comparing all nodes of a large cluster would take seconds.
+	const maxOffers = 8
+
+	var cheapest bidding.Preemption
 	offers := 0
-	for _, taker := range takers {
-		n := &p.nodes[taker.index]
+	for _, candidate := range candidates {
+		n := &p.nodes[candidate.index]
 		chosen, ok := n.victimsFor(t)
 		if !ok || !n.admits(t) {
 			continue
 		}
-		if offer := bidding.PreemptionOf(chosen); best == nil || offer.Compare(least) < 0 {
+
+		if offer := bidding.PreemptionOf(chosen); best == nil || offer.Compare(cheapest) < 0 {
 			best, victims = n, n.tasksOf(chosen...)
-			least = offer
+			cheapest = offer
 		}
+
 		offers++
-		if offers == enough {
+		if offers == maxOffers {
 			break
 		}
 	}
 	return best, victims
 }
 
-// victimsFor returns what n stops to make room for t, and whether that suffices.
+// victimsFor selects the tasks to preempt on the node so that the given task fits. It returns false if preemption cannot free enough
+// capacity.
 func (n *node) victimsFor(t *task) (chosen []bidding.Victim, ok bool) {
-	lack, all := t.need.Sub(n.free), t.prey.on[n.ID]
-	if !lack.Fits(bidding.RoomOf(all...)) {
+	shortfall, candidates := t.need.Sub(n.free), t.prey.on[n.ID]
+	if !shortfall.Fits(bidding.RoomOf(candidates...)) {
 		return nil, false
 	}
-	chosen, _, ok = bidding.ChooseVictims(lack, filter(all, func(v bidding.Victim) bool { return len(n.tasksOf(v)) > 0 }))
+
+	// Exclude the victims that the simulation has already preempted.
+	chosen, _, ok = bidding.ChooseVictims(shortfall, filter(candidates, func(v bidding.Victim) bool { return len(n.tasksOf(v)) > 0 }))
 	return chosen, ok
 }
 
-// tasksOf returns the tasks of the victims that n still has.
+// tasksOf returns the victims' tasks that are still on the node.
 func (n *node) tasksOf(victims ...bidding.Victim) []*task {
 	slots := slotsOf(victims...)
 	return filter(n.tasks, func(t *task) bool { return slices.Contains(slots, t.Key) })

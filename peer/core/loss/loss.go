@@ -9,20 +9,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Of returns what would happen if the node id died now. Missing has, by job, an image that would be gone with it.
-func Of(w *world.World, id api.NodeID, missing map[string]string) api.NodeLoss {
+// Of predicts what would happen if the given node failed now. The missingImages map holds, for each affected job, an image that would be
+// lost with the node.
+func Of(w *world.World, id api.NodeID, missingImages map[string]string) api.NodeLoss {
 	c := clusterOf(w)
 	lost := &node{Node: w.Node(id)}
 	if i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.ID == id }); i >= 0 {
 		lost = c.nodes[i]
 	}
-	f := c.without(lost, missing)
+
+	f := c.without(lost, missingImages)
 	out := f.result()
 	out.Tasks = append(out.Tasks, f.lostLeases()...)
 	return out
 }
 
-// Risky returns the losses of one live node that would leave a service without room or overfill a node, by the node's name.
+// Risky predicts the failure of each live node in turn. It returns the failures that would leave a service without capacity or make another
+// node exceed its memory, sorted by node name.
 func Risky(w *world.World) []api.NodeLoss {
 	c := clusterOf(w)
 	out := []api.NodeLoss{}
@@ -36,44 +39,46 @@ func Risky(w *world.World) []api.NodeLoss {
 	return out
 }
 
-// A forecast is the work on the loss of one node.
+// A forecast holds the state for predicting the effects of losing one node.
 type forecast struct {
 	*cluster
 	lost       *node
-	missing    map[string]string // as in [Of]
+	missing    map[string]string // for each affected job, an image that would be lost with the node
 	seekers    []*seeker         // the tasks of the lost node
-	victims    []*seeker         // the tasks that are stopped for them in the likely order
+	victims    []*seeker         // the tasks that are preempted in the simulation
 	overfilled []api.Overfill
 }
 
-// A seeker is a task that needs another node.
+// A seeker is a displaced task, which needs another node.
 type seeker struct {
 	*task
-	takers    []*node // the nodes that may run it, given the room
-	failsOver bool    // the takers have replicas of its data
-	group     string  // the same for all tasks that have to get one node; "" if it is placed alone
+	takers    []*node // the candidate nodes, ignoring capacity
+	failsOver bool    // the candidates have only copies of the task's data
+	group     string  // shared by tasks that must run on the same node; "" for an independent task
 
-	fate  api.Fate // "" while that is open
+	fate  api.Fate // "" while the outcome is undecided
 	lacks api.Lack
 	why   *reason.Reason
 }
 
-// settle gives s its fate.
+// settle records the predicted outcome for the task.
 func (s *seeker) settle(fate api.Fate, lacks api.Lack, why *reason.Reason) {
 	s.fate = fate
 	s.lacks = lacks
 	s.why = why
 }
 
+// isOpen reports whether the task's outcome is still undecided.
 func (s *seeker) isOpen() bool { return s.fate == "" }
 
 func (s *seeker) show() api.TaskFate {
 	return api.TaskFate{Task: s.Key.String(), Job: s.Key.Job, Type: s.job.Spec.Type, Fate: s.fate, Lacks: s.lacks, Reason: s.why.String()}
 }
 
-// without returns the forecast for the loss of a node, with the likely order played.
-func (c *cluster) without(lost *node, missing map[string]string) *forecast {
-	f := &forecast{cluster: c, lost: lost, missing: missing, overfilled: []api.Overfill{}}
+// without builds the forecast for losing the given node. It finds the candidate nodes for each of the node's tasks and simulates their
+// likely placement.
+func (c *cluster) without(lost *node, missingImages map[string]string) *forecast {
+	f := &forecast{cluster: c, lost: lost, missing: missingImages, overfilled: []api.Overfill{}}
 	for _, t := range lost.tasks {
 		f.seekers = append(f.seekers, f.seek(t))
 	}
@@ -82,7 +87,7 @@ func (c *cluster) without(lost *node, missing map[string]string) *forecast {
 	return f
 }
 
-// result settles the fates that are still open, and returns the forecast as users see it.
+// result decides the remaining outcomes and returns the API representation of the forecast.
 func (f *forecast) result() api.NodeLoss {
 	f.judgeRoom()
 	f.followOwners()
@@ -93,12 +98,14 @@ func (f *forecast) result() api.NodeLoss {
 	return out
 }
 
-// lostLeases returns the tasks of other nodes that would be stopped, since the lease of a volume needs the vote of the lost node.
+// lostLeases returns the tasks on other nodes that would be stopped because one of their volumes cannot renew its write lease without the
+// lost node's vote.
 func (f *forecast) lostLeases() (out []api.TaskFate) {
 	losesLease := func(name string) bool {
 		primary := f.PrimaryOf(name)
 		return primary != nil && primary.Quorum != nil && !volumes.HasVotes(f.World, primary.Quorum, f.lost.ID, false)
 	}
+
 	for _, n := range f.nodesWhere(func(n *node) bool { return n.Up() && n != f.lost }) {
 		for _, t := range n.tasks {
 			names := t.job.Spec.BindingVolumes(t.Key.Slot)

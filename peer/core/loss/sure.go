@@ -9,28 +9,37 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// This file says what holds for every order in which the tasks are placed.
+// This file determines the outcomes that hold regardless of the order in which tasks are placed.
 
-// judgeRoom settles the fates that are open, which depend on room alone.
+// judgeRoom decides the outcome of each displaced task that is still undecided, which at this point depends on capacity. A task stays down
+// if it fits in no placement order, and moves if it fits in every order. Otherwise it competes with the other tasks.
 func (f *forecast) judgeRoom() {
-	open := filter(f.seekers, (*seeker).isOpen)
-	nobody := func(*task) bool { return false }
-	rivals := filter(open, func(s *seeker) bool { return s.mayFit(nobody) && f.Bug != planted.ForeseesNoRivals })
-	pressed := filter(rivals, func(s *seeker) bool { return !s.surelyFits(rivals, nobody) }) // these may have to stop others
-	threatened := func(t *task) bool { return slices.ContainsFunc(pressed, func(s *seeker) bool { return s.mayStop(t) }) }
+	undecided := filter(f.seekers, (*seeker).isOpen)
+	noTask := func(*task) bool { return false }
 
-	for _, s := range open {
+	// Rivals are the displaced tasks that could fit somewhere. The planted bug, which only the simulator sets, ignores them.
+	rivals := filter(undecided, func(s *seeker) bool { return s.mayFit(noTask) && f.Bug != planted.ForeseesNoRivals })
+
+	// A rival that is not certain to find free capacity may preempt other tasks.
+	preemptors := filter(rivals, func(s *seeker) bool { return !s.surelyFits(rivals, noTask) })
+	mayBePreempted := func(t *task) bool {
+		return slices.ContainsFunc(preemptors, func(s *seeker) bool { return s.mayStop(t) })
+	}
+
+	for _, s := range undecided {
 		need := fmt.Sprintf("%s cpus and %s", s.need.CPUs, s.need.Memory)
 		switch {
-		case !s.mayFit(threatened): // a task that is stopped for another may leave more room than that one takes
+		case !s.mayFit(mayBePreempted):
+			// The task does not fit even after preemptions by other tasks, which can free more capacity than those tasks need.
 			s.settle(api.FateDown, api.LackRoom, reason.New(reason.LossNoRoom, need))
 		case s.lacks != "":
+			// The task could fit, but found no capacity in the simulation of the likely order.
 			s.settle(api.FateCompetes, s.lacks, reason.New(reason.LossLikelyWaits, need))
-		case threatened(s.task) || !s.surelyFits(rivals, s.mayStop):
+		case mayBePreempted(s.task) || !s.surelyFits(rivals, s.mayStop):
 			s.settle(api.FateCompetes, "", reason.New(reason.LossLikelyRuns, need))
 		case f.doubt(s) != nil:
 			s.settle(api.FateUnknown, "", f.doubt(s))
-		case slices.Contains(pressed, s):
+		case slices.Contains(preemptors, s):
 			s.settle(api.FateMoves, "", f.withData(s, reason.New(reason.LossPreempts)))
 		default:
 			s.settle(api.FateMoves, "", f.withData(s, reason.New(reason.LossMoves)))
@@ -38,7 +47,8 @@ func (f *forecast) judgeRoom() {
 	}
 }
 
-// withData adds to why what a move does to the data of s.
+// withData extends the reason with the effects of a move on the task's data: a failover to a copy, and any anonymous volumes that are left
+// behind.
 func (f *forecast) withData(s *seeker, why *reason.Reason) *reason.Reason {
 	if s.failsOver {
 		why = reason.New(reason.LossFailsOver, why)
@@ -54,52 +64,60 @@ func (f *forecast) withData(s *seeker, why *reason.Reason) *reason.Reason {
 	return why
 }
 
-// mayFit reports whether some taker has room for s without its batch tasks, those that s may stop, and those for which goes is true.
-func (s *seeker) mayFit(goes func(*task) bool) bool {
+// mayFit reports whether the task fits on some candidate node in the best case. It assumes that the node is rid of its batch tasks, the
+// tasks that this task may preempt, and the tasks that match the predicate.
+func (s *seeker) mayFit(isRemoved func(*task) bool) bool {
 	return slices.ContainsFunc(s.takers, func(n *node) bool {
-		return s.need.Fits(n.roomWithout(func(t *task) bool { return t.isBatch() || s.mayStop(t) || goes(t) }))
+		return s.need.Fits(n.roomWithout(func(t *task) bool { return t.isBatch() || s.mayStop(t) || isRemoved(t) }))
 	})
 }
 
-// surelyFits reports whether s finds room wherever the others of all go. Tasks for which yields is true take none from it. It counts how
-// many rivals it takes at least to close each taker to s, and so may say no although every order works.
-func (s *seeker) surelyFits(all []*seeker, yields func(*task) bool) bool {
-	others := filter(all, func(other *seeker) bool { return other != s })
+// surelyFits reports whether the task finds capacity no matter where the other displaced tasks are placed. Tasks that match the yields
+// predicate are assumed to give up their capacity. The task is safe if blocking all of its candidate nodes would take more rivals than
+// exist. This test is conservative, so it may return false even though every order works.
+func (s *seeker) surelyFits(displaced []*seeker, yields func(*task) bool) bool {
+	others := filter(displaced, func(other *seeker) bool { return other != s })
 	rivals := filter(others, func(other *seeker) bool { return !yields(other.task) })
 	worst := worstSums(rivals)
 
-	var toClose []int
+	// For each candidate node, count how many of the largest rivals it takes to leave too little capacity.
+	var rivalsToBlock []int
 	for _, n := range s.takers {
-		room := n.roomWithout(yields)
+		free := n.roomWithout(yields)
 		count := 0
-		for count < len(worst) && worst[count].Add(s.need).Fits(room) {
+		for count < len(worst) && worst[count].Add(s.need).Fits(free) {
 			count++
 		}
-		toClose = append(toClose, count)
+		rivalsToBlock = append(rivalsToBlock, count)
 	}
 
-	slices.Sort(toClose)
-	closed := len(filter(others, s.isExcludedBy)) // each of these may close a node alone
-	if closed >= len(toClose) {
+	// A task with a conflicting port or per-node limit can block a node alone. Assume that it blocks one of the hardest to fill.
+	slices.Sort(rivalsToBlock)
+	blocked := len(filter(others, s.isExcludedBy))
+	if blocked >= len(rivalsToBlock) {
 		return false
 	}
-	if s.group != "" { // another task may choose the node
-		return closed == 0 && toClose[0] > len(rivals)
+
+	// Another task of the group may choose the node, so every candidate must be safe.
+	if s.group != "" {
+		return blocked == 0 && rivalsToBlock[0] > len(rivals)
 	}
 
 	total := 0
-	for _, count := range toClose[:len(toClose)-closed] {
+	for _, count := range rivalsToBlock[:len(rivalsToBlock)-blocked] {
 		total += count
 	}
 	return total > len(rivals)
 }
 
-// isExcludedBy reports whether a node may refuse s because it has other, however much room there is.
+// isExcludedBy reports whether placing the other task on a node may keep this task off that node regardless of capacity, because of a host
+// port conflict or the job's per-node limit.
 func (s *seeker) isExcludedBy(other *seeker) bool {
 	return s.sharesPort(other.task) || s.job.Spec.MaxPerNode > 0 && s.Key.Job == other.Key.Job
 }
 
-// worstSums returns the most that none, one, two and so on of the rivals reserve together.
+// worstSums returns upper bounds on the rivals' combined reservations. Element i is the most that any i rivals can reserve together, with
+// CPU and memory maximized independently.
 func worstSums(rivals []*seeker) []api.Resources {
 	var cpus []api.CPUs
 	var memory []api.Bytes
@@ -109,6 +127,7 @@ func worstSums(rivals []*seeker) []api.Resources {
 	}
 	slices.Sort(cpus)
 	slices.Sort(memory)
+
 	sums := []api.Resources{{}}
 	for i := range slices.Backward(rivals) {
 		sums = append(sums, sums[len(sums)-1].Add(api.Resources{CPUs: cpus[i], Memory: memory[i]}))

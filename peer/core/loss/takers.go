@@ -14,9 +14,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file says which nodes may take a task, and settles the fates that do not depend on room.
+// This file finds the candidate nodes for a displaced task, and decides the outcomes that do not depend on capacity.
 
-// seek returns the seeker for t, a task of the lost node.
+// seek starts the forecast for one task of the lost node. It decides the outcome right away if the task would not be rescheduled, is in the
+// middle of being replaced, or would lose its image. Otherwise it finds the nodes that could run the task.
 func (f *forecast) seek(t *task) *seeker {
 	s := &seeker{task: t}
 	earlier := f.Earlier(t.job, t.Key)
@@ -32,28 +33,31 @@ func (f *forecast) seek(t *task) *seeker {
 	default:
 		f.findTakers(s)
 	}
+
 	if image := f.missing[t.Key.Job]; image != "" && s.isOpen() {
 		s.settle(api.FateDown, api.LackImage, reason.New(reason.LossNoImage, image))
 	}
 	return s
 }
 
-// findTakers sets the takers and the group of s, and settles its fate if it has no taker.
+// findTakers finds the nodes that could run a displaced task, ignoring capacity, and records the group of tasks that it must stay with. If
+// no node qualifies, the task is marked as down.
 func (f *forecast) findTakers(s *seeker) {
 	group := f.GroupOf(s.Key).Slots
 	if len(group) > 1 {
 		s.group = group[0].String()
 	}
 
-	if h := f.BoundNodes(s.job, s.Key); h != nil {
-		ids := f.nodesWithData(s, h, group)
+	if holders := f.BoundNodes(s.job, s.Key); holders != nil {
+		ids := f.nodesWithData(s, holders, group)
 		s.takers = f.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.ID) && n.runs(s.job) })
-	} else if s.job.Spec.NetworkOf() != "" { // it follows its network owner, whatever its constraints
+	} else if s.job.Spec.NetworkOf() != "" { // a sidecar follows its network owner, regardless of its own constraints
 		s.takers = f.nodesWhere(func(n *node) bool { return n != f.lost && n.runs(s.job) })
 	} else {
 		s.takers = filter(f.eligibleFor(s.job), func(n *node) bool { return n != f.lost && f.passesGate(s.task, n) })
 	}
 
+	// Apply host ports and per-node limits last, so that the reason shows whether they were the obstacle.
 	why := reason.LossNoPlace
 	if len(s.takers) == 0 {
 		why = reason.LossNoNode
@@ -64,48 +68,54 @@ func (f *forecast) findTakers(s *seeker) {
 	}
 }
 
-// passesGate reports whether t, which no data bind, may start with what n has in its mounts.
+// passesGate reports whether the data safety checks would let the task start with the volumes that exist on the node. It is meant for tasks
+// that are not tied to a node by their data.
 func (f *forecast) passesGate(t *task, n *node) bool {
 	return len(t.job.Spec.Volumes) == 0 || policy.Gate(f.World, t.job, t.Key, n.ID, policy.Seen{AnonymousLost: true}).Held() == nil
 }
 
-// nodesWithData returns the other nodes that have the data of s, which h has now, or would after a failover of the slots of its group. It
-// settles the fate of s if there can be no failover.
-func (f *forecast) nodesWithData(s *seeker, h *world.Holders, group []record.SlotKey) []api.NodeID {
-	if left := filter(h.Nodes, func(id api.NodeID) bool { return id != f.lost.ID && f.Node(id).Up() }); len(left) > 0 {
-		return left
+// nodesWithData returns the surviving nodes that could run a displaced task with its data. If none of the current holders survives, it
+// returns the nodes to which the task's volume group could fail over. It marks the task as down if a failover lacks a copy or a quorum.
+func (f *forecast) nodesWithData(s *seeker, holders *world.Holders, group []record.SlotKey) []api.NodeID {
+	if survivors := filter(holders.Nodes, func(id api.NodeID) bool { return id != f.lost.ID && f.Node(id).Up() }); len(survivors) > 0 {
+		return survivors
 	}
 
-	k := cmp.Or(h.DataOf, s.Key)
+	// A failover needs a node with a copy of every volume that has data, and enough votes for each volume.
+	k := cmp.Or(holders.DataOf, s.Key)
 	names := filter(f.Job(k.Job).Spec.BindingVolumes(k.Slot), func(name string) bool { return f.PrimaryOf(name) != nil && f.HasData(name) })
 	var ids []api.NodeID
-	agreed := true
+	hasQuorum := true
 	for i, name := range names {
 		ids = filter(volumes.Successors(f.World, name, k), func(id api.NodeID) bool { return i == 0 || slices.Contains(ids, id) })
 		quorum := f.PrimaryOf(name).Quorum
-		agreed = agreed && quorum != nil && volumes.HasVotes(f.World, quorum, f.lost.ID, true)
+		hasQuorum = hasQuorum && quorum != nil && volumes.HasVotes(f.World, quorum, f.lost.ID, true)
 	}
 
 	switch {
 	case len(ids) == 0:
-		s.settle(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, h.Why))
-	case !agreed:
+		s.settle(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, holders.Why))
+	case !hasQuorum:
 		s.settle(api.FateDown, api.LackQuorum, reason.New(reason.LossNoVotes, k))
 	}
 
 	s.failsOver = true
-	return filter(ids, func(id api.NodeID) bool { // a node takes over if it may run one task of the group, and the others follow their data
+
+	// A node can take over if it may run any one task of the group. The other tasks follow their data.
+	return filter(ids, func(id api.NodeID) bool {
 		return slices.ContainsFunc(group, func(k record.SlotKey) bool { return f.WhyMisfit(f.Job(k.Job), f.Node(id)) == nil })
 	})
 }
 
-// followOwners limits each sidecar to the takers of its network owner, and gives it the owner's fate if that is worse than its own.
+// followOwners ties each displaced sidecar to its network owner, the task whose network it joins. The sidecar is restricted to the owner's
+// candidate nodes, and inherits the owner's outcome if that outcome is worse.
 func (f *forecast) followOwners() {
 	for _, s := range f.seekers {
 		owner := f.ownerOf(s)
 		if owner == nil || s.fate == api.FateDown || s.fate == api.FateEnds {
 			continue
 		}
+
 		s.takers = filter(s.takers, func(n *node) bool { return slices.Contains(owner.takers, n) })
 		if !owner.isOpen() && owner.fate != api.FateMoves {
 			s.settle(owner.fate, cmp.Or(owner.lacks, s.lacks), reason.New(reason.LossNoOwner, owner.Key))
@@ -113,7 +123,7 @@ func (f *forecast) followOwners() {
 	}
 }
 
-// ownerOf returns the seeker whose network s joins, or nil.
+// ownerOf returns the displaced task whose network the given sidecar joins, or nil if there is none.
 func (f *forecast) ownerOf(s *seeker) *seeker {
 	if j := f.Job(s.job.Spec.NetworkOf()); j != nil {
 		for _, other := range f.seekers {
@@ -125,7 +135,8 @@ func (f *forecast) ownerOf(s *seeker) *seeker {
 	return nil
 }
 
-// doubt names something that s needs on its next node and of which the table does not tell, or returns nil.
+// doubt explains why it is uncertain that the task would work on another node, or returns nil. The table cannot show whether a copy with
+// replication errors is usable, or whether another node has a required host path, IP address or device.
 func (f *forecast) doubt(s *seeker) *reason.Reason {
 	spec := &s.job.Spec
 	for _, name := range spec.BindingVolumes(s.Key.Slot) {
@@ -133,16 +144,19 @@ func (f *forecast) doubt(s *seeker) *reason.Reason {
 			return reason.New(reason.LossCopyFails, name, fault)
 		}
 	}
+
 	for _, v := range spec.Volumes {
 		if path.IsAbs(v.Source) {
 			return reason.New(reason.LossNeedsLocal, v.Source)
 		}
 	}
+
 	for _, p := range spec.HostPorts() {
 		if ip, err := netip.ParseAddr(p.HostIP); err == nil && ip.IsGlobalUnicast() {
 			return reason.New(reason.LossNeedsLocal, "the address "+p.HostIP)
 		}
 	}
+
 	if len(spec.Devices) > 0 {
 		return reason.New(reason.LossNeedsLocal, spec.Devices[0].Source)
 	}
