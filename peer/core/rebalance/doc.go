@@ -1,27 +1,27 @@
-// Package rebalance decides which running tasks should move to other nodes, and tells how a move stands. It moves nothing itself.
+// Package rebalance decides which running tasks should move to other nodes, and reports the progress of a move. It moves nothing itself.
 //
-// The node that a user asks calls [Plan], and asks the coordinator of each job for one move at a time, see [world.Rebalancing]. The
-// coordinator auctions the slot as it does in a drain. The new instance has to prove itself as in an update, and the old one serves
-// until then. If the new one fails, the next attempt keeps the old instance. So nothing depends on the node that was asked.
+// The node that receives the user's request calls [Plan], and asks each job's coordinator for one move at a time; see [world.Rebalancing].
+// The coordinator auctions the slot as it does in a drain. As in an update, the old instance serves until the new one has proved healthy.
+// If the new instance fails, the next attempt keeps the old one. A move therefore does not depend on the node that requested it.
 //
 // # Scores
 //
-// The scores are the bids that the nodes would make if the task had to be placed now, worked out from the table. So each move can count
-// those before it, which no real auction could. What soon passes is left out: whether a node has the image, how many tasks it is
-// starting, and recent failures.
+// The scores are the bids that the nodes would make if the task had to be placed now. They are computed from the table, so each move can
+// take the earlier moves into account, which a real auction could not. Transient factors are ignored: whether a node has the image, how
+// many tasks it is starting, and recent failures.
 //
-// Tasks count with the memory that they use. Moves that relieve an overfilled node come first, whatever the scores, and no move
-// overfills a node.
+// Tasks are sized by the memory that they use. Moves that relieve a node that is short of memory come first, regardless of the scores, and
+// no move makes a node exceed its memory.
 //
 // # Stability
 //
-// Both nodes are scored with the task in place, and neither counts it twice. After a move the two scores are therefore the same as
-// before, and the way back loses what the move has gained. Only other moves can change that, and they have to make up twice [Margin].
-// The plan goes on until no move is left, so the next plan is empty.
+// Both nodes are scored with the task in place, and neither counts it twice. The two scores are therefore unchanged after a move, and
+// moving back would lose what the move gained. Only other moves can change that, and they must shift the scores by twice [Margin]. Planning
+// continues until no move is left, so the next plan is empty.
 //
-// Rarely, tasks of different shapes would follow each other in a circle: one seeks a node on which the other evens out CPU and memory,
-// and drives that one away. The plan then ends where the circle begins. The next move depends only on the placement, so the next plan
-// finds the same circle at once, and is empty too.
+// Rarely, tasks with different resource needs chase each other in a cycle: one task is drawn to a node where the other balances CPU and
+// memory, and then drives the other away. The plan ends where the cycle begins. The next move depends only on the placement, so the next
+// plan finds the same cycle immediately and is empty too.
 //
 // # Terms
 //

@@ -8,13 +8,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// EmptySince returns the nodes that take tasks and have none, each with the time since which that is so. Before is the last result.
-// Tasks of global jobs do not count, since every node gets them, nor do batch tasks, which come and go.
-func EmptySince(w *world.World, before map[api.NodeID]time.Time) map[api.NodeID]time.Time {
+// EmptySince returns the nodes that accept tasks but have none, each mapped to when it was first seen empty. The caller passes the previous
+// result. Tasks of global jobs are ignored because every node runs them, and batch tasks because they are temporary.
+func EmptySince(w *world.World, previous map[api.NodeID]time.Time) map[api.NodeID]time.Time {
 	since := map[api.NodeID]time.Time{}
 	for id, n := range w.Nodes {
 		if n.TakesTasks() {
-			since[id] = cmp.Or(before[id], w.Now)
+			since[id] = cmp.Or(previous[id], w.Now)
 		}
 	}
 

@@ -17,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Margin is by how much another node's score has to exceed that of a task's own node. Three tasks of a job on one node and one on
-// another are just enough, and so is a node of which about a tenth more is free.
+// Margin is how much higher another node must score than a task's current node for the task to move. It is just reached if one node runs
+// three tasks of a job and another runs one, or if a node has about a tenth more of its capacity free.
 const Margin = 0.03
 
 // A Move takes one task to another node.
@@ -27,7 +27,7 @@ type Move struct {
 	Epoch              uint64 // the attempt that moves
 	From, To           api.NodeID
 	FromScore, ToScore float64
-	Relief             api.Bytes // how much of the task does not fit beside the memory in use on From
+	Relief             api.Bytes // how much of the task's memory does not fit on the source node
 }
 
 // Why returns the reason for the auction of the move.
@@ -40,12 +40,13 @@ func (m Move) Why(w *world.World) string {
 	return reason.New(reason.Rebalanced, on(m.ToScore, m.To), from).String()
 }
 
-// gain returns the difference of the scores, which have four decimals.
+// gain returns how much the move improves the score, rounded to the four decimals that scores have.
 func (m Move) gain() float64 { return math.Round((m.ToScore-m.FromScore)*1e4) / 1e4 }
 
-// beats reports whether m is to be made before o. As in an auction, fitting by use comes before the score.
-func (m Move) beats(o Move) bool {
-	return cmp.Or(cmp.Compare(m.Relief, o.Relief), cmp.Compare(m.gain(), o.gain())) > 0
+// beats reports whether this move is more useful than the other. As in an auction, relieving a memory shortage takes precedence over the
+// score.
+func (m Move) beats(other Move) bool {
+	return cmp.Or(cmp.Compare(m.Relief, other.Relief), cmp.Compare(m.gain(), other.gain())) > 0
 }
 
 // A Stay is a task that may not move.
@@ -61,26 +62,28 @@ type Refusal struct {
 	Node api.NodeID
 }
 
-// Plan returns the moves after which no auction would clearly prefer another node for any task, the most useful one first. It
-// returns at most limit moves, unless that is 0. It also returns the tasks that may not move, in order.
+// Plan returns the moves that balance the cluster, most useful first. After these moves, no auction would clearly prefer another node for
+// any task. A nonzero limit caps the number of moves. Plan also returns the tasks that are not allowed to move, in order.
 func Plan(w *world.World, limit int, refused map[Refusal]bool) (moves []Move, stays []Stay) {
 	c, stays := clusterOf(w, refused)
-	reached := map[uint64]int{c.placement: 0} // after how many moves
+	reached := map[uint64]int{c.placement: 0} // for each placement seen, the number of moves that led to it
 	for {
 		var best Move
-		var of *job
+		var bestJob *job
 		for _, j := range c.jobs {
 			if m := c.bestMove(j); m.beats(best) {
-				best, of = m, j
+				best, bestJob = m, j
 			}
 		}
 		if best.Relief == 0 && best.gain() < Margin {
 			break
 		}
 
-		c.apply(of, best)
+		c.apply(bestJob, best)
 		moves = append(moves, best)
-		if n, circle := reached[c.placement]; circle {
+
+		// If a placement repeats, the moves since its first occurrence form a cycle. Drop them and stop.
+		if n, isCycle := reached[c.placement]; isCycle {
 			moves = moves[:n]
 			break
 		}
@@ -90,8 +93,8 @@ func Plan(w *world.World, limit int, refused map[Refusal]bool) (moves []Move, st
 	return moves[:min(len(moves), cmp.Or(limit, len(moves)))], stays
 }
 
-// Together returns those of the first moves of a plan that can be made at the same time: they are of different jobs, and none needs the
-// room that another one frees.
+// Together returns the longest prefix of the moves that can run concurrently. These moves belong to different jobs, and none targets a node
+// on which an earlier move frees capacity.
 func Together(moves []Move) []Move {
 	for i, m := range moves {
 		if slices.ContainsFunc(moves[:i], func(before Move) bool { return before.Key.Job == m.Key.Job || before.From == m.To }) {
@@ -101,40 +104,40 @@ func Together(moves []Move) []Move {
 	return moves
 }
 
-// A cluster is where the tasks are after the moves so far.
+// A cluster is a model of the task placement after the moves planned so far.
 type cluster struct {
-	nodes []*node // those that are up, by name
+	nodes []*node // the nodes that are up, sorted by name
 	byID  map[api.NodeID]*node
-	jobs  []*job // those with tasks that may move, by name
+	jobs  []*job // the jobs with movable tasks, sorted by name
 
 	placement uint64 // a hash of how many tasks of which job and size each node has gained or lost
 }
 
-// A node is what the tasks of one node take.
+// A node tracks the resources that the tasks on one node reserve and use.
 type node struct {
 	*world.Node
 	ledger    bidding.Ledger
 	use       bidding.Use
 	usingGPUs int
-	version   int // rises with each task that comes or goes, from 1
+	version   int // starts at 1 and increases with each move to or from the node; invalidates cached bids
 }
 
-// shortfall returns how much of one more task of that size would not fit beside the memory in use.
+// shortfall returns how much memory the node would lack for one more task of the given size, based on actual usage.
 func (n *node) shortfall(size api.Bytes) api.Bytes {
 	return bidding.Shortfall(size, n.ledger.Free().Memory-n.use.Excess-n.use.Other)
 }
 
-// A job is where the tasks of one job are, and what the nodes would bid for them.
+// A job tracks the placement of one job's tasks and caches the nodes' bids for them.
 type job struct {
 	*record.Job
-	tasks    map[api.NodeID][]task // those that may move, by node; each list is sorted by slot
+	tasks    map[api.NodeID][]task // the movable tasks by node; each list is sorted by slot
 	siblings map[api.NodeID]int    // how many tasks each node has, movable or not
 	zones    map[string]int        // the same by zone, as in a call for bids
-	takers   []*node               // the nodes that may get more of them
+	takers   []*node               // the nodes that may receive tasks of the job
 
-	// A bid holds until its node or the job changes, and most moves change neither.
-	keep   map[int]bid      // by slot, of the node that has the task
-	offers map[leaver][]bid // in the order of takers
+	// Cached bids. A bid stays valid until its node or the job changes, and most moves change neither.
+	keep   map[int]bid      // the bid of each task's current node, by slot
+	offers map[leaver][]bid // the bids of the possible targets, indexed like takers
 }
 
 type task struct {
@@ -143,13 +146,14 @@ type task struct {
 	size  api.Bytes // as in a call for bids
 }
 
-// A leaver is all that bids depend on of a task that leaves its node.
+// A leaver is the cache key for bids on a moving task. Bids depend only on the zone that the task leaves and on its size.
 type leaver struct {
 	zone string
 	size api.Bytes
 }
 
-// roughSize returns the size of t, cut to four binary digits. Scores use it, so that tasks of about the same size share their bids.
+// roughSize returns the task's size rounded down to four significant bits. Scoring uses this value so that tasks of similar size can share
+// cached bids.
 func (t task) roughSize() api.Bytes {
 	cut := max(0, bits.Len64(uint64(t.size))-4)
 	return t.size >> cut << cut
@@ -159,10 +163,11 @@ func (t task) roughSize() api.Bytes {
 type bid struct {
 	score     float64
 	shortfall api.Bytes // only in job.keep
-	version   int       // that of the node
+	version   int       // the node's version when the bid was computed
 }
 
-// clusterOf returns the tasks and nodes of w, and the tasks that may not move.
+// clusterOf builds the planning model from the live tasks on the nodes that are up. It also returns the tasks that are not allowed to move,
+// with the reason for each.
 func clusterOf(w *world.World, refused map[Refusal]bool) (c *cluster, stays []Stay) {
 	c = &cluster{byID: map[api.NodeID]*node{}}
 	for id, n := range w.Nodes {
@@ -174,21 +179,23 @@ func clusterOf(w *world.World, refused map[Refusal]bool) (c *cluster, stays []St
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 
-	for _, of := range w.CurrentJobs() {
-		j := c.newJob(w, of, refused)
-		whole := w.WhyUnsettled(of)
-		if !w.Index.CanRead(of.Spec.Name) {
-			whole = reason.New(reason.StaysUnreadable)
+	for _, stored := range w.CurrentJobs() {
+		j := c.newJob(w, stored, refused)
+		whyJobStays := w.WhyUnsettled(stored)
+		if !w.Index.CanRead(stored.Spec.Name) {
+			whyJobStays = reason.New(reason.StaysUnreadable)
 		}
 
-		for i := range w.Wanted(of) {
-			a := w.Slots(of.Slot(i))
+		for i := range w.Wanted(stored) {
+			a := w.Slots(stored.Slot(i))
 			if a == nil || !a.State.Live() || c.byID[a.Owner()] == nil {
 				continue
 			}
-			t := task{i, a.Epoch(), capacity.Sizes(w).SizeInCall(of, []int{i})}
+
+			// Every task uses resources, but only movable tasks are added to the job's task lists.
+			t := task{i, a.Epoch(), capacity.Sizes(w).SizeInCall(stored, []int{i})}
 			j.put(c.byID[a.Owner()], t)
-			if why := cmp.Or(w.WhyStays(of, a), whole); why != nil {
+			if why := cmp.Or(w.WhyStays(stored, a), whyJobStays); why != nil {
 				stays = append(stays, Stay{a.Key, a.Owner(), why})
 			} else {
 				j.tasks[a.Owner()] = append(j.tasks[a.Owner()], t)
@@ -201,23 +208,23 @@ func clusterOf(w *world.World, refused map[Refusal]bool) (c *cluster, stays []St
 	return c, stays
 }
 
-// newJob returns the job of a record, still without tasks.
-func (c *cluster) newJob(w *world.World, of *record.Job, refused map[Refusal]bool) *job {
+// newJob creates the planning model of a job and finds the nodes that may receive its tasks. The caller adds the tasks.
+func (c *cluster) newJob(w *world.World, stored *record.Job, refused map[Refusal]bool) *job {
 	j := &job{
-		Job: of, tasks: map[api.NodeID][]task{}, siblings: map[api.NodeID]int{}, zones: map[string]int{},
+		Job: stored, tasks: map[api.NodeID][]task{}, siblings: map[api.NodeID]int{}, zones: map[string]int{},
 		keep: map[int]bid{}, offers: map[leaver][]bid{},
 	}
 	for _, n := range c.nodes {
-		j.count(n, 0) // so that all zones are there
-		isRefused := refused[Refusal{of.Spec.Name, n.ID}] || refused[Refusal{Job: of.Spec.Name}]
-		if w.IsEligible(n.Node, of) && !isRefused {
+		j.count(n, 0) // registers the node's zone even if it has no tasks
+		isRefused := refused[Refusal{stored.Spec.Name, n.ID}] || refused[Refusal{Job: stored.Spec.Name}]
+		if w.IsEligible(n.Node, stored) && !isRefused {
 			j.takers = append(j.takers, n)
 		}
 	}
 	return j
 }
 
-// count adds delta to the number of j's tasks on n.
+// count adjusts the job's task counts for the node and its zone by delta. For a GPU job, it also adjusts the node's count of GPU tasks.
 func (j *job) count(n *node, delta int) {
 	j.siblings[n.ID] += delta
 	if zone := n.ZoneOf(j.Job); zone != "" || j.Spec.SpreadOver != "" {
@@ -228,26 +235,26 @@ func (j *job) count(n *node, delta int) {
 	}
 }
 
-// put counts a task of j as one of n.
+// put accounts for one of the job's tasks on the node: its reservation, its memory use beyond the reservation, and the task counts.
 func (j *job) put(n *node, t task) {
 	n.ledger = n.ledger.With(bidding.Claim{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slot: t.slot, Resources: j.Spec.Resources})
 	n.use.Excess += max(0, t.size-j.Spec.Resources.Memory)
 	j.count(n, 1)
 }
 
-// take undoes put.
+// take removes one of the job's tasks from the node's accounting. It is the inverse of put.
 func (j *job) take(n *node, t task) {
 	n.ledger = n.ledger.Without(j.Spec.Name, j.Incarnation(), t.slot)
 	n.use.Excess -= max(0, t.size-j.Spec.Resources.Memory)
 	j.count(n, -1)
 }
 
-// bestMove returns the most useful move of a task of j, or the zero Move if none gains anything. Of the tasks of one size on a node, it
-// takes the one with the highest slot.
+// bestMove returns the most useful move among the job's tasks, or the zero Move if no move is an improvement.
 func (c *cluster) bestMove(j *job) (best Move) {
 	for _, from := range c.nodes {
 		tasks := j.tasks[from.ID]
 		for i, t := range slices.Backward(tasks) {
+			// Adjacent tasks of the same size are interchangeable, so consider only the one with the highest slot.
 			if i+1 < len(tasks) && tasks[i+1].size == t.size {
 				continue
 			}
@@ -259,50 +266,55 @@ func (c *cluster) bestMove(j *job) (best Move) {
 	return best
 }
 
-// moveOf returns the move of t to the best of the nodes that it would not overfill. If there is none, To is empty.
-func (j *job) moveOf(t task, from *node) Move {
-	keep := j.keep[t.slot]
-	if keep.version != from.version {
-		j.take(from, t)
-		keep = j.bidOf(from, t)
-		keep.shortfall = from.shortfall(t.size)
-		j.put(from, t)
-		j.keep[t.slot] = keep
+// moveOf returns the move of the task from its source node to the highest-scoring node that has enough memory for it. If there is no such
+// node, the move's To field is empty.
+func (j *job) moveOf(t task, source *node) Move {
+	// Score the source node as if the task were being placed there again, unless the cached bid is still valid.
+	current := j.keep[t.slot]
+	if current.version != source.version {
+		j.take(source, t)
+		current = j.bidOf(source, t)
+		current.shortfall = source.shortfall(t.size)
+		j.put(source, t)
+		j.keep[t.slot] = current
 	}
 
-	kind := leaver{from.ZoneOf(j.Job), t.roughSize()}
-	if j.offers[kind] == nil {
-		j.offers[kind] = make([]bid, len(j.takers))
+	cacheKey := leaver{source.ZoneOf(j.Job), t.roughSize()}
+	if j.offers[cacheKey] == nil {
+		j.offers[cacheKey] = make([]bid, len(j.takers))
 	}
-	offers := j.offers[kind]
+	offers := j.offers[cacheKey]
 
-	m := Move{Key: j.Slot(t.slot), Epoch: t.epoch, From: from.ID, FromScore: keep.score, Relief: keep.shortfall}
-	for i, to := range j.takers {
-		if to == from {
+	m := Move{Key: j.Slot(t.slot), Epoch: t.epoch, From: source.ID, FromScore: current.score, Relief: current.shortfall}
+	for i, target := range j.takers {
+		if target == source {
 			continue
 		}
-		if offers[i].version != to.version {
-			offers[i] = j.offerOf(to, from, t)
+		if offers[i].version != target.version {
+			offers[i] = j.offerOf(target, source, t)
 		}
-		if offers[i].score > m.ToScore && to.shortfall(t.size) == 0 {
-			m.To, m.ToScore = to.ID, offers[i].score
+		if offers[i].score > m.ToScore && target.shortfall(t.size) == 0 {
+			m.To, m.ToScore = target.ID, offers[i].score
 		}
 	}
 	return m
 }
 
-// offerOf returns the bid of the node to for a task that leaves the node from. If the job is spread over a label, no score gets the task
-// into a zone that has more of its other tasks.
-func (j *job) offerOf(to, from *node, t task) bid {
-	j.count(from, -1)
-	defer j.count(from, 1)
-	if j.Spec.SpreadOver != "" && j.zones[to.ZoneOf(j.Job)] > j.zones[from.ZoneOf(j.Job)] {
-		return bid{version: to.version}
+// offerOf returns the target node's bid for a task that would leave the source node. If the job is spread over a label, the bid is zero
+// when the target's zone has more of the job's other tasks than the source's zone.
+func (j *job) offerOf(target, source *node, t task) bid {
+	// Leave the moving task out of the counts while scoring.
+	j.count(source, -1)
+	defer j.count(source, 1)
+
+	if j.Spec.SpreadOver != "" && j.zones[target.ZoneOf(j.Job)] > j.zones[source.ZoneOf(j.Job)] {
+		return bid{version: target.version}
 	}
-	return j.bidOf(to, t)
+	return j.bidOf(target, t)
 }
 
-// bidOf returns the bid of n for one more task of j, once it has the image and is starting nothing else.
+// bidOf returns the node's bid for one more task of the job, assuming that the node has the image and is not starting other tasks. The
+// score is 0 if the node refuses.
 func (j *job) bidOf(n *node, t task) bid {
 	b := bidding.Bidder{
 		ID: n.ID, Drivers: map[string]string{j.Spec.Driver: ""}, Allow: n.Allow, Zone: n.ZoneOf(j.Job), HasImage: true,
@@ -311,18 +323,20 @@ func (j *job) bidOf(n *node, t task) bid {
 	if n.Record != nil {
 		b.GPUs = n.Record.GPUs
 	}
+
 	call := bidding.Call{
 		Wire: wire.MaxVersion, Job: j.Spec, Incarnation: j.Incarnation(), Slots: []int{t.slot}, Siblings: j.siblings, Zones: j.zones,
 		Size: t.roughSize(),
 	}
-	call.Job.Ports = nil // ingress ports take nothing of a node, and tasks with other ports stay
+	call.Job.Ports = nil // ingress ports reserve nothing on a node, and tasks with other ports never move
+
 	if scores := bidding.MakeBid(call, b).Scores; len(scores) > 0 {
 		return bid{score: scores[0], version: n.version}
 	}
 	return bid{version: n.version}
 }
 
-// apply makes the move m of a task of j.
+// apply updates the model with the move of one of the job's tasks, and invalidates the cached bids that the move affects.
 func (c *cluster) apply(j *job, m Move) {
 	from, to := c.byID[m.From], c.byID[m.To]
 	at := slices.IndexFunc(j.tasks[m.From], func(t task) bool { return t.slot == m.Key.Slot })
@@ -342,7 +356,7 @@ func (c *cluster) apply(j *job, m Move) {
 	clear(j.offers)
 }
 
-// hashOn returns what the task t of j on n adds to the hash of a placement.
+// hashOn returns the contribution to the placement hash of running the task on the node. Tasks of the same job and size hash alike.
 func (j *job) hashOn(n *node, t task) uint64 {
 	return world.Rendezvous(fmt.Sprintf("%s/%d", j.Spec.Name, t.size), n.ID)
 }

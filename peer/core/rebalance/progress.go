@@ -8,15 +8,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Progress returns how the move m stands that a coordinator has begun, and why it has failed if it has.
+// Progress returns the state of a move that a coordinator has started. For a failed move it also returns the reason.
 func Progress(w *world.World, m Move) (api.MoveState, *reason.Reason) {
 	j, a := w.Job(m.Key.Job), w.Slots(m.Key)
 	switch {
 	case !j.Wants(m.Key.Slot) || j.Incarnation() != m.Key.Incarnation || a == nil:
+		// The slot is no longer wanted, or the job was recreated.
 		return api.MoveFailed, reason.New(reason.MoveOvertaken)
-	case a.Epoch() <= m.Epoch: // the record of the new attempt is on its way
+	case a.Epoch() <= m.Epoch:
+		// The record of the new attempt has not arrived yet.
 		return api.MoveBegun, nil
-	case a.Owner() != m.To && a.Epoch() > m.Epoch+1: // the next attempt has followed already
+	case a.Owner() != m.To && a.Epoch() > m.Epoch+1:
+		// The attempt on the target node has already been replaced by a later one.
 		return api.MoveFailed, reason.New(reason.MoveEnded, w.NameOf(m.To), a.AuctionReason)
 	case a.Owner() != m.To:
 		return api.MoveFailed, reason.New(reason.MoveOvertaken)
@@ -30,7 +33,7 @@ func Progress(w *world.World, m Move) (api.MoveState, *reason.Reason) {
 	return api.MoveBegun, nil
 }
 
-// UnderWay reports whether the new instance of some move has yet to prove itself, as after a rebalance that was broken off.
+// UnderWay reports whether any move is still waiting for its new instance to prove healthy, for example after an interrupted rebalance.
 func UnderWay(w *world.World) bool {
 	for _, j := range w.CurrentJobs() {
 		for i := range w.Wanted(j) {
@@ -42,8 +45,8 @@ func UnderWay(w *world.World) bool {
 	return false
 }
 
-// TooOld returns the names of the live nodes that run release 0.3.0 or an earlier one, sorted. Such a node would stop an old instance
-// for a new one that has not proved itself, or roll a job back for a move that has failed.
+// TooOld returns the sorted names of the live nodes that run release 0.3.0 or earlier. Rebalancing is unsafe with such a node: it would
+// stop the old instance before the new one has proved healthy, or roll a job back because a move failed.
 func TooOld(w *world.World) (names []string) {
 	for id, n := range w.Nodes {
 		if n.Alive && !n.CanRead(api.FormatFour) {
