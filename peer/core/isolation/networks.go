@@ -10,26 +10,26 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// internalNetworks returns the networks that a job which should run marks as internal, each with the first such job by name. Batch jobs
-// do not count, since a finished step or one-off command keeps the marks of an earlier deploy.
+// internalNetworks returns the networks that an active job marks as internal, each mapped to the first such job by name. Batch jobs are
+// ignored, because a finished step or one-off command keeps the settings of an earlier deploy.
 func internalNetworks(jobs map[string]*record.Job) map[string]string {
-	by := map[string]string{}
+	markedBy := map[string]string{}
 	for name, j := range jobs {
 		if !j.ShouldRun() || j.Lifecycle().Batch {
 			continue
 		}
 		for _, spec := range wantedSpecs(j) {
 			for _, network := range spec.InternalNetworks() {
-				if by[network] == "" || name < by[network] {
-					by[network] = name
+				if markedBy[network] == "" || name < markedBy[network] {
+					markedBy[network] = name
 				}
 			}
 		}
 	}
-	return by
+	return markedBy
 }
 
-// Attachments returns the attachment of each job that is not removed, by name.
+// Attachments returns the network attachment of each job, keyed by job name. Removed jobs are omitted.
 func Attachments(jobs map[string]*record.Job) map[string]api.Attachment {
 	internal := internalNetworks(jobs)
 	all := make(map[string]api.Attachment, len(jobs))
@@ -41,8 +41,9 @@ func Attachments(jobs map[string]*record.Job) map[string]api.Attachment {
 	return all
 }
 
-// attachmentOf returns where the tasks of j are, given the result of [internalNetworks]. The marks of j itself always count, so that
-// its tasks gain no egress while they stop.
+// attachmentOf returns the networks that the job's tasks are attached to, and whether the tasks use the host network or have only internal
+// networks. The map of internal networks comes from [internalNetworks]. A network that the job itself marks as internal always counts as
+// internal, so that its tasks do not gain egress while they stop.
 func attachmentOf(jobs map[string]*record.Job, j *record.Job, internal map[string]string) api.Attachment {
 	specs := namespaceSpecs(jobs, j, nil)
 	a := api.Attachment{Host: len(specs) > 0}
@@ -57,28 +58,28 @@ func attachmentOf(jobs map[string]*record.Job, j *record.Job, internal map[strin
 	slices.Sort(a.Networks)
 	a.Networks = slices.Compact(a.Networks)
 
-	leadsOut := func(network string) bool { return internal[network] == "" && !slices.Contains(marked, network) }
-	a.Internal = !a.Host && len(a.Networks) > 0 && !slices.ContainsFunc(a.Networks, leadsOut)
+	allowsEgress := func(network string) bool { return internal[network] == "" && !slices.Contains(marked, network) }
+	a.Internal = !a.Host && len(a.Networks) > 0 && !slices.ContainsFunc(a.Networks, allowsEgress)
 	return a
 }
 
-// namespaceSpecs returns the specifications that make the network namespaces of j's tasks: its own, or those of its network owner.
-// The sidecars that have led to j are in seen, since users can write a cycle.
-func namespaceSpecs(jobs map[string]*record.Job, j *record.Job, seen []*record.Job) (specs []*api.Job) {
-	if j == nil || j.Removed || slices.Contains(seen, j) {
+// namespaceSpecs returns the job specs that define the network namespaces of the job's tasks. These are the job's own specs or, for a
+// sidecar, the specs of the job whose network it joins. The visited list stops the recursion if users have configured a cycle.
+func namespaceSpecs(jobs map[string]*record.Job, j *record.Job, visited []*record.Job) (specs []*api.Job) {
+	if j == nil || j.Removed || slices.Contains(visited, j) {
 		return nil
 	}
 	for _, spec := range wantedSpecs(j) {
 		if spec.NetworkMode == "" {
 			specs = append(specs, spec)
 		} else if owner := spec.NetworkOf(); owner != "" {
-			specs = append(specs, namespaceSpecs(jobs, jobs[owner], append(seen, j))...)
+			specs = append(specs, namespaceSpecs(jobs, jobs[owner], append(visited, j))...)
 		}
 	}
 	return specs
 }
 
-// wantedSpecs returns the current specification of j, and the stable one if j has canaries.
+// wantedSpecs returns the job's current spec and, during a canary deployment, also its stable spec.
 func wantedSpecs(j *record.Job) []*api.Job {
 	if j.HasCanaries() {
 		return []*api.Job{&j.Spec, j.Previous}
@@ -86,7 +87,7 @@ func wantedSpecs(j *record.Job) []*api.Job {
 	return []*api.Job{&j.Spec}
 }
 
-// Networks lists the networks that jobs name, stopped ones included.
+// Networks lists the networks that any job refers to, including stopped jobs.
 func Networks(w *world.World) api.NetworkList {
 	list := api.NetworkList{Isolated: w.Index.Isolation.Isolated, Networks: []api.Network{}, Jobs: Attachments(w.Index.Jobs)}
 
@@ -104,8 +105,9 @@ func Networks(w *world.World) api.NetworkList {
 	return list
 }
 
-// Denials adds up what several nodes have counted, sorted by client and service. It leaves out pairs that share a network by now, and
-// services that are gone. Clients that are gone stay, since a one-off command is removed as soon as it has failed.
+// Denials sums the denied connections counted by several nodes, and returns one entry per client and service, sorted. It omits pairs that
+// now share a network, and services that no longer exist. Clients that no longer exist are kept, because a one-off command is removed as
+// soon as it fails.
 func Denials(jobs map[string]api.Attachment, counted []api.Denial) []api.Denial {
 	byPair := func(a, b api.Denial) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To)) }
 	sums := []api.Denial{}
@@ -113,6 +115,8 @@ func Denials(jobs map[string]api.Attachment, counted []api.Denial) []api.Denial 
 		if to, exists := jobs[d.To]; !exists || jobs[d.From].Reaches(to) {
 			continue
 		}
+
+		// The input is sorted, so the entries of one pair are adjacent.
 		if len(sums) == 0 || byPair(sums[len(sums)-1], d) != 0 {
 			sums = append(sums, api.Denial{From: d.From, To: d.To})
 		}

@@ -14,7 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A Policy says which jobs may reach which. An agent reads that of its successor, so the fields keep their spelling.
+// A Policy defines which jobs may connect to each other. An agent reads the policy of the agent that replaces it, so the JSON field names
+// must not change.
 type Policy struct {
 	Isolated bool                      `json:"isolated"` // otherwise all is allowed, and denials are only counted
 	Jobs     map[string]api.Attachment `json:"jobs"`
@@ -26,23 +27,27 @@ func (p *Policy) Permits(from, to string) bool { return !p.Isolated || p.Connect
 // Connects reports whether two jobs share a network.
 func (p *Policy) Connects(from, to string) bool { return p.Jobs[from].Reaches(p.Jobs[to]) }
 
-// Separates reports whether both jobs exist, and share no network. So the connections of a removed job last until its tasks stop.
+// Separates reports whether both jobs exist and share no network. It is false for a removed job, so that job's connections stay open until
+// its tasks stop.
 func (p *Policy) Separates(from, to string) bool {
 	client, hasClient := p.Jobs[from]
 	service, hasService := p.Jobs[to]
 	return hasClient && hasService && !client.Reaches(service)
 }
 
-// NextPolicy returns the policy of w. A job that w lacks keeps its networks of the last policy while it may have containers here.
+// NextPolicy computes the policy for the current cluster state. A job that no longer exists keeps its networks from the last policy for as
+// long as it may have containers on this node. If the containers have not been listed, every such job is kept.
 func NextPolicy(last Policy, w *world.World, running []action.Container, listed bool) Policy {
 	next := Policy{Isolated: w.Index.Isolation.Isolated, Jobs: Attachments(w.Index.Jobs)}
-	if last.Isolated && w.NotReady != nil { // the node may have lost its table
+
+	// Never lift isolation while the node is not ready, because it may have lost its table.
+	if last.Isolated && w.NotReady != nil {
 		next.Isolated = true
 	}
 
 	runs := map[string]bool{}
-	for _, h := range running {
-		runs[h.Labels.Job] = true
+	for _, container := range running {
+		runs[container.Labels.Job] = true
 	}
 
 	for job, attachment := range last.Jobs {
@@ -53,7 +58,7 @@ func NextPolicy(last Policy, w *world.World, running []action.Container, listed 
 	return next
 }
 
-// Filter returns the packet filter that applies p to the running containers of a node.
+// Filter returns the packet filter that enforces the policy for a node's running containers.
 func (p *Policy) Filter(running []action.Container) runtime.Filter {
 	if !p.Isolated {
 		return runtime.Filter{}
@@ -63,8 +68,8 @@ func (p *Policy) Filter(running []action.Container) runtime.Filter {
 	for _, attachment := range p.Jobs {
 		f.HasInternal = f.HasInternal || attachment.Internal
 	}
-	for _, h := range running {
-		f.Members = append(f.Members, runtime.FilterMember{Container: h.Container, Attachment: p.Jobs[h.Labels.Job]})
+	for _, container := range running {
+		f.Members = append(f.Members, runtime.FilterMember{Container: container.Container, Attachment: p.Jobs[container.Labels.Job]})
 	}
 	return f
 }
