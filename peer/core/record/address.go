@@ -15,7 +15,7 @@ const AddressPrefix = "ip/"
 
 // Address is the record of a floating address. It does not say who holds the address. It is never changed in place.
 type Address struct {
-	// Off says that no node may hold it. A restore sets it, since the former cluster may still run in the same LAN.
+	// Off disables the address. A restore sets it, because the original cluster may still be running in the same LAN.
 	Off bool `json:"off,omitempty"`
 
 	IP      netip.Addr   `json:"-"`

@@ -15,9 +15,9 @@ import (
 // AnonymousPrefix begins the key of every [AnonymousSet] in the table. Earlier releases pass these records on.
 const AnonymousPrefix = "av/"
 
-// An AnonymousSet records which node has the anonymous volumes of a slot, and under which names. That node writes it whenever it starts a
-// container of the slot, and hands it to another node with the volumes. It outlives the job, so that a project that is deployed again
-// finds the anonymous volumes of its file.
+// An AnonymousSet records which node has a slot's anonymous volumes, and their names. That node writes the record whenever it starts a
+// container for the slot, and hands the record over when the volumes move. The record outlives the job, so that a redeployed project
+// finds the anonymous volumes of its Compose file again.
 type AnonymousSet struct {
 	Node    api.NodeID `json:"node"`
 	Engine  string     `json:"engine"`
@@ -44,8 +44,8 @@ type AnonymousVolume struct {
 	Path     string `json:"path"`               // in the container
 	Name     string `json:"name,omitempty"`     // on the engine; "" if the next container gets a new volume
 	Declared bool   `json:"declared,omitempty"` // the image declares Path as a VOLUME
-	// Named says that the volume has a [Volume] record, as that of the first task of a Compose service has. Only such a volume outlives
-	// its job.
+	// Named is set if the volume also has a [Volume] record, as for the first task of a Compose service. Only such volumes outlive their
+	// job.
 	Named bool `json:"named,omitempty"`
 	// Idle says that the last container did not mount the volume. It is remembered for a rollback, but ties the task to nothing.
 	Idle bool `json:"idle,omitempty"`
@@ -95,10 +95,10 @@ func decodeAnonymousSet(r gossip.Record) (*AnonymousSet, error) {
 	return s, nil
 }
 
-// Exists reports whether s is a record that is not removed. It may be nil.
+// Exists reports whether the set is neither nil nor removed.
 func (s *AnonymousSet) Exists() bool { return s != nil && !s.Removed }
 
-// Predates reports whether a, an attempt at the slot, came after the one that s is about.
+// Predates reports whether the set was recorded for an earlier attempt at the slot than the given assignment.
 func (s *AnonymousSet) Predates(a *Assignment) bool {
 	return cmp.Or(cmp.Compare(s.Incarnation, a.Key.Incarnation), cmp.Compare(s.Epoch, a.Ran())) < 0
 }
@@ -124,18 +124,18 @@ func (s *AnonymousSet) At(path string) (AnonymousVolume, bool) {
 	return s.Volumes[i], true
 }
 
-// Only returns a copy of s with the volumes for which keep is true, or nil if there are none. The set may be nil.
+// Only returns a copy of the set with only the volumes that pass the filter, or nil if none do. The set may be nil.
 func (s *AnonymousSet) Only(keep func(AnonymousVolume) bool) *AnonymousSet {
 	if s == nil {
 		return nil
 	}
 
-	some := *s
-	some.Volumes = slices.DeleteFunc(slices.Clone(s.Volumes), func(v AnonymousVolume) bool { return !keep(v) })
-	if len(some.Volumes) == 0 {
+	filtered := *s
+	filtered.Volumes = slices.DeleteFunc(slices.Clone(s.Volumes), func(v AnonymousVolume) bool { return !keep(v) })
+	if len(filtered.Volumes) == 0 {
 		return nil
 	}
-	return &some
+	return &filtered
 }
 
 // HasDeclared reports whether the image declares the path of one of the volumes as a VOLUME.
@@ -143,7 +143,7 @@ func (s *AnonymousSet) HasDeclared() bool {
 	return slices.ContainsFunc(s.Volumes, func(v AnonymousVolume) bool { return v.Declared })
 }
 
-// Storage returns v as users see it.
+// Storage returns the volume in API form.
 func (v AnonymousVolume) Storage() api.Storage {
 	return api.Storage{Path: v.Path, Kind: api.StorageAnonymous, Source: v.Name, Declared: v.Declared}
 }

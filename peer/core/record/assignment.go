@@ -43,6 +43,7 @@ func ParseSlotKey(key string) (SlotKey, error) {
 	if len(parts) != 4 || PrefixOf(key) != SlotPrefix || !api.ValidJobName(parts[1]) {
 		return SlotKey{}, fmt.Errorf("%.80q is not the key of a slot", key)
 	}
+
 	incarnation, errIncarnation := strconv.ParseInt(parts[2], 10, 64)
 	slot, errSlot := strconv.Atoi(parts[3])
 	k := SlotKey{Job: parts[1], Incarnation: incarnation, Slot: slot}
@@ -54,12 +55,12 @@ func ParseSlotKey(key string) (SlotKey, error) {
 	return k, nil
 }
 
-// Awarded is the state of a slot's record that is only the awarder's note of an award: the node that is to get the slot has
-// neither accepted nor declined yet. Only jobs with an [Awarder] have such records.
+// Awarded is the state of a slot that has been offered to a node, which has neither accepted nor declined yet. Only at-most-once jobs
+// record this state. See [Awarder].
 const Awarded api.TaskState = "awarded"
 
-// Assignment is the record of a slot: which node has it, and how the current attempt stands. Only that node, the owner, writes
-// it, with two exceptions: [Awarded] and [action.Serve].
+// Assignment is the record of a slot: the node that owns it, and the state of the current attempt to run its task. Only the owner writes
+// the record, with two exceptions: [Awarded] and [action.Serve].
 type Assignment struct {
 	State         api.TaskState `json:"state"`
 	Hash          string        `json:"template_hash"`        // the template hash of the job version that was awarded
@@ -93,22 +94,22 @@ type Assignment struct {
 	// AnonymousVolumes has the VOLUME paths of the image at which the task has anonymous volumes, separated by colons. Releases up to
 	// 0.5.0 record nothing else about them, see [AnonymousSet].
 	AnonymousVolumes string `json:"kept,omitempty"`
-	// Since is the epoch from which on all attempts at the slot have been on this owner. What attempts before that have left on
-	// the node is out of date. Of two attempts that meet after a partition, the one with the lower Since stays.
+	// Since is the epoch since which this owner has held the slot without interruption. Data that earlier attempts left on the node is
+	// outdated. When two attempts meet after a partition, the one with the lower Since is kept.
 	Since uint64 `json:"since,omitempty"`
-	// ReusedContainer is the id of an earlier attempt's container, if this attempt runs in that. The record has to say so, since
-	// the epoch in a container's labels cannot change.
+	// ReusedContainer is the ID of an earlier attempt's container that this attempt reuses. It must be recorded here because the epoch in
+	// a container's labels cannot change.
 	ReusedContainer string `json:"again,omitempty"`
 
 	// Migration is the progress of moving the task's named volumes to another node, such as "to n2: 40% of 1.1GiB".
 	Migration string `json:"carried,omitempty"`
-	// MigrationError says why the task's volumes cannot be moved to another node, although the task should leave its own.
+	// MigrationError explains why the task's volumes cannot be moved, although the task should leave its node.
 	MigrationError string `json:"not_carried,omitempty"`
-	// ReplicationError says why the task's volumes have fewer replicas than its job wants, or stale ones.
+	// ReplicationError says why the task's volumes have fewer copies than its job wants, or stale ones.
 	ReplicationError string `json:"not_copied,omitempty"`
 
-	// WorkingSet is roughly the memory that the task uses, or 0 if that is little or not known. An attempt begins with the figure of the
-	// one before it.
+	// WorkingSet is the task's approximate memory use, or 0 if it is small or unknown. A new attempt inherits the previous attempt's
+	// value.
 	WorkingSet api.Bytes `json:"working_set,omitempty"`
 
 	// Crashes is the latest series of crashes of the slot's task.
@@ -124,31 +125,32 @@ type Assignment struct {
 	MigrationKind   reason.Kind `json:"not_carried_code,omitempty"`
 	ReplicationKind reason.Kind `json:"not_copied_code,omitempty"`
 
-	// Over means that the program of a service has ended, and does not start again before the job's template changes. If it has
-	// ended well, the state is Stopped. A batch task sets it only when it has passed its time limit.
+	// Over is set when a service's task has exited and will not restart until the job's template changes. After a successful exit, the
+	// state is Stopped. A batch task sets it only when it exceeds its time limit.
 	Over bool `json:"over,omitempty"`
 	// Declined means that the award was refused: the attempt has not run and never will.
 	Declined bool `json:"declined,omitempty"`
-	// Replaces is the template hash of the last good task of the slot. It is set only while this attempt, which has another
-	// template, has not yet run for as long as [api.Job.Monitor] says. Until then the old instance goes on, and no other slot is
-	// updated. If a task was released so that the next attempt can start, Replaces is that task's own template hash. So it is
-	// in a rebalance, see [Assignment.OnRebalanceTrial].
+	// Replaces is the template hash of the slot's last good task. It is set while an updated task is on trial, that is, until it has run
+	// for [api.Job.Monitor]. Meanwhile the old instance keeps running, and no other slot is updated.
+	//
+	// Replaces is the task's own hash if the task was stopped so that the next attempt can start, and during a rebalance. See
+	// [Assignment.OnRebalanceTrial].
 	Replaces string `json:"replaces,omitempty"`
-	// RequiredPorts are the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is
-	// good only once it does so too, and the field is set until then.
+	// RequiredPorts lists the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is not
+	// good until it listens on them too, and the field is cleared then.
 	RequiredPorts string `json:"answered,omitempty"`
-	// RequiredTargets is the same for domains: the container ports to which those lead that the old instance serves.
+	// RequiredTargets is like RequiredPorts, for the container ports on which the old instance serves domains.
 	RequiredTargets string `json:"required_targets,omitempty"`
 	// RequiredAuth is the same for the container ports at which the old instance answers for forward-auth.
 	RequiredAuth string `json:"required_auth,omitempty"`
 	// PortsDeferred says that the attempt becomes good without those ports, and only its update waits for them. See
 	// [Assignment.DeferPorts].
 	PortsDeferred bool `json:"ports_deferred,omitempty"`
-	// DomainPort is the container port at which the tasks before this attempt have served the domains that name no port, or 0. So a
-	// new version that opens a lower port, as for metrics, does not get the requests there.
+	// DomainPort is the container port on which earlier tasks served domains without an explicit port, or 0. It keeps requests from going
+	// to a lower port that a new version opens, such as a metrics port.
 	DomainPort int `json:"domain_port,omitempty"`
-	// OwnsNetwork says that sidecars, which are tasks of other jobs, use this task's network namespace. Ports that are open there
-	// may be theirs, and they follow only when this attempt is good.
+	// OwnsNetwork is set if sidecars (tasks of other jobs) share this task's network namespace. Open ports may then belong to the
+	// sidecars, which move to this attempt only once it is good.
 	OwnsNetwork bool `json:"lends,omitempty"`
 	// Earlier is the old instance that serves the slot until this attempt is good, or nil.
 	Earlier *Earlier `json:"earlier,omitempty"`
@@ -157,12 +159,12 @@ type Assignment struct {
 	Stamp      gossip.Stamp `json:"-"`
 	Unreadable bool         `json:"-"` // the record cannot be read: only Key and Stamp are known
 
-	// SeenAt is when this node received this version of the record. It is zero if the node had it when it started.
+	// SeenAt is when this node received this version of the record. It is zero for records loaded at startup.
 	SeenAt time.Time `json:"-"`
 }
 
-// SlotKind declares the records a/JOB/INCARNATION/SLOT. Each stays exactly as long as its job has that incarnation.
-// The table remembers a removed job for a while, and so its slots too: all nodes see the last of its tasks stop.
+// SlotKind declares the records a/JOB/INCARNATION/SLOT. Each is kept for as long as its job has that incarnation. The tombstone of a
+// removed job keeps its slots in the table for a while, so all nodes can see the last tasks stop.
 var SlotKind = declare(Kind[SlotKey, *Assignment]{
 	Traits: Traits{
 		Prefix: SlotPrefix,
@@ -178,13 +180,12 @@ var SlotKind = declare(Kind[SlotKey, *Assignment]{
 
 func (a *Assignment) stamp() *gossip.Stamp { return &a.Stamp }
 
-// Earlier describes the old instance of a slot, which goes on serving although another attempt has followed it.
+// Earlier describes a slot's old instance, which keeps serving while a newer attempt starts.
 //
-// The old container runs until the new one is good: it runs, is healthy and, if the job was changed, has been so for
-// [api.Job.Monitor]. If the new one fails, the old one stays. The slot's record is about the last attempt, but names the old
-// instance too, so that all nodes know what serves the slot. The owner of the new attempt writes that when it accepts the award.
-// Once the new attempt has ended, only the node with the old instance writes the record, since only that node sees the instance
-// end.
+// The old container runs until the new one is good: running, healthy and, after an update, past [api.Job.Monitor]. If the new container
+// fails, the old one stays. The new owner records the old instance when it accepts the slot, so that all nodes know which container is
+// serving. If the new attempt ends, only the node with the old instance writes the record, because only that node can see the instance
+// exit.
 type Earlier struct {
 	Epoch       uint64     `json:"epoch"`
 	Node        api.NodeID `json:"node"`
@@ -203,21 +204,21 @@ func (a *Assignment) SetAuctionReason(why *reason.Reason) {
 	a.AuctionReason, a.AuctionKind = why.String(), why.Kind()
 }
 
-// SetMigrationError records why the task's volumes cannot migrate, in a sentence that is cut after n bytes. Nil clears the error.
-func (a *Assignment) SetMigrationError(why *reason.Reason, n int) {
-	a.MigrationError, a.MigrationKind = reason.Cut(why.String(), n), why.Kind()
+// SetMigrationError records why the task's volumes cannot migrate, truncating the message after maxBytes. Nil clears the error.
+func (a *Assignment) SetMigrationError(why *reason.Reason, maxBytes int) {
+	a.MigrationError, a.MigrationKind = reason.Cut(why.String(), maxBytes), why.Kind()
 }
 
-// SetReplicationError records what is wrong with the replicas of the task's volumes, in a sentence that is cut after n bytes. Nil clears
-// the error.
-func (a *Assignment) SetReplicationError(why *reason.Reason, n int) {
-	a.ReplicationError, a.ReplicationKind = reason.Cut(why.String(), n), why.Kind()
+// SetReplicationError records a problem with the copies of the task's volumes, truncating the message after maxBytes. Nil clears the
+// error.
+func (a *Assignment) SetReplicationError(why *reason.Reason, maxBytes int) {
+	a.ReplicationError, a.ReplicationKind = reason.Cut(why.String(), maxBytes), why.Kind()
 }
 
 // Paused reports whether the attempt's container is paused.
 func (a *Assignment) Paused() bool { return a.ReasonKind == reason.KindPaused }
 
-// WhyEnded returns the reason of an attempt that was restarted in place, without the words before the colon that say so.
+// WhyEnded returns the attempt's reason without the "restarted in place: " prefix, if it has one.
 func (a *Assignment) WhyEnded() string {
 	if _, why, ok := strings.Cut(a.Reason, ": "); ok && a.ReasonKind == reason.KindRestarted {
 		return why
@@ -251,11 +252,11 @@ func (a *Assignment) Involves(id api.NodeID) bool {
 // Accepted reports whether the owner has accepted the award. Before that, nobody has the slot.
 func (a *Assignment) Accepted() bool { return a.State != Awarded && !a.Declined }
 
-// IsFirst reports whether the record is about the first attempt at a slot, and that has neither ended nor restarted.
+// IsFirst reports whether this is the slot's first attempt, and its task has neither exited nor restarted.
 func (a *Assignment) IsFirst() bool { return a.Epoch() <= 1 && a.State.Live() && a.Restarts == 0 }
 
-// Good reports whether the attempt can take the place of an old instance: it runs, has done so for long enough after an update,
-// is healthy if it has checks, and listens on the old instance's ports.
+// Good reports whether the task is ready to replace an old instance. It must be running, be past the monitoring period of an update, pass
+// any health checks, and listen on the old instance's ports.
 func (a *Assignment) Good() bool {
 	return a.State == api.Running && a.Replaces == "" && a.passesChecks() && !a.MissesPorts()
 }
@@ -271,25 +272,24 @@ func (a *Assignment) LastGood() string {
 	return a.Replaces
 }
 
-// Unproven reports whether the task runs in place of a good one, and has not yet done so for long enough to count as good itself.
+// Unproven reports whether the task is running as the replacement of a good task, and is still in its monitoring period.
 func (a *Assignment) Unproven() bool { return a.State == api.Running && a.Replaces != "" }
 
-// OnRebalanceTrial reports whether a rebalance has begun the attempt, and it has not proved itself. If it fails, that says nothing about
-// the version of its job, which runs well in the old instance.
+// OnRebalanceTrial reports whether the task was moved by a rebalance and is still in its monitoring period. A failure then does not count
+// against the job's version, which runs well in the old instance.
 func (a *Assignment) OnRebalanceTrial() bool {
 	return a.AuctionKind == reason.KindRebalanced && a.Replaces != ""
 }
 
-// RunsWell reports whether the task is good, and has run for at least as long as spec has a new task monitored.
+// RunsWell reports whether the task is good and has been running for at least the spec's monitoring period.
 func (a *Assignment) RunsWell(spec *api.Job, now time.Time) bool {
 	return a.Good() && now.Sub(a.StartedAt) >= spec.Monitor()
 }
 
-// IsOver reports whether the task has ended, and is not to start again while j keeps its template.
+// IsOver reports whether the task has exited and will not restart until the job's template changes.
 func (a *Assignment) IsOver(j *Job) bool { return a.Over && a.IsCurrent(j) }
 
-// RestartPending reports whether the task has ended and its owner will start it again after
-// a pause. The owner still serves the slot.
+// RestartPending reports whether the task has exited and its owner will restart it after a delay. The owner still serves the slot.
 func (a *Assignment) RestartPending() bool { return a.State == api.Starting && !a.FinishedAt.IsZero() }
 
 // AwaitsDisk reports whether the attempt's start waits until the disk with its data is mounted.
@@ -315,24 +315,28 @@ func (a *Assignment) AwaitsRoom() bool {
 // Preempted reports whether the attempt is stopping, or was stopped, for a task of a higher priority.
 func (a *Assignment) Preempted() bool { return a.ReasonKind == reason.KindPreempted }
 
-// Stuck reports whether the attempt should be running or proven by now, so that a coordinator may give it up. Unchanged is for
-// how long its record has not changed. An attempt that waits for room, a disk, a quorum or a network is never stuck, nor is one of a
-// job that freezes in a partition.
-func (a *Assignment) Stuck(spec api.Job, unchanged time.Duration) bool {
-	patience := 2 * time.Duration(spec.StartTimeout)
+// Stuck reports whether the task is taking so long to start, or to finish its monitoring period, that a coordinator may give up on it.
+// The duration is the time since the assignment last changed.
+//
+// A task that is waiting for capacity, a disk, a quorum or a network is never stuck. Neither is a task of a job with on_partition
+// "freeze".
+func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
+	timeout := 2 * time.Duration(spec.StartTimeout)
 	if a.RestartPending() {
-		patience += runtime.AfterExit(spec, -1, a.Restarts).Delay
+		timeout += runtime.AfterExit(spec, -1, a.Restarts).Delay
 	}
-	late := a.State.Live() && a.State != api.Running
-	if a.Unproven() && a.passesChecks() { // its owner would have said more by now
-		late, patience = true, patience+spec.Monitor()
+	pending := a.State.Live() && a.State != api.Running
+
+	// The owner of a healthy task should update the record when the monitoring period is over.
+	if a.Unproven() && a.passesChecks() {
+		pending, timeout = true, timeout+spec.Monitor()
 	}
 	waits := a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsRoom()
-	return !spec.Frozen() && !waits && late && unchanged > patience
+	return !spec.Frozen() && !waits && pending && unchangedFor > timeout
 }
 
-// CurrentReason returns the attempt's reason if that still holds for a task that runs well, as when it is paused, and nil if it only
-// tells of the past.
+// CurrentReason returns the attempt's reason if it describes an ongoing condition, such as being paused. It returns nil if the reason
+// only describes a past event.
 func (a *Assignment) CurrentReason() *reason.Reason {
 	if a.Unreadable || a.Paused() || a.ReasonKind == reason.KindNotRestarted {
 		return reason.Stored(a.Reason, a.ReasonKind)
@@ -340,14 +344,14 @@ func (a *Assignment) CurrentReason() *reason.Reason {
 	return nil
 }
 
-// EarlierStillRuns reports whether the slot's old instance still runs, and has the template that j wants now. That is so when a
-// job was rolled back after a failed update. The assignment may be nil.
+// EarlierStillRuns reports whether the slot's old instance is still running and has the template that the job now wants. This happens
+// when a failed update is rolled back. The assignment may be nil.
 func (a *Assignment) EarlierStillRuns(j *Job) bool {
 	return a != nil && a.Earlier != nil && a.Earlier.Hash == j.HashFor(a.Key.Slot) && !a.Earlier.StartedAt.IsZero()
 }
 
-// AdoptEarlier clears a.Earlier if container c, in which the attempt runs, is that old instance itself. A healthy attempt
-// inherits the time since which the instance has been healthy.
+// AdoptEarlier clears the Earlier field if the attempt's container is the old instance itself. A healthy attempt inherits the time at
+// which that instance became healthy.
 func (a *Assignment) AdoptEarlier(c *runtime.Container) {
 	if e := a.Earlier; e != nil && e.ContainerID == c.ID {
 		a.Earlier = nil
@@ -357,8 +361,8 @@ func (a *Assignment) AdoptEarlier(c *runtime.Container) {
 	}
 }
 
-// AnonymousVolumesOf returns the value that a.AnonymousVolumes should have for container c of the attempt. If c lists none, it
-// may not have been inspected yet, so the recorded value stays unless the record is about another container.
+// AnonymousVolumesOf returns the AnonymousVolumes value to record for the attempt's container. A container that lists no volumes may not
+// have been inspected yet, so the recorded value is kept unless it belongs to a different container.
 func (a *Assignment) AnonymousVolumesOf(c *runtime.Container) string {
 	if len(c.Kept) == 0 && (a.ContainerID == c.ID || a.ContainerID == "") {
 		return a.AnonymousVolumes
@@ -388,6 +392,7 @@ func DecodeAssignment(r gossip.Record) (*Assignment, error) {
 	if len(a.Hash) > maxHash {
 		return nil, fmt.Errorf("decode %s: template hash is too long: %d bytes (limit %d)", r.Key, len(a.Hash), maxHash)
 	}
+
 	a.Failures, a.Restarts = max(a.Failures, 0), max(a.Restarts, 0)
 	a.WorkingSet = plausibleMemory(a.WorkingSet)
 	a.Key, a.Stamp = key, r.Stamp
@@ -395,9 +400,9 @@ func DecodeAssignment(r gossip.Record) (*Assignment, error) {
 	return a, nil
 }
 
-// UnreadableSlot returns what the key and the stamp say of a slot whose record cannot be read: the
-// epoch and the owner. The owner counts as serving the slot for as long as it is alive, and its
-// task is not replaced for having another template.
+// UnreadableSlot returns a placeholder for an assignment that cannot be decoded, with the epoch and owner from its stamp. The owner is
+// assumed to be running the task for as long as it is alive, and the task is not replaced as outdated. The result is nil if the key is
+// malformed too.
 func UnreadableSlot(r gossip.Record, why error) *Assignment {
 	key, err := ParseSlotKey(r.Key)
 	if err != nil {

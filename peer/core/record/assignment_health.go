@@ -7,16 +7,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// SteadyAfter is how long a task has to run until earlier failures do not count any more.
+// SteadyAfter is how long a task must run before its earlier failures stop counting.
 const SteadyAfter = 10 * time.Minute
 
-// healthOf returns the health and the report to record for container c of the attempt. The record changes with the health, and
-// not with each report. If c was not inspected, or whatever runs the checks has restarted, c says less than the record, which
-// then stays as it is.
+// healthOf returns the health status and report to record for the attempt's container. The recorded report changes only when the status
+// does, not after every check.
 func (a *Assignment) healthOf(c *runtime.Container) (runtime.Health, string) {
-	less := c.Health == "" && c.HealthReport == "" || c.Health == runtime.HealthStarting
+	// The container has no result if it was not inspected, or if the health checker has restarted. The recorded status then stays.
+	noResult := c.Health == "" && c.HealthReport == "" || c.Health == runtime.HealthStarting
 	switch {
-	case a.Health != "" && a.sameStart(c) && (less || a.Health == c.Health):
+	case a.Health != "" && a.sameStart(c) && (noResult || a.Health == c.Health):
 		return a.Health, a.HealthReport
 	case c.Health == "", c.Health == runtime.Unhealthy:
 		return c.Health, c.HealthReport
@@ -24,38 +24,41 @@ func (a *Assignment) healthOf(c *runtime.Container) (runtime.Health, string) {
 	return c.Health, ""
 }
 
-// sameStart reports whether the record is about container c, and c was not started again since.
+// sameStart reports whether the assignment describes this container, and the container has not been restarted since.
 func (a *Assignment) sameStart(c *runtime.Container) bool {
 	return a.ContainerID == c.ID && !c.StartedAt.After(a.StartedAt)
 }
 
-// NoteHealth updates the health fields of a from container c, in which the attempt runs.
+// NoteHealth updates the assignment's health fields from its container.
 func (a *Assignment) NoteHealth(c *runtime.Container, now time.Time) {
-	is, report := a.healthOf(c)
+	health, report := a.healthOf(c)
 	switch {
-	case is == a.Health && a.sameStart(c):
-	case is == runtime.Healthy:
+	case health == a.Health && a.sameStart(c):
+		// Nothing has changed.
+	case health == runtime.Healthy:
 		a.HealthyAt = now
-	case is != runtime.Unhealthy:
+	case health != runtime.Unhealthy:
+		// An unhealthy task keeps HealthyAt, which TurnedUnhealthy relies on.
 		a.HealthyAt = time.Time{}
 	}
-	a.Health, a.HealthReport = is, report
+	a.Health, a.HealthReport = health, report
 }
 
-// HealthChanged reports whether the record does not say yet how healthy container c of the attempt is.
+// HealthChanged reports whether the container's health differs from what the assignment records.
 func (a *Assignment) HealthChanged(c *runtime.Container) bool {
-	is, report := a.healthOf(c)
-	return is != a.Health || report != a.HealthReport
+	health, report := a.healthOf(c)
+	return health != a.Health || report != a.HealthReport
 }
 
-// TurnedUnhealthy reports whether the task has been healthy since its start, and is not any more. Such a task ends like one that
-// has crashed: its node records that it is unhealthy, which an exit code would not tell, stops it, and follows the restart
-// policy. A task that has never passed a check goes on instead, since it may be loading its data, and a stop could ruin them.
+// TurnedUnhealthy reports whether the task was healthy at some point since its start, and is now unhealthy.
+//
+// Such a task is treated as crashed: its node records the cause, which an exit code would not show, stops the task, and applies the
+// restart policy. A task that has never passed a check is left running, because it may be loading data that a stop could corrupt.
 func (a *Assignment) TurnedUnhealthy() bool {
 	return a.Health == runtime.Unhealthy && !a.HealthyAt.IsZero()
 }
 
-// WhyUnhealthy says why a running attempt is not healthy. It returns nil if it is, or has no health checks.
+// WhyUnhealthy explains why a running task is not healthy. It returns nil if the task is healthy or has no health checks.
 func (a *Assignment) WhyUnhealthy() *reason.Reason {
 	switch a.Health {
 	case "", runtime.Healthy:
@@ -66,8 +69,8 @@ func (a *Assignment) WhyUnhealthy() *reason.Reason {
 	return reason.New(reason.OfHealth, a.Health)
 }
 
-// SteadyAt reports whether the task had worked for long at the time t, so that earlier failures do
-// not count any more. A task with health checks works from when they have passed.
+// SteadyAt reports whether the task had been working for at least [SteadyAfter] at the given time, so that earlier failures no longer
+// count. With health checks, the period starts when the task became healthy.
 func (a *Assignment) SteadyAt(t time.Time) bool {
 	since := a.StartedAt
 	if a.Health != "" {

@@ -2,36 +2,36 @@ package record
 
 import "slices"
 
-// An update with canaries is paused for all other slots, which are said to be held. They want the job's previous version, the stable one.
-// That follows from the job's record alone, so no failover, drain or partition adds a canary or loses one.
+// During a canary update, only the canary slots run the new version. The other slots are "held" at the previous, stable version. The
+// job's record alone determines which slots are held, so no failover, drain or partition can add or lose a canary.
 
-// HasCanaries reports whether only some slots of j, which may be nil, are to run its current version.
+// HasCanaries reports whether the job is in a canary update, where only some slots run its current version. The job may be nil.
 func (j *Job) HasCanaries() bool { return j != nil && j.Spec.Update.Canary > 0 && j.Previous != nil }
 
-// Holds reports whether slot i of j, which may be nil, keeps the stable version. The canaries are the first slots. Those of a global
-// job are listed, since its slots come and go with nodes.
-func (j *Job) Holds(i int) bool {
+// Holds reports whether a slot stays on the stable version during a canary update. The canaries are the lowest-numbered slots. A global
+// job lists its canaries explicitly, because its slots come and go with nodes. The job may be nil.
+func (j *Job) Holds(slot int) bool {
 	switch {
 	case !j.HasCanaries():
 		return false
 	case j.Lifecycle().Global:
-		return !slices.Contains(j.CanarySlots, i)
+		return !slices.Contains(j.CanarySlots, slot)
 	}
-	return i >= j.Spec.Update.Canary
+	return slot >= j.Spec.Update.Canary
 }
 
-// HashFor returns the template hash that the task in slot i of j should have.
-func (j *Job) HashFor(i int) string {
-	if j.Holds(i) {
+// HashFor returns the template hash that the task in the given slot should have.
+func (j *Job) HashFor(slot int) string {
+	if j.Holds(slot) {
 		return j.Previous.Template
 	}
 	return j.Hash
 }
 
-// ForSlot returns j, which may be nil, as it is to be placed and started in slot i. For a held slot that is a copy in which the two
-// versions have changed places, and which must not be stored.
-func (j *Job) ForSlot(i int) *Job {
-	if !j.Holds(i) {
+// ForSlot returns the job version to place and start in the given slot. If a canary update holds the slot at the stable version, the
+// result is a copy with the current and previous specs swapped, and must not be stored. The job may be nil.
+func (j *Job) ForSlot(slot int) *Job {
+	if !j.Holds(slot) {
 		return j
 	}
 	stable := *j
@@ -44,5 +44,5 @@ func (j *Job) ForSlot(i int) *Job {
 	return &stable
 }
 
-// IsCurrent reports whether the attempt has the template that j wants in its slot.
+// IsCurrent reports whether the attempt has the template that the job wants in its slot.
 func (a *Assignment) IsCurrent(j *Job) bool { return a.Hash == j.HashFor(a.Key.Slot) }

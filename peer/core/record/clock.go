@@ -6,7 +6,7 @@ import "time"
 // incarnations are told apart by their creation times.
 const ClockLimit = 60 * time.Second
 
-// clockSpread is how far two clocks can differ that are both within ClockLimit.
+// clockSpread is the largest possible difference between two clocks that are both within ClockLimit.
 const clockSpread = 2 * ClockLimit
 
 // InFuture reports whether t is so far after now that one of the two comes from a wrong clock.

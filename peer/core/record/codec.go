@@ -10,17 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// Encode returns a table record whose value is v as JSON. The fields of v that follow from the key and the stamp are not in the
-// value.
-func Encode(key string, v any, stamp gossip.Stamp, removed bool, now time.Time) (gossip.Record, error) {
-	b, err := json.Marshal(v)
+// Encode returns a table record with the value encoded as JSON. Fields derived from the key and the stamp are not part of the JSON.
+func Encode(key string, value any, stamp gossip.Stamp, removed bool, now time.Time) (gossip.Record, error) {
+	b, err := json.Marshal(value)
 	if err != nil {
 		return gossip.Record{}, fmt.Errorf("encode %s: %w", key, err)
 	}
 	return gossip.Record{Key: key, Value: b, Stamp: stamp, Removed: removed, Time: now.UnixMilli()}, nil
 }
 
-// decode parses the key of a table record with parse, and its value as the JSON of a T.
+// decode parses a table record's key with the given function, and unmarshals its JSON value into a new T.
 func decode[T, K any](r gossip.Record, parse func(string) (K, error)) (v *T, key K, err error) {
 	key, err = parse(r.Key)
 	if err != nil {
@@ -51,8 +50,8 @@ func Unmarshal(b []byte) (gossip.Record, error) {
 	return r, r.Check()
 }
 
-// maxMemory bounds the measured figures in records, so that their sums do not overflow.
+// maxMemory limits memory measurements in records, so that their sums cannot overflow.
 const maxMemory = 1 << 46
 
-// plausibleMemory returns the measured figure b of a record, within the bounds of what a machine can have.
+// plausibleMemory clamps a memory measurement from a record to the range from 0 to maxMemory.
 func plausibleMemory(b api.Bytes) api.Bytes { return min(max(b, 0), maxMemory) }

@@ -6,23 +6,23 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// crashGap is the longest time between two crashes of one series: [SteadyAfter], and the longest pause before a restart.
+// crashGap is the longest time between two crashes of one series: [SteadyAfter] plus the longest restart delay.
 const crashGap = SteadyAfter + 5*time.Minute
 
-// relapseGap is the longest time between two crashes of a task that keeps crashing, which is then four times in a day.
+// relapseGap is the longest time between two crashes for a task to count as crashing repeatedly. It amounts to four crashes in a day.
 const relapseGap = 8 * time.Hour
 
-// Crashes describes the latest series of times that a task has ended unasked or failed to start. A series goes on through restarts in
-// place and through attempts on other nodes, while the job keeps its template. Restarts for other causes, such as a reboot, do not count.
-// Only alerts depend on it, and earlier releases do not record it.
+// Crashes describes a task's latest series of unexpected exits and failed starts. A series continues across restarts and moves to other
+// nodes, as long as the job keeps its template. Restarts with other causes, such as a reboot, do not count. Only alerts use this data,
+// and older nodes do not record it.
 type Crashes struct {
 	Count int       `json:"count"`
 	First time.Time `json:"first"`
 	Last  time.Time `json:"last"`
-	Ran   bool      `json:"ran,omitempty"` // the program had started before the last one, so that it may have logs
+	Ran   bool      `json:"ran,omitempty"` // the program had started before the last crash, so that it may have logs
 
-	ExitCode int  `json:"exit_code,omitempty"` // of the last one; 0 if it is not known
-	OOM      bool `json:"oom,omitempty"`       // the last one was for lack of memory
+	ExitCode int  `json:"exit_code,omitempty"` // of the last crash; 0 if it is not known
+	OOM      bool `json:"oom,omitempty"`       // the last crash was for lack of memory
 
 	// Relapses counts the failures that came after the task had run steadily since a crash. It outlasts a series.
 	Relapses int `json:"relapses,omitempty"`
@@ -30,36 +30,43 @@ type Crashes struct {
 	LongestGap time.Duration `json:"longest_gap,omitempty"`
 }
 
-// NoteCrash adds a crash at the time now to a.Crashes, or begins a new series with it.
-// Ended is the task's container, or nil.
-func (a *Assignment) NoteCrash(now time.Time, ended *runtime.Container) {
-	if ended != nil && ended.State == runtime.Exited && ended.Interrupted { // its machine or engine has restarted
+// NoteCrash adds a crash to the assignment's current series, or starts a new series if the last crash was long ago. The container may be
+// nil.
+func (a *Assignment) NoteCrash(now time.Time, container *runtime.Container) {
+	// A restart of the host or the engine is not a crash.
+	if container != nil && container.State == runtime.Exited && container.Interrupted {
 		return
 	}
-	c := &a.Crashes
-	gap := now.Sub(c.Last).Abs()
-	if c.Count <= 0 || gap > crashGap {
-		c.Count, c.First = 0, now.UTC()
+
+	crashes := &a.Crashes
+	gap := now.Sub(crashes.Last).Abs()
+	if crashes.Count <= 0 || gap > crashGap {
+		crashes.Count, crashes.First = 0, now.UTC()
 	}
-	c.ExitCode, c.OOM = 0, false
-	if ended != nil && ended.State == runtime.Exited {
-		c.ExitCode, c.OOM = max(ended.ExitCode, 0), KilledForMemory(ended)
+
+	crashes.ExitCode, crashes.OOM = 0, false
+	if container != nil && container.State == runtime.Exited {
+		crashes.ExitCode, crashes.OOM = max(container.ExitCode, 0), KilledForMemory(container)
 	}
+
+	// Count failures that follow a period of steady running. Exit code 0 is ignored, because many workers exit periodically on purpose in
+	// order to be restarted.
 	switch {
 	case gap > relapseGap:
-		c.Relapses, c.LongestGap = 0, 0
-	case gap >= SteadyAfter && c.ExitCode != 0: // many workers end well each hour, to be started afresh
-		c.Relapses++
-		c.LongestGap = max(c.LongestGap, gap)
+		crashes.Relapses, crashes.LongestGap = 0, 0
+	case gap >= SteadyAfter && crashes.ExitCode != 0: // a relapse
+		crashes.Relapses++
+		crashes.LongestGap = max(crashes.LongestGap, gap)
 	}
-	c.Count = c.Count + 1
-	c.Last = now.UTC()
-	c.Ran = !a.StartedAt.IsZero()
+
+	crashes.Count = crashes.Count + 1
+	crashes.Last = now.UTC()
+	crashes.Ran = !a.StartedAt.IsZero()
 }
 
 // exitKilled is the exit code of a process that got SIGKILL, as from the kernel when memory runs out.
 const exitKilled = 128 + 9
 
-// KilledForMemory reports whether the container c has ended for lack of memory. The engine's flag alone does not tell, since it is
-// also set when only a child process was killed.
+// KilledForMemory reports whether the container was killed because it ran out of memory. The engine's OOM flag alone is not enough,
+// because it is also set when only a child process was killed.
 func KilledForMemory(c *runtime.Container) bool { return c.OOM && c.ExitCode == exitKilled }

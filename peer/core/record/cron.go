@@ -15,15 +15,14 @@ import (
 // crontab parses cron expressions of five fields, and names such as @daily.
 var crontab = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
 
-// everyHour is the bit by which package cron marks a field that is a star, here that of the hours.
+// everyHour is the bit that package cron sets for a "*" field. It is tested on the hour field.
 const everyHour = 1 << 63
 
 // A Schedule is a parsed cron schedule with its time zone. It says when a batch job runs.
 //
-// With daylight saving time an hour is left out, or comes twice. So the times of a schedule are found on a wall clock that never
-// changes, and each is then looked up in the time zone. A time that was left out is taken to be the end of the gap, and one that
-// comes twice is the first of the two, so that each gives one run. A schedule for every hour goes by elapsed time instead, and
-// also runs in the repeated hour.
+// Daylight saving time skips or repeats an hour. Scheduled times are therefore computed on a wall clock without such changes, and then
+// converted to the time zone. A skipped time runs at the end of the gap, and a repeated time runs at its first occurrence, so each runs
+// exactly once. A schedule whose hour field is "*" follows elapsed time instead, and also runs in the repeated hour.
 type Schedule struct {
 	fields *cron.SpecSchedule // the cron fields, evaluated in UTC as a wall clock that never changes
 	zone   *time.Location
@@ -38,6 +37,7 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 		fields := []api.FieldError{{Pointer: "#/" + field, Detail: fmt.Sprintf(format, args...)}}
 		return Schedule{}, &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: fields}
 	}
+
 	text := NormalizeSchedule(job.Schedule)
 	loc, err := zones(job.TimeZone) // "" is UTC
 	if err != nil || job.TimeZone == "Local" {
@@ -49,6 +49,7 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 	if strings.HasPrefix(text, "@every") {
 		return invalid("schedule", `@every is not supported: use "*/5 * * * *" for every five minutes`)
 	}
+
 	read, err := crontab.Parse(text)
 	fields, ok := read.(*cron.SpecSchedule)
 	if err != nil && len(strings.Fields(text)) == 5 {
@@ -58,6 +59,7 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 		return invalid("schedule", `%.80q is not a valid schedule: use five fields (minute, hour, day of the month, month, day of the week), `+
 			`such as "0 3 * * *", or @daily`, text)
 	}
+
 	fields.Location = time.UTC
 	s := Schedule{fields, loc}
 	if s.Next(time.Unix(0, 0)).IsZero() {
@@ -66,7 +68,7 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 	return s, nil
 }
 
-// A cycle is a field of a cron expression whose values begin again after the last one.
+// A cycle describes a cron field whose values wrap around, such as the day of the week.
 type cycle struct {
 	field       int      // its index in the expression
 	first, last int      // the values that package cron accepts
@@ -81,13 +83,14 @@ var cycles = []cycle{
 	{field: 4, first: 0, last: 6, limit: 7, names: strings.Fields("sun mon tue wed thu fri sat")},
 }
 
-// NormalizeSchedule returns the cron expression in a form that package cron accepts: Sunday is not 7, and a range that wraps
-// around, such as fri-sun, is a list. Jobs are stored so, and nodes of earlier releases therefore run them at the same times.
+// NormalizeSchedule rewrites a cron expression into a form that package cron accepts. Sunday becomes 0 instead of 7, and a range that
+// wraps around, such as fri-sun, becomes a list. Jobs are stored in this form, so that older nodes run them at the same times.
 func NormalizeSchedule(schedule string) string {
 	fields := strings.Fields(schedule)
 	if len(fields) != 5 {
 		return schedule
 	}
+
 	for _, c := range cycles {
 		items := strings.Split(fields[c.field], ",")
 		for i, item := range items {
@@ -95,29 +98,33 @@ func NormalizeSchedule(schedule string) string {
 		}
 		fields[c.field] = strings.Join(items, ",")
 	}
+
 	if slices.Equal(fields, strings.Fields(schedule)) {
 		return schedule
 	}
 	return strings.Join(fields, " ")
 }
 
-// unwrap returns the list of the values of an item that goes past the end of the cycle. It returns other items as they are, also
-// wrong ones, which package cron refuses.
+// unwrap expands an item of a cron field that goes past the field's last value into a list, so "fri-sun" becomes "5,6,0". Other items are
+// returned unchanged, including invalid ones, which package cron rejects later.
 func (c cycle) unwrap(item string) string {
-	span, by, hasStep := strings.Cut(item, "/")
+	span, stepText, hasStep := strings.Cut(item, "/")
 	if !hasStep {
-		by = "1"
+		stepText = "1"
 	}
+
 	from, to, isRange := strings.Cut(span, "-")
 	if !isRange {
 		to = from
 	}
+
 	start, startOK := c.parse(from)
 	end, endOK := c.parse(to)
-	step, err := strconv.Atoi(by)
+	step, err := strconv.Atoi(stepText)
 	if !startOK || !endOK || err != nil || step < 1 {
 		return item
 	}
+
 	length := c.last - c.first + 1
 	if end < start {
 		end += length
@@ -125,6 +132,7 @@ func (c cycle) unwrap(item string) string {
 	if end <= c.last {
 		return item
 	}
+
 	var values []string
 	for v := start; v <= end; v++ {
 		if (v-start)%step == 0 {
@@ -134,7 +142,7 @@ func (c cycle) unwrap(item string) string {
 	return strings.Join(values, ",")
 }
 
-// parse returns the value of a number or a name, and whether the cycle has it.
+// parse converts a number or a name such as "mon" to its value, and reports whether it is valid for the field.
 func (c cycle) parse(text string) (int, bool) {
 	if i := slices.Index(c.names, strings.ToLower(text)); i >= 0 {
 		return c.first + i, true
@@ -148,6 +156,7 @@ func (s Schedule) Next(t time.Time) time.Time {
 	if s.fields.Hour&everyHour != 0 {
 		return s.nextElapsed(t)
 	}
+
 	for wall := onWall(t.In(s.zone)); ; {
 		wall = s.fields.Next(wall)
 		if wall.IsZero() {
@@ -159,8 +168,8 @@ func (s Schedule) Next(t time.Time) time.Time {
 	}
 }
 
-// nextElapsed is Next for a schedule that runs in every hour, and goes by elapsed time. It passes over an hour that daylight
-// saving time leaves out, and runs both times in one that is repeated.
+// nextElapsed implements Next for a schedule whose hour field is "*". It follows elapsed time, so there are no runs for an hour that
+// daylight saving time skips, and a repeated hour gets its runs twice.
 func (s Schedule) nextElapsed(t time.Time) time.Time {
 	for {
 		local := t.In(s.zone)
@@ -168,25 +177,28 @@ func (s Schedule) nextElapsed(t time.Time) time.Time {
 		if wall.IsZero() {
 			return wall
 		}
-		at := t.Add(wall.Sub(onWall(local)))
-		_, change := local.ZoneBounds()
-		if change.IsZero() || at.Before(change) {
-			return at.UTC()
+		candidate := t.Add(wall.Sub(onWall(local)))
+		_, transition := local.ZoneBounds()
+		if transition.IsZero() || candidate.Before(transition) {
+			return candidate.UTC()
 		}
-		if first := onWall(change.In(s.zone)); s.fields.Next(first.Add(-time.Second)).Equal(first) {
-			return change.UTC()
+
+		// The UTC offset changes before the candidate time. Check the instant of the change, and then search on from there.
+		if first := onWall(transition.In(s.zone)); s.fields.Next(first.Add(-time.Second)).Equal(first) {
+			return transition.UTC()
 		}
-		t = change
+		t = transition
 	}
 }
 
-// Last returns the latest time of the schedule that is not after now. First must be a time of the schedule, and is the earliest
-// result.
-func (s Schedule) Last(first, now time.Time) time.Time {
-	for back := time.Hour; ; back *= 2 {
-		from, last := now.Add(-back), time.Time{}
-		if !from.After(first) {
-			from, last = first, first
+// Last returns the latest scheduled time that is not after now. The lower bound must itself be a scheduled time, and is returned if there
+// is no later one.
+func (s Schedule) Last(lowerBound, now time.Time) time.Time {
+	// A schedule can only be searched forward, so look back over a window that doubles until it contains a run.
+	for window := time.Hour; ; window *= 2 {
+		from, last := now.Add(-window), time.Time{}
+		if !from.After(lowerBound) {
+			from, last = lowerBound, lowerBound
 		}
 		for next := s.Next(from); !next.IsZero() && !next.After(now); next = s.Next(next) {
 			last = next
@@ -197,24 +209,28 @@ func (s Schedule) Last(first, now time.Time) time.Time {
 	}
 }
 
-// onWall returns what a wall clock in the zone of t shows at t, as if it were a time in UTC.
+// onWall returns the local date and time of day of its argument, relabeled as UTC.
 func onWall(t time.Time) time.Time {
 	_, offset := t.Zone()
 	return t.UTC().Add(time.Duration(offset) * time.Second)
 }
 
-// at returns the instant at which a wall clock in the schedule's zone shows wall: the first if it does so twice, and the end of
-// the gap if it skips that time.
+// at converts a wall clock time in the schedule's zone to an instant. A time that daylight saving repeats maps to its first occurrence,
+// and a skipped time maps to the end of the gap.
 func (s Schedule) at(wall time.Time) time.Time {
 	const day = 24 * time.Hour // no zone is further from UTC
 	var t time.Time
-	for _, near := range []time.Duration{day, -day} { // so that the first of two comes first
+
+	// Try the UTC offset of the day before, and then of the day after. This order finds the first occurrence first.
+	for _, near := range []time.Duration{day, -day} {
 		_, offset := wall.Add(-near).In(s.zone).Zone()
 		t = wall.Add(-time.Duration(offset) * time.Second)
 		if onWall(t.In(s.zone)).Equal(wall) {
 			return t.UTC()
 		}
 	}
-	_, gap := t.In(s.zone).ZoneBounds() // by the later offset, it is before the gap
+
+	// Neither offset fits, so the time was skipped. With the later offset, the instant falls just before the gap.
+	_, gap := t.In(s.zone).ZoneBounds()
 	return gap.UTC()
 }

@@ -11,9 +11,11 @@ func (a *Assignment) RequiresPorts() bool {
 	return a.RequiredPorts != "" || a.RequiredTargets != "" || a.RequiredAuth != ""
 }
 
-// DeferPorts takes the required ports out of the trial of the attempt, and leaves them to its update, which waits without a limit. That is
-// for a task that starts after the old one has stopped, and may have to convert data for hours; and for one whose ports may be those of
-// sidecars, which follow only a good task. Only domains and ingress ports of spec stay required, and only if keep accepts their target.
+// DeferPorts lets the task become good before it listens on its required ports. The rolling update waits for those ports instead, without
+// a timeout. Only domain and ingress ports remain required, and only if the filter accepts their container port.
+//
+// Two kinds of task need this. One starts after its predecessor has stopped, and may spend hours converting data. The other has sidecars,
+// which may own the ports and start only once the task is good.
 func (a *Assignment) DeferPorts(spec *api.Job, keep func(target int) bool) {
 	var published []uint16
 	required := ParsePorts(a.RequiredPorts)
@@ -29,7 +31,7 @@ func (a *Assignment) DeferPorts(spec *api.Job, keep func(target int) bool) {
 	a.PortsDeferred = a.RequiresPorts()
 }
 
-// OwesPort reports whether the attempt, at a slot of j, has yet to listen on a deferred port.
+// OwesPort reports whether the task has yet to listen on a port that its update waits for. See [Assignment.DeferPorts].
 func (a *Assignment) OwesPort(j *Job) bool {
 	return a.PortsDeferred && a.MissingPort(j.SpecFor(a)) != 0
 }
@@ -39,7 +41,8 @@ func (a *Assignment) DefersDomainPort() bool {
 	return a.PortsDeferred && slices.Contains(ParsePorts(a.RequiredTargets), a.DomainPort)
 }
 
-// HoldsUpUpdate reports whether the task runs, and the update of j waits for it: for its trial, or for a deferred port.
+// HoldsUpUpdate reports whether the job's rolling update is waiting for this running task, either to finish its monitoring period or to
+// open a required port.
 func (a *Assignment) HoldsUpUpdate(j *Job) bool {
 	return a.Unproven() || a.State == api.Running && a.OwesPort(j)
 }

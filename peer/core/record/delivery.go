@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// DeliveryPrefix begins the key of every record of what a receiver was told. A backup does not need these records.
+// DeliveryPrefix begins the key of every [Delivery]. A backup does not need these records.
 const DeliveryPrefix = "nd/"
 
 // A DeliveryKey names the record that one boot of an agent keeps for a receiver.
@@ -31,18 +31,18 @@ func ParseDeliveryKey(key string) (DeliveryKey, error) {
 	return DeliveryKey{name, Writer(writer)}, nil
 }
 
-// Delivery is the record of what a receiver was told, and has yet to be told. It is never changed in place.
+// Delivery records which notifications a receiver has been sent, and which are pending. It is never changed in place.
 //
-// Each sender has a record of its own, so that both sides of a partition keep theirs. A node that takes over merges those of the
-// others into its own, and removes them. A sender's write raises Minor by two and a removal by one, so the removal loses to any
-// write that it did not know of.
+// Each sending node has its own record, so that the records from both sides of a partition survive. A node that takes over merges the
+// other records into its own, and removes them. A sender's write raises Minor by two and a removal raises it by one, so a removal loses
+// to any concurrent write.
 type Delivery struct {
 	Notices      []Notice  `json:"notices,omitempty"`
 	SentAt       time.Time `json:"sent_at,omitzero"`       // when the receiver last took a message
 	Sender       string    `json:"sender,omitempty"`       // the name of the node that last reached the receiver, or tried to
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero if the last attempt worked
 	Error        string    `json:"error,omitempty"`        // of the last attempt; it has no part of the URL
-	PausedUntil  time.Time `json:"paused_until,omitzero"`  // the receiver wants no call before
+	PausedUntil  time.Time `json:"paused_until,omitzero"`  // the receiver asked not to be called before this time
 
 	Key       DeliveryKey  `json:"-"`
 	Stamp     gossip.Stamp `json:"-"` // Major is that of the receiver
@@ -50,7 +50,7 @@ type Delivery struct {
 	WrittenAt time.Time    `json:"-"` // by the clock of the writer
 }
 
-// DeliveryKind declares the records nd/RECEIVER/WRITER. One that cannot be read is ignored, which may repeat a message.
+// DeliveryKind declares the records nd/RECEIVER/WRITER. An unreadable record is ignored, which may repeat a message.
 var DeliveryKind = declare(Kind[DeliveryKey, *Delivery]{
 	Traits: Traits{Prefix: DeliveryPrefix, Transient: true},
 	Key:    ParseDeliveryKey,
@@ -61,19 +61,19 @@ func (d *Delivery) stamp() *gossip.Stamp { return &d.Stamp }
 
 // A Notice is what a receiver knows of one alert.
 type Notice struct {
-	Alert  api.Alert  `json:"alert"`            // as it was when it last began
+	Alert  api.Alert  `json:"alert"`            // the alert as of its latest start
 	SeenBy api.NodeID `json:"seen_by"`          // the node that saw it begin
-	Open   bool       `json:"open,omitempty"`   // it has not ended
-	Told   bool       `json:"told,omitempty"`   // the receiver's last word is that it lasts
+	Open   bool       `json:"open,omitempty"`   // the alert is still active
+	Told   bool       `json:"told,omitempty"`   // the last message reported the alert as active
 	Unsure bool       `json:"unsure,omitempty"` // there were several senders, and Told may be wrong
-	Times  int        `json:"times,omitempty"`  // how often it has begun without the receiver being told
-	SaidAt time.Time  `json:"said_at,omitzero"` // when the receiver was last told that it lasts
+	Times  int        `json:"times,omitempty"`  // how often the alert started without being reported
+	SaidAt time.Time  `json:"said_at,omitzero"` // when the alert was last reported as active
 
 	// A sender of 0.4.0 drops the fields below.
 	EndedAt   time.Time `json:"ended_at,omitzero"`   // when it last ended
 	CutOff    bool      `json:"cut_off,omitempty"`   // only a node that was cut off has seen it, so it may never have been true
-	Relapses  int       `json:"relapses,omitempty"`  // how often the receiver was told that it is back
-	Reminders int       `json:"reminders,omitempty"` // how often the receiver was told that it still lasts
+	Relapses  int       `json:"relapses,omitempty"`  // how often the alert was reported as recurring
+	Reminders int       `json:"reminders,omitempty"` // how many reminders were sent
 }
 
 // Record encodes the delivery for the table.

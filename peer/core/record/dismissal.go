@@ -19,15 +19,15 @@ type DismissalKey struct {
 	Engine string // that has the volume, for the kind data_found; else ""
 }
 
-// OfVolume reports whether k.Name is that of a volume, and not of a job.
+// OfVolume reports whether the key names a volume.
 func (k DismissalKey) OfVolume() bool {
 	return k.Kind == api.AlertDataSetAside || k.Kind == api.AlertDataFound || k.Kind == api.AlertFailedOver
 }
 
-// OfData reports whether the alert is about data, which a user has to name to dismiss it.
+// OfData reports whether the alert is about data. A user must name such an alert explicitly to dismiss it.
 func (k DismissalKey) OfData() bool { return k.OfVolume() || k.Kind == api.AlertDataLeft }
 
-// OfNode reports whether k.Name is the id of a node.
+// OfNode reports whether the key's name is a node ID.
 func (k DismissalKey) OfNode() bool {
 	return k.Kind == api.AlertOnlyRelay || k.Kind == api.AlertAgentCrashed
 }
@@ -55,6 +55,7 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 	default:
 		ok = false
 	}
+
 	if !ok {
 		return DismissalKey{}, fmt.Errorf("%.80q is not the key of a dismissal", key)
 	}
@@ -64,16 +65,16 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 // Dismissal is the record that a user has seen an alert about a past event. It silences that event alone, so the next one alerts again.
 //
 // The core removes the record when its subject is gone. The table does not do that by its [Rules], since nodes of earlier releases
-// would keep the record, and the tables would differ for ever.
+// would keep the record, and the tables would differ forever.
 type Dismissal struct {
-	Event int64 `json:"event"` // tells the event from others of its key: when it happened, in Unix ms
+	Event int64 `json:"event"` // identifies the event by its time, in Unix ms
 
 	Key     DismissalKey `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // Major is at least Event, so that of two concurrent dismissals that of the later event wins
+	Stamp   gossip.Stamp `json:"-"` // Major is at least Event, so the later event wins between concurrent dismissals
 	Removed bool         `json:"-"`
 }
 
-// DismissalKind declares the records d/KIND/NAME. One that cannot be read dismisses nothing.
+// DismissalKind declares the records d/KIND/NAME. An unreadable record dismisses nothing.
 var DismissalKind = declare(Kind[DismissalKey, *Dismissal]{
 	Traits: Traits{Prefix: DismissalPrefix, Transient: true},
 	Key:    ParseDismissalKey,

@@ -5,9 +5,9 @@
 //
 // # Kinds
 //
-// Each kind of record is declared once, as a [Kind] beside its type, such as [ReceiverKind]. That says what its keys are, how it is
-// decoded, what a record means that cannot be read, when it leaves the table, what is sealed, and what a restore makes of it. The
-// index, [Rules], [Writer.Reseal] and [Restore] go by the table of these declarations.
+// Each kind of record is declared once, as a [Kind] next to its type, such as [ReceiverKind]. The declaration defines the keys, the
+// decoding, the handling of unreadable records, when records leave the table, which parts are encrypted, and how records are restored
+// from a backup. The index, [Rules], [Writer.Reseal] and [Restore] are driven by these declarations.
 //
 // # Stamps
 //

@@ -16,11 +16,11 @@ const (
 	DomainSettingsKey = "domains"
 )
 
-// Certificate is the record of the certificate that an authority has issued for a name. It outlives the jobs of the name until it
-// expires, since authorities limit how often they issue one. It is never changed in place.
+// Certificate is the record of a TLS certificate issued for a domain name. It is kept until it expires, even if no job uses the name,
+// because authorities limit how often they issue certificates. It is never changed in place.
 type Certificate struct {
-	// Sealed has chain and key in PEM, and the key of the account that ordered them. It is sealed as the value of a secret with the name
-	// [CertificateSeal] is.
+	// Sealed holds the PEM chain and key, and the key of the account that ordered them. It is encrypted like a secret, under the name
+	// from [CertificateSeal].
 	Sealed    []byte    `json:"sealed,omitempty"`
 	NotBefore time.Time `json:"not_before,omitzero"`
 	NotAfter  time.Time `json:"not_after,omitzero"`
@@ -55,7 +55,7 @@ func (c *Certificate) stamp() *gossip.Stamp { return &c.Stamp }
 // CertificateSeal returns the name under which the certificate of a domain is sealed. No secret can have that name.
 func CertificateSeal(name string) string { return "certificate@" + name }
 
-// Lifetime returns for how long c is valid in all.
+// Lifetime returns the length of the certificate's validity period.
 func (c *Certificate) Lifetime() time.Duration { return c.NotAfter.Sub(c.NotBefore) }
 
 // Record encodes the certificate for the table.
@@ -74,18 +74,18 @@ func decodeCertificate(r gossip.Record) (*Certificate, error) {
 	return c, err
 }
 
-// Order is the record of the tries to get the next certificate of a name. A node stores it before each try, so that neither a restart
-// nor another node repeats that. It is never changed in place.
+// Order records the attempts to obtain the next certificate for a domain name. A node stores it before each attempt, so that the attempt
+// is not repeated after a restart or by another node. It is never changed in place.
 type Order struct {
-	// Goal says which certificate is to be replaced, and by which authority. The record counts only while that is so.
+	// Goal identifies the certificate to replace and the authority to use. The record is ignored once either changes.
 	Goal   string      `json:"goal,omitempty"`
 	Tries  int         `json:"tries,omitempty"`
 	Recent []time.Time `json:"recent,omitempty"` // when the latest tries began, oldest first
 	By     api.NodeID  `json:"by,omitempty"`     // the node whose try is under way, or ""
-	Next   time.Time   `json:"next,omitzero"`    // no try begins before, unless By has died
-	Hold   time.Time   `json:"hold,omitzero"`    // the authority wants no try before
+	Next   time.Time   `json:"next,omitzero"`    // the earliest time for the next try, unless the node in By has died
+	Hold   time.Time   `json:"hold,omitzero"`    // the earliest time at which the authority accepts another try
 	Asked  bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
-	Error  string      `json:"error,omitempty"`  // why the last try that has ended failed
+	Error  string      `json:"error,omitempty"`  // why the last finished try failed
 	Fault  string      `json:"fault,omitempty"`  // why the name does not lead to the cluster, as a node last found; "" if it does
 	// Outages counts the latest tries in a row that have failed because the authority was unavailable.
 	Outages int `json:"outages,omitempty"`
@@ -120,7 +120,7 @@ func decodeOrder(r gossip.Record) (*Order, error) {
 	return o, err
 }
 
-// domainAfter returns a parser of keys that have the name of a domain after prefix.
+// domainAfter returns a parser for keys that consist of the prefix and a domain name.
 func domainAfter(prefix string) func(string) (string, error) {
 	return func(key string) (string, error) {
 		name, ok := strings.CutPrefix(key, prefix)
@@ -134,8 +134,8 @@ func domainAfter(prefix string) func(string) (string, error) {
 // DomainSettings is the record of the settings of all domains. It is never changed in place.
 type DomainSettings struct {
 	api.DomainSettings
-	// Exposed names the ACME account that the cluster had when a member was last put out, which may still have the keys of all
-	// certificates. Once the cluster has another secret, and so another account, they are replaced and revoked.
+	// Exposed names the ACME account that was in use when a member was last expelled. That member may still have the keys of all
+	// certificates. They are replaced and revoked once the cluster has a new secret, and with it a new account.
 	Exposed string `json:"exposed,omitempty"`
 
 	Stamp gossip.Stamp `json:"-"`

@@ -8,47 +8,51 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// DomainTarget returns which of the open ports of a task takes the requests of d, or 0 if none does. For a domain without a port that is
-// port 80, else kept, else the lowest. Kept is an [Assignment.DomainPort], or 0.
-func DomainTarget(d api.Domain, kept int, open []int) int {
+// DomainTarget picks the open port of a task that receives a domain's requests, or returns 0 if there is none. For a domain without an
+// explicit port, it prefers port 80, then the previously used port ([Assignment.DomainPort], or 0), and then the lowest open port.
+func DomainTarget(d api.Domain, previousPort int, open []int) int {
 	want := cmp.Or(d.Port, api.HTTPPort)
 	switch {
 	case slices.Contains(open, want):
 		return want
 	case d.Port != 0 || len(open) == 0:
 		return 0
-	case slices.Contains(open, kept):
-		return kept
+	case slices.Contains(open, previousPort):
+		return previousPort
 	}
 	return slices.Min(open)
 }
 
-// HasPortlessDomain reports whether spec has a domain that leads to its tasks, and names no port.
+// HasPortlessDomain reports whether the spec has a domain that routes to its tasks without an explicit port.
 func HasPortlessDomain(spec *api.Job) bool {
 	return slices.ContainsFunc(spec.Domains, func(d api.Domain) bool { return d.Port == 0 && d.ReachesTasks() })
 }
 
-// KeepDomainPort sets a.DomainPort to the port at which an instance of spec with those open ports serves its domains without a port.
-func (a *Assignment) KeepDomainPort(spec *api.Job, listens string) {
+// KeepDomainPort records in DomainPort which of an instance's open ports serves the domains that have no explicit port. It clears the
+// field if the spec has no such domain.
+func (a *Assignment) KeepDomainPort(spec *api.Job, openPorts string) {
 	if HasPortlessDomain(spec) {
-		a.DomainPort = DomainTarget(api.Domain{}, a.DomainPort, ParsePorts(listens))
+		a.DomainPort = DomainTarget(api.Domain{}, a.DomainPort, ParsePorts(openPorts))
 	} else {
 		a.DomainPort = 0
 	}
 }
 
-// RequireDomains sets a.RequiredTargets for a new attempt at a slot of j: to the ports of those domains of j that the old instance serves.
-// That runs the version before, and has those open ports.
-func (a *Assignment) RequireDomains(j *Job, before *api.Job, listens string) {
-	open := ParsePorts(listens)
+// RequireDomains records in RequiredTargets the ports that a new task must open before it replaces the old instance. These are the ports
+// of all the job's domains that the old instance serves, judging by its spec and its open ports.
+func (a *Assignment) RequireDomains(j *Job, oldSpec *api.Job, oldPorts string) {
+	open := ParsePorts(oldPorts)
 	served := map[string]bool{}
-	for _, d := range before.Domains {
+	for _, d := range oldSpec.Domains {
 		served[d.Name+d.Path] = d.ReachesTasks() && DomainTarget(d, 0, open) != 0
 	}
+
 	var ports []uint16
 	for _, d := range j.Spec.Domains {
 		port := d.Port
-		if port == 0 && j.Rollback == nil { // the port of a version that has failed does not bind the one before
+
+		// A rollback does not have to listen on the port that the failed version used.
+		if port == 0 && j.Rollback == nil {
 			port = a.DomainPort
 		}
 		if port != 0 && d.ReachesTasks() && served[d.Name+d.Path] {
@@ -58,14 +62,16 @@ func (a *Assignment) RequireDomains(j *Job, before *api.Job, listens string) {
 	a.RequiredTargets = formatPorts(ports)
 }
 
-// MissingDomain returns a domain of spec that the attempt has to serve and does not yet, with the port that it needs filled in. It returns
-// the zero value if there is none.
+// MissingDomain returns a domain whose required port the task has not opened yet, with that port filled in. It returns the zero value if
+// there is none.
 func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
 	if a.RequiredTargets == "" {
 		return api.Domain{}
 	}
+
 	required, open := ParsePorts(a.RequiredTargets), ParsePorts(a.Listens)
 	for _, d := range spec.Domains {
+		// For a domain without an explicit port, port 80 is always enough. Otherwise the previously used port is needed.
 		if d.Port == 0 && !slices.Contains(open, api.HTTPPort) {
 			d.Port = a.DomainPort
 		}
@@ -76,9 +82,9 @@ func (a *Assignment) MissingDomain(spec *api.Job) api.Domain {
 	return api.Domain{}
 }
 
-// RequireAuth sets a.RequiredAuth to those of the ports for forward-auth that are among the open ports of the old instance.
-func (a *Assignment) RequireAuth(ports []int, listens string) {
-	a.RequiredAuth = filterPorts(listens, func(port int) bool { return slices.Contains(ports, port) })
+// RequireAuth records in RequiredAuth the forward-auth ports on which the old instance listens. The new task must open them too.
+func (a *Assignment) RequireAuth(authPorts []int, oldPorts string) {
+	a.RequiredAuth = filterPorts(oldPorts, func(port int) bool { return slices.Contains(authPorts, port) })
 }
 
 // MissingAuthPort returns a port of a.RequiredAuth on which the attempt does not listen yet, or 0.
@@ -91,17 +97,20 @@ func (a *Assignment) MissingAuthPort() int {
 	return 0
 }
 
-// DomainPortsOnNode returns the ports that the domains of j name, if its container c is in the network of its node. Such a task publishes
-// nothing, so only they say where it listens. Ports 80 and 443 are left out, since the proxy would reach itself there. The job may be nil.
+// DomainPortsOnNode returns the ports named by the job's domains if the container uses the host's network. Such a task publishes no
+// ports, so only its domains show where it listens. Ports 80 and 443 are omitted, because the proxy would connect to itself. The job may
+// be nil.
 func (j *Job) DomainPortsOnNode(c *runtime.Container) (ports []uint16) {
 	if j == nil || len(j.Spec.Domains) == 0 {
 		return nil
 	}
-	runs := cmp.Or(j.SpecOf(c.Labels.TemplateHash), &j.Spec)
-	if runs.Driver != "process" && !slices.Contains(runs.HostNamespaces, "network") {
+
+	spec := cmp.Or(j.SpecOf(c.Labels.TemplateHash), &j.Spec)
+	if spec.Driver != "process" && !slices.Contains(spec.HostNamespaces, "network") {
 		return nil
 	}
-	for _, d := range runs.Domains {
+
+	for _, d := range spec.Domains {
 		if d.Port != 0 && d.Port != api.HTTPPort && d.Port != api.HTTPSPort {
 			ports = append(ports, uint16(d.Port))
 		}
@@ -109,7 +118,8 @@ func (j *Job) DomainPortsOnNode(c *runtime.Container) (ports []uint16) {
 	return ports
 }
 
-// Serves reports whether the nodes should serve the domain d of j. One that leads to a server outside the cluster needs no task.
+// Serves reports whether nodes should serve the given domain of the job. A domain that routes to a server outside the cluster is served
+// even if the job has no tasks.
 func (j *Job) Serves(d api.Domain) bool {
 	return j.ShouldRun() || !j.Removed && !j.Stopped && (d.To != "" || j.Spec.OnlyRoutes())
 }

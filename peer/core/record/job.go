@@ -47,18 +47,18 @@ type Job struct {
 	Awarder *Awarder `json:"taker,omitempty"`
 	// Rollback says why a coordinator wrote this version in place of one that failed. It is nil for any other version.
 	Rollback *Rollback `json:"back,omitempty"`
-	// Deployed has, by secret, the After of each deployed value that Spec keeps. It tells a node that lacks the record of such a value
-	// to wait for it, and not to take the secret's current one.
+	// Deployed has an entry for each secret that Spec pins to a deployed value, with that value's After time. A node that has not
+	// received the value's record then knows to wait for it, instead of using the secret's current value.
 	Deployed map[string]time.Time `json:"deployed,omitempty"`
 	// RemovedVolumes has the incarnations of removed volumes whose data the job's tasks must not find again.
 	RemovedVolumes []int64 `json:"without,omitempty"`
 	Timer          Timer   `json:"timer,omitzero"`   // the state of the cron schedule, if the job has one
 	Forced         bool    `json:"forced,omitempty"` // the job was removed by force: its tasks are killed, not asked to end
-	// StopTimeout replaces the stop timeout of the tasks that the write of this version ends. It is nil unless a user has asked for it.
+	// StopTimeout overrides the stop timeout for the tasks that this write stops. It is nil unless a user requested it.
 	StopTimeout *api.Duration `json:"stop_timeout,omitempty"`
 	// Hash is the template hash that the tasks should have, as the node that wrote the record
 	// computed it. If each release computed it from the fields it knows, nodes of two releases
-	// would replace each other's tasks for ever.
+	// would replace each other's tasks forever.
 	Hash   string `json:"template_hash,omitempty"`
 	Format int    `json:"format,omitempty"` // the format of this record, see [Format]; 0 is the first
 
@@ -82,23 +82,21 @@ var JobKind = declare(Kind[string, *Job]{
 
 func (j *Job) stamp() *gossip.Stamp { return &j.Stamp }
 
-// Awarder is the only node that awards the slots of a batch job that forbids restarts, and so runs each task at most once. Nodes
-// that do not see each other could not agree on who starts a task. The awarder is the node that created the job, for as long as
-// that is a member, and then the node that has been a member for the longest.
+// Awarder identifies the only node that may assign the tasks of an at-most-once job, which is a batch job that forbids restarts. A single
+// node is needed because partitioned nodes could not agree on who starts a task. The awarder is the node that created the job or, once
+// that node has left, the longest-standing member.
 //
-// Before the awarder sends an award, it stores a note of it on several disks: the record of the slot, in the
-// name of the node that is to get it, in the state [Awarded]. That node responds with the next version of the record, accepted or
-// declined. Only a slot whose last award was declined is awarded again. If the node is lost before its response is known, the
-// task may have run, and a user decides what to do.
+// Before the awarder offers a slot to a node, it stores the assignment on several disks, in that node's name and in the state [Awarded].
+// The node responds with the next version of the record, accepted or declined. Only a declined slot is offered again. If the node is lost
+// before its response is known, the task may have run, and a user must decide what to do.
 type Awarder struct {
 	Node   api.NodeID `json:"node"`
 	Joined int64      `json:"joined"`          // the incarnation of the node's membership, which changes if it joins again
 	After  uint64     `json:"after,omitempty"` // how many nodes were the job's awarder before this one
 }
 
-// Rollback says that a coordinator wrote a version of a job in place of one that failed. It does so if a task fails soon after
-// the job was changed, and the version before was good. A user may change the job at the same time, even on the other side of a
-// partition. Then the user's change wins, see [AutoWriter].
+// Rollback marks a job version as an automatic rollback. A coordinator writes one if a task fails soon after an update and the previous
+// version worked. A concurrent change by a user wins over the rollback, even across a partition. See [AutoWriter].
 type Rollback struct {
 	From uint64 `json:"from"` // the version that failed
 	Why  string `json:"why"`  // the failure, as a sentence for users that begins with the task and a colon
@@ -115,42 +113,43 @@ func (j *Job) Slot(i int) SlotKey {
 	return SlotKey{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slot: i}
 }
 
-// Wants reports whether the job wants its slot i to be running or complete. A global job wants the slot of any node here;
-// [world.World.Wants] narrows that to the nodes that may run it now. A nil job wants nothing.
-func (j *Job) Wants(i int) bool {
+// Wants reports whether the job wants the given slot to be running or complete. For a global job this is true of every node's slot, and
+// [world.World.Wants] narrows it to the eligible nodes. A nil job wants nothing.
+func (j *Job) Wants(slot int) bool {
 	if j == nil || j.Removed || j.Stopped || j.Timer.Waits {
 		return false
 	}
 	if j.Lifecycle().Global {
-		return i >= api.MaxReplicas
+		// Per-node slots are numbered from MaxReplicas upward.
+		return slot >= api.MaxReplicas
 	}
-	return i < j.Spec.Replicas
+	return slot < j.Spec.Replicas
 }
 
 // ShouldRun reports whether the job should have tasks: it is neither removed, nor stopped, nor scaled to zero.
 func (j *Job) ShouldRun() bool { return !j.Removed && !j.Stopped && j.Spec.Replicas > 0 }
 
-// FailoverAfter returns how long a node may be away before the job's tasks on it are replaced.
+// FailoverAfter returns how long a node may be unreachable before the job's tasks on it are replaced.
 func (j *Job) FailoverAfter() time.Duration { return time.Duration(j.Spec.FailoverAfter) }
 
-// NetworkSlot returns the slot of j whose network namespace slot i of a sidecar job joins: the one with the same index or, if j
-// has no such slot, the first.
-func (j *Job) NetworkSlot(i int) SlotKey {
-	if i >= j.Spec.Replicas && !j.Lifecycle().Global || i < api.MaxReplicas && j.Lifecycle().Global {
-		i = 0
+// NetworkSlot returns the slot of this job whose network namespace a sidecar's slot joins. That is the slot with the same index, or slot
+// 0 if the job has no such slot.
+func (j *Job) NetworkSlot(index int) SlotKey {
+	// The slots of a global job are numbered from MaxReplicas upward.
+	if index >= j.Spec.Replicas && !j.Lifecycle().Global || index < api.MaxReplicas && j.Lifecycle().Global {
+		index = 0
 	}
-	return j.Slot(i)
+	return j.Slot(index)
 }
 
-// MayRollBack reports whether j returns to its previous version by itself if tasks of the current one fail. A rollback is never
-// rolled back, and no job returns to a version that was not promoted.
+// MayRollBack reports whether the job rolls back automatically if tasks of its current version fail. A rollback is never rolled back, and
+// a job never returns to a canary version that was not promoted.
 func (j *Job) MayRollBack() bool {
 	hasTarget := j.Previous != nil && j.Previous.Update.Canary == 0
 	return j.Rollback == nil && hasTarget && !j.Lifecycle().Scheduled && j.Spec.Update.FailureAction != api.FailurePause
 }
 
-// SpecOf returns the specification of the tasks with that template hash: the current one or the one before it, even if `orch
-// restart` has changed the hash since. It returns nil if the hash is older.
+// SpecOf returns the job's current or previous spec, whichever matches the template hash. It returns nil if neither does.
 func (j *Job) SpecOf(hash string) *api.Job {
 	if hash == j.Hash {
 		return &j.Spec
@@ -158,9 +157,11 @@ func (j *Job) SpecOf(hash string) *api.Job {
 	if j.HasCanaries() && hash == j.Previous.Template {
 		return j.Previous
 	}
+
+	// A restart changes the hash of an unchanged spec, so also try the hash from before the last restart.
 	for _, spec := range []*api.Job{&j.Spec, j.Previous} {
-		for back := range min(j.RestartSeq, 1) + 1 {
-			if spec != nil && spec.TemplateHash(j.RestartSeq-back) == hash {
+		for restartsAgo := range min(j.RestartSeq, 1) + 1 {
+			if spec != nil && spec.TemplateHash(j.RestartSeq-restartsAgo) == hash {
 				return spec
 			}
 		}
@@ -168,8 +169,8 @@ func (j *Job) SpecOf(hash string) *api.Job {
 	return nil
 }
 
-// SpecFor returns the specification by which attempt a runs: the one it was awarded for, even if the job has changed since, or
-// the current one if that is not known any more.
+// SpecFor returns the spec that the assignment's task runs, even if the job has changed since. It falls back to the current spec if that
+// version is no longer known.
 func (j *Job) SpecFor(a *Assignment) *api.Job { return cmp.Or(j.SpecOf(a.Hash), &j.Spec) }
 
 // AsRead returns a copy of the job's specification as users read it, with id, generation, ETag and times filled in.
@@ -187,17 +188,20 @@ func (j *Job) AsRead() *api.Job {
 	return &spec
 }
 
-// Rehash sets the template hash of j, a new version that follows old (nil for a new job). The hash changes only if the tasks have
-// to be replaced.
+// Rehash sets the template hash of a new job version. The hash changes only if the tasks must be replaced. The old version is nil for a
+// new job.
 func (j *Job) Rehash(old *Job) {
 	if j.Rollback != nil && old.Previous.Template != "" {
 		j.Hash = old.Previous.Template // also if the job was restarted since
 		return
 	}
+
 	if old != nil && old.Incarnation() == j.Incarnation() && (old.Lifecycle().Scheduled || j.Lifecycle().Scheduled) {
-		j.Hash = old.Hash // the next run uses the new specification, and the current one goes on
+		j.Hash = old.Hash // the next run uses the new specification, and the current run continues
 		return
 	}
+
+	// Keep the stored hash of an unchanged template, since another version of orch may have computed it differently.
 	if old != nil && old.Incarnation() == j.Incarnation() && old.Spec.TemplateHash(old.RestartSeq) == j.Spec.TemplateHash(j.RestartSeq) {
 		j.Hash = old.Hash
 		return
@@ -205,8 +209,8 @@ func (j *Job) Rehash(old *Job) {
 	j.Hash = j.Spec.TemplateHash(j.RestartSeq)
 }
 
-// SetFormat sets j.Format to the oldest format that can express the record. The previous specification counts too: tasks may
-// still run by it, or be started by it again.
+// SetFormat sets Format to the oldest record format that can express the job. The previous spec counts too, because tasks may still be
+// running it or may return to it.
 func (j *Job) SetFormat() {
 	j.Format = j.Spec.Format()
 	if len(j.Deployed) > 0 {
@@ -217,14 +221,16 @@ func (j *Job) SetFormat() {
 	}
 }
 
-// Follows reports whether j was made from the version old of the same job, or from a later one, so that its writer knew old.
+// Follows reports whether this job version was written with knowledge of the old version, that is, derived from it or from a later one.
 func (j *Job) Follows(old *Job) bool {
+	// A version written by the schedule records which user write it is based on.
 	if j.Timer.Follows != (gossip.Stamp{}) {
 		return !j.Overrules(old)
 	}
 	if j.Lifecycle().Scheduled && old.Lifecycle().Scheduled && j.Version() > old.Version() {
 		return true // each run of a job with a schedule is a new incarnation, but its version numbers continue
 	}
+
 	prev := j.Previous
 	if prev == nil {
 		return false
@@ -235,43 +241,44 @@ func (j *Job) Follows(old *Job) bool {
 	return prev.Generation > old.Version() || prev.ETag == old.ETag
 }
 
-// Conflicting reports whether the job version won was written without knowing of the version lost that it replaces: on the other
-// side of a partition, or at the same instant. Then the change in lost is void. If one request was executed twice, as by a retry
-// on another node, that is no conflict.
-func Conflicting(lost, won *Job) bool {
+// Conflicting reports whether the winning version of a job was written without knowledge of the losing one, either concurrently or across
+// a partition. The loser's change is then discarded.
+func Conflicting(loser, winner *Job) bool {
 	switch {
-	case lost == nil || lost.Removed:
+	case loser == nil || loser.Removed:
 		return false
-	case won.Timer.Follows != (gossip.Stamp{}):
-		return won.Overrules(lost)
-	case len(lost.Keys) > 0 && won.HasKey(lost.Keys[len(lost.Keys)-1]):
+	case winner.Timer.Follows != (gossip.Stamp{}):
+		// The winner was written by the job's schedule.
+		return winner.Overrules(loser)
+	case len(loser.Keys) > 0 && winner.HasKey(loser.Keys[len(loser.Keys)-1]):
+		// Both versions come from the same request, for example one that was retried on another node.
 		return false
-	case lost.Incarnation() == won.Incarnation():
-		return lost.Version() == won.Version() && !won.Removed
+	case loser.Incarnation() == winner.Incarnation():
+		return loser.Version() == winner.Version() && !winner.Removed
 	}
-	return lost.Incarnation() < won.Incarnation() && !won.Follows(lost)
+	return loser.Incarnation() < winner.Incarnation() && !winner.Follows(loser)
 }
 
 // CompareJobs orders two jobs by name, for sorting.
 func CompareJobs(a, b *Job) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
 
-// IsExclusive reports whether two instances of a task of the job must never run at once. Then two nodes that auction the job
-// concurrently must not both award a slot, so its auctions wait for the bids of all nodes that they ask.
+// IsExclusive reports whether a task of the job must never have two instances running at once. Auctions for such a job wait for every
+// requested bid, so that two concurrent auctions cannot both award the same slot.
 func IsExclusive(j api.Job) bool { return j.StopFirst() || j.Frozen() }
 
-// Records returns the table records that a write of this version consists of: that of the job, and then that of its earlier runs
-// if this version begins another run.
+// Records returns the table records to write for this job version: the job itself, followed by its run history if the version starts a
+// new run.
 func (j *Job) Records(now time.Time) ([]gossip.Record, error) {
 	r, err := j.Record(now)
 	if err != nil || j.EarlierRuns == nil {
 		return []gossip.Record{r}, err
 	}
-	ran, err := j.EarlierRuns.Record(now)
-	return []gossip.Record{r, ran}, err
+	history, err := j.EarlierRuns.Record(now)
+	return []gossip.Record{r, history}, err
 }
 
-// Record encodes the job for the table. It leaves out the previous specification if both do not fit, and the environment of a
-// removed job.
+// Record encodes the job for the table. The previous spec is omitted if the record would be too large, and a removed job is stored
+// without its environment variables.
 func (j *Job) Record(now time.Time) (gossip.Record, error) {
 	if j.Removed { // its variables may be secret, and nobody needs them any more
 		gone := *j
@@ -279,6 +286,7 @@ func (j *Job) Record(now time.Time) (gossip.Record, error) {
 		gone.Spec.PostStart, gone.Spec.PreStop = nil, nil // they have variables too
 		j = &gone
 	}
+
 	r, err := Encode(JobKey(j.Spec.Name), j, j.Stamp, j.Removed, now)
 	if len(r.Value) > gossip.MaxValue && j.Previous != nil {
 		without := *j
@@ -297,17 +305,20 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 		j.Spec.Name = strings.TrimPrefix(r.Key, JobPrefix)
 		err = nil
 	}
+
 	if err != nil {
 		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)
 	}
 	if r.Key != JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) || r.Stamp.Major > 1<<62 {
 		return nil, fmt.Errorf("decode %.80q: invalid record for job %.80q", r.Key, j.Spec.Name)
 	}
+
 	j.Spec = j.Spec.Spec()
 	j.Stamp, j.Removed = r.Stamp, r.Removed
 	if j.Hash == "" {
 		j.Hash = j.Spec.TemplateHash(j.RestartSeq)
 	}
+
 	j.ETag = ETagOf(r)
 	if len(j.Keys) > KeysKept {
 		j.Keys = j.Keys[len(j.Keys)-KeysKept:]
@@ -318,12 +329,14 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 	return j, nil
 }
 
-// ReadJob decodes only the value of a job's record. If that has a field that this release does not know, Job.Unknown names it,
-// and [change.Editor.Next] refuses to overwrite the record.
+// ReadJob decodes only the value of a job record. If the value has a field that this version of orch does not know, Job.Unknown names the
+// field, and [change.Editor.Next] refuses to overwrite the record.
 func ReadJob(b []byte) (*Job, error) {
 	j := &Job{Spec: api.NewJob()}
 	strict := json.NewDecoder(bytes.NewReader(b))
 	strict.DisallowUnknownFields()
+
+	// Decode strictly first. If that fails but lenient decoding works, the strict error names the unknown field.
 	if err := strict.Decode(j); err != nil || strict.InputOffset() != int64(len(b)) {
 		j = &Job{Spec: api.NewJob()}
 		if err := wire.Unmarshal(b, j); err != nil {
@@ -333,6 +346,7 @@ func ReadJob(b []byte) (*Job, error) {
 			j.Unknown = strings.TrimPrefix(err.Error(), "json: unknown field ")
 		}
 	}
+
 	if j.Format > Format {
 		return nil, fmt.Errorf("unsupported format %d (this version of orch reads up to %d): upgrade this node", j.Format, Format)
 	}

@@ -15,17 +15,16 @@ import (
 // They outlive the removal of the job.
 const KeysKept = 16
 
-// UsedKey is an idempotency key in the record of the job that was changed with it, so that every node that has the change knows
-// the key too. Entries of this type also name tokens, see [SignatureOf] and [ConfinementPrefix].
+// UsedKey is an idempotency key stored in the job that its request changed, so that every node with the change also knows the key. The
+// same type is used to record tokens. See [SignatureOf] and [ConfinementPrefix].
 type UsedKey struct {
 	Key     string `json:"key"`     // a digest of the idempotency key
 	Request string `json:"request"` // a digest of the request that came with the key
 }
 
-// NewUsedKey returns the entry for a request with that idempotency key. What is the operation, name the job, and body the rest of
-// the request.
-func NewUsedKey(key, what, name string, body any) UsedKey {
-	b, _ := json.Marshal([]any{what, name, body}) // plain values: cannot fail
+// NewUsedKey returns the entry that identifies a request by its idempotency key and a digest of its operation, job name and body.
+func NewUsedKey(key, operation, job string, body any) UsedKey {
+	b, _ := json.Marshal([]any{operation, job, body}) // plain values: cannot fail
 	return UsedKey{Key: digest([]byte(key)), Request: digest(b)}
 }
 
@@ -35,24 +34,24 @@ func digest(b []byte) string {
 	return hex.EncodeToString(sum[:12])
 }
 
-// WithKey returns a copy of keys with k appended, and without the oldest if there are more than [KeysKept].
+// WithKey returns a copy of the list with the key appended. The oldest entries beyond [KeysKept] are dropped.
 func WithKey(keys []UsedKey, k UsedKey) []UsedKey {
 	keys = append(slices.Clone(keys), k)
 	return keys[max(0, len(keys)-KeysKept):]
 }
 
-// HasKey reports whether the request that k stands for has already changed the job. The job may be nil.
+// HasKey reports whether the request with this idempotency key has already been applied to the job. The job may be nil.
 func (j *Job) HasKey(k UsedKey) bool { return j != nil && slices.Contains(j.Keys, k) }
 
 // SignaturePrefix begins the Key of the entry in Job.Keys that names the token with which the version was written. It cannot be
 // mistaken for the digest of an idempotency key, which is hexadecimal.
 const SignaturePrefix = "by "
 
-// SignatureOf returns the entry for Job.Keys that says that the version with stamp s was written with the named token. It is
-// bound to the stamp, so an entry that a later version inherits says nothing about that version.
+// SignatureOf returns the Job.Keys entry that records which token wrote a job version. The entry is bound to the version's stamp, so it
+// does not apply to later versions that inherit it.
 //
-// The name has no field of its own, since nodes of version 0.2.0 refuse to change a job whose record has an unknown field,
-// whereas they pass on these entries.
+// The token has no field of its own because nodes of version 0.2.0 refuse to change a job with an unknown field, but preserve these
+// entries.
 func SignatureOf(s gossip.Stamp, token string) UsedKey {
 	b, _ := json.Marshal(s) // plain values: cannot fail
 	return UsedKey{Key: SignaturePrefix + digest(b), Request: token}
@@ -68,7 +67,7 @@ func (j *Job) Token() string {
 	return ""
 }
 
-// Signatures returns those entries of a job's keys that [SignatureOf] has made.
+// Signatures returns the entries of Job.Keys that were created by [SignatureOf].
 func Signatures(keys []UsedKey) (out []UsedKey) {
 	for _, k := range keys {
 		if strings.HasPrefix(k.Key, SignaturePrefix) {
@@ -81,13 +80,13 @@ func Signatures(keys []UsedKey) (out []UsedKey) {
 // ConfinementPrefix begins the Key of the entry in Job.Keys that limits the job to the rights of the token that stored it. The
 // entry's Request has the name of the token and then what it allows, separated by spaces.
 //
-// A job can come to reach more than it did when it was stored: a node that was away has a volume of the same name, or the job
-// whose network it uses changes to the host's. So the node of each task checks the rights again. They are no field of the record,
-// since nodes of version 0.2.0 refuse to change a job with an unknown field.
+// A job can gain access after it was stored. For example, a returning node may have a volume of the same name, or the job whose network
+// it shares may switch to the host network. Each task's node therefore checks the permissions again. They have no field of their own
+// because nodes of version 0.2.0 refuse to change a job with an unknown field.
 const ConfinementPrefix = "within "
 
-// Creator returns the token to whose rights the job is limited, without its projects, or nil if an admin has stored the job. See
-// [ConfinementPrefix].
+// Creator returns the token whose permissions limit the job, or nil if an admin stored the job. The token's projects are not filled in.
+// See [ConfinementPrefix].
 func (j *Job) Creator() *api.Token {
 	for _, k := range j.Keys {
 		if strings.HasPrefix(k.Key, ConfinementPrefix) {

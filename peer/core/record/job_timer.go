@@ -10,18 +10,19 @@ import (
 
 // Timer is the state of a job's cron schedule. Jobs without a schedule have the zero value.
 //
-// Each run is a new incarnation of the job, whose number is the time at which the run was due. So two coordinators that do not
-// see each other make the same run. A new incarnation wins over every write to the one before it, also over a concurrent write of
-// a user. So each run says which write of a user it follows, and a node that knows a later one repeats that on top of the run.
+// Each run is a new incarnation of the job, numbered by the time at which the run was due. Two partitioned coordinators therefore create
+// the same run. A new incarnation wins over every write to the previous one, including a user's concurrent write. To avoid losing that
+// write, each run records the user write it is based on, and a node that knows a later one reapplies it on top of the run.
 type Timer struct {
 	Waits   bool         `json:"waits,omitempty"`  // the first run has yet to come
 	Set     time.Time    `json:"set,omitzero"`     // when the schedule was last changed, if that was during this incarnation
-	Skipped time.Time    `json:"skipped,omitzero"` // when the last run was due that was skipped, since this run still went on
+	Skipped time.Time    `json:"skipped,omitzero"` // the due time of the last run skipped because this one was still running
 	Follows gossip.Stamp `json:"follows,omitzero"` // the stamp of the last version by a user, if a coordinator wrote this one
 
-	// Last is the time that the next run follows: when the last run was due, or when a node found that time to be in the future.
-	// It is needed after a run by a clock that was ahead, since incarnations cannot go back. It is zero if the incarnation, Set
-	// and Skipped lead to the same next run. Earlier releases do not know the field, and do not change a job that has it.
+	// Last overrides the time from which the next run is computed. It is the last run's due time, or the time at which a node found that
+	// due time to be in the future. It is needed after a fast clock has started a run, because incarnation numbers cannot decrease.
+	//
+	// Last is zero if the incarnation, Set and Skipped give the same next run. Older nodes refuse to change a job that has the field.
 	Last time.Time `json:"last,omitzero"`
 }
 
@@ -53,16 +54,17 @@ func (j *Job) LastRun() time.Time {
 // run.
 func (j *Job) RunAt() time.Time { return j.LastRun().UTC() }
 
-// HasRun reports whether the scheduled run that was due at that time only seems to have been missed: the current incarnation
-// began between due and now, and then a node whose clock was behind reset the timer.
+// HasRun reports whether a scheduled run that looks missed has in fact taken place, because the current incarnation began between its due
+// time and now. This happens when a node with a slow clock resets the timer after the run.
 func (j *Job) HasRun(due, now time.Time) bool {
 	began := time.UnixMilli(j.Incarnation())
 	missed := due.After(j.Due) || now.Sub(due) > clockSpread
 	return missed && !began.Before(due) && !began.After(now)
 }
 
-// KeepsRun reports whether a batch job can change to spec within its current incarnation, so that the current run goes on. That is so if
-// only its priority changes, or if it has or gets a schedule: then the next run uses spec.
+// KeepsRun reports whether a batch job can take a new spec without interrupting its current run. That is possible if only the priority
+// changes. It is also possible if the job has or gains a schedule and keeps its type, task count and at-most-once setting. The new spec
+// then applies from the next run.
 func (j *Job) KeepsRun(spec *api.Job) bool {
 	old := &j.Spec
 	if old.Priority != spec.Priority && old.ChangesOnlyPriority(*spec) {
@@ -74,8 +76,8 @@ func (j *Job) KeepsRun(spec *api.Job) bool {
 	return sameTasks && (LifecycleOf(spec).Scheduled || hasRun)
 }
 
-// UserStamp returns the stamp of the last version of the job that a user wrote: this version's or, if the schedule caused this
-// one, that of the version it follows.
+// UserStamp returns the stamp of the last user write to the job. For a version written by the schedule, that is the stamp of the version
+// it is based on. For any other version, it is the version's own stamp.
 func (j *Job) UserStamp() gossip.Stamp {
 	if j.Timer.Follows != (gossip.Stamp{}) {
 		return j.Timer.Follows
@@ -83,8 +85,8 @@ func (j *Job) UserStamp() gossip.Stamp {
 	return j.Stamp
 }
 
-// Overrules reports whether j is a scheduled run that was made without knowing of a user's later write, which old has. That write
-// then has to be repeated on top of j.
+// Overrules reports whether this version was written by the schedule without knowledge of a user write contained in the old version. That
+// write must then be reapplied on top of this version.
 func (j *Job) Overrules(old *Job) bool {
 	return old != nil && j.Timer.Follows != (gossip.Stamp{}) && old.UserStamp().Compare(j.Timer.Follows) > 0
 }

@@ -24,24 +24,26 @@ type Pointer interface {
 	Value
 }
 
-// A Sealer returns v, which is sealed under that name, sealed with another key. It returns v and false if it does not.
+// A Sealer re-encrypts a value with another key, given the name under which the value was encrypted. It returns the value unchanged and
+// false if it did not re-encrypt it.
 type Sealer func(name string, v SealedValue) (SealedValue, bool)
 
 // Traits is the part of a [Kind] that does not depend on its types. Only Prefix is required.
 type Traits struct {
-	// Prefix begins the keys, and ends with their first slash. Without a slash, it is the key of the only record.
+	// Prefix is the start of every key, up to and including the first slash. A prefix without a slash is the key of the kind's only
+	// record.
 	Prefix string
-	// Subject returns what users call the thing whose key has rest after the prefix. Kinds with something sealed need
-	// it. A backup does not replace one that has a later record with a subject.
+	// Subject returns a record's name for users, given its key without the prefix. Kinds with encrypted parts require it. A backup does
+	// not overwrite an existing backup that has a newer record of a kind with a Subject.
 	Subject func(rest string) string
-	// Parent returns the key and the incarnation of the record with which that of key leaves the table.
+	// Parent returns the key and incarnation of a record's parent. The record leaves the table together with its parent.
 	Parent func(key string) (parent string, incarnation int64, err error)
-	// Created returns when the subject of r was created, in Unix ms. Only kinds that have it can be quarantined when a
-	// node returns from a long absence.
+	// Created returns when the object that a record describes was created, in Unix ms. Only kinds that define it can be quarantined when
+	// a node returns from a long downtime.
 	Created func(r gossip.Record) int64
 	// Sealed names the sealed part in errors, such as "its URL". It is "" if there is none.
 	Sealed string
-	// ResealWhenReady says that a node does not seal the records anew before it knows the table.
+	// ResealWhenReady delays re-encrypting the records until the node knows the table.
 	ResealWhenReady bool
 	// Transient says that the records are about events in one cluster, so that a restore drops them without a warning.
 	Transient bool
@@ -54,13 +56,13 @@ type Kind[K comparable, V Pointer] struct {
 	Key func(key string) (K, error)
 	// Decode returns the value of r, or nil and an error.
 	Decode func(r gossip.Record) (V, error)
-	// Unreadable returns what takes the place of the version before if Decode refuses r. Without it, or if it returns
-	// nil, that version goes on counting.
+	// Unreadable returns a placeholder for a record that Decode rejects. If the function or its result is nil, the previous version of
+	// the record stays in effect.
 	Unreadable func(r gossip.Record, why error) V
-	// Seal returns a copy of v whose sealed parts have passed through seal, and whether that has changed any.
+	// Seal returns a copy of the value with its encrypted parts passed through the Sealer, and reports whether any part changed.
 	Seal func(v V, seal Sealer) (V, bool)
-	// Restore adapts v, from a backup and sealed anew, to the new cluster, where a new record gets the stamp fresh.
-	// Kinds whose restore needs other records leave it to package backup.
+	// Restore adapts a re-encrypted value from a backup to the new cluster. It receives the stamp for new records there. Kinds that need
+	// other records to be restored are handled by package backup instead.
 	Restore func(v V, fresh gossip.Stamp)
 }
 
@@ -74,7 +76,7 @@ type anyKind interface {
 // kinds is the table of all kinds, by prefix. It does not change once the package is initialized.
 var kinds = map[string]anyKind{}
 
-// declare adds k to the table of kinds.
+// declare registers a record kind. It panics if the prefix is taken or the declaration is inconsistent.
 func declare[K comparable, V Pointer](k Kind[K, V]) *Kind[K, V] {
 	if kinds[k.Prefix] != nil {
 		panic("two kinds of records have the prefix " + k.Prefix)
@@ -112,7 +114,8 @@ func traitsOf(key string) Traits {
 	return Traits{}
 }
 
-// SubjectOf returns what users call the thing that has this key, or "" if a restore can do without its latest record.
+// SubjectOf returns the name for users of the record with this key, such as "job web". It returns "" for kinds whose latest record a
+// restore does not need.
 func SubjectOf(key string) string {
 	t := traitsOf(key)
 	if t.Subject == nil {
@@ -121,7 +124,8 @@ func SubjectOf(key string) string {
 	return t.Subject(key[len(t.Prefix):])
 }
 
-// Read is like k.Decode, but returns together with an error what the unreadable record stands for, which may be nil.
+// Read decodes a record. If decoding fails, it returns the error together with the kind's placeholder for unreadable records, which may
+// be nil.
 func (k *Kind[K, V]) Read(r gossip.Record) (V, error) {
 	v, err := k.Decode(r)
 	if err != nil && k.Unreadable != nil {
@@ -130,8 +134,8 @@ func (k *Kind[K, V]) Read(r gossip.Record) (V, error) {
 	return v, err
 }
 
-// Reseal returns the version after old, the value under that key, with its sealed parts passed through seal. It returns
-// nil if that changes none, or if old is nil or removed.
+// Reseal re-encrypts the encrypted parts of a value, and returns the result as the next version of its record. It returns nil if nothing
+// changed, or if the value is nil or removed.
 func (w Writer) Reseal(key string, old Value, seal Sealer, now time.Time) (*gossip.Record, error) {
 	next, changed := kinds[PrefixOf(key)].reseal(old, seal)
 	if !changed {
@@ -155,8 +159,8 @@ func (k *Kind[K, V]) reseal(v Value, seal Sealer) (Value, bool) {
 
 var errUnknownKind = errors.New("record type is unknown to this version of orch")
 
-// Restore returns what r, a record of a backup, becomes in a new cluster, or nil if its kind is transient. Seal seals
-// with the key of that cluster, and fresh is the stamp of a record that is new there.
+// Restore converts a record from a backup for use in a new cluster. It returns nil for transient kinds. The Sealer must encrypt with the
+// new cluster's key, and the stamp is the one that new records get there.
 func Restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (Value, error) {
 	k := kinds[PrefixOf(r.Key)]
 	if k == nil {
@@ -172,6 +176,7 @@ func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (
 	if k.Restore == nil {
 		return nil, errUnknownKind
 	}
+
 	v, err := k.Decode(r)
 	if err != nil {
 		return nil, err
@@ -183,17 +188,18 @@ func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (
 		}
 		v = sealed
 	}
+
 	k.Restore(v, fresh)
 	return v, nil
 }
 
-// nameIn is the Key of kinds that have only a name after the prefix, or nothing.
+// nameIn returns the part of a key after its prefix. It serves as Kind.Key for kinds whose keys need no further parsing.
 func nameIn[K ~string](key string) (K, error) { return K(key[len(PrefixOf(key)):]), nil }
 
-// called returns the Subject of a kind whose things users call by these words and their name.
-func called(words string) func(string) string {
-	return func(name string) string { return words + " " + name }
+// called returns a Traits.Subject function that puts the noun before a record's name, as in "job web".
+func called(noun string) func(string) string {
+	return func(name string) string { return noun + " " + name }
 }
 
-// incarnationOf is the Created of kinds whose incarnations are times.
+// incarnationOf returns a record's incarnation. It serves as Traits.Created for kinds whose incarnations are timestamps.
 func incarnationOf(r gossip.Record) int64 { return int64(r.Stamp.Major) }

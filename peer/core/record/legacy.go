@@ -7,11 +7,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// This file has all that a node knows of the sentences in records of release 0.3.0 (585abb0) and earlier. The texts are literals,
-// since they must not follow a change of today's wording.
+// This file interprets the messages in records written by release 0.3.0 (585abb0) and earlier. The texts are literals, because they must
+// not change along with the current wording.
 
-// deriveKinds gives each sentence of a that has no kind the one that its words imply. Earlier releases write no kinds, and drop
-// those of a record that they write again.
+// deriveKinds fills in the assignment's missing reason kinds from the text of its messages. Older nodes do not write kinds, and drop them
+// when they rewrite a record.
 func (a *Assignment) deriveKinds() {
 	a.ReasonKind = cmp.Or(a.ReasonKind, kindOfReason(a.Reason))
 	a.AuctionKind = cmp.Or(a.AuctionKind, kindOfAuctionReason(a.AuctionReason))
@@ -58,6 +58,6 @@ func kindOfMigrationError(text string) reason.Kind {
 	return ""
 }
 
-// CausedBy reports whether the failure of the task in slot k has caused the rollback. Only the sentence says so, since release 0.3.0
-// refuses to change a job whose record has a field that it does not know.
+// CausedBy reports whether a failure of the given slot's task caused the rollback. It has to parse the message, because release 0.3.0
+// would refuse to change a job with an extra field.
 func (r *Rollback) CausedBy(k SlotKey) bool { return strings.HasPrefix(r.Why, k.String()+": ") }

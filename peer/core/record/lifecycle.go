@@ -2,8 +2,8 @@ package record
 
 import "github.com/exitae337/orchestergo/api"
 
-// A Lifecycle says what kind of job something is: how many slots it wants, and what it means that a task ends. The zero value is
-// a replicated service. Code in peer asks this value, and not the fields of a job that it follows from.
+// A Lifecycle classifies a job by how many slots it wants and by what happens when a task exits. The zero value is a replicated service.
+// Code in peer should use this type instead of the job fields from which it is derived.
 type Lifecycle struct {
 	Global    bool // one slot on each node that may run the job, in place of numbered slots
 	Batch     bool // tasks run to completion. Such a job is never updated in place: another specification is a new incarnation
@@ -14,7 +14,7 @@ type Lifecycle struct {
 	AtMostOnce bool
 }
 
-// HasOneRun reports whether l is that of a batch job without a schedule.
+// HasOneRun reports whether the job is a batch job without a schedule.
 func (l Lifecycle) HasOneRun() bool { return l.Batch && !l.Scheduled }
 
 // LifecycleOf returns the lifecycle that a specification asks for. AtMostOnce is false, since only a record can tell.
@@ -22,7 +22,7 @@ func LifecycleOf(spec *api.Job) Lifecycle {
 	return Lifecycle{Global: spec.Type == api.GlobalJob, Batch: spec.Type == api.BatchJob, Scheduled: spec.Schedule != ""}
 }
 
-// Lifecycle returns what kind of job j is. A nil job has the zero value.
+// Lifecycle returns the job's lifecycle, or the zero value for a nil job.
 func (j *Job) Lifecycle() Lifecycle {
 	if j == nil {
 		return Lifecycle{}

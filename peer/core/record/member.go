@@ -17,8 +17,8 @@ const MemberPrefix = "m/"
 // MemberKey returns the key of a member in the table.
 func MemberKey(id api.NodeID) string { return MemberPrefix + string(id) }
 
-// memberKey matches the keys of members. Every node has an Ed25519 key, and this is how libp2p writes
-// the ID of one. It reads other spellings too, but then one node could be two members.
+// memberKey matches the keys of members. It accepts only libp2p's canonical form of an Ed25519 node ID. libp2p parses other forms too,
+// but accepting them would let one node appear as two members.
 var memberKey = regexp.MustCompile(`^` + MemberPrefix + `12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$`)
 
 // parseMemberKey parses what MemberKey returns.
@@ -50,7 +50,7 @@ type Member struct {
 	GPUs   int    `json:"gpus,omitempty"` // how many GPUs the node's containers can use
 	// OtherMemory is roughly how much of the node's capacity programs outside orch take.
 	OtherMemory api.Bytes `json:"other_memory,omitempty"`
-	// BusyCPUs is roughly what is kept busy on the node without a reservation. It is 0 while bids do not count that.
+	// BusyCPUs is the approximate CPU use on the node that no reservation covers. It is 0 while bids ignore that use.
 	BusyCPUs api.CPUs `json:"busy_cpus,omitempty"`
 
 	ID      api.NodeID   `json:"-"`
@@ -87,6 +87,7 @@ func DecodeMember(r gossip.Record) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	m.OtherMemory = plausibleMemory(m.OtherMemory)
 	m.ID = id
 	m.Stamp = r.Stamp
@@ -98,8 +99,8 @@ func DecodeMember(r gossip.Record) (*Member, error) {
 	return m, nil
 }
 
-// unreadableMember returns what the key and the stamp say of a node whose record cannot be read: that it is, or was, a member, so
-// that it is still counted as one. It returns nil if the key is malformed too.
+// unreadableMember returns a placeholder for a member record that cannot be decoded, so that the node is still counted as a current or
+// removed member. It returns nil if the key is malformed too.
 func unreadableMember(r gossip.Record, _ error) *Member {
 	id, err := parseMemberKey(r.Key)
 	if err != nil {
@@ -108,8 +109,7 @@ func unreadableMember(r gossip.Record, _ error) *Member {
 	return &Member{ID: id, Name: id.Short(), Labels: map[string]string{}, Stamp: r.Stamp, Removed: r.Removed}
 }
 
-// MemberAddress returns the gossip address in a member's record r. It returns "" if the record was not found, is removed, or
-// cannot be read.
+// MemberAddress returns the gossip address from a member record. It returns "" if the record was not found, is removed, or is unreadable.
 func MemberAddress(r gossip.Record, found bool) string {
 	if !found || r.Removed {
 		return ""

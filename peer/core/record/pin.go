@@ -80,25 +80,25 @@ type LeftData struct {
 	Until   time.Time  `json:"until"`   // when the slot left the node
 }
 
-// WithoutNode returns a copy of all without the entries of that node.
-func WithoutNode(all []LeftData, node api.NodeID) []LeftData {
-	return slices.DeleteFunc(slices.Clone(all), func(l LeftData) bool { return l.Node == node })
+// WithoutNode returns a copy of the list without the given node's entries.
+func WithoutNode(entries []LeftData, node api.NodeID) []LeftData {
+	return slices.DeleteFunc(slices.Clone(entries), func(l LeftData) bool { return l.Node == node })
 }
 
-// PinMid returns the Mid part of the stamp with which a node writes the pin of slot k for its attempt of that epoch. So of two
-// pins, that of the node that ran the slot last wins. What a user writes has a higher Major, and wins over both.
+// PinMid returns the Mid part of a pin's stamp for the given slot and epoch. It sorts so that the pin of the node that ran the slot last
+// wins. A pin written by a user has a higher Major, and wins regardless.
 func PinMid(k SlotKey, epoch uint64) string { return fmt.Sprintf("%016x.%014x", k.Incarnation, epoch) }
 
-// OfIncarnation reports whether the pin was written for the job incarnation of slot k or a later one, and is not left over from a
-// removed job of that name.
+// OfIncarnation reports whether the pin was written for the slot's job incarnation or a later one, as opposed to being left over from a
+// removed job with the same name.
 func (p *Pin) OfIncarnation(k SlotKey) bool { return p.Stamp.Mid >= PinMid(k, 0) }
 
-// FencedVolumes lists the named volumes of a slot to which two instances must never write at once: those that a job with
-// on_partition "freeze" writes to.
+// FencedVolumes lists the slot's named volumes that must never have two writers. These are the writable volumes of a job with
+// on_partition "freeze".
 //
-// While the job exists, the slot's record sees to that. But if the job is removed and created again, that record is gone, and the
-// old container may live on, since its agent may be dead or out of reach. So the slot's [Pin], which outlives the job, names
-// these volumes too. Only the pinned node may start the new job's slot, until it says that the old container is gone.
+// While the job exists, the slot's assignment prevents a second writer. If the job is removed and recreated, the assignment is gone, but
+// the old container may still be running under a dead or unreachable agent. The slot's [Pin], which outlives the job, therefore lists
+// these volumes too. Only the pinned node may start the new task, until it reports that the old container is gone.
 func FencedVolumes(spec *api.Job, slot int) (names []string) {
 	if !spec.Frozen() || LifecycleOf(spec).Global {
 		return nil
@@ -112,7 +112,7 @@ func FencedVolumes(spec *api.Job, slot int) (names []string) {
 // IsPath reports whether an entry of Pin.Sources is a host path, and not the name of a volume.
 func IsPath(source string) bool { return strings.HasPrefix(source, "/") }
 
-// Holds lists the paths that tasks of spec write to and whose data only the pinned node has. The pin may be nil.
+// Holds lists the paths that the job's tasks write to and whose data exists only on the pinned node. The pin may be nil.
 func (p *Pin) Holds(spec *api.Job) []string {
 	if p == nil || p.Node == "" {
 		return nil
@@ -121,10 +121,10 @@ func (p *Pin) Holds(spec *api.Job) []string {
 	return append(dirs, p.AnonymousOf(spec)...)
 }
 
-// MovedAway lists the pinned directories that the slot now mounts as named volumes, and that have been migrated with it to the
-// node to. The pin has to follow them, since the job may mount them as directories again.
-func (p *Pin) MovedAway(spec *api.Job, slot int, to api.NodeID) (dirs []string) {
-	if p == nil || p.Node == "" || p.Node == to {
+// MovedAway lists the pinned directories that the slot now mounts as named volumes, and that have migrated with the slot to the target
+// node. The pin must follow them, because the job may mount them as directories again.
+func (p *Pin) MovedAway(spec *api.Job, slot int, target api.NodeID) (dirs []string) {
+	if p == nil || p.Node == "" || p.Node == target {
 		return nil
 	}
 	for _, v := range spec.NamedVolumes(slot) {
@@ -135,18 +135,18 @@ func (p *Pin) MovedAway(spec *api.Job, slot int, to api.NodeID) (dirs []string) 
 	return dirs
 }
 
-// Describe tells users which node has the data of a task of spec, and in which paths.
+// Describe returns a message for users that names the node with the task's data, and the paths of that data.
 func (p *Pin) Describe(spec *api.Job) *reason.Reason {
 	return reason.New(reason.HasData, cmp.Or(p.NodeName, p.Node.Short()), strings.Join(p.Holds(spec), ", "))
 }
 
-// pinWeeks is how many weeks (of the length passed to [Pin.Expire]) a pin outlives its job, unless that was a batch job, whose
-// pins go after one. Pins cannot stay for ever, since jobs with unique names come and go by the thousand.
+// pinWeeks is the number of weeks that a pin outlives its job. Pins of batch jobs expire after one week. Pins cannot be kept forever,
+// because jobs with unique names come and go by the thousand.
 const pinWeeks = 4
 
-// Expire returns the next version of the pin as its job comes and goes, or nil if nothing changes. It sets Forget once the job is
-// removed, clears it if the job exists again, and removes the pin when that time has passed or it names no data. The job j is the
-// one of that name, or nil; week is the unit of the delay. The caller has to give the result a new stamp.
+// Expire advances the pin's expiry, and returns the updated pin, or nil if nothing changes. The expiry time (Forget) is set when the job
+// is removed, and cleared if the job is recreated. The job may be nil. The week argument is the unit of the retention period. The caller
+// must give the result a new stamp.
 func (p *Pin) Expire(j *Job, week time.Duration, now time.Time) *Pin {
 	next := *p
 	exists := j != nil && !j.Removed
@@ -156,6 +156,7 @@ func (p *Pin) Expire(j *Job, week time.Duration, now time.Time) *Pin {
 	case exists:
 		next.Forget = time.Time{}
 	case p.Node == "" && len(p.Left) == 0, !p.Forget.IsZero() && now.After(p.Forget):
+		// The job is gone, and the pin either points to no data or has expired.
 		next = Pin{Removed: true, Key: p.Key, Stamp: p.Stamp}
 	case p.Forget.IsZero() && j != nil && j.Lifecycle().Batch:
 		next.Forget = now.Add(week).UTC()

@@ -18,14 +18,14 @@ const ListenWait = 30 * time.Second
 // maxListens is how many ports Assignment.Listens names at most. The lowest ones are kept.
 const maxListens = 100
 
-// ListensOn returns the value that a.Listens should have for container c of the attempt. As long as the driver does not say on
-// which ports c listens, the recorded value stays. If the driver cannot know, since c is not in the network of the services, the
-// value has the ports that the job j publishes, or names in its domains.
+// ListensOn returns the Listens value to record for the attempt's container: the TCP ports on which the task can be reached.
 func (a *Assignment) ListensOn(j *Job, c *runtime.Container) string {
 	ports := slices.Clone(c.Listens)
 	switch {
 	case c.Listens != nil:
+		// The driver has reported the ports.
 	case !c.Address.IsValid():
+		// The driver cannot see the ports of a container outside the service network. Assume the published ports and the domain ports.
 		for _, p := range c.Labels.Ports {
 			if cmp.Or(p.Protocol, "tcp") == "tcp" {
 				ports = append(ports, uint16(cmp.Or(p.Target, p.Published)))
@@ -33,12 +33,13 @@ func (a *Assignment) ListensOn(j *Job, c *runtime.Container) string {
 		}
 		ports = append(ports, j.DomainPortsOnNode(c)...)
 	case a.ContainerID == c.ID:
+		// The driver has not reported any ports, so keep the recorded value.
 		return a.Listens
 	}
 	return formatPorts(ports)
 }
 
-// formatPorts is the reverse of [ParsePorts], for the lowest maxListens of ports, which it reorders.
+// formatPorts formats ports as a sorted list such as "80 443", keeping only the lowest maxListens. It modifies the slice.
 func formatPorts(ports []uint16) string {
 	slices.Sort(ports)
 	ports = slices.Compact(ports)
@@ -49,7 +50,7 @@ func formatPorts(ports []uint16) string {
 	return strings.Join(words, " ")
 }
 
-// filterPorts returns the ports of a list such as "80 443" that keep accepts.
+// filterPorts reduces a port list such as "80 443" to the ports that pass the filter.
 func filterPorts(list string, keep func(port int) bool) string {
 	var kept []uint16
 	for _, port := range ParsePorts(list) {
@@ -60,8 +61,8 @@ func filterPorts(list string, keep func(port int) bool) string {
 	return formatPorts(kept)
 }
 
-// ParsePorts parses a list of ports such as "80 443", as in Assignment.Listens. It skips words that are no port, which a later
-// release may write.
+// ParsePorts parses a port list such as "80 443", as in Assignment.Listens. It skips other words, which a newer version of orch may
+// write.
 func ParsePorts(listens string) []int {
 	out := []int{}
 	for _, word := range strings.Fields(listens) {
@@ -72,10 +73,10 @@ func ParsePorts(listens string) []int {
 	return out
 }
 
-// MissesPorts reports whether the slot's old instance listens on a port on which this attempt does not yet. The old instance goes
-// on until then, so that no request fails. An attempt with another template may have other ports, so any open port is enough for
-// it.
+// MissesPorts reports whether the task has yet to open a port on which the slot's old instance listens. The old instance keeps running
+// until then, so that no request fails.
 func (a *Assignment) MissesPorts() bool {
+	// With sidecars, the old ports may not be the task's own. A new template may use different ports, so any open port is enough.
 	if a.Earlier == nil || a.OwnsNetwork || a.Listens != "" && a.Earlier.Hash != a.Hash {
 		return false
 	}
@@ -83,13 +84,13 @@ func (a *Assignment) MissesPorts() bool {
 	return slices.ContainsFunc(ParsePorts(a.Earlier.Listens), func(port int) bool { return !slices.Contains(open, port) })
 }
 
-// MissingPort returns a container port on which the attempt does not listen yet, although spec publishes it as one of
-// a.RequiredPorts, on which the old instance accepts connections, or a domain needs it. It returns 0 if there is none.
+// MissingPort returns a required container port that the task has not opened yet, or 0 if there is none. A port is required if the old
+// instance served it as a published port, for a domain, or for forward-auth.
 func (a *Assignment) MissingPort(spec *api.Job) int {
-	before := ParsePorts(a.RequiredPorts)
+	required := ParsePorts(a.RequiredPorts)
 	open := ParsePorts(a.Listens)
 	for _, p := range spec.Ports {
-		if IsTCP(p) && slices.Contains(before, p.Published) && !slices.Contains(open, TargetOf(p)) {
+		if IsTCP(p) && slices.Contains(required, p.Published) && !slices.Contains(open, TargetOf(p)) {
 			return TargetOf(p)
 		}
 	}
@@ -113,8 +114,8 @@ func PortsOn(ip string, ports []api.Port) []api.Port {
 	return out
 }
 
-// IngressOwners returns which job has each ingress port, that is, each port that all nodes publish. Jobs must be sorted by name.
-// If several want one port, as can happen in a partition, the oldest of those that should run has it.
+// IngressOwners maps each ingress port (a port published on all nodes) to the job that owns it. If several active jobs claim a port, as
+// can happen after a partition, the oldest wins. The jobs must be sorted by name.
 func IngressOwners(jobs []*Job) map[int]*Job {
 	out := map[int]*Job{}
 	for _, j := range jobs {
@@ -123,14 +124,14 @@ func IngressOwners(jobs []*Job) map[int]*Job {
 		}
 		for _, p := range j.Spec.Ports {
 			if old := out[p.Published]; p.Ingress() && (old == nil || j.Incarnation() < old.Incarnation()) {
-				out[p.Published] = j // jobs come by name, which decides between two of one age
+				out[p.Published] = j // among jobs of equal age, the first by name wins
 			}
 		}
 	}
 	return out
 }
 
-// HasDomainPort reports whether all nodes open that port now for a domain of j.
+// HasDomainPort reports whether the job's domains currently require the given port to be open on all nodes.
 func (j *Job) HasDomainPort(port int) bool {
 	return slices.ContainsFunc(j.Spec.Domains, j.Serves) && slices.Contains(j.Spec.DomainPorts(), port)
 }

@@ -17,15 +17,15 @@ type Preemptions struct {
 	For   string    `json:"for"` // the job for which the task was last stopped
 }
 
-// Recent returns the length of the series, or 0 if it has ended by now.
+// Recent returns the number of preemptions in the series, or 0 if the last one was so long ago that the series has ended.
 func (p Preemptions) Recent(now time.Time) int {
-	calm := maxPreemptionCalm
+	quietPeriod := maxPreemptionCalm
 	if p.Count > 1 {
 		meanGap := p.Last.Sub(p.First) / time.Duration(p.Count-1)
-		calm = min(max(2*meanGap, minPreemptionCalm), maxPreemptionCalm)
+		quietPeriod = min(max(2*meanGap, minPreemptionCalm), maxPreemptionCalm)
 	}
 
-	if now.Sub(p.Last).Abs() >= calm {
+	if now.Sub(p.Last).Abs() >= quietPeriod {
 		return 0
 	}
 	return p.Count

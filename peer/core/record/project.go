@@ -33,8 +33,8 @@ func (k ProjectKey) under(prefix string) string { return prefix + k.Project + "/
 // partition are kept. It is never changed in place.
 type ProjectRelease struct {
 	Number   int               `json:"number"`
-	Deploy   string            `json:"deploy,omitempty"`  // the deploy that has made it; "" if the jobs were found like this
-	Outcome  api.DeployOutcome `json:"outcome,omitempty"` // "" if its command has not ended it
+	Deploy   string            `json:"deploy,omitempty"`  // the deploy that created it; "" if it records jobs that already existed
+	Outcome  api.DeployOutcome `json:"outcome,omitempty"` // "" until an outcome is recorded
 	Began    time.Time         `json:"began"`
 	Deployer string            `json:"deployer,omitempty"`
 	Commit   string            `json:"commit,omitempty"`
@@ -82,8 +82,8 @@ func decodeProjectRelease(rec gossip.Record) (*ProjectRelease, error) {
 	return r, err
 }
 
-// ReleasedJob is the record of a job's specification, which all releases share that have the job like this. Those of a whole
-// project would not fit into one record.
+// ReleasedJob is a job spec stored for a release. Releases with an identical spec share the record. Specs are stored separately because a
+// whole project would not fit into one record.
 type ReleasedJob struct {
 	Spec   api.Job `json:"spec,omitzero"`    // zero in a tombstone, since variables may be secret
 	Format int     `json:"format,omitempty"` // of Spec, see [Format]
@@ -146,7 +146,7 @@ func (l *ProjectLock) Record(now time.Time) (gossip.Record, error) {
 	return Encode(ProjectLockPrefix+l.Project, l, l.Stamp, l.Removed, now)
 }
 
-// Held reports whether the deploy still has the lock l, which may be nil.
+// Held reports whether the lock is still held, that is, neither released nor expired. The lock may be nil.
 func (l *ProjectLock) Held(now time.Time) bool {
 	return l != nil && !l.Removed && now.Sub(l.SeenAt).Abs() < api.ProjectLockTime
 }

@@ -13,11 +13,11 @@ import (
 // ReceiverPrefix begins the key of every receiver of notifications. Nodes of earlier releases pass these records on, and send nothing.
 const ReceiverPrefix = "n/"
 
-// Receiver is the record of a webhook that is told of alerts. It is never changed in place.
+// Receiver is the record of a webhook that is notified of alerts. It is never changed in place.
 type Receiver struct {
 	Format api.ReceiverFormat `json:"format"`
 	Host   string             `json:"host"`          // what may be shown of the URL
-	URL    []byte             `json:"url"`           // sealed as the value of a secret with the name [ReceiverSeal] is
+	URL    []byte             `json:"url"`           // encrypted like a secret, under the name from [ReceiverSeal]
 	Off    bool               `json:"off,omitempty"` // nothing is sent to it
 
 	ClusterName string `json:"cluster_name,omitempty"` // what its messages call the cluster; may be ""
@@ -28,8 +28,8 @@ type Receiver struct {
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
-// ReceiverKind declares the records n/NAME. One that cannot be read is a receiver without a URL, which takes the
-// place of the version before: that one may be on, and this one off.
+// ReceiverKind declares the records n/NAME. An unreadable record becomes a receiver without a URL. It replaces the previous version,
+// because the unreadable write may have disabled the receiver.
 var ReceiverKind = declare(Kind[string, *Receiver]{
 	Traits: Traits{
 		Prefix: ReceiverPrefix, Subject: called("receiver"), Created: incarnationOf,
@@ -55,7 +55,7 @@ func (r *Receiver) stamp() *gossip.Stamp { return &r.Stamp }
 // ReceiverSeal returns the name under which the URL of the named receiver is sealed. No secret can have that name.
 func ReceiverSeal(name string) string { return "receiver@" + name }
 
-// SealedURL returns the URL in the form in which the cluster's secret opens it.
+// SealedURL returns the encrypted URL as a value that can be decrypted with the cluster secret.
 func (r *Receiver) SealedURL() SealedValue { return SealedValue{Sealed: r.URL} }
 
 // Record encodes the receiver for the table.
@@ -74,7 +74,7 @@ func decodeReceiver(rec gossip.Record) (*Receiver, error) {
 	return r, nil
 }
 
-// blankReceiver returns what r says of a receiver without its value being decoded, or nil if the key is malformed.
+// blankReceiver returns a receiver with only the record's metadata filled in, or nil if the key is malformed.
 func blankReceiver(r gossip.Record) *Receiver {
 	name := strings.TrimPrefix(r.Key, ReceiverPrefix)
 	if !api.ValidReceiverName(name) {

@@ -9,8 +9,8 @@ import (
 
 const requestLogKey = "request-log"
 
-// RequestLog is the record of the settings of the request log. It is no part of [DomainSettings], which clients and nodes of 0.4.0 write
-// without the fields that they do not know. It is never changed in place.
+// RequestLog is the record of the request log settings. It is separate from [DomainSettings], because clients and nodes of 0.4.0 drop
+// unknown fields when they write that record. It is never changed in place.
 type RequestLog struct {
 	api.RequestLogSettings
 
@@ -32,7 +32,7 @@ func (l *RequestLog) Record(now time.Time) (gossip.Record, error) {
 	return Encode(requestLogKey, l, l.Stamp, false, now)
 }
 
-// Settings returns the settings in l, or the default if l is nil.
+// Settings returns the stored settings, or the defaults if the record is nil.
 func (l *RequestLog) Settings() api.RequestLogSettings {
 	if l == nil {
 		return api.RequestLogSettings{Mode: api.RequestLogOn}

@@ -9,30 +9,30 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// A cluster that is restored from a backup has the jobs of the former cluster, but none of its machines. The records that said where
-// data are name a node and an engine that do not exist instead. So the tasks wait as for any node that is away, also on nodes of earlier
-// releases, until a user says where the data are now.
+// A cluster restored from a backup has the former cluster's jobs, but none of its nodes. Records of data locations point to a placeholder
+// node and engine instead. Tasks therefore wait as they would for an unreachable node, even under older versions of orch, until a user
+// specifies where the data is now.
 
-// FormerNode is the node of the data that a restored cluster waits for.
+// FormerNode is the placeholder node for data that a restored cluster is waiting for.
 const FormerNode api.NodeID = "former"
 
-// FormerEngine is the engine of these data.
+// FormerEngine is the placeholder engine for data that a restored cluster is waiting for.
 const FormerEngine = "formercluster"
 
-// Awaited reports whether v stands for a volume of the former cluster that no node has taken yet. The record may be nil.
+// Awaited reports whether the volume comes from a restored backup and no node has adopted it yet. The volume may be nil.
 func (v *Volume) Awaited() bool { return v != nil && !v.Removed && v.Key.Engine == FormerEngine }
 
-// Awaited reports whether p stands for data of the former cluster that no node has taken yet. The pin may be nil.
+// Awaited reports whether the pin comes from a restored backup and no node has adopted its data yet. The pin may be nil.
 func (p *Pin) Awaited() bool { return p != nil && p.Node == FormerNode }
 
-// AnonymousOf lists the paths in p.Anonymous that still tie a task of spec to the pinned node: spec mounts nothing there, and the task
-// has not run since the restore.
+// AnonymousOf lists the paths of the anonymous volumes from before a restore that still tie the task to the pinned node. A path stops
+// counting once the spec mounts something there, or once the task has run.
 func (p *Pin) AnonymousOf(spec *api.Job) []string {
 	if p == nil || !p.Unused {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Anonymous), func(at string) bool {
-		return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return path.Clean(v.Target) == at })
+	return slices.DeleteFunc(slices.Clone(p.Anonymous), func(target string) bool {
+		return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return path.Clean(v.Target) == target })
 	})
 }
 
@@ -41,8 +41,8 @@ const OriginKey = "origin"
 
 // Origin is the record that says from which backup a cluster was restored.
 type Origin struct {
-	// Clusters has the id of the cluster of the backup, and then those from which that was restored in turn. Their containers may still
-	// run on a machine, and write to volumes that have the names of this cluster's.
+	// Clusters lists the ID of the backed-up cluster, followed by any clusters that it was itself restored from. Their containers may
+	// still be running on a host, and writing to volumes with the same names as this cluster's volumes.
 	Clusters []string  `json:"clusters"`
 	BackupAt time.Time `json:"backup_at"` // when the backup was made
 

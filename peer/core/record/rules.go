@@ -20,7 +20,8 @@ func parentOf(key string) string {
 	return parent
 }
 
-// keeps reports whether r stays in a table that has this record of its parent, which is zero if there is none.
+// keeps reports whether a record should stay in the table. A record that depends on a parent stays only while that parent exists with the
+// same incarnation. A missing parent is passed as the zero value.
 func keeps(r, parent gossip.Record) bool {
 	t := traitsOf(r.Key)
 	if t.Parent == nil {
@@ -30,7 +31,7 @@ func keeps(r, parent gossip.Record) bool {
 	return err == nil && parent.Key != "" && incarnationOf(parent) == incarnation
 }
 
-// createdAt returns when the subject of r was created, or false if r cannot be quarantined.
+// createdAt returns when the object that a record describes was created. It returns false if the record cannot be quarantined.
 func createdAt(r gossip.Record) (int64, bool) {
 	t := traitsOf(r.Key)
 	if r.Removed || t.Created == nil {

@@ -48,7 +48,8 @@ type RunTask struct {
 	Ended Assignment   `json:"ended"` // the last record of the slot
 }
 
-// Record encodes the runs for the table. If they do not fit, it drops the oldest runs from r, and then tasks of the last one.
+// Record encodes the run history for the table. If the history is too large, it is trimmed in place: first the oldest runs are dropped,
+// and then tasks of the remaining run.
 func (r *Runs) Record(now time.Time) (gossip.Record, error) {
 	b, err := json.Marshal(r)
 	for err == nil && len(b) > gossip.MaxValue {
@@ -59,6 +60,7 @@ func (r *Runs) Record(now time.Time) (gossip.Record, error) {
 		}
 		b, err = json.Marshal(r)
 	}
+
 	if err != nil {
 		return gossip.Record{}, fmt.Errorf("encode the earlier runs of %s: %w", r.Job, err)
 	}
@@ -70,6 +72,7 @@ func decodeRuns(rec gossip.Record) (*Runs, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r.Job = job
 	r.Stamp = rec.Stamp
 	r.Removed = rec.Removed

@@ -25,8 +25,8 @@ func SecretKey(name string) string { return SecretPrefix + name }
 // The value in the table is this struct as JSON, then a newline, and then the sealed bytes of all values.
 type Secret struct {
 	UpdatedAt time.Time `json:"updated_at"`
-	// Values has the current value and then, as far as they fit into a record, earlier ones that jobs used when it was set. Tasks
-	// may still run with these, and a job is rolled back to its earlier value if the new one makes its tasks fail.
+	// Values holds the current value, followed by as many earlier values still in use as fit into the record. Tasks may still be running
+	// with those, and a job rolls back to its earlier value if the new one makes its tasks fail.
 	Values []SealedValue `json:"values"`
 	// Project is the project of the jobs that used the secret last, see [core.Core.NoteSecrets].
 	Project string `json:"project,omitempty"`
@@ -100,17 +100,17 @@ func (s *Secret) Record(now time.Time) (gossip.Record, error) {
 	return r, err
 }
 
-// RecordWith encodes s for the table, together with as many of the earlier values as fit into a record.
+// RecordWith encodes the secret for the table, together with as many of the earlier values as fit into a record.
 func (s *Secret) RecordWith(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
 	r, err := s.Record(now)
 	for _, v := range earlier {
 		if s.Value(v.Version) != nil {
 			continue // it has just been set again
 		}
-		more := *s
-		more.Values = append(slices.Clone(s.Values), v)
-		if bigger, err := more.Record(now); err == nil && len(bigger.Value) <= gossip.MaxValue {
-			s, r = &more, bigger
+		extended := *s
+		extended.Values = append(slices.Clone(s.Values), v)
+		if bigger, err := extended.Record(now); err == nil && len(bigger.Value) <= gossip.MaxValue {
+			s, r = &extended, bigger
 		}
 	}
 	return &r, err
@@ -122,6 +122,7 @@ func DecodeSecret(r gossip.Record) (*Secret, error) {
 	if err := api.CheckSecretName(name); err != nil {
 		return nil, fmt.Errorf("%.80q is not the key of a secret", r.Key)
 	}
+
 	s := &Secret{}
 	head, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
 	err := wire.Unmarshal(head, s)
@@ -133,12 +134,14 @@ func DecodeSecret(r gossip.Record) (*Secret, error) {
 		}
 		v.Sealed, sealed = sealed[:v.Length:v.Length], sealed[v.Length:]
 	}
+
 	if err == nil && len(s.Values) == 0 && !r.Removed {
 		err = errors.New("secret has no value")
 	}
 	if err != nil && !r.Removed {
 		return nil, fmt.Errorf("decode %s: %w", r.Key, err)
 	}
+
 	s.Name = name
 	s.Stamp = r.Stamp
 	s.Removed = r.Removed

@@ -19,7 +19,7 @@ const DeployedPrefix = "f/"
 // DeployedKey names one value that a project has deployed for a secret.
 type DeployedKey struct{ Project, Secret, Version string }
 
-// DeployedKeyOf returns the key that the value of f, a file of spec, has if it was deployed.
+// DeployedKeyOf returns the key under which a deploy would have stored the value of one of the spec's secret files.
 func DeployedKeyOf(spec *api.Job, f api.SecretFile) DeployedKey {
 	return DeployedKey{spec.Project(), f.Secret, f.Version}
 }
@@ -37,8 +37,8 @@ func parseDeployedKey(key string) (DeployedKey, error) {
 	return DeployedKey{parts[0], parts[1], parts[2]}, nil
 }
 
-// Deployed is the record of a value that a deploy has sent for a secret. A job of its project that names its version keeps it, and does
-// not follow the secret, until a user sets the secret directly. A Deployed is never changed in place.
+// Deployed is the record of a secret value sent by a deploy. A job of the project that refers to this version stays pinned to it until a
+// user sets the secret directly. A Deployed is never changed in place.
 //
 // The value in the table is this struct as JSON, then a newline, and then the sealed bytes.
 type Deployed struct {
@@ -66,7 +66,7 @@ var DeployedKind = declare(Kind[DeployedKey, *Deployed]{
 
 func (d *Deployed) stamp() *gossip.Stamp { return &d.Stamp }
 
-// Tombstone returns the removal of d by w, which has no value.
+// Tombstone returns the record that removes the deployed value. It does not contain the value.
 func (d *Deployed) Tombstone(w Writer) *Deployed {
 	return &Deployed{Key: d.Key, Stamp: w.Removal(d.Stamp), Removed: true}
 }
@@ -84,10 +84,12 @@ func DecodeDeployed(r gossip.Record) (*Deployed, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d := &Deployed{Key: key, Stamp: r.Stamp, Removed: r.Removed}
 	if r.Removed {
 		return d, nil
 	}
+
 	head, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
 	if err := wire.Unmarshal(head, d); err != nil {
 		return nil, fmt.Errorf("decode %.200q: %w", r.Key, err)
@@ -95,12 +97,13 @@ func DecodeDeployed(r gossip.Record) (*Deployed, error) {
 	if len(sealed) == 0 || d.Value.Length != len(sealed) || d.Value.Version != key.Version {
 		return nil, fmt.Errorf("decode %.200q: value is truncated or has the wrong version", r.Key)
 	}
+
 	d.Value.Sealed = sealed
 	return d, nil
 }
 
-// LastSet returns when a user last set the secret directly, and not by a deploy. It is zero if none has, or if s is nil. Each such write
-// raises it, whatever the clocks say.
+// LastSet returns when a user last set the secret directly, rather than through a deploy. It is zero if that never happened or the secret
+// is nil. Every direct write increases it, regardless of clock skew.
 func (s *Secret) LastSet() time.Time {
 	switch {
 	case s == nil:
@@ -111,5 +114,5 @@ func (s *Secret) LastSet() time.Time {
 	return s.UpdatedAt
 }
 
-// Overrides reports whether a user has set the secret directly since d was sent. The secret may be nil.
+// Overrides reports whether a user has set the secret directly since the value was deployed. The secret may be nil.
 func (s *Secret) Overrides(d *Deployed) bool { return s.LastSet().After(d.After) }

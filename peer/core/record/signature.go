@@ -12,8 +12,8 @@ import (
 // name in it unless it is signed too.
 const signedBy = `{"by":"`
 
-// Sign returns r with the name of the API token with which a user writes it at the beginning of its value. This is for the audit
-// trail, not cryptography. It returns r unchanged if the name is "" or does not fit. Jobs use [SignatureOf] instead.
+// Sign inserts the name of the writing API token as the first JSON field of the record's value. This is for the audit trail, and is not
+// cryptographic. The record is returned unchanged if the name is empty or does not fit. Jobs use [SignatureOf] instead.
 func Sign(r gossip.Record, token string) gossip.Record {
 	rest, ok := bytes.CutPrefix(r.Value, []byte("{"))
 	if token == "" || !ok || len(r.Value)+len(signedBy)+len(token)+len(`",`) > gossip.MaxValue {
@@ -23,7 +23,7 @@ func Sign(r gossip.Record, token string) gossip.Record {
 	return r
 }
 
-// SignerOf returns the name of the token that [Sign] has put into r, or "".
+// SignerOf returns the token name that [Sign] added to the record, or "".
 func SignerOf(r gossip.Record) string {
 	rest, ok := bytes.CutPrefix(r.Value, []byte(signedBy))
 	name, _, _ := bytes.Cut(rest, []byte(`"`))

@@ -24,47 +24,48 @@ func (w Writer) First(incarnation uint64) gossip.Stamp {
 	return gossip.Stamp{Major: incarnation, Minor: 1, Writer: string(w)}
 }
 
-// Next returns the stamp of the version that follows old.
+// Next returns the stamp for the version after the given one.
 func (w Writer) Next(old gossip.Stamp) gossip.Stamp {
 	old.Minor, old.Writer = old.Minor+1, string(w)
 	return old
 }
 
-// Removal returns the stamp of the removal that follows the version old.
+// Removal returns the stamp for a tombstone that follows the given version.
 func (w Writer) Removal(old gossip.Stamp) gossip.Stamp {
 	old.Mid = RemovedMid
 	return w.Next(old)
 }
 
-// overruled is more incarnations of a replica than a primary can begin while it is cut off. Each takes a removal by a user and a round of
-// replication, and a node that has been away for long gets none. Package volumes has these times, and tests the bound.
+// overruled exceeds the number of incarnations of a copy that a partitioned primary can create. Each needs a removal by a user and a
+// round of replication, and a node that has been unreachable for long gets no new copy. Package volumes defines these times and tests the
+// bound.
 const overruled = 1000
 
-// Overruling returns s raised above all that a node can write to the same incarnation without knowing of it, however
-// many versions that makes, and even if it removes the record and begins the incarnations that follow it directly.
+// Overruling raises a stamp so far that it wins over anything a partitioned node can write to the same record. That includes any number
+// of new versions, a removal, and the incarnations that directly follow a removal.
 func Overruling(s gossip.Stamp) gossip.Stamp {
 	s.Major += overruled
 	return s
 }
 
-// WriterID returns the id of the node that wrote the record with stamp s.
+// WriterID returns the ID of the node that wrote the stamp.
 func WriterID(s gossip.Stamp) api.NodeID {
 	id, _, _ := strings.Cut(strings.TrimPrefix(s.Writer, AutoWriter), ".") // a writer is ID.BOOT
 	return api.NodeID(id)
 }
 
-// Supersedes reports whether a record with stamp s wins over old, which may be nil.
+// Supersedes reports whether a record with the given stamp wins over the old record, which may be nil.
 func Supersedes[V Pointer](s gossip.Stamp, old V) bool {
 	var none V
 	return old == none || s.Compare(*old.stamp()) > 0
 }
 
-// NextIncarnation returns the number of an incarnation that begins at that time, in Unix ms. It is raised above that of
-// old, the last record of the same key or nil, whose writer's clock may have been ahead.
-func NextIncarnation[V Pointer](at int64, old V) uint64 {
+// NextIncarnation returns the number for a new incarnation, which is normally its creation time in Unix ms. The number is raised if
+// necessary to exceed the old record's, whose writer may have had a fast clock. The old record may be nil.
+func NextIncarnation[V Pointer](createdAt int64, old V) uint64 {
 	var none V
 	if old == none {
-		return uint64(at)
+		return uint64(createdAt)
 	}
-	return max(uint64(at), old.stamp().Major+1)
+	return max(uint64(createdAt), old.stamp().Major+1)
 }

@@ -29,8 +29,8 @@ type Token struct {
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
-// TokenKind declares the records t/NAME. One that cannot be read replaces the version before all the same, since
-// that may allow what the new one forbids. The token does not work then.
+// TokenKind declares the records t/NAME. An unreadable record disables the token, because the previous version may allow something that
+// the new one forbids.
 var TokenKind = declare(Kind[string, *Token]{
 	Traits:     Traits{Prefix: TokenPrefix, Subject: called("API token"), Created: incarnationOf},
 	Key:        nameIn[string],
@@ -65,7 +65,7 @@ func DecodeToken(r gossip.Record) (*Token, error) {
 	return t, nil
 }
 
-// blankToken returns what r says of a token without its value being decoded, or nil if the key is malformed.
+// blankToken returns a token with only the record's metadata filled in, or nil if the key is malformed.
 func blankToken(r gossip.Record) *Token {
 	name := strings.TrimPrefix(r.Key, TokenPrefix)
 	if !api.ValidTokenName(name) {

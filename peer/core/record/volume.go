@@ -39,13 +39,13 @@ func ValidEngine(s string) bool {
 	})
 }
 
-// GivenUp is the Volume.Priority of a volume on which no task may start: a replica, or a volume that a user does not want to wait
+// GivenUp is the Volume.Priority of a volume on which no task may start: a copy, or a volume that a user does not want to wait
 // for.
 const GivenUp = -1
 
-// Volume is a volume record: it says that one engine has a named volume, as the primary or as a replica. A node writes it before
-// it starts the first task that mounts the volume there. Of the records of one name, tasks use one, the primary: that which a
-// user or a failover chose last or, as after a partition in which both sides made the volume, the oldest.
+// Volume records that one engine has a named volume, either as the primary or as a copy. A node writes the record before it starts the
+// first task that mounts the volume there. Tasks use only the primary, which is the volume most recently chosen by a user or a failover.
+// If none was chosen, as when both sides of a partition created the volume, the oldest is the primary.
 //
 // The fields that make up its role change only by the transitions of [VolumeRole].
 type Volume struct {
@@ -55,30 +55,30 @@ type Volume struct {
 	Priority int `json:"chosen,omitempty"`
 	// MayBeEmpty says that a user chose this engine: if it has no such volume, the next task starts with an empty one.
 	MayBeEmpty bool `json:"empty,omitempty"`
-	Shared     bool `json:"shared,omitempty"` // the data are on network storage, and tie no task to this engine
-	// Unused says that no task has started with the volume yet or, of a removed volume, that no task used it by then.
+	Shared     bool `json:"shared,omitempty"` // the data is on network storage, and tie no task to this engine
+	// Unused is set until a task starts with the volume. In a tombstone, it means that no task was using the volume when it was removed.
 	Unused bool `json:"unused,omitempty"`
 	Filling
 	// LeftAt is when the tasks were moved away from this volume. It is zero if they use it, or never did.
 	LeftAt time.Time `json:"until,omitzero"`
-	// Incarnation is the number that the engine has stored with the volume, which tells it from others of that name. It is 0 if
-	// orch did not make the volume, or if the volume is removed and deleted.
+	// Incarnation is a number stored with the volume on the engine, which distinguishes it from other volumes of the same name. It is 0
+	// if orch did not create the volume, or if the volume has been removed and its data deleted.
 	Incarnation int64 `json:"made,omitempty"`
 
-	// Replica says that this volume is a replica, which the primary's node keeps up to date. Priority is [GivenUp] then, so that
-	// nodes of version 0.2.0, which know no replicas, start no task on it either.
+	// Replica says that this volume is a copy, which the primary's node keeps up to date. Priority is [GivenUp] then, so that
+	// nodes of version 0.2.0, which know no copies, start no task on it either.
 	Replica bool `json:"copy,omitempty"`
-	// SnapshotTime is the instant whose data a replica has, as its node recorded when the primary was away. It is zero if that is
-	// not known, or the replica is incomplete.
+	// SnapshotTime is the time of a copy's data, as recorded by its node while the primary was unreachable. It is zero if the time is
+	// unknown or the copy is incomplete.
 	SnapshotTime time.Time `json:"shows,omitzero"`
-	// Damaged says that files of a replica were missing or differed from their checksums when SnapshotTime was recorded.
+	// Damaged says that files of a copy were missing or differed from their checksums when SnapshotTime was recorded.
 	Damaged bool `json:"damaged,omitempty"`
-	// Refusal says why the node of a replica could run none of its tasks when a failover was due.
+	// Refusal says why the node of a copy could run none of its tasks when a failover was due.
 	Refusal string `json:"refusal,omitempty"`
 
-	// MigrateTo is the node to which a user moves the volume's tasks. This volume stays the primary until its data are there too.
+	// MigrateTo is the node to which a user moves the volume's tasks. This volume stays the primary until its data is there too.
 	MigrateTo api.NodeID `json:"to,omitempty"`
-	// AcceptDamaged says that the user was told that the replica on MigrateTo is damaged, and wants it if there is no other
+	// AcceptDamaged says that the user was told that the copy on MigrateTo is damaged, and wants it if there is no other
 	// source.
 	AcceptDamaged bool `json:"to_damaged,omitempty"`
 	// MigrationError says why this primary keeps failing to migrate, for jobs that have no task on its node.
@@ -86,34 +86,32 @@ type Volume struct {
 
 	// Quorum says who votes on a failover of this primary. It is nil if there is no automatic failover.
 	Quorum *Quorum `json:"guard,omitempty"`
-	// AwaitsDemotion says that the tasks have gone on with a replica, and this former primary has yet to become a replica itself,
-	// see [action.Demote].
+	// AwaitsDemotion is set on a former primary whose tasks have moved to a copy, until it becomes a copy itself. See [action.Demote].
 	AwaitsDemotion bool `json:"ahead,omitempty"`
-	// Diverged says that this replica was the primary until a failover, and may have writes that the new primary lacks.
+	// Diverged says that this copy was the primary until a failover, and may have writes that the new primary lacks.
 	Diverged bool `json:"later,omitempty"`
-	// Failover says how this volume was promoted from a replica. It is nil if it was not.
+	// Failover says how this volume was promoted from a copy. It is nil if it was not.
 	Failover *Failover `json:"came,omitempty"`
 
-	// Demand says which replicas the volume is to have. Only a primary with replicas records it, and the next two fields.
+	// Demand describes the copies that the volume should have. Only a primary with copies records this field and the next two.
 	Demand *ReplicaDemand `json:"asked,omitempty"`
-	Mounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no replica has
+	Mounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
 	Lost   bool           `json:"lost,omitempty"`   // the primary's engine does not have the volume any more
 
 	// Fault tells users what the volume's node keeps failing to do with it, see [volumes.Manager.NoteFault].
 	Fault string `json:"fault,omitempty"`
 
-	// Aside is set if orch made this volume to preserve data of another one that would have been overwritten.
+	// Aside is set if orch created this volume to preserve data of another one that would have been overwritten.
 	Aside *Aside `json:"aside,omitempty"`
-	// Unfinished says of a removed volume that no user asked for the loss of its data, as when orch made it in vain. Its node
-	// sets complete data aside.
+	// Unfinished marks a removed volume whose data no user asked to delete, such as one that orch created but did not need. If the data
+	// is complete, the node preserves it in a separate volume.
 	Unfinished bool `json:"unfinished,omitempty"`
 
 	Project string `json:"project,omitempty"` // the project of the job that used the volume first, see package rights
 	// Origin is one of the origins of [api.VolumeCopy], or "" if it is unknown. Earlier releases drop it when they write a record, so
 	// read it with [OriginOf].
 	Origin string `json:"origin,omitempty"`
-	// ForReaders says that the volume was created empty for tasks that only read it, and that it does not bind. See
-	// [Volume.IsPlaceholder].
+	// ForReaders is set if the volume was created empty for read-only tasks that are not tied to it. See [Volume.IsPlaceholder].
 	ForReaders bool `json:"for_readers,omitempty"`
 
 	// Driver and Options are what the volume was created with. Earlier releases do not record them, and then Driver is "".
@@ -121,7 +119,7 @@ type Volume struct {
 	Options map[string]string `json:"options,omitempty"`
 
 	Key     VolumeKey    `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // Major is when the volume was made on this engine, in Unix ms; a failover raises it, see [Overruling]
+	Stamp   gossip.Stamp `json:"-"` // Major is the creation time on this engine, in Unix ms; a failover raises it, see [Overruling]
 	Removed bool         `json:"-"`
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
@@ -142,8 +140,8 @@ var VolumeKind = declare(Kind[VolumeKey, *Volume]{
 
 func (v *Volume) stamp() *gossip.Stamp { return &v.Stamp }
 
-// Failover says of a primary volume that it was promoted from a replica, and whose place it took. Users are told that, since
-// writes may have been lost.
+// Failover records that a primary was promoted from a copy, and which primary it replaced. It is shown to users, because writes may have
+// been lost.
 type Failover struct {
 	Engine       string     `json:"engine"`       // the engine of the old primary
 	Node         api.NodeID `json:"node"`         // the node of the old primary
@@ -154,13 +152,12 @@ type Failover struct {
 	Of           int        `json:"of,omitempty"` // how many voters there were
 }
 
-// Aside says of a volume that it preserves data of another one. Data that would be overwritten, such as diverged ones, are set
-// aside unless they are known to exist elsewhere: they get a volume of their own on the node that has them, which only a user
-// removes.
+// Aside marks a volume that preserves data from another volume. Data that would be overwritten, such as diverged writes, is set aside
+// unless it is known to exist elsewhere. It moves to a new volume on the same node, which only a user can remove.
 type Aside struct {
-	Volume string `json:"volume"`           // the name of the volume that the data come from
-	Why    string `json:"why"`              // which data these are, as a sentence for users
-	Filled bool   `json:"filled,omitempty"` // the data have arrived; until then they are still where they were
+	Volume string `json:"volume"`           // the name of the volume that the data comes from
+	Why    string `json:"why"`              // a description of the data for users
+	Filled bool   `json:"filled,omitempty"` // the data has arrived; until then it is still in its old place
 }
 
 // VolumeGroup is a set of slots and the named volumes that they mount, which are migrated, replicated and failed over together.
@@ -182,7 +179,7 @@ func PrimaryFirst(a, b *Volume) int {
 }
 
 // PrimaryOf returns the primary among the records of one volume name, which must be sorted by [PrimaryFirst]. It returns nil if
-// all are given up, replicas, or on network storage.
+// all are given up, copies, or on network storage.
 func PrimaryOf(records []*Volume) *Volume {
 	if len(records) == 0 || records[0].IsGivenUp() {
 		return nil
@@ -194,7 +191,7 @@ func PrimaryOf(records []*Volume) *Volume {
 	return records[at]
 }
 
-// LacksPrimary reports whether a volume has replicas, but no primary that its tasks still use. The records are those of one name,
+// LacksPrimary reports whether a volume has copies, but no primary that its tasks still use. The records are those of one name,
 // sorted by [PrimaryFirst].
 func LacksPrimary(records []*Volume) bool {
 	primary := PrimaryOf(records)
@@ -202,29 +199,33 @@ func LacksPrimary(records []*Volume) bool {
 	return lacks && slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
 }
 
-// MayHaveLateWrites reports whether v was the primary until a failover, and has not yet set aside what the new primary lacks. For a
-// replica, snapshot is the time that its node reports, or nil if that is not known.
+// MayHaveLateWrites reports whether the volume was the primary until a failover, and may still contain writes that the new primary lacks.
+// If the volume is now a copy, pass the snapshot time that its node reports, or nil if it is unknown.
 func (v *Volume) MayHaveLateWrites(snapshot *time.Time) bool {
 	if v.Role() == RoleDemoting {
+		// A migration records the last snapshot that was sent. A failover leaves the time zero.
 		return v.SnapshotTime.IsZero()
 	}
+
+	// The late writes are set aside when the copy is first updated from the new primary.
 	return v.Role() == RoleDiverged && snapshot != nil && !snapshot.After(v.LeftAt)
 }
 
-// WhyAside tells users which data v preserves; v.Aside must be set. Filled says that the data are known to have arrived in v.
-func (v *Volume) WhyAside(filled bool) *reason.Reason {
-	if filled {
+// WhyAside returns a message for users that describes the data preserved in this volume, and whether the data has arrived yet. The Aside
+// field must be set.
+func (v *Volume) WhyAside(hasArrived bool) *reason.Reason {
+	if hasArrived {
 		return reason.New(reason.SetAside, v.Aside.Why)
 	}
 	return reason.New(reason.ToSetAside, v.Aside.Why)
 }
 
-// WhyGone tells users that set-aside data are missing on the named node; v.Aside must be set. Known says that the engine still
-// knows the volume, and only its directory is missing.
-func (v *Volume) WhyGone(node string, known bool) *reason.Reason {
+// WhyGone returns a message for users that the data preserved in this volume is missing from the node. Set engineHasVolume if only the
+// volume's directory is missing. The Aside field must be set.
+func (v *Volume) WhyGone(node string, engineHasVolume bool) *reason.Reason {
 	dir := (api.Volume{Type: "volume", Options: v.Options}).Directory()
 	switch {
-	case known:
+	case engineHasVolume:
 		return reason.New(reason.AsideNoDisk, v.Aside.Why)
 	case dir != "":
 		return reason.New(reason.AsideInDir, dir, v.Key.Name, node)
@@ -232,22 +233,21 @@ func (v *Volume) WhyGone(node string, known bool) *reason.Reason {
 	return reason.New(reason.AsideGone, v.Key.Name, node)
 }
 
-// Remove returns the next version of the volume record v, which marks it as removed.
+// Remove returns the tombstone of a volume record.
 func (w Writer) Remove(v *Volume) *Volume {
 	next := *v
 	next.Removed, next.Stamp = true, w.Removal(v.Stamp)
 	return &next
 }
 
-// Withdraw is like [Writer.Remove], for a volume whose data no user has given up, see [Volume.Unfinished].
+// Withdraw is like [Writer.Remove], for a volume whose data no user asked to delete. See [Volume.Unfinished].
 func (w Writer) Withdraw(v *Volume) *Volume {
 	next := w.Remove(v)
 	next.Unfinished = true
 	return next
 }
 
-// Deleted returns the next version of the volume record v, which says that it is removed and that its engine has deleted the
-// data.
+// Deleted returns a tombstone that also records that the engine has deleted the volume's data.
 func (w Writer) Deleted(v *Volume) *Volume {
 	next := w.Remove(v)
 	next.Incarnation = 0
@@ -283,11 +283,11 @@ func DecodeVolume(r gossip.Record) (*Volume, error) {
 	return v, err
 }
 
-// Filling is the part of a [Volume] that says how far it was filled from a backup. It is zero once a job of FillFor has run with it.
+// Filling tracks the progress of filling a [Volume] from a backup. It is cleared once a job listed in FillFor has run with the volume.
 type Filling struct {
 	// TakenEmpty says that the volume had no data when it took the place of an awaited or lost one, see [Volume.Awaited].
 	TakenEmpty bool `json:"taken_empty,omitempty"`
-	// FillFor has the jobs that mounted the volume then. They do not start while it is empty. A job made later may fill it.
+	// FillFor lists the jobs that mounted the volume at that time. They do not start while it is empty. A job created later may fill it.
 	FillFor []string `json:"fill_for,omitempty"`
 	// Filler is a job that has begun to fill it and has not succeeded, or "". It stays when that job is removed.
 	Filler string `json:"filler,omitempty"`

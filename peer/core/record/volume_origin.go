@@ -7,12 +7,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// OriginOf returns the origin of a volume from all of its records, or "" if none knows it. Adoption outweighs the other origins,
-// because it keeps the data.
+// OriginOf determines a volume's origin from all its records, or returns "" if it is unknown. "Adopted" takes precedence over other
+// origins, because the data of adopted volumes is kept.
 func OriginOf(records []*Volume) (origin string) {
 	createdByOrch := slices.ContainsFunc(records, func(v *Volume) bool { return v.Incarnation != 0 })
 	for _, v := range records {
-		unlabelledPlugin := v.Shared && createdByOrch // only the engine that created a network volume has its label
+		// A network volume has orch's label only on the engine that created it, so it merely looks adopted on the others.
+		unlabelledPlugin := v.Shared && createdByOrch
 		if v.Origin == api.OriginAdopted || v.existedBefore() && !unlabelledPlugin {
 			return api.OriginAdopted
 		}
@@ -21,13 +22,13 @@ func OriginOf(records []*Volume) (origin string) {
 	return origin
 }
 
-// existedBefore reports whether the engine has the volume v, and orch did not create it there. The record of a replica does not tell,
-// since it can precede the volume.
+// existedBefore reports whether the volume exists on its engine without having been created by orch. It is false for a copy, whose record
+// can be written before the volume exists.
 func (v *Volume) existedBefore() bool {
 	return v.Incarnation == 0 && !v.MayBeEmpty && !v.Replica && !v.Awaited()
 }
 
-// Inherit gives v the project and the origin that the other records of its name have, so that these outlast any one record.
+// Inherit copies the project and origin from the volume's other records, so that this information survives the removal of any one record.
 func (v *Volume) Inherit(records []*Volume) {
 	for _, other := range records {
 		v.Project = cmp.Or(v.Project, other.Project)

@@ -20,22 +20,22 @@ import "time"
 //	Writer.Remove   any                       removed
 //	Writer.Restore  removed                   the role before
 //
-// A transition does not check the role that it starts from, since earlier releases write records too. The methods of
-// Volume change it in place: call them on a copy, and give that a new stamp.
+// A transition does not check the starting role, because older nodes write records too. The methods modify the Volume in place, so call
+// them on a clone of the record and give the clone a new stamp.
 type VolumeRole string
 
 // The roles of a volume. A record whose fields fit several has the first of them.
 const (
 	RoleRemoved  VolumeRole = "removed"  // the record is removed, or there is none
-	RoleDiverged VolumeRole = "diverged" // a replica that may have writes which the primary lacks
+	RoleDiverged VolumeRole = "diverged" // a copy that may have writes which the primary lacks
 	RoleReplica  VolumeRole = "replica"  // the primary's node keeps it up to date
-	RoleDemoting VolumeRole = "demoting" // a former primary that has yet to become a replica
+	RoleDemoting VolumeRole = "demoting" // a former primary that has yet to become a copy
 	RoleLeft     VolumeRole = "left"     // a former primary whose tasks were moved away
 	RoleGivenUp  VolumeRole = "given up" // a user does not want to wait for it
 	RolePrimary  VolumeRole = "primary"  // it claims the tasks; [PrimaryOf] says which record of a name has them
 )
 
-// Role returns the role of v, which may be nil.
+// Role returns the role of the volume, which may be nil.
 func (v *Volume) Role() VolumeRole {
 	switch {
 	case v == nil || v.Removed:
@@ -54,36 +54,36 @@ func (v *Volume) Role() VolumeRole {
 	return RolePrimary
 }
 
-// Exists reports whether v is neither nil nor removed.
+// Exists reports whether the volume is neither nil nor removed.
 func (v *Volume) Exists() bool { return v.Role() != RoleRemoved }
 
-// IsReplica reports whether v exists and is a replica, diverged or not.
+// IsReplica reports whether the volume exists and is a copy, diverged or not.
 func (v *Volume) IsReplica() bool {
 	role := v.Role()
 	return role == RoleReplica || role == RoleDiverged
 }
 
-// IsOriginal reports whether v exists and is no replica.
+// IsOriginal reports whether the volume exists and is not a copy.
 func (v *Volume) IsOriginal() bool { return v.Exists() && !v.IsReplica() }
 
-// IsPlaceholder reports whether v exists only so that a reader, such as a global job, has something to mount on this engine. No task
-// has written to it, so it neither stands in for a primary nor keeps a replica away.
+// IsPlaceholder reports whether the volume exists only to give a reader, such as a global job, something to mount on this engine. No task
+// has written to it, so it does not count as a primary and does not prevent a copy on the engine.
 func (v *Volume) IsPlaceholder() bool { return v.IsOriginal() && v.ForReaders && v.Unused }
 
-// IsOutdated reports whether v is an original that tasks have left, or that a user has given up.
+// IsOutdated reports whether the volume is a former primary that tasks have left or a user has given up. It is false for copies.
 func (v *Volume) IsOutdated() bool { return v.IsOriginal() && (v.WasLeft() || v.IsGivenUp()) }
 
-// WasLeft reports whether tasks were moved away from v, whatever role it has had since.
+// WasLeft reports whether tasks were moved away from the volume, regardless of its current role.
 func (v *Volume) WasLeft() bool { return !v.LeftAt.IsZero() }
 
-// IsGivenUp reports whether no task may start on v. That holds for replicas too.
+// IsGivenUp reports whether no task may start on the volume. This is also true of copies.
 func (v *Volume) IsGivenUp() bool { return v.Priority == GivenUp }
 
-// IsSettled reports whether tasks have to take v as it is: they may neither start without it nor make it anew.
+// IsSettled reports whether tasks must use the volume as it is. They may neither start without it nor recreate it.
 func (v *Volume) IsSettled() bool { return !v.MayBeEmpty && !v.IsGivenUp() }
 
-// Promote makes v the primary with that priority, and clears what its earlier roles have recorded. Until
-// [Volume.MarkPresent], a task starts with an empty volume if the engine has none.
+// Promote makes the volume the primary with the given priority, and clears the state of its earlier roles. Until [Volume.MarkPresent] is
+// called, a task starts with an empty volume if the engine has none.
 func (v *Volume) Promote(priority int) {
 	v.Priority = priority
 	v.MayBeEmpty = true
@@ -106,53 +106,53 @@ func (v *Volume) Promote(priority int) {
 	v.Demand = nil
 }
 
-// Outrank gives v the priority next above that of other, which may be v itself.
+// Outrank sets the volume's priority to one above the other volume's. Both may be the same record.
 func (v *Volume) Outrank(other *Volume) { v.Priority = other.Priority + 1 }
 
-// Succeed gives v, which replaces the record old of the same engine, the priority of old, unless that was given up.
-// The demand for replicas passes on too.
+// Succeed takes over the priority and the requested copies from the record that this one replaces on the same engine. If the old volume
+// was given up, the priority becomes 0.
 func (v *Volume) Succeed(old *Volume) {
 	v.Priority = max(old.Priority, 0)
 	v.Demand = old.Demand
 }
 
-// Leave records that the tasks were moved away from v at that time, and clears what only a primary records of its data.
-func (v *Volume) Leave(at time.Time) {
-	v.LeftAt = at
+// Leave records when tasks were moved away from the volume, and clears the fields that only a primary uses.
+func (v *Volume) Leave(leftAt time.Time) {
+	v.LeftAt = leftAt
 	v.SnapshotTime = time.Time{}
 	v.Lost = false
 	v.Mounts = nil
 	v.Demand = nil
 }
 
-// Reinstate records that tasks use v again, since its successor is gone.
+// Reinstate records that tasks use the volume again, because its successor is gone.
 func (v *Volume) Reinstate() {
 	v.LeftAt = time.Time{}
 	v.AwaitsDemotion = false
 }
 
-// GiveUp records that no task may start on v.
+// GiveUp records that no task may start on the volume.
 func (v *Volume) GiveUp() { v.Priority = GivenUp }
 
-// BeginDemotion records that the former primary v is to become a replica. Sent is the time of the last snapshot that
-// it has sent in a migration, or zero after a failover.
-func (v *Volume) BeginDemotion(sent time.Time) {
+// BeginDemotion marks a former primary to be converted to a copy. Pass the time of the last snapshot that it sent during a migration, or
+// zero after a failover.
+func (v *Volume) BeginDemotion(lastSnapshot time.Time) {
 	v.AwaitsDemotion = true
-	v.SnapshotTime = sent
+	v.SnapshotTime = lastSnapshot
 }
 
-// EndDemotion records that v awaits no demotion any more, whether or not it has become a replica. If it has, it is
-// diverged unless it had sent all its writes to the new primary.
+// EndDemotion ends the conversion of a former primary, whether or not it became a copy. A copy is marked as diverged unless all its
+// writes had been sent to the new primary.
 func (v *Volume) EndDemotion(sentAll bool) {
 	v.AwaitsDemotion = false
 	v.SnapshotTime = time.Time{}
 	v.Diverged = v.Replica && !sentAll
 	if v.Replica && v.Incarnation == 0 {
-		v.Incarnation = int64(v.Stamp.Major) // so that the replica can be deleted, though orch did not make the volume
+		v.Incarnation = int64(v.Stamp.Major) // so that the copy can be deleted, though orch did not create the volume
 	}
 }
 
-// BecomeReplica makes a replica of v, a new record or a former primary.
+// BecomeReplica turns a new record or a former primary into a copy.
 func (v *Volume) BecomeReplica() {
 	v.Replica = true
 	v.Priority = GivenUp
@@ -162,13 +162,13 @@ func (v *Volume) BecomeReplica() {
 	v.Quorum = nil
 }
 
-// AdoptReplica makes the new record v that of a replica which a former cluster has left on the engine.
+// AdoptReplica marks a new record as describing a copy that a former cluster left on the engine.
 func (v *Volume) AdoptReplica() {
 	v.Replica = true
 	v.Priority = GivenUp
 }
 
-// UndoReplica turns v back into the volume whose data it still has. It stays given up.
+// UndoReplica turns a copy back into the ordinary volume whose data it still has. Tasks still may not start on it.
 func (v *Volume) UndoReplica() {
 	v.Replica = false
 	v.Unused = false
@@ -178,20 +178,22 @@ func (v *Volume) UndoReplica() {
 // MarkPresent records that the engine has the volume, so that no task may start with an empty one in its place.
 func (v *Volume) MarkPresent() { v.MayBeEmpty = false }
 
-// MarkUnused records that no task has started with v or, if it is removed, that none was using it.
+// MarkUnused records that no task has started with the volume or, for a removed volume, that no task was using it.
 func (v *Volume) MarkUnused() { v.Unused = true }
 
-// MarkUsed records that v may have data, and so has to outlast a task that fails to start.
+// MarkUsed records that the volume may contain data, so it must be kept even if a task fails to start.
 func (v *Volume) MarkUsed() {
 	v.Unused = false
 	v.ForReaders = false
 }
 
-// Restore returns the version of the removed volume record v that undoes the removal.
+// Restore returns a record that undoes the removal of a volume.
 func (w Writer) Restore(v *Volume) *Volume {
 	next := *v
 	next.Removed = false
 	next.Unfinished = false
+
+	// Only a new incarnation can win over a tombstone.
 	next.Stamp = w.First(v.Stamp.Major + 1)
 	return &next
 }
