@@ -13,7 +13,7 @@ func (x *Index) Certificate(name string) *record.Certificate {
 	return nil
 }
 
-// DomainPortOwner returns the oldest running job for whose domains all nodes open that port, or nil.
+// DomainPortOwner returns the oldest job whose domains require the given port to be open on all nodes, or nil.
 func (x *Index) DomainPortOwner(port int) (owner *record.Job) {
 	if port != api.HTTPPort && port != api.HTTPSPort {
 		return nil

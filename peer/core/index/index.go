@@ -14,50 +14,50 @@ import (
 // Index is one node's replicated table in decoded form. It follows the table record by record; applying a record twice, or an old
 // one late, changes nothing. Only its methods may write to the maps of records.
 type Index struct {
-	// Jobs has the jobs by name, also removed ones.
+	// Jobs has the jobs by name, including tombstones.
 	Jobs map[string]*record.Job
 	// jobNames has the keys of Jobs in order, so that no tick has to sort them.
 	jobNames []string
-	// Sidecars has, by the name of a job, the sorted names of the jobs that join its network namespace.
+	// Sidecars maps a job name to the sorted names of the jobs that join its network namespace.
 	Sidecars map[string][]string
 	// Unreadable has the jobs whose latest record cannot be decoded, by name.
 	Unreadable map[string]UnreadableJob
 	// Slots has the records of slots by job name, for all incarnations that the table keeps.
 	Slots map[string]map[record.SlotKey]*record.Assignment
-	// Mine has the slots that this node owns, or of which it has the old instance. It is changed in place, so a read-only view (a
-	// World) must not use it.
+	// Mine holds the slots that this node owns, or whose old instance it runs. It is changed in place, so a read-only view (a World) must
+	// not use it.
 	Mine map[record.SlotKey]*record.Assignment
 	// Displaced has the records of good tasks on this node that have just lost to another node's record, as when a partition
 	// heals. The core decides once whether to reclaim each slot, and deletes the entry. It is changed in place, so a read-only
 	// view (a World) must not use it.
 	Displaced map[record.SlotKey]*record.Assignment
-	// Reserved has what the attempts of each node take, for the nodes that have any. It is changed in place, so a read-only view (a World)
+	// Reserved holds the resources reserved by tasks, for each node that has any. It is changed in place, so a read-only view (a World)
 	// must not use it.
 	Reserved map[api.NodeID]Reserved
-	// Pins has the records that tie slots to the nodes with their data, also removed ones.
+	// Pins has the records that tie slots to the nodes with their data, including tombstones.
 	Pins map[record.PinKey]*record.Pin
-	// Anonymous has the records of the anonymous volumes of slots, also removed ones.
+	// Anonymous has the records of the anonymous volumes of slots, including tombstones.
 	Anonymous map[record.PinKey]*record.AnonymousSet
-	// VolumeRecords has the record of each named volume on each engine, also removed ones.
+	// VolumeRecords has the record of each named volume on each engine, including tombstones.
 	VolumeRecords map[record.VolumeKey]*record.Volume
 	// Volumes has the volume records that are not removed, by name and with the primary first. The lists are never changed in
 	// place.
 	Volumes map[string][]*record.Volume
-	// Secrets has the secrets by name, also removed ones.
+	// Secrets has the secrets by name, including tombstones.
 	Secrets map[string]*record.Secret
-	// Deployed has the values that deploys have sent for secrets, also removed ones.
+	// Deployed has the values that deploys have sent for secrets, including tombstones.
 	Deployed map[record.DeployedKey]*record.Deployed
-	// Tokens has the API tokens by name, also removed ones.
+	// Tokens has the API tokens by name, including tombstones.
 	Tokens map[string]*record.Token
-	// Receivers has the receivers of notifications by name, also removed ones.
+	// Receivers has the receivers of notifications by name, including tombstones.
 	Receivers map[string]*record.Receiver
-	// Addresses has the floating addresses, also removed ones.
+	// Addresses has the floating addresses, including tombstones.
 	Addresses map[netip.Addr]*record.Address
-	// Deliveries has what each sender has told each receiver, also removed records.
+	// Deliveries holds the notifications that each node has sent to each receiver, including tombstones.
 	Deliveries map[record.DeliveryKey]*record.Delivery
-	// Certificates has the certificates from the authority by name, also removed ones.
+	// Certificates has the certificates from the authority by name, including tombstones.
 	Certificates map[string]*record.Certificate
-	// Orders has the tries to get certificates by name, also removed ones.
+	// Orders holds the attempts to obtain certificates, by domain name and including tombstones.
 	Orders map[string]*record.Order
 	// DomainSettings has the settings of all domains. It is zero if there is no record of them.
 	DomainSettings record.DomainSettings
@@ -65,24 +65,24 @@ type Index struct {
 	RequestLog *record.RequestLog
 	// Isolation says whether the networks of jobs are enforced. It is zero if there is no record of it.
 	Isolation record.Isolation
-	// Runs has the earlier runs of batch jobs by job name, also removed records.
+	// Runs has the earlier runs of batch jobs by job name, including tombstones.
 	Runs map[string]*record.Runs
-	// Dismissals has the records that end alerts about past events, also removed ones.
+	// Dismissals has the records that end alerts about past events, including tombstones.
 	Dismissals map[record.DismissalKey]*record.Dismissal
-	// ProjectReleases has the releases of projects, also removed ones.
+	// ProjectReleases has the releases of projects, including tombstones.
 	ProjectReleases map[record.ProjectKey]*record.ProjectRelease
-	// ReleasedJobs has the specifications that the releases of projects name, also removed ones.
+	// ReleasedJobs has the specifications that the releases of projects name, including tombstones.
 	ReleasedJobs map[record.ProjectKey]*record.ReleasedJob
-	// ProjectLocks has the locks of deploys by project, also removed ones.
+	// ProjectLocks has the locks of deploys by project, including tombstones.
 	ProjectLocks map[string]*record.ProjectLock
-	// Members has the nodes of the cluster, also removed ones.
+	// Members has the nodes of the cluster, including tombstones.
 	Members map[api.NodeID]*record.Member
 	// Forgotten has the former members whose tombstones have left the table too.
 	Forgotten map[api.NodeID]bool
 	// Versions has the earlier versions of jobs that this node saw replaced.
 	Versions versions
-	// Overruled has, by job name, a user's write that lost to a scheduled run made without knowing of it. The core repeats the
-	// write on top of the run, and deletes the entry.
+	// Overruled maps a job name to a user's write that was overwritten by a concurrent scheduled run. The core reapplies the write on top
+	// of the run, and deletes the entry.
 	Overruled map[string]*record.Job
 	self      api.NodeID // the node whose table this is
 	started   time.Time  // when that node's agent started
@@ -122,16 +122,16 @@ var stores = byPrefix(
 		applying((*Index).applyProjectLock),
 )
 
-// UnreadableJob is a job whose latest record cannot be read, because it is malformed or a later release wrote it. This node
-// decides nothing about the job and leaves its containers alone. If it could read the version before, and that is of the same
-// incarnation, it still looks after its own tasks by that version.
+// UnreadableJob is a job whose latest record is malformed or was written by a newer version of orch. This node makes no decisions about
+// the job and leaves its containers alone. If the node has a readable earlier version of the same incarnation, it keeps managing its own
+// tasks according to that version.
 type UnreadableJob struct {
 	Stamp gossip.Stamp
 	Value []byte
 	Why   error
 }
 
-// New returns an empty index for the node self, whose agent started at that time.
+// New returns an empty index for the given node. The time is the start time of the node's agent.
 func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.FieldLogger) *Index {
 	o := Owned{}
 	x := &Index{
@@ -153,6 +153,7 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Versions:      versions{Of: map[string][]Version{}, Changed: map[string]bool{}, owned: o},
 		log:           log,
 	}
+
 	for _, s := range stores {
 		if s.init != nil {
 			s.init(x)
@@ -161,15 +162,16 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 	return x
 }
 
-// Apply takes in one record of the table, and reports whether it has changed the index. At is when this node received the record,
-// or zero if it had it when it started. A record that cannot be read does no harm: the table keeps it and passes it on, and the
-// index keeps what its [record.Kind] makes of it.
-func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
+// Apply adds a table record to the index, and reports whether the index changed. Pass a zero receivedAt for records loaded at startup.
+//
+// An unreadable record is logged. The table still stores and replicates it, and the index keeps the placeholder that its [record.Kind]
+// provides, if any.
+func (x *Index) Apply(r gossip.Record, receivedAt time.Time) (changed bool) {
 	s := stores[record.PrefixOf(r.Key)]
 	if s == nil {
 		return false
 	}
-	changed, err := s.apply(x, r, at)
+	changed, err := s.apply(x, r, receivedAt)
 	if err != nil {
 		x.log.WithError(err).Warn("ignoring an unreadable record; it is still stored and synced to other nodes")
 	}
@@ -184,7 +186,7 @@ func (x *Index) Drop(key string) {
 	}
 }
 
-// Get returns what the index has under a key of the table, even if it is removed, or nil.
+// Get returns the decoded record with the given table key, which may be a tombstone, or nil if there is none.
 func (x *Index) Get(key string) record.Value {
 	if s := stores[record.PrefixOf(key)]; s != nil {
 		return s.get(x, key)
@@ -192,14 +194,16 @@ func (x *Index) Get(key string) record.Value {
 	return nil
 }
 
-// applyProjectLock takes in the lock of a project, and notes when it came. Of one from the disk, only its writer's time is known.
-func (x *Index) applyProjectLock(r gossip.Record, at time.Time) (bool, error) {
+// applyProjectLock indexes a project's deploy lock, and records when it arrived, since the lock expires relative to that time.
+func (x *Index) applyProjectLock(r gossip.Record, receivedAt time.Time) (bool, error) {
 	l, err := record.ProjectLockKind.Decode(r)
 	if err != nil || !record.Supersedes(r.Stamp, x.ProjectLocks[l.Project]) {
 		return false, err
 	}
-	l.SeenAt = at
-	if at.IsZero() {
+	l.SeenAt = receivedAt
+
+	// The lock was loaded from disk, so only the writer's timestamp is known.
+	if receivedAt.IsZero() {
 		l.SeenAt = time.UnixMilli(min(r.Time, x.started.UnixMilli()))
 	}
 	Own(x.Owned, &x.ProjectLocks)[l.Project] = l

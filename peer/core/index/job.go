@@ -46,8 +46,8 @@ func (x *Index) SidecarsOf(name string) (jobs []*record.Job) {
 	return jobs
 }
 
-// WasDone reports whether the request that k stands for has already changed the named job. It returns an error if the idempotency
-// key was used for another request, to whichever job.
+// WasDone reports whether the request with the given idempotency key has already been applied to the named job. It returns an error if
+// the key was used for a different request to any job.
 func (x *Index) WasDone(name string, k record.UsedKey) (bool, error) {
 	if x.Jobs[name].HasKey(k) {
 		return true, nil
@@ -61,8 +61,8 @@ func (x *Index) WasDone(name string, k record.UsedKey) (bool, error) {
 	return false, nil
 }
 
-// PortOwner returns the job that has the ingress port p, if next, a job's version after old, would take it from that job. It
-// returns nil if the port is free or no ingress port, if next should not run, or if old runs with the port already.
+// PortOwner returns the job from which an update would take an ingress port. It returns nil if there is no conflict: the port is free or
+// not an ingress port, the next version should not run, or the old version already runs with the port.
 func (x *Index) PortOwner(p api.Port, old, next *record.Job) *record.Job {
 	if !p.Ingress() || !next.ShouldRun() {
 		return nil
@@ -70,19 +70,21 @@ func (x *Index) PortOwner(p api.Port, old, next *record.Job) *record.Job {
 	if old != nil && old.ShouldRun() && old.Spec.HasIngress(p.Published) {
 		return nil
 	}
+
 	var others []*record.Job
 	for _, j := range x.Jobs {
 		if j.Spec.HasIngress(p.Published) {
 			others = append(others, j)
 		}
 	}
+
 	slices.SortFunc(others, record.CompareJobs)
 	return record.IngressOwners(others)[p.Published]
 }
 
-// DropTakenPorts removes from next, an automatic rollback of old, the ingress ports that other jobs have taken meanwhile. Nobody
-// could be told of a refusal, and the earlier version is of use without them. It returns a clause for users that names the last
-// such port, or "".
+// DropTakenPorts removes from an automatic rollback the ingress ports that other jobs have taken in the meantime. The rollback is still
+// useful without them, and no user would see a refusal. It returns a clause for the rollback message that names the last dropped port, or
+// "".
 func (x *Index) DropTakenPorts(old, next *record.Job) (clause string) {
 	next.Spec.Ports = slices.DeleteFunc(slices.Clone(next.Spec.Ports), func(p api.Port) bool {
 		owner := x.PortOwner(p, old, next)
@@ -94,8 +96,8 @@ func (x *Index) DropTakenPorts(old, next *record.Job) (clause string) {
 	return clause
 }
 
-// applyJob takes in the record of a job, and reports whether it is newer than the one before. It remembers the replaced version,
-// and logs a conflict between the two.
+// applyJob indexes a job record, and reports whether it replaced the known version. It adds the replaced version to the history, and logs
+// a warning if the two were written concurrently.
 func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error) {
 	name := strings.TrimPrefix(r.Key, record.JobPrefix)
 	old := x.Jobs[name]
@@ -108,6 +110,7 @@ func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error)
 	if len(x.Slots[name]) > 0 {
 		x.Commitments++
 	}
+
 	j, err := record.DecodeJob(r, x.zones)
 	if err != nil {
 		Own(x.Owned, &x.Unreadable)[name] = UnreadableJob{r.Stamp, slices.Clone(r.Value), err}
@@ -116,13 +119,17 @@ func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error)
 		}
 		return false, err
 	}
+
 	if record.Conflicting(old, j) {
 		x.log.WithField("job", name).WithField("lost", x.WriterName(old.Stamp)).WithField("won", x.WriterName(j.Stamp)).
 			Warn("job.conflict: two nodes changed the job at the same time; one change was discarded")
 	}
+
+	// A scheduled run has overwritten a user's write. Keep that write for the core to reapply.
 	if j.Overrules(old) {
 		Own(x.Owned, &x.Overruled)[name] = old
 	}
+
 	x.Versions.add(old, j)
 	x.setReadableJob(name, j)
 	return true, nil
@@ -134,29 +141,32 @@ func (x *Index) setReadableJob(name string, j *record.Job) {
 	x.setJob(name, j)
 }
 
-// setJob replaces the named job, or forgets it if j is nil, and keeps x.Sidecars and x.Reserved in step.
+// setJob replaces the named job, or deletes it if given nil. It keeps Sidecars and Reserved up to date.
 func (x *Index) setJob(name string, j *record.Job) {
+	// Reservations depend on the job's spec, so subtract them now and add them back after the change.
 	x.reserveJob(name, -1)
 	defer x.reserveJob(name, +1)
 	jobs := Own(x.Owned, &x.Jobs)
 	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
-		of := old.Spec.NetworkOf()
+		networkOwner := old.Spec.NetworkOf()
 		sidecars := Own(x.Owned, &x.Sidecars)
-		sidecars[of] = slices.DeleteFunc(slices.Clone(sidecars[of]), func(o string) bool { return o == name })
-		if len(sidecars[of]) == 0 {
-			delete(sidecars, of)
+		sidecars[networkOwner] = slices.DeleteFunc(slices.Clone(sidecars[networkOwner]), func(o string) bool { return o == name })
+		if len(sidecars[networkOwner]) == 0 {
+			delete(sidecars, networkOwner)
 		}
 	}
+
 	delete(jobs, name)
 	x.listJobName(name, j != nil)
 	if j == nil {
 		return
 	}
+
 	jobs[name] = j
-	if of := j.Spec.NetworkOf(); of != "" && !j.Removed {
+	if networkOwner := j.Spec.NetworkOf(); networkOwner != "" && !j.Removed {
 		sidecars := Own(x.Owned, &x.Sidecars)
-		sidecars[of] = append(slices.Clone(sidecars[of]), name)
-		slices.Sort(sidecars[of])
+		sidecars[networkOwner] = append(slices.Clone(sidecars[networkOwner]), name)
+		slices.Sort(sidecars[networkOwner])
 	}
 }
 
@@ -178,14 +188,17 @@ func (x *Index) listJobName(name string, exists bool) {
 	}
 }
 
-// StoppedFor returns the service that a deploy has stopped for step. It returns nil if there is none, or if step is no step of a pre_start.
+// StoppedFor returns the service that a deploy stopped in order to run the given pre_start step. It returns nil if there is no such
+// service, or if the job is not a pre_start step.
 func (x *Index) StoppedFor(step *record.Job) *record.Job {
 	j := x.Jobs[step.Spec.Labels[api.LabelPreStartOf]]
 	if step.Removed || j == nil || j.Removed || !j.Stopped || j.Spec.Project() != step.Spec.Project() {
 		return nil
 	}
+
+	// The deploy adds one version to the one in the label. Any more means that a user has changed the service since.
 	version, err := strconv.ParseUint(step.Spec.Labels[api.LabelPreStartStops], 10, 64)
-	if err != nil || j.Version() > version+1 { // the deploy writes one version more; a start and a stop by a person are two
+	if err != nil || j.Version() > version+1 { // a manual start and stop add two versions
 		return nil
 	}
 	return j

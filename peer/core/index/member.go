@@ -12,7 +12,7 @@ func (x *Index) IsRemovedNode(id api.NodeID) bool {
 	return x.Forgotten[id] || m != nil && m.Removed
 }
 
-// WriterName returns the name of the node that wrote the record with stamp s, or its short id if the name is not known.
+// WriterName returns the name of the node that wrote a stamp, or its short ID if the name is unknown.
 func (x *Index) WriterName(s gossip.Stamp) string {
 	id := record.WriterID(s)
 	if m := x.Members[id]; m != nil && m.Name != "" {
@@ -23,7 +23,7 @@ func (x *Index) WriterName(s gossip.Stamp) string {
 
 func (x *Index) member(id api.NodeID) *record.Member { return x.Members[id] }
 
-// setMember replaces the record of a member, or forgets it if m is nil, and keeps x.Forgotten in step.
+// setMember replaces a member's record, or deletes it if given nil. Deleted members are remembered in Forgotten.
 func (x *Index) setMember(id api.NodeID, m *record.Member) {
 	if m == nil {
 		delete(Own(x.Owned, &x.Members), id)

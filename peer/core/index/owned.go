@@ -2,16 +2,16 @@ package index
 
 import "maps"
 
-// Owned is the set of maps, and of values in maps, that were copied since the last [world.World], a read-only view of the node,
-// was handed out, and so may be changed in place. This is copy-on-write: a World shares the maps with the index, and never
-// changes. Whoever hands one out clears the set.
+// Owned implements copy-on-write for the maps that the index shares with read-only views ([world.World]). It is the set of maps and map
+// values that have been cloned since the last view was created, and so may be changed in place. Code that creates a view must clear the
+// set.
 type Owned map[any]bool
 
-// Own returns the map at m, ready to be changed in place. If a read-only view (a [world.World]) may share that map, Own first
-// replaces it with a clone, and notes that in o.
-func Own[K comparable, V any](o Owned, m *map[K]V) map[K]V {
-	if !o[m] {
-		*m, o[m] = maps.Clone(*m), true
+// Own makes a map safe to modify and returns it. If a read-only view (a [world.World]) may share the map, Own first replaces it with a
+// clone, and marks the clone as owned.
+func Own[K comparable, V any](owned Owned, m *map[K]V) map[K]V {
+	if !owned[m] {
+		*m, owned[m] = maps.Clone(*m), true
 	}
 	return *m
 }

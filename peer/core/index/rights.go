@@ -12,36 +12,42 @@ import (
 
 // Rights describes the jobs, volumes, secrets and projects of the table to package rights, which decides what a token may do.
 func (x *Index) Rights() *rights.Cluster {
-	all := &rights.Cluster{Volumes: map[string]rights.Volume{}, Secrets: map[string]string{}, Isolated: x.Isolation.Isolated}
+	cluster := &rights.Cluster{Volumes: map[string]rights.Volume{}, Secrets: map[string]string{}, Isolated: x.Isolation.Isolated}
 	for _, name := range slices.Sorted(maps.Keys(x.Jobs)) {
-		all.Jobs = append(all.Jobs, x.IncarnationsOf(x.Jobs[name])...)
+		cluster.Jobs = append(cluster.Jobs, x.IncarnationsOf(x.Jobs[name])...)
 	}
+
 	for name, records := range x.Volumes {
 		v := rights.Volume{Project: x.ProjectOfVolume(name)}
 		for _, c := range records {
+			// A volume that exists but has no incarnation was created outside orch.
 			v.Foreign = v.Foreign || c.Incarnation == 0 && !c.MayBeEmpty
 			v.As = append(v.As, api.Volume{Type: "volume", Driver: c.Driver, Options: c.Options})
 		}
-		all.Volumes[name], all.Projects = v, append(all.Projects, v.Project)
+		cluster.Volumes[name], cluster.Projects = v, append(cluster.Projects, v.Project)
 	}
+
 	for name, s := range x.Secrets {
 		if !s.Removed {
-			all.Secrets[name], all.Projects = s.Project, append(all.Projects, s.Project)
+			cluster.Secrets[name], cluster.Projects = s.Project, append(cluster.Projects, s.Project)
 		}
 	}
+
 	for _, t := range x.Tokens {
 		if !t.Removed {
-			all.Projects = append(all.Projects, t.Projects...)
+			cluster.Projects = append(cluster.Projects, t.Projects...)
 		}
 	}
-	slices.Sort(all.Projects)
-	all.Projects = slices.DeleteFunc(slices.Compact(all.Projects), func(p string) bool { return p == "" })
-	return all
+
+	slices.Sort(cluster.Projects)
+	cluster.Projects = slices.DeleteFunc(slices.Compact(cluster.Projects), func(p string) bool { return p == "" })
+	return cluster
 }
 
-// IncarnationsOf describes a job to package rights: its current incarnation unless it is removed, and then each ended incarnation
-// that may still have a task.
+// IncarnationsOf describes a job for permission checks. It returns the current incarnation, unless the job is removed, followed by each
+// past incarnation that may still have a task.
 func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
+	// Collect the template hashes that tasks run or may return to, by incarnation.
 	hashes := map[int64][]string{}
 	for k, a := range x.Slots[j.Spec.Name] {
 		if !a.State.Final() {
@@ -57,12 +63,14 @@ func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
 			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Replaces)
 		}
 	}
+
 	if !j.Removed {
 		current := x.VersionsWith(j, j.Incarnation(), hashes[j.Incarnation()])
 		current.Versions, current.Runs = slices.Compact(append([]*api.Job{&j.Spec}, current.Versions...)), j.ShouldRun()
 		out = append(out, current)
 		delete(hashes, j.Incarnation())
 	}
+
 	for _, incarnation := range slices.Sorted(maps.Keys(hashes)) {
 		if ended := x.VersionsWith(j, incarnation, hashes[incarnation]); len(ended.Versions) > 0 {
 			ended.Gone = true
@@ -72,13 +80,13 @@ func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
 	return out
 }
 
-// restartsKnown is how many restarts of a job back [Index.VersionsWith] searches for a template hash. Each restart changes the
-// hash of a specification.
+// restartsKnown is the number of past restarts that [Index.VersionsWith] tries when it matches a template hash. Each restart changes the
+// hash of a spec.
 const restartsKnown = 16
 
-// VersionsWith returns the specifications that tasks of one incarnation of j may have, given that they have one of these template
-// hashes, and whether some hash matches none. A job with a schedule keeps its hash when it changes, so there can be several for
-// one hash. It reorders hashes.
+// VersionsWith finds the specs that match the given template hashes in one incarnation of a job. The result is marked Unknown if some
+// hash matches no known spec. A hash can match several specs, because a scheduled job keeps its hash when it changes. The hashes slice is
+// modified.
 func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) (out rights.Job) {
 	slices.Sort(hashes)
 	for _, hash := range slices.Compact(hashes) {
@@ -87,23 +95,24 @@ func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) 
 			continue
 		}
 		known := false
-		add := func(spec *api.Job, stored string) {
-			is := stored == hash && !record.LifecycleOf(spec).Scheduled
-			for back := uint64(0); !is && back <= min(j.RestartSeq, restartsKnown); back++ {
-				is = spec.TemplateHash(j.RestartSeq-back) == hash
+		addIfMatching := func(spec *api.Job, storedHash string) {
+			// The stored hash of a scheduled job does not identify its spec, so only a recomputed hash confirms a match.
+			confirmed := storedHash == hash && !record.LifecycleOf(spec).Scheduled
+			for back := uint64(0); !confirmed && back <= min(j.RestartSeq, restartsKnown); back++ {
+				confirmed = spec.TemplateHash(j.RestartSeq-back) == hash
 			}
-			known = known || is
-			if is || stored == hash {
+			known = known || confirmed
+			if confirmed || storedHash == hash {
 				out.Versions = append(out.Versions, spec)
 			}
 		}
-		add(&j.Spec, j.Hash)
+		addIfMatching(&j.Spec, j.Hash)
 		if j.Previous != nil {
-			add(j.Previous, j.Previous.Template)
+			addIfMatching(j.Previous, j.Previous.Template)
 		}
 		for _, v := range x.Versions.Of[j.Spec.Name] {
 			if v.Incarnation() == incarnation {
-				add(&v.Spec, v.Hash)
+				addIfMatching(&v.Spec, v.Hash)
 			}
 		}
 		out.Unknown = out.Unknown || !known
@@ -111,8 +120,8 @@ func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) 
 	return out
 }
 
-// KnowsVolume reports whether the table has a record of the named volume that is not removed, or that is removed but whose data
-// orch made and has not deleted yet.
+// KnowsVolume reports whether the table has a record of the named volume. A removed volume still counts if orch created it and has not
+// deleted its data yet.
 func (x *Index) KnowsVolume(name string) bool {
 	for k, v := range x.VolumeRecords {
 		if k.Name == name && (!v.Removed || v.Incarnation != 0) {

@@ -20,7 +20,8 @@ func (x *Index) SecretNames() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.Secrets)), func(name string) bool { return x.Secrets[name].Removed })
 }
 
-// ValuesInUse returns those values of the secret s whose versions the current specification of some job names.
+// ValuesInUse returns the values of the secret that some job's current spec refers to. During a canary update, the stable spec counts
+// too.
 func (x *Index) ValuesInUse(s *record.Secret) []record.SealedValue {
 	used := map[string]bool{}
 	for _, j := range x.SortedJobs() {
@@ -38,8 +39,8 @@ func (x *Index) ValuesInUse(s *record.Secret) []record.SealedValue {
 // JobsWithSecret lists the names of the jobs that use the named secret, sorted.
 func (x *Index) JobsWithSecret(name string) (out []string) {
 	for _, j := range x.SortedJobs() {
-		heldUse := j.HasCanaries() && j.Previous.UsesSecret(name)
-		if heldUse || j.Spec.UsesSecret(name) || j.Spec.HasCertificate(name) || j.Spec.HasPasswords(name) {
+		stableUses := j.HasCanaries() && j.Previous.UsesSecret(name)
+		if stableUses || j.Spec.UsesSecret(name) || j.Spec.HasCertificate(name) || j.Spec.HasPasswords(name) {
 			out = append(out, j.Spec.Name)
 		}
 	}

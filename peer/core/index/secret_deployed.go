@@ -36,7 +36,8 @@ func (x *Index) ValueInForce(k record.DeployedKey) *record.Deployed {
 	return nil
 }
 
-// SealedValue returns the value that k names, from its own record or from that of the secret, or nil if neither has it.
+// SealedValue returns the encrypted secret value for the key, or nil. It looks for a deployed value first, and then in the secret's own
+// record.
 func (x *Index) SealedValue(k record.DeployedKey) *record.SealedValue {
 	if d := x.DeployedValue(k); d != nil {
 		return &d.Value
@@ -44,8 +45,8 @@ func (x *Index) SealedValue(k record.DeployedKey) *record.SealedValue {
 	return x.Secret(k.Secret).Value(k.Version)
 }
 
-// CurrentSecrets returns a copy of the files of spec with the versions that its tasks should have: a deployed value stays while it is in
-// force, and any other gives way to the current value of its secret. A file whose secret does not exist keeps its version.
+// CurrentSecrets returns a copy of the spec's secret files, with the versions that tasks should use. A file keeps a deployed value until
+// a user sets the secret directly. Other files get the secret's current version, or stay unchanged if the secret does not exist.
 func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 	files := slices.Clone(spec.Secrets)
 	for i, f := range files {
@@ -57,7 +58,8 @@ func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 	return files
 }
 
-// KeptValues returns the field Deployed of the next version of a job, which has the specification spec.
+// KeptValues computes the Deployed field of a job version with the given spec. It has an entry for each secret that is pinned to a
+// deployed value, and is nil if there are none.
 func (x *Index) KeptValues(spec *api.Job) map[string]time.Time {
 	all := map[string]time.Time{}
 	for _, f := range spec.Secrets {
@@ -71,10 +73,12 @@ func (x *Index) KeptValues(spec *api.Job) map[string]time.Time {
 	return all
 }
 
-// keeps reports whether f, a file of spec, names a deployed value that is in force, and returns the After of that value. The record of
-// the job can say so before that of the value has arrived.
+// keeps reports whether a secret file of the spec is pinned to a deployed value that no user has overridden since. It also returns the
+// value's After time: when the secret had last been set directly, as of that deploy.
 func (x *Index) keeps(spec *api.Job, f api.SecretFile) (after time.Time, kept bool) {
 	key := record.DeployedKeyOf(spec, f)
+
+	// The job record has this information too, and may arrive before the value's own record.
 	if j := x.Jobs[spec.Name]; j != nil && !j.Removed && namesValue(&j.Spec, key) {
 		after, kept = j.Deployed[f.Secret]
 	}

@@ -58,12 +58,14 @@ func (x *Index) SortedReceivers() (all []*record.Receiver) {
 	return all
 }
 
-// IsDismissed reports whether a user has dismissed the alert about that event. The event of the alert about an only relay is the latest
-// join of a member, which goes back when that member is forgotten.
+// IsDismissed reports whether a user has dismissed the alert about the given event.
 func (x *Index) IsDismissed(k record.DismissalKey, event int64) bool {
 	d := x.Dismissals[k]
 	if d == nil || d.Removed {
 		return false
 	}
+
+	// For an only-relay alert, the event is the time when the latest member joined. That time decreases when the member is forgotten,
+	// which must not bring the alert back.
 	return d.Event == event || k.Kind == api.AlertOnlyRelay && d.Event > event
 }

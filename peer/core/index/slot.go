@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Slot returns the record of a slot, or its last record if the slot is of an earlier run of its job, or nil.
+// Slot returns a slot's assignment, or nil. For a slot of an earlier batch run, it returns the final assignment from the run history.
 func (x *Index) Slot(k record.SlotKey) *record.Assignment {
 	if a := x.Slots[k.Job][k]; a != nil || len(x.Runs) == 0 {
 		return a
@@ -19,7 +19,7 @@ func (x *Index) Slot(k record.SlotKey) *record.Assignment {
 	return x.ofRun(k)
 }
 
-// ChangedAt returns when this node last saw the record of a slot change, or else when it started.
+// ChangedAt returns when this node last saw the slot's assignment change. If it has seen no change, it returns the agent's start time.
 func (x *Index) ChangedAt(k record.SlotKey) time.Time {
 	if a := x.Slot(k); a != nil && !a.SeenAt.IsZero() {
 		return a.SeenAt
@@ -27,8 +27,7 @@ func (x *Index) ChangedAt(k record.SlotKey) time.Time {
 	return x.started
 }
 
-// PossibleSlots yields the index of every slot that j may have: its numbered slots or, for a global job, one for each known
-// member, in no fixed order.
+// PossibleSlots yields the index of every slot that the job may have. A global job has one slot per known member, in no fixed order.
 func (x *Index) PossibleSlots(j *record.Job) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if !j.Lifecycle().Global {
@@ -53,21 +52,21 @@ func (x *Index) Pin(k record.PinKey) *record.Pin { return x.Pins[k] }
 // AnonymousSet returns the record of a slot's anonymous volumes, even if it is removed, or nil.
 func (x *Index) AnonymousSet(k record.PinKey) *record.AnonymousSet { return x.Anonymous[k] }
 
-// applySlot takes in the record of a slot, and reports whether it is newer than the one before.
-// At is when this node received it.
-func (x *Index) applySlot(r gossip.Record, at time.Time) (changed bool, err error) {
+// applySlot indexes an assignment record, and reports whether it is newer than the known one. An unreadable record is indexed as a
+// placeholder, and the decoding error is returned too.
+func (x *Index) applySlot(r gossip.Record, receivedAt time.Time) (changed bool, err error) {
 	k, err := record.ParseSlotKey(r.Key)
 	isNew := err == nil && record.Supersedes(r.Stamp, x.Slots[k.Job][k])
 	if !isNew {
 		return false, nil
 	}
 	a, err := record.SlotKind.Read(r)
-	a.SeenAt = at
+	a.SeenAt = receivedAt
 	x.setSlot(k, a)
 	return true, err
 }
 
-// setSlot replaces the record of slot k, or forgets it if a is nil, and keeps x.Mine and x.Reserved in step.
+// setSlot replaces a slot's assignment, or deletes it if given nil. It keeps Mine, Displaced and Reserved up to date.
 func (x *Index) setSlot(k record.SlotKey, a *record.Assignment) {
 	old := x.Slots[k.Job][k]
 	if a == nil {
@@ -79,6 +78,7 @@ func (x *Index) setSlot(k record.SlotKey, a *record.Assignment) {
 		}
 		return
 	}
+
 	x.noteDisplaced(old, a)
 	x.reserve(old, -1)
 	x.reserve(a, +1)
@@ -87,17 +87,20 @@ func (x *Index) setSlot(k record.SlotKey, a *record.Assignment) {
 		x.Commitments++
 		delete(x.Mine, a.Key)
 	}
+
 	if a.Involves(x.self) {
 		x.Mine[a.Key] = a
 	}
 }
 
-// noteDisplaced adds old to x.Displaced if it is the record of a good task on this node, and next gives the slot to another node.
-// It does not if next names that task as the old instance: then the slot is moved on purpose, unless next is only a spare.
+// noteDisplaced records in Displaced that a working task on this node has lost its slot to another node, so that the core can decide
+// whether to reclaim the slot.
 func (x *Index) noteDisplaced(old, next *record.Assignment) {
 	isSpareElsewhere := next.AuctionKind == reason.KindSpare && next.Owner() != x.self
 	switch {
 	case next.Involves(x.self) && !isSpareElsewhere:
+		// The slot stays here, or is being moved on purpose with this node's task as the old instance. A spare, which is started because
+		// this node seemed unresponsive, is not such a move.
 		delete(x.Displaced, next.Key)
 	case old != nil && old.Owner() == x.self && old.Good():
 		x.Displaced[next.Key] = old

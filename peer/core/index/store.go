@@ -25,7 +25,7 @@ func byPrefix(all ...store) map[string]*store {
 	return out
 }
 
-// inMap returns the store of a kind whose records are only kept in the map that field points to.
+// inMap returns a store that keeps its records in a single map of the index. The field callback selects the map.
 func inMap[K comparable, V record.Pointer](kind *record.Kind[K, V], field func(*Index) *map[K]V) store {
 	get := func(x *Index, k K) V { return (*field(x))[k] }
 	set := func(x *Index, k K, v V) {
@@ -36,12 +36,14 @@ func inMap[K comparable, V record.Pointer](kind *record.Kind[K, V], field func(*
 		}
 		Own(x.Owned, field(x))[k] = v
 	}
+
 	s := newStore(kind, get, set)
 	s.init = func(x *Index) { *field(x) = map[K]V{} }
 	return s
 }
 
-// newStore returns the store of a kind whose records are read with get and written with set. To both, nil is no record.
+// newStore builds the store for a record kind from a getter and a setter. The getter returns nil for a missing record, and the setter
+// deletes the record when given nil.
 func newStore[K comparable, V record.Pointer](kind *record.Kind[K, V], get func(*Index, K) V, set func(*Index, K, V)) store {
 	var none V
 	return store{
@@ -74,7 +76,7 @@ func newStore[K comparable, V record.Pointer](kind *record.Kind[K, V], get func(
 	}
 }
 
-// applying returns s for a kind that takes in its records in a way of its own.
+// applying returns a copy of the store with a custom apply function.
 func (s store) applying(apply func(*Index, gossip.Record, time.Time) (bool, error)) store {
 	s.apply = apply
 	return s

@@ -30,19 +30,22 @@ type versions struct {
 type Version struct {
 	*record.Job
 	Void bool // the version lost to a concurrent write
-	Gone bool // the job was removed, or created anew, after this version
+	Gone bool // the job was removed, or recreated, after this version
 	size int  // bytes of the specification, as JSON
 }
 
-// add remembers the version old of a job, which won has replaced, unless no user wrote won.
-func (v *versions) add(old, won *record.Job) {
-	if old == nil || old.Removed || won.UserStamp() == old.UserStamp() { // no user wrote anything
+// add appends a replaced job version to the history. Replacements made by the job's schedule are not recorded.
+func (v *versions) add(old, successor *record.Job) {
+	if old == nil || old.Removed || successor.UserStamp() == old.UserStamp() { // no user wrote anything
 		return
 	}
+
 	slim := *old
 	slim.Previous, slim.Keys = nil, record.Signatures(old.Keys)
-	v.Append(Version{Job: &slim, Void: record.Conflicting(old, won)})
-	if won.Removed || won.Incarnation() != old.Incarnation() && !won.Follows(old) {
+	v.Append(Version{Job: &slim, Void: record.Conflicting(old, successor)})
+
+	// If the job was removed or recreated, its whole history belongs to a job that is gone.
+	if successor.Removed || successor.Incarnation() != old.Incarnation() && !successor.Follows(old) {
 		name := old.Spec.Name
 		all := slices.Clone(v.Of[name])
 		for i := range all {
@@ -52,17 +55,18 @@ func (v *versions) add(old, won *record.Job) {
 	}
 }
 
-// Append adds last as the newest of the earlier versions of its job, and forgets the oldest ones that exceed the limits.
-func (v *versions) Append(last Version) {
-	b, _ := json.Marshal(last.Spec) // plain values: cannot fail
-	last.size = len(b)
-	name := last.Spec.Name
-	Own(v.owned, &v.Of)[name] = append(v.Of[name], last)
-	v.order, v.bytes = append(v.order, name), v.bytes+last.size
+// Append adds a version to the end of its job's history, and evicts the oldest versions that exceed the limits.
+func (v *versions) Append(version Version) {
+	b, _ := json.Marshal(version.Spec) // plain values: cannot fail
+	version.size = len(b)
+	name := version.Spec.Name
+	Own(v.owned, &v.Of)[name] = append(v.Of[name], version)
+	v.order, v.bytes = append(v.order, name), v.bytes+version.size
 	v.Changed[name] = true
 	if len(v.Of[name]) > versionsKept {
 		v.drop(slices.Index(v.order, name))
 	}
+
 	for len(v.order) > versionsAll || v.bytes > versionsMemory {
 		v.drop(0)
 	}

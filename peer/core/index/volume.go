@@ -17,7 +17,7 @@ func (x *Index) Volume(k record.VolumeKey) *record.Volume { return x.VolumeRecor
 // list.
 func (x *Index) VolumesNamed(name string) []*record.Volume { return x.Volumes[name] }
 
-// VolumeCreatedAt returns when an engine made a volume, in Unix ms, or the greatest uint64 if there is no such record.
+// VolumeCreatedAt returns when the volume was created on the engine, in Unix ms, or math.MaxUint64 if there is no such record.
 func (x *Index) VolumeCreatedAt(volume, engine string) uint64 {
 	if v := x.Volume(record.VolumeKey{Name: volume, Engine: engine}); v != nil {
 		return v.Stamp.Major
@@ -25,19 +25,19 @@ func (x *Index) VolumeCreatedAt(volume, engine string) uint64 {
 	return math.MaxUint64
 }
 
-// NextVolumeIncarnation returns the incarnation for a new volume with key k: now in Unix ms, raised above that of any record that
-// the key still has.
+// NextVolumeIncarnation returns the incarnation number for a new volume. It is the current time in Unix ms, raised if necessary to exceed
+// any existing record with the same key.
 func (x *Index) NextVolumeIncarnation(k record.VolumeKey, now time.Time) int64 {
 	return int64(record.NextIncarnation(now.UnixMilli(), x.Volume(k)))
 }
 
-// HasReplica reports whether an engine has a replica of the named volume.
+// HasReplica reports whether an engine has a copy of the named volume.
 func (x *Index) HasReplica(volume, engine string) bool {
 	v := x.Volume(record.VolumeKey{Name: volume, Engine: engine})
 	return v != nil && !v.Removed && v.Replica
 }
 
-// ReplicatedVolumes lists the names of the volumes that have replicas, or are to have some, sorted.
+// ReplicatedVolumes lists the names of the volumes that have copies, or are to have some, sorted.
 func (x *Index) ReplicatedVolumes() []string {
 	names := map[string]bool{}
 	for _, j := range x.Jobs {
@@ -50,6 +50,7 @@ func (x *Index) ReplicatedVolumes() []string {
 			}
 		}
 	}
+
 	for name, records := range x.Volumes {
 		if slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Replica || v.Demand != nil && v.Demand.Count > 0 }) {
 			names[name] = true
@@ -68,14 +69,13 @@ func (x *Index) JobsMounting(name string) (out []string) {
 	return out
 }
 
-// OthersMount reports whether a slot other than k mounts the volume v, in an attempt that has not ended and is on a node with the
-// engine of v.
+// OthersMount reports whether any slot other than the given one has an unfinished task that mounts the volume on the volume's engine.
 func (x *Index) OthersMount(k record.SlotKey, v record.VolumeKey) bool {
 	for _, j := range x.Jobs {
-		for i, a := range x.Slots[j.Spec.Name] {
+		for otherSlot, a := range x.Slots[j.Spec.Name] {
 			owner := x.Members[a.Owner()]
 			onEngine := owner != nil && owner.Engine == v.Engine
-			if i != k && onEngine && !a.State.Final() && slices.Contains(j.SpecFor(a).BindingVolumes(i.Slot), v.Name) {
+			if otherSlot != k && onEngine && !a.State.Final() && slices.Contains(j.SpecFor(a).BindingVolumes(otherSlot.Slot), v.Name) {
 				return true
 			}
 		}
@@ -88,10 +88,11 @@ func (x *Index) OnEachNode(name string) bool {
 	return slices.ContainsFunc(x.JobsMounting(name), func(job string) bool { return x.Jobs[job].Lifecycle().Global })
 }
 
-// IsScratch reports whether the named volume ties none of the given jobs, which mount it, to a node: a task that starts elsewhere
-// goes on without its data. It is false if there are no jobs.
+// IsScratch reports whether all the given jobs treat the named volume as scratch space, so that their tasks can start on another node
+// without its data. The jobs must mount the volume. It returns false if there are no jobs.
 func (x *Index) IsScratch(name string, jobs []string) bool {
 	return len(jobs) > 0 && !slices.ContainsFunc(jobs, func(job string) bool {
+		// Reduce the spec to the mounts whose data matters, and check whether the volume is among them.
 		spec := x.Jobs[job].Spec
 		binding := spec.BindingVolumes(0)
 		spec.Volumes = slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool {
@@ -101,14 +102,17 @@ func (x *Index) IsScratch(name string, jobs []string) bool {
 	})
 }
 
-// MissedBy returns a job that still needs the removed volume v, and of which the node that removed v had not heard. The removal
-// is then undone. Of several such jobs it returns the first by name, and nil if there is none.
+// MissedBy returns a job that still needs a removed volume, and that the removing node did not know about. The removal must then be
+// undone. If there are several such jobs, it returns the first by name. If there are none, it returns nil.
 func (x *Index) MissedBy(v *record.Volume) *record.Job {
+	// Only a removed volume whose data was in use and still exists can be missed. Copies do not count.
 	if !v.Removed || v.Incarnation == 0 || v.Unused || v.Replica {
 		return nil
 	}
+
 	var first *record.Job
 	for _, j := range x.Jobs {
+		// A job that lists the volume in RemovedVolumes already knew of the removal.
 		sortsFirst := first == nil || j.Spec.Name < first.Spec.Name
 		if !j.Removed && sortsFirst && j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.RemovedVolumes, v.Incarnation) {
 			first = j
@@ -117,21 +121,22 @@ func (x *Index) MissedBy(v *record.Volume) *record.Job {
 	return first
 }
 
-// setVolume replaces the volume record with key k, or forgets it if v is nil, and keeps x.Volumes in step.
+// setVolume replaces a volume record, or deletes it if given nil. It keeps the per-name lists in Volumes up to date.
 func (x *Index) setVolume(k record.VolumeKey, v *record.Volume) {
 	records := Own(x.Owned, &x.VolumeRecords)
 	volumes := Own(x.Owned, &x.Volumes)
 	delete(records, k)
-	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
+	remaining := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
 	if v != nil {
 		records[k] = v
 		if !v.Removed {
-			left = append(left, v)
-			slices.SortFunc(left, record.PrimaryFirst)
+			remaining = append(remaining, v)
+			slices.SortFunc(remaining, record.PrimaryFirst)
 		}
 	}
-	volumes[k.Name] = left
-	if len(left) == 0 {
+
+	volumes[k.Name] = remaining
+	if len(remaining) == 0 {
 		delete(volumes, k.Name)
 	}
 }

@@ -8,9 +8,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// SlotsMounting lists the slots that the named volume ties to its node, also those of stopped jobs. Slots that cannot run, since
-// their volumes have primaries on different engines, are left out unless there are no others: they must not keep the others from
-// being replicated and migrated.
+// SlotsMounting lists the slots that must run on the node with the named volume, including slots of stopped jobs.
+//
+// A slot whose volumes are split across engines cannot run, and must not block replication or migration for the other slots. Such slots
+// are returned only if there are no others.
 func (x *Index) SlotsMounting(volume string) (out []record.SlotKey) {
 	for _, name := range x.JobsMounting(volume) {
 		j := x.Jobs[name]
@@ -20,14 +21,15 @@ func (x *Index) SlotsMounting(volume string) (out []record.SlotKey) {
 			}
 		}
 	}
-	if together := slices.DeleteFunc(slices.Clone(out), x.IsSplit); len(together) > 0 {
-		return together
+
+	if runnable := slices.DeleteFunc(slices.Clone(out), x.IsSplit); len(runnable) > 0 {
+		return runnable
 	}
 	return out
 }
 
-// IsSplit reports whether slot k cannot run anywhere as its volumes are: they have their primaries on different engines, or one
-// of them has only replicas.
+// IsSplit reports whether no node has all the volumes that the slot needs. Either their primaries are on different engines, or one volume
+// has copies but no primary.
 func (x *Index) IsSplit(k record.SlotKey) bool {
 	engine := ""
 	for _, name := range x.Jobs[k.Job].Spec.BindingVolumes(k.Slot) {
@@ -44,13 +46,13 @@ func (x *Index) IsSplit(k record.SlotKey) bool {
 	return false
 }
 
-// HasReplicas reports whether an engine has a replica of each volume of a group. It is false for a group without volumes.
+// HasReplicas reports whether an engine has a copy of each volume of a group. It is false for a group without volumes.
 func (x *Index) HasReplicas(g record.VolumeGroup, engine string) bool {
 	return len(g.Volumes) > 0 && !slices.ContainsFunc(g.Volumes, func(name string) bool { return !x.HasReplica(name, engine) })
 }
 
-// LeadingSlot returns the slot of a volume group that advice to users should name: the first whose job has no schedule, if there
-// is one, since a scheduled job has no task between its runs. For a group without slots it returns a placeholder.
+// LeadingSlot picks the slot that represents a volume group in hints for users. It prefers the first slot of an unscheduled job, because
+// a scheduled job has no task between runs. It returns a placeholder if the group has no slots.
 func (x *Index) LeadingSlot(g record.VolumeGroup) record.SlotKey {
 	if len(g.Slots) == 0 {
 		return record.SlotKey{Job: "JOB"}
@@ -59,29 +61,31 @@ func (x *Index) LeadingSlot(g record.VolumeGroup) record.SlotKey {
 	return g.Slots[max(i, 0)]
 }
 
-// CombinedJob returns a made-up job whose one task needs the resources, host ports and constraints of all the given slots
-// together, and the index of that task. An auction of it finds a node with room for a whole volume group.
+// CombinedJob returns a synthetic job whose task needs the combined resources, host ports and constraints of the given slots, along with
+// that task's index. Auctioning the task finds a node with capacity for a whole volume group.
 func (x *Index) CombinedJob(slots []record.SlotKey) (*record.Job, int) {
-	first := *x.Jobs[slots[0].Job]
-	first.Spec.Volumes = nil
-	first.Spec.Ports = nil
-	first.Spec.Resources = api.Resources{}
-	first.Spec.NetworkMode = ""
-	first.Spec.Priority = api.MaxPriority
+	combined := *x.Jobs[slots[0].Job]
+	combined.Spec.Volumes = nil
+	combined.Spec.Ports = nil
+	combined.Spec.Resources = api.Resources{}
+	combined.Spec.NetworkMode = ""
+	combined.Spec.Priority = api.MaxPriority
 	for _, k := range slots {
 		j := x.Jobs[k.Job]
-		first.Format = max(first.Format, j.Format) // also of a job that does not run now
+		combined.Format = max(combined.Format, j.Format) // also of a job that does not run now
 		if !j.Wants(k.Slot) {
 			continue
 		}
-		first.Spec.Priority = min(first.Spec.Priority, j.Spec.Priority) // each task has to get its room
-		first.Spec.Ports = append(first.Spec.Ports, j.Spec.HostPorts()...)
-		first.Spec.Resources = first.Spec.Resources.Add(j.Spec.Resources)
+
+		// Use the lowest priority, because every one of the tasks must be able to get its capacity.
+		combined.Spec.Priority = min(combined.Spec.Priority, j.Spec.Priority)
+		combined.Spec.Ports = append(combined.Spec.Ports, j.Spec.HostPorts()...)
+		combined.Spec.Resources = combined.Spec.Resources.Add(j.Spec.Resources)
 		for _, rule := range j.Spec.Constraints {
-			if !slices.Contains(first.Spec.Constraints, rule) {
-				first.Spec.Constraints = append(slices.Clip(first.Spec.Constraints), rule)
+			if !slices.Contains(combined.Spec.Constraints, rule) {
+				combined.Spec.Constraints = append(slices.Clip(combined.Spec.Constraints), rule)
 			}
 		}
 	}
-	return &first, slots[0].Slot
+	return &combined, slots[0].Slot
 }
