@@ -9,7 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// AddAddress returns a floating address that is on, and its record unless the table has it so already.
+// AddAddress adds or re-enables a floating address. It returns the address and the record to store. The record is nil if the address is
+// already enabled.
 func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, nil, err
@@ -23,7 +24,9 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 	if err := e.mayCreate(); err != nil {
 		return nil, nil, err
 	}
-	for _, m := range e.Index.Members { // one that is away answers no probe
+
+	// Check the member records for a conflict, because an unreachable node would not answer a probe.
+	for _, m := range e.Index.Members {
 		if own, _ := netip.ParseAddrPort(m.Address); !m.Removed && own.Addr() == ip {
 			return nil, nil, api.Errorf(api.Invalid, "%s is already the address of node %s", ip, m.Name).
 				WithHint("choose a free address in the same subnet")
@@ -39,23 +42,23 @@ func (e *Editor) AddAddress(ip netip.Addr, now time.Time) (*record.Address, *gos
 	return a, &r, err
 }
 
-// UndoAddress returns the record that makes an address from AddAddress what it was before: off, or removed if before is nil. It returns
-// nil if nothing was changed, or if somebody has written the address since.
-func (e *Editor) UndoAddress(before, added *record.Address, now time.Time) (*gossip.Record, error) {
+// UndoAddress returns the record that reverts an AddAddress call. The address is disabled again if it existed before the call, and
+// removed otherwise. The result is nil if the call changed nothing, or if the address has been written since.
+func (e *Editor) UndoAddress(previous, added *record.Address, now time.Time) (*gossip.Record, error) {
 	current := e.Index.Address(added.IP)
-	if before == added || current == nil || current.Stamp != added.Stamp {
+	if previous == added || current == nil || current.Stamp != added.Stamp {
 		return nil, nil
 	}
 
 	next := e.removedAddress(added)
-	if before != nil {
+	if previous != nil {
 		next = &record.Address{IP: added.IP, Off: true, Stamp: e.Writer.Next(added.Stamp)}
 	}
 	r, err := next.Record(now)
 	return &r, err
 }
 
-// RemoveAddress returns a floating address as it is, and its tombstone.
+// RemoveAddress returns the current state of a floating address, and the tombstone that removes it.
 func (e *Editor) RemoveAddress(address string, now time.Time) (*record.Address, *gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, nil, err

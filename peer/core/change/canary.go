@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// dropIdleCanaries removes the canaries from spec, which is to replace old, if it has the template of the stable version. So a file that
-// asks for canaries can be deployed twice, and the way back never waits.
+// dropIdleCanaries clears the canary count of a new spec whose task template equals that of the job's stable version. This way a file
+// that asks for canaries can be deployed twice, and a rollback never pauses at a canary.
 func dropIdleCanaries(spec *api.Job, old *record.Job) {
 	stable := &old.Spec
 	if old.HasCanaries() {
@@ -22,15 +22,17 @@ func dropIdleCanaries(spec *api.Job, old *record.Job) {
 	}
 }
 
-// settlePrevious decides which version is the previous one of next, which follows old or nil, and which slots keep it while there
-// are canaries.
+// settlePrevious sets the rollback target (Previous) of a job's next version, and starts, continues or ends its canary phase. During that
+// phase, all slots except the canaries keep running the rollback target. The old version is nil for a new job.
 func (e *Editor) settlePrevious(old, next *record.Job, now time.Time) error {
+	// The stable version remains the rollback target, unless this write returns to it.
 	inPlace := old != nil && old.Incarnation() == next.Incarnation() && !next.Lifecycle().Batch
 	keepsStable := inPlace && old.HasCanaries() && next.Hash != old.Previous.Template
 	if keepsStable || e.keepsPrevious(old, next) {
 		next.Previous = inheritedPrevious(old, next)
 	}
 
+	// Only an in-place update of a service can have canaries.
 	if !inPlace || next.Removed || next.Spec.Update.Canary == 0 {
 		endCanaries(next)
 		return nil
@@ -45,7 +47,8 @@ func (e *Editor) settlePrevious(old, next *record.Job, now time.Time) error {
 
 func endCanaries(j *record.Job) { j.Spec.Update.Canary, j.CanarySlots = 0, nil }
 
-// chooseCanarySlots gives j as many canary slots as it asks for, if it is a global job. It prefers those that it has.
+// chooseCanarySlots picks the slots of a global job that run its canaries. Slots that are already canaries are preferred. It does nothing
+// for stopped or non-global jobs.
 func (e *Editor) chooseCanarySlots(j *record.Job, now time.Time) {
 	if !j.Lifecycle().Global || j.Stopped {
 		return
@@ -64,18 +67,20 @@ func (e *Editor) chooseCanarySlots(j *record.Job, now time.Time) {
 	j.CanarySlots = all[:min(len(all), j.Spec.Update.Canary)]
 }
 
-// beginCanaries makes the version that works in the held slots the stable one of next. If there is none,
-// next is an update without canaries.
+// beginCanaries starts the canary phase of an update. The version that works in the non-canary slots becomes the stable version, and is
+// stored in next.Previous. If no version works there, the update proceeds without canaries. It returns an error if an earlier update has
+// not finished.
 func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
-	good := e.stableTemplates(next, now)
-	only := func(hash string) bool { return slices.Equal(good, []string{hash}) }
+	goodHashes := e.stableTemplates(next, now)
+	allRun := func(hash string) bool { return slices.Equal(goodHashes, []string{hash}) }
 	switch {
-	case len(good) == 0, only(next.Hash):
+	case len(goodHashes) == 0, allRun(next.Hash):
+		// There is no other working version to keep running.
 		endCanaries(next)
 		return nil
-	case only(old.Hash):
+	case allRun(old.Hash):
 		next.Previous = old.AsRead()
-	case old.Previous != nil && only(old.Previous.Template):
+	case old.Previous != nil && allRun(old.Previous.Template):
 		next.Previous = old.Previous
 	default:
 		return api.Errorf(api.Invalid, "job %s cannot have canaries yet: its last update has not replaced all tasks", old.Spec.Name).
@@ -85,8 +90,8 @@ func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
 	return cmp.Or(e.requireFormat(api.FormatFive, next, "canaries", now), checkCanaries(next, now))
 }
 
-// stableTemplates returns the template hashes of the last good tasks in the slots that j holds. If there are such slots and none has
-// had a good task, as when they are new, the slots of the canaries count.
+// stableTemplates returns the template hashes that last worked in the job's non-canary slots. If such slots exist but none has had a
+// working task yet, for example because they are new, the canary slots are considered too.
 func (e *Editor) stableTemplates(j *record.Job, now time.Time) []string {
 	all := slices.Collect(e.World(now).Wanted(j))
 	held := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !j.Holds(i) })
@@ -96,17 +101,17 @@ func (e *Editor) stableTemplates(j *record.Job, now time.Time) []string {
 	return e.lastGood(j, all)
 }
 
-// lastGood returns the different template hashes of the last good tasks in these slots of j.
-func (e *Editor) lastGood(j *record.Job, slots []int) (good []string) {
+// lastGood returns the distinct template hashes that last worked in the given slots of the job.
+func (e *Editor) lastGood(j *record.Job, slots []int) (hashes []string) {
 	for _, i := range slots {
-		if a := e.Index.Slot(j.Slot(i)); a != nil && a.LastGood() != "" && !slices.Contains(good, a.LastGood()) {
-			good = append(good, a.LastGood())
+		if a := e.Index.Slot(j.Slot(i)); a != nil && a.LastGood() != "" && !slices.Contains(hashes, a.LastGood()) {
+			hashes = append(hashes, a.LastGood())
 		}
 	}
-	return good
+	return hashes
 }
 
-// checkCanaries returns an error if the two versions of j cannot both be kept running.
+// checkCanaries returns an error if the job's new version cannot run side by side with its stable version.
 func checkCanaries(j *record.Job, now time.Time) error {
 	refuse := func(why string) error {
 		return api.Errorf(api.Invalid, "job %s cannot have canaries: %s", j.Spec.Name, why).WithHint("to update all tasks, use --canary 0")
@@ -116,7 +121,9 @@ func checkCanaries(j *record.Job, now time.Time) error {
 	if spec.Type != stable.Type || spec.Driver != stable.Driver || spec.NetworkOf() != stable.NetworkOf() {
 		return refuse("the update changes its type, driver or network mode")
 	}
-	if !slices.Equal(dataOf(spec), dataOf(stable)) { // only the data of the current version are leased, copied and moved
+
+	// Only the current version's data is leased, copied and moved, so both versions must use the same data.
+	if !slices.Equal(dataOf(spec), dataOf(stable)) {
 		return refuse("the update changes where it keeps data")
 	}
 
@@ -127,10 +134,11 @@ func checkCanaries(j *record.Job, now time.Time) error {
 	return err
 }
 
-// keysRoom is how many bytes of a job's record are left for the keys and the signature that a write adds at its end.
+// keysRoom is the number of bytes reserved in a job record for the idempotency keys and the signature, which are added last.
 const keysRoom = 1024
 
-// dataOf lists the directories and volumes that tie the tasks of spec to nodes. Two tasks show which volumes are for one each.
+// dataOf returns the sorted directories and volumes that tie the job's tasks to nodes. It looks at two slots, so that per-task volumes
+// can be told apart from shared ones.
 func dataOf(spec *api.Job) []string {
 	all := slices.Concat(spec.Data(), spec.BindingVolumes(0), spec.BindingVolumes(1), spec.CopiesRead(0))
 	slices.Sort(all)

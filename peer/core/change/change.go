@@ -17,7 +17,7 @@ type Change struct {
 	Name    string // the name of the job
 	Options api.WriteOptions
 
-	// By is the token of the user who asks for the change. It is nil if orch itself does, which may do everything.
+	// By is the token of the requesting user. It is nil for changes that orch makes itself, which are always permitted.
 	By *api.Token
 	// CanAsk says that the caller can look up an image in its registry, so that [Editor.Next] may return [AskRegistry].
 	CanAsk bool
@@ -25,31 +25,30 @@ type Change struct {
 	Dry bool
 	// Digest is the digest that the registry has for the job's image, or "" if it was not asked or did not respond.
 	Digest string
-	// Found names the volumes of the job that the table does not know, but that some engine has. See
-	// [world.World.UnknownVolumes].
+	// Found lists the job's volumes that exist on some engine but have no record in the table. See [world.World.UnknownVolumes].
 	Found []string
 
 	// key is the idempotency key of the request, or the zero value if it has none.
 	key record.UsedKey
-	// wants is the specification that the request brings, or nil.
+	// wants is the spec sent with the request, or nil.
 	wants *api.Job
-	// next returns the next version of the job, or nil if nothing changes. Old is the current
-	// version: nil if there never was a job of that name, and Removed if it was removed.
+	// next computes the job's next version, or returns nil if nothing changes. It receives the current version, which is nil if the job
+	// never existed and a tombstone if the job was removed.
 	next func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error)
 }
 
-// newChange returns a change of the named job, whose next function the caller has to set. What and body describe the request, so
-// that an idempotency key cannot be used for two different requests.
-func newChange(what, name string, o api.WriteOptions, body any) Change {
-	ch := Change{Name: name, Options: o}
-	if o.Key != "" {
-		ch.key = record.NewUsedKey(o.Key, what, name, body)
+// newChange returns a change to the named job. The caller must set its next function. The operation and the body are hashed along with
+// the idempotency key, so that reuse of the key for a different request can be detected.
+func newChange(operation, name string, options api.WriteOptions, body any) Change {
+	ch := Change{Name: name, Options: options}
+	if options.Key != "" {
+		ch.key = record.NewUsedKey(options.Key, operation, name, body)
 	}
 	return ch
 }
 
-// edited makes ch a change of a job that must exist. Edit modifies j, a copy of the current version with the next stamp, and
-// reports whether anything has changed.
+// edited completes a change that modifies an existing job. The edit callback receives a copy of the current version that already has the
+// next stamp, and reports whether it changed anything. The change fails if the job does not exist.
 func edited(ch Change, edit func(e *Editor, j *record.Job) (changed bool, err error)) Change {
 	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed {
@@ -83,7 +82,9 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	}
 
 	old := e.Index.Jobs[ch.Name]
-	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // first: other errors tell of other projects
+
+	// Check permissions first, because later errors could reveal details of other projects.
+	if err := e.permitted(ch, old, ch.asked(old)); err != nil {
 		return nil, err
 	}
 	if err := e.checkPrecondition(ch, old, now); err != nil {
@@ -94,15 +95,16 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err != nil || next == nil {
 		return nil, err
 	}
-	if !next.Removed { // the result can ask for more than the request did, if that came from an older client
+
+	// Check again: the request of an older client is merged with the stored job, so the result may need more permissions.
+	if !next.Removed {
 		if err := e.permitted(ch, old, &next.Spec); err != nil {
 			return nil, err
 		}
 	}
 
-	// A new version only has the fields that this release knows. An unknown field cannot just be
-	// kept, since it may not fit the change. Refusing loses nothing: the node that wrote
-	// the field can make the change.
+	// This version of orch would drop fields that it does not know. It cannot simply copy them, because they may conflict with the
+	// change. Refusing is safe, since the node that wrote them can still make the change.
 	if dropsUnknownFields(old, next) {
 		return nil, e.newerRelease(old, now)
 	}
@@ -114,6 +116,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		return nil, err
 	}
 
+	// Fill in the derived fields.
 	if err := e.settleTimer(next, now); err != nil {
 		return nil, err
 	}
@@ -124,6 +127,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	}
 
 	next.Deployed = e.Index.KeptValues(&next.Spec)
+
 	next.SetFormat()
 
 	if ch.Options.Key != "" {
@@ -134,20 +138,21 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	return next, nil
 }
 
-// dropsUnknownFields reports whether next would lack fields of old, which may be nil, that this release does not know.
+// dropsUnknownFields reports whether writing the next version would lose stored fields that this version of orch does not know. The old
+// version may be nil.
 func dropsUnknownFields(old, next *record.Job) bool {
 	return old != nil && !old.Removed && old.Unknown != "" && !next.Removed
 }
 
-// checkPrecondition returns a Stale error if ch is meant for another version of its job than old, which may be nil.
-func (e *Editor) checkPrecondition(ch Change, old *record.Job, now time.Time) error {
-	if old == nil || old.Removed {
+// checkPrecondition returns a Stale error if the job's current version, which may be nil, does not meet the request's ETag precondition.
+func (e *Editor) checkPrecondition(ch Change, current *record.Job, now time.Time) error {
+	if current == nil || current.Removed {
 		if !ch.Options.Meets("") {
 			return api.Errorf(api.Stale, "precondition failed: job %s does not exist", ch.Name).
 				WithHint(reason.TryJobs)
 		}
-	} else if !ch.Options.Meets(old.ETag) {
-		return e.stale(old, now)
+	} else if !ch.Options.Meets(current.ETag) {
+		return e.stale(current, now)
 	}
 	return nil
 }
@@ -157,8 +162,9 @@ func (e *Editor) Done(ch Change) bool {
 	return ch.Options.Key != "" && e.Index.Jobs[ch.Name].HasKey(ch.key)
 }
 
-// keepsPrevious reports whether next should inherit old.Previous as its rollback target, instead of old. It should if no task has
-// become good with old's template and some slot last worked with the template before it. A rollback then returns to a working version.
+// keepsPrevious reports whether an update should keep the job's existing rollback target, instead of making the replaced version the
+// target. That is the case if the replaced version never worked, and some slot last worked with the existing target. A rollback then
+// returns to a working version.
 func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 	if old == nil || old.Previous == nil {
 		return false
@@ -177,6 +183,8 @@ func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 			continue
 		}
 		good := a.LastGood()
+
+		// The replaced version has worked, so it is a valid rollback target itself.
 		if good == old.Hash && next.Hash != old.Hash {
 			return false
 		}
@@ -185,34 +193,37 @@ func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 	return previousWorked
 }
 
-// newIncarnation returns the first version of a new incarnation of a job, or an error if this node's clock is too far off for that. Old
-// is the last version of that name, or nil.
-func (e *Editor) newIncarnation(spec api.Job, old *record.Job, now time.Time) (*record.Job, error) {
+// newIncarnation returns the first version of a newly created job. It fails if this node's clock is too far off, because incarnation
+// numbers are timestamps. The predecessor is the last record with the same job name, or nil.
+func (e *Editor) newIncarnation(spec api.Job, predecessor *record.Job, now time.Time) (*record.Job, error) {
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
-	return e.incarnationAfter(spec, old, now), nil
+	return e.incarnationAfter(spec, predecessor, now), nil
 }
 
-// incarnationAfter returns the first version of a new incarnation of a job, above that of old, which may be nil. It does not check this
-// node's clock.
-func (e *Editor) incarnationAfter(spec api.Job, old *record.Job, now time.Time) *record.Job {
+// incarnationAfter returns the first version of a newly created job, with an incarnation number above that of its predecessor, which may
+// be nil. Unlike newIncarnation, it does not check this node's clock.
+func (e *Editor) incarnationAfter(spec api.Job, predecessor *record.Job, now time.Time) *record.Job {
 	j := &record.Job{
 		Spec:      spec,
 		Timer:     record.Timer{Waits: record.LifecycleOf(&spec).Scheduled},
 		UpdatedAt: now.UTC(),
-		Stamp:     e.Writer.First(record.NextIncarnation(now.UnixMilli(), old)),
+		Stamp:     e.Writer.First(record.NextIncarnation(now.UnixMilli(), predecessor)),
 	}
+
 	if spec.Once() {
 		j.Awarder = e.awarder(0)
 	}
-	if old != nil {
-		j.Keys = old.Keys
+
+	// Keep the idempotency keys, so that retries of earlier requests are still recognized.
+	if predecessor != nil {
+		j.Keys = predecessor.Keys
 	}
 	return j
 }
 
-// nextOf returns a copy of the job version old with the next stamp, for the caller to modify.
+// nextOf returns a copy of the job with the next stamp, for the caller to modify. Fields that describe only a single write are cleared.
 func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	next := *old
 	next.Rollback = nil
@@ -223,29 +234,33 @@ func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	return &next
 }
 
-// awarder returns the value that names this node as the awarder of a job, which has had that many awarders before.
-func (e *Editor) awarder(before uint64) *record.Awarder {
-	a := &record.Awarder{Node: e.Self, After: before}
+// awarder names this node as the only one that may assign the tasks of an at-most-once job. The argument is the number of nodes that had
+// this role before.
+func (e *Editor) awarder(predecessors uint64) *record.Awarder {
+	a := &record.Awarder{Node: e.Self, After: predecessors}
 	if m := e.Index.Members[e.Self]; m != nil {
 		a.Joined = int64(m.Stamp.Major)
 	}
 	return a
 }
 
-// inheritedPrevious returns old.Previous as the previous version of next.
+// inheritedPrevious returns a copy of the old version's rollback target, for use by the next version.
 func inheritedPrevious(old, next *record.Job) *api.Job {
-	last := *old.Previous
-	if spec := next.Spec; next.Hash == old.Hash { // how many tasks a user wants, and where, holds for both versions
-		last.Replicas, last.Constraints = spec.Replicas, spec.Constraints
-		last.SpreadOver = spec.SpreadOver
-		last.MaxPerNode = spec.MaxPerNode
-		last.Domains = spec.Domains
-		last.Priority = spec.Priority
+	target := *old.Previous
+
+	// If the write leaves the task template alone, its scale, placement, domains and priority should survive a rollback.
+	if spec := next.Spec; next.Hash == old.Hash {
+		target.Replicas, target.Constraints = spec.Replicas, spec.Constraints
+		target.SpreadOver = spec.SpreadOver
+		target.MaxPerNode = spec.MaxPerNode
+		target.Domains = spec.Domains
+		target.Priority = spec.Priority
 	}
-	return &last
+	return &target
 }
 
-// allKnowOptions returns an error if next, the version after old or nil, gets an option that some member does not know.
+// allKnowOptions returns an error if the write adds a time limit, hooks or a priority while some member is too old to support them. The
+// old version is nil for a new job.
 func (e *Editor) allKnowOptions(old, next *record.Job, now time.Time) error {
 	return cmp.Or(e.allKnowTimeLimit(old, next, now), e.allKnowHooks(old, next, now), e.allKnowPriority(old, next, now))
 }

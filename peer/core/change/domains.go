@@ -13,9 +13,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// checkDomains returns an error if next, a job's version after old, gains a domain that it cannot have, or if domains and ingress ports
-// would need the same port. Both can still come about on the two sides of a partition. Then package domains decides. An automatic
-// rollback is never refused, since nobody could be told.
+// checkDomains returns an error if the write adds a domain that the job may not use, or if domains and ingress ports would need the same
+// port.
+//
+// Concurrent writes during a partition can still cause such conflicts, and package domains resolves those. An automatic rollback is never
+// refused, because no user would see the error.
 func (e *Editor) checkDomains(old, next *record.Job, now time.Time) error {
 	if next.Removed || next.Rollback != nil {
 		return nil
@@ -33,6 +35,8 @@ func (e *Editor) checkDomains(old, next *record.Job, now time.Time) error {
 		if d.Cert != "" && !old.Spec.HasCertificate(d.Cert) && e.Index.Secret(d.Cert) == nil {
 			return status.SecretNotFound(d.Cert)
 		}
+
+		// The job already has this domain, so ownership is not checked again.
 		if sameProject && old.Spec.HasDomain(d.Name) {
 			continue
 		}
@@ -46,21 +50,23 @@ func (e *Editor) checkDomains(old, next *record.Job, now time.Time) error {
 		}
 	}
 
+	// Node versions are checked only when the job gets its first domain.
 	if len(old.Spec.Domains) > 0 {
 		return nil
 	}
 	return e.allServeDomains(next, now)
 }
 
-// checkWildcard returns an error if j asks for only paths of a name that another project's wildcard serves. It would take the whole name,
-// and nobody would serve the other paths.
+// checkWildcard returns an error if the job claims only some paths of a host name that another project serves through a wildcard. The job
+// would take over the whole name, leaving the other paths unserved.
 func (e *Editor) checkWildcard(d api.Domain, j *record.Job) error {
 	if d.Path == "" || slices.ContainsFunc(j.Spec.Domains, func(o api.Domain) bool { return o.Name == d.Name && o.Path == "" }) {
 		return nil
 	}
 
 	for _, other := range e.Index.Jobs {
-		if !other.Removed && other.Spec.HasDomain(d.Name) { // the wildcard does not serve it now either
+		// If a job already has the exact name, the wildcard does not serve it and loses nothing.
+		if !other.Removed && other.Spec.HasDomain(d.Name) {
 			return nil
 		}
 	}
@@ -75,7 +81,7 @@ func (e *Editor) checkWildcard(d api.Domain, j *record.Job) error {
 		WithHint(reason.TryWholeName, d.Name)
 }
 
-// otherProjectWith returns the oldest job outside j's project that has the named domain, or nil.
+// otherProjectWith returns the oldest job that has the named domain and belongs to a different project than the given job, or nil.
 func (e *Editor) otherProjectWith(name string, j *record.Job) (owner *record.Job) {
 	project := func(j *record.Job) string { return cmp.Or(j.Spec.Project(), api.DefaultProject) }
 	for _, other := range e.Index.Jobs {
@@ -87,13 +93,13 @@ func (e *Editor) otherProjectWith(name string, j *record.Job) (owner *record.Job
 	return owner
 }
 
-// checkDomainPorts returns a PortTaken error if next would have port 80 or 443 for its domains and another job as an ingress port, or the
-// other way round.
+// checkDomainPorts returns a PortTaken error if the write creates a conflict on port 80 or 443, where one job needs the port for its
+// domains and another publishes it as an ingress port.
 func (e *Editor) checkDomainPorts(old, next *record.Job) error {
-	ingress := func(j *record.Job, port int) bool { return j.ShouldRun() && j.Spec.HasIngress(port) }
+	publishes := func(j *record.Job, port int) bool { return j.ShouldRun() && j.Spec.HasIngress(port) }
 	for _, port := range []int{api.HTTPPort, api.HTTPSPort} {
 		gainsDomain := next.HasDomainPort(port) && !old.HasDomainPort(port)
-		gainsIngress := ingress(next, port) && !ingress(old, port)
+		gainsIngress := publishes(next, port) && !publishes(old, port)
 		if !gainsDomain && !gainsIngress {
 			continue
 		}
@@ -101,7 +107,8 @@ func (e *Editor) checkDomainPorts(old, next *record.Job) error {
 			name := other.Spec.Name
 			switch {
 			case name == next.Spec.Name:
-			case gainsDomain && ingress(other, port):
+				// Only other jobs can conflict.
+			case gainsDomain && publishes(other, port):
 				return api.Errorf(api.PortTaken, "job %s cannot have a domain: domains require port %d on all nodes, which is in use by %s",
 					next.Spec.Name, port, name).WithHint(reason.TryFreePort, name)
 			case gainsIngress && other.HasDomainPort(port):
@@ -113,12 +120,13 @@ func (e *Editor) checkDomainPorts(old, next *record.Job) error {
 	return nil
 }
 
-// allServeDomains returns an error that names a member whose release knows no domains, and so could not be in their DNS records.
+// allServeDomains returns an error if some member is too old to serve domains. DNS records could not point to such a node.
 func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
 	return e.requireFormat(api.FormatFour, j, "a domain", now)
 }
 
-// requireFormat returns an error that names a member whose release does not read the format, which j needs to have that feature.
+// requireFormat returns an error if some member is too old to read the given record format. The job and the feature that needs the format
+// are named in the message.
 func (e *Editor) requireFormat(format int, j *record.Job, feature string, now time.Time) error {
 	if node := e.memberWithout(format, now); node != "" {
 		return api.Errorf(api.NewerRelease, "job %s cannot have %s: node %s runs an older version of orch",
@@ -127,7 +135,8 @@ func (e *Editor) requireFormat(format int, j *record.Job, feature string, now ti
 	return nil
 }
 
-// memberWithout returns the name of a member whose release is known not to read the format, or "".
+// memberWithout returns the name of a member that is too old to read the given record format, or "" if there is none. Unreachable members
+// whose version is unknown are ignored.
 func (e *Editor) memberWithout(format int, now time.Time) string {
 	w := e.World(now)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {

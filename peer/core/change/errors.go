@@ -10,12 +10,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// nameTaken returns the error that a job cannot be created, since old has its name.
-func (e *Editor) nameTaken(old *record.Job, now time.Time) error {
-	job := status.Job(e.World(now), old)
+// nameTaken returns the error for an attempt to create a job under the name of an existing one.
+func (e *Editor) nameTaken(existing *record.Job, now time.Time) error {
+	job := status.Job(e.World(now), existing)
 	return &api.Error{
-		Code: api.JobExists, Detail: fmt.Sprintf("job %s already exists (version %d)", old.Spec.Name, old.Version()),
-		Current: &job, Hint: TakenHint(old.Spec.Name),
+		Code: api.JobExists, Detail: fmt.Sprintf("job %s already exists (version %d)", existing.Spec.Name, existing.Version()),
+		Current: &job, Hint: TakenHint(existing.Spec.Name),
 	}
 }
 
@@ -24,7 +24,7 @@ func TakenHint(name string) string {
 	return fmt.Sprintf(reason.TryUpdate, name)
 }
 
-// stale returns the error that job j does not meet the precondition of a write, such as an ETag.
+// stale returns the error for a write whose precondition, such as an ETag, the job does not meet.
 func (e *Editor) stale(j *record.Job, now time.Time) error {
 	job := status.Job(e.World(now), j)
 	err := api.Errorf(api.Stale, "precondition failed: job %s is at version %d, ETag %s",
@@ -34,7 +34,7 @@ func (e *Editor) stale(j *record.Job, now time.Time) error {
 	return err
 }
 
-// newerRelease returns the error that a write to j would lose a field that this release does not know.
+// newerRelease returns the error for a write that would drop a job field unknown to this version of orch.
 func (e *Editor) newerRelease(j *record.Job, now time.Time) error {
 	return api.Errorf(api.NewerRelease,
 		"cannot change job %s: its field %.80s is unknown to this node (%s, orch %s) and would be lost; the job was written by node %s",

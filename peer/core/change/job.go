@@ -23,7 +23,7 @@ func Create(spec api.Job, o api.WriteOptions) Change {
 	return ch
 }
 
-// Replace returns the change that gives a job another specification, or creates the job.
+// Replace returns the change that replaces a job's spec, or creates the job if it does not exist.
 func Replace(spec api.Job, o api.WriteOptions) Change {
 	ch := newChange("put", spec.Name, o, spec)
 	ch.wants = &spec
@@ -46,7 +46,8 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 			spec.Secrets = old.Spec.Secrets
 		}
 
-		if !o.Knows(max(api.FormatThree, spec.Format())) { // fields that an older client does not know were kept, and may not fit the rest
+		// Stored fields that an older client does not know were merged in, and may conflict with the fields that it sent.
+		if !o.Knows(max(api.FormatThree, spec.Format())) {
 			if err := spec.Validate(); err != nil {
 				return nil, err
 			}
@@ -58,15 +59,16 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		}
 		next := e.nextOf(old, now)
 
-		// The tasks of a batch job may have run to their end, so another specification begins a new incarnation.
-		keeps := old.KeepsRun(&spec)
-		if keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
+		// The tasks of a batch job may already have finished, so a changed spec starts a new incarnation unless the current run can
+		// continue. In that case, a changed schedule counts from now.
+		keepsRun := old.KeepsRun(&spec)
+		if keepsRun && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
 			next.Timer.Set = now.UTC()
 			next.Timer.Last = time.Time{}
 			if !record.LifecycleOf(&spec).Scheduled {
 				next.Timer = record.Timer{}
 			}
-		} else if !keeps && (record.LifecycleOf(&spec).Batch || old.Lifecycle().Batch) {
+		} else if !keepsRun && (record.LifecycleOf(&spec).Batch || old.Lifecycle().Batch) {
 			var err error
 			next, err = e.newIncarnation(spec, old, now)
 			if err != nil {
@@ -83,23 +85,24 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 	return ch
 }
 
-// onlyReprioritizes reports whether spec, as a client has sent it, asks for nothing but another priority for the batch job old. The job
-// then keeps the versions of its secrets, since a secret that was rotated meanwhile would start it over.
+// onlyReprioritizes reports whether a client's spec changes only the priority of an unscheduled batch job. The job must then keep its
+// secret versions, because picking up a rotated secret would make it start over.
 func onlyReprioritizes(old *record.Job, spec api.Job) bool {
 	kind := old.Lifecycle()
 	if !kind.Batch || kind.Scheduled || spec.Priority == old.Spec.Priority || len(spec.Secrets) != len(old.Spec.Secrets) {
 		return false
 	}
 
+	// Treat secret versions that the client left empty as unchanged.
 	spec.Secrets = slices.Clone(spec.Secrets)
-	for i, had := range old.Spec.Secrets {
-		spec.Secrets[i].Version = cmp.Or(spec.Secrets[i].Version, had.Version)
+	for i, oldFile := range old.Spec.Secrets {
+		spec.Secrets[i].Version = cmp.Or(spec.Secrets[i].Version, oldFile.Version)
 	}
 	return old.Spec.ChangesOnlyPriority(spec)
 }
 
-// firstVersion returns the first version of a job that a user creates. Old is the removed job of that name, or nil.
-func (e *Editor) firstVersion(ch Change, spec api.Job, old *record.Job, now time.Time) (*record.Job, error) {
+// firstVersion returns the first version of a job that a user creates. The tombstone is that of a removed job with the same name, or nil.
+func (e *Editor) firstVersion(ch Change, spec api.Job, tombstone *record.Job, now time.Time) (*record.Job, error) {
 	e.keepUnseenGuards(ch, &spec, nil)
 	if err := cmp.Or(settleSchedule(&spec, nil), e.checkVolumeOptions(&spec, nil)); err != nil {
 		return nil, err
@@ -107,11 +110,11 @@ func (e *Editor) firstVersion(ch Change, spec api.Job, old *record.Job, now time
 	if err := e.resolveVersions(ch, &spec, nil); err != nil {
 		return nil, err
 	}
-	return e.newIncarnation(spec, old, now)
+	return e.newIncarnation(spec, tombstone, now)
 }
 
-// Restore returns the change that creates a job again from quarantined, a job that this node took out of its table after a long
-// absence. If that is nil, the change succeeds only as the retry of a request that was executed before.
+// Restore returns the change that recreates a quarantined job, which this node took out of its table after a long downtime. If there is
+// no such job (nil), the change succeeds only as a retry of a request that was already executed.
 func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Change {
 	ch := newChange("restore", r.Job, o, r)
 	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
@@ -128,10 +131,14 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 		if err != nil {
 			return nil, err
 		}
-		next.Stamp.Major = record.NextIncarnation(next.Incarnation(), quarantined) // in case the old one still comes back
+
+		// The new incarnation must win if the quarantined record ever reappears.
+		next.Stamp.Major = record.NextIncarnation(next.Incarnation(), quarantined)
 		next.Stopped, next.RestartSeq = quarantined.Stopped, quarantined.RestartSeq
 		next.Previous, next.Restored = quarantined.AsRead(), quarantined.Incarnation()
-		if quarantined.HasCanaries() { // a restore promotes nothing
+
+		// A restore must not promote canaries, so it uses the stable version.
+		if quarantined.HasCanaries() {
 			next.Spec = previousWithGuards(quarantined)
 		}
 		return next, nil
@@ -183,6 +190,8 @@ func Restart(name string, o api.WriteOptions) Change {
 	ch := edited(newChange("restart", name, o, o.StopTimeout), func(e *Editor, j *record.Job) (bool, error) {
 		if j.Stopped {
 			j.Stopped = false
+
+			// Tasks that exited for good start again only if the template hash changes, and RestartSeq is part of that hash.
 			if e.anyOver(j) {
 				j.RestartSeq++
 			}
@@ -223,7 +232,8 @@ func Restart(name string, o api.WriteOptions) Change {
 			return nil, err
 		}
 
-		// If the last change replaced no task, the version before it has the same template, and a failed restart would go back to that.
+		// If the last change replaced no task, the rollback target has the same template, and a failed restart would undo that change
+		// too. Make the current version the target instead.
 		if next.RestartSeq != old.RestartSeq && old.Previous != nil && old.Previous.Template == old.Hash {
 			next.Previous = old.AsRead()
 		}
@@ -232,8 +242,10 @@ func Restart(name string, o api.WriteOptions) Change {
 	return withStopTimeout(ch)
 }
 
-// resumeSchedule returns an incarnation of the stopped job old that waits for the next time of its schedule, or nil if old is not stopped.
-// The old incarnation would go on with its last run, or make up for one that was due meanwhile.
+// resumeSchedule resumes a stopped scheduled job without starting a run. It returns nil if the job is not stopped.
+//
+// The result is a new incarnation that waits for the next scheduled time. The old incarnation would continue its last run, or catch up on
+// a run that was missed while the job was stopped.
 func (e *Editor) resumeSchedule(ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 	if !old.Stopped {
 		return nil, nil
@@ -243,7 +255,7 @@ func (e *Editor) resumeSchedule(ch Change, old *record.Job, now time.Time) (*rec
 	return next, err
 }
 
-// anyOver reports whether a task of j has ended, and does not start again while j keeps its template.
+// anyOver reports whether any task of the job has exited and will not restart until the job's template changes.
 func (e *Editor) anyOver(j *record.Job) bool {
 	for k, a := range e.Index.Slots[j.Spec.Name] {
 		if k.Incarnation == j.Incarnation() && a.IsOver(j) {

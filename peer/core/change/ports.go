@@ -8,9 +8,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// checkPorts returns a PortTaken error if next, a job's version after old, gains a port of orch itself, or an ingress port that
-// another running job has. Two jobs can still come to have the same ingress port, on both sides of a partition or through a node
-// of an earlier release. Then [record.IngressOwners] decides.
+// checkPorts returns a PortTaken error if the write adds a port that orch itself uses, or an ingress port of another running job.
+//
+// Two jobs can still get the same ingress port during a partition, or through an older node. [record.IngressOwners] resolves such
+// conflicts.
 func (e *Editor) checkPorts(old, next *record.Job) error {
 	if next.Removed {
 		return nil
@@ -19,16 +20,16 @@ func (e *Editor) checkPorts(old, next *record.Job) error {
 	existed := old != nil && !old.Removed
 	for _, p := range next.Spec.Ports {
 		if !p.Ingress() {
-			had := existed && slices.Contains(old.Spec.Ports, p)
-			if e.hidesOwnPort(p) && next.Rollback == nil && !had {
+			hadPort := existed && slices.Contains(old.Spec.Ports, p)
+			if e.hidesOwnPort(p) && next.Rollback == nil && !hadPort {
 				return api.Errorf(api.PortTaken, "job %s cannot publish port %d: the port is reserved for orch", next.Spec.Name, p.Published).
 					WithHint("choose another port")
 			}
 			continue
 		}
 
-		had := existed && old.Spec.HasIngress(p.Published)
-		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil && !had {
+		hadPort := existed && old.Spec.HasIngress(p.Published)
+		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil && !hadPort {
 			return api.Errorf(api.PortTaken, "job %s cannot publish port %d on all nodes: the port is reserved for orch",
 				next.Spec.Name, p.Published).
 				WithHint("choose another port")
@@ -40,9 +41,8 @@ func (e *Editor) checkPorts(old, next *record.Job) error {
 	return nil
 }
 
-// hidesOwnPort reports whether a task with the host port p would listen where an agent does, or where commands look for one: on
-// one of the agent's TCP ports, on loopback or on all addresses. On one specific address of the network, the port may well be
-// free.
+// hidesOwnPort reports whether a host port would occupy an address where the agent listens or where the CLI looks for it: one of the
+// agent's TCP ports, on loopback or on all addresses. The same port on a specific network address may be free, and is allowed.
 func (e *Editor) hidesOwnPort(p api.Port) bool {
 	ip, err := netip.ParseAddr(p.HostIP)
 	coversLoopback := err != nil || ip.IsUnspecified() || ip.Unmap().IsLoopback()

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// checkPreStart returns an error if j, which may be nil, is stopped or a batch job, and a step of its pre_start may still run. Both may
-// write to the same data. Commands wait for the step, so this stops the clients that do not.
+// checkPreStart refuses to start a stopped job or a batch job while one of its pre_start steps may still be running, because both could
+// write to the same data. The CLI waits for the step, so this check is for clients that do not. The job may be nil.
 func (e *Editor) checkPreStart(j *record.Job, now time.Time) error {
 	if j == nil || j.Removed || !j.Stopped && !j.Lifecycle().Batch {
 		return nil
@@ -19,7 +19,9 @@ func (e *Editor) checkPreStart(j *record.Job, now time.Time) error {
 
 	for name, step := range e.Index.Jobs {
 		isStep := step.Spec.Labels[api.LabelPreStartOf] == j.Spec.Name && step.Spec.Project() == j.Spec.Project()
-		if isStep && !step.Removed && !step.Spec.Attended && mayRun(e.World(now), step) { // an attended one only fetches an image
+
+		// An attended step only fetches an image, so it is harmless.
+		if isStep && !step.Removed && !step.Spec.Attended && mayRun(e.World(now), step) {
 			return api.Errorf(api.VolumeInUse, "job %s cannot start while its pre_start step %s is running", j.Spec.Name, name).
 				WithHint(reason.TryAwaitStep, j.Spec.Name, name)
 		}
@@ -27,7 +29,8 @@ func (e *Editor) checkPreStart(j *record.Job, now time.Time) error {
 	return nil
 }
 
-// mayRun reports whether a task of the step runs or is yet to run. Stopping a step gives up its tasks that are out of reach.
+// mayRun reports whether any task of a pre_start step is running or has yet to run. Once the step is stopped, its pending and lost tasks
+// no longer count.
 func mayRun(w *world.World, step *record.Job) bool {
 	for i := range step.Spec.Replicas {
 		state := status.TaskState(w, step, step.Slot(i))

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// AddReceiver returns the record of the new receiver r, to which it gives a stamp. It fails if the name is taken.
+// AddReceiver returns the record that creates a notification receiver. It fails if the name is taken or there are too many receivers.
 func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, 
 	return &rec, err
 }
 
-// EditReceiver returns the record of the named receiver after edit has changed a copy of it, or nil if that changes nothing.
+// EditReceiver applies the edit callback to a copy of the named receiver. It returns the record to store, or nil if nothing changed.
 func (e *Editor) EditReceiver(name string, edit func(*record.Receiver), now time.Time) (*gossip.Record, error) {
 	old, err := e.receiver(name)
 	if err != nil {
@@ -62,7 +62,7 @@ func (e *Editor) RemoveReceiver(name string, now time.Time) (*gossip.Record, err
 	return &rec, err
 }
 
-// receiver returns the named receiver, or why it cannot be changed.
+// receiver looks up a receiver for a write. It fails if the node is not ready or the receiver does not exist.
 func (e *Editor) receiver(name string) (*record.Receiver, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err

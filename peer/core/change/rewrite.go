@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Of returns the change by which a node executes an action that rewrites a job.
+// Of returns the change for a job write that a node has decided on by itself, such as an automatic rollback.
 func Of(a action.Rewrite) Change {
 	switch a := a.(type) {
 	case action.BecomeAwarder:
@@ -27,19 +27,19 @@ func Of(a action.Rewrite) Change {
 	panic(fmt.Sprintf("no change for the action %T", a))
 }
 
-// becomeAwarder returns the change that makes this node the awarder of a job whose tasks run at most once.
+// becomeAwarder returns the change that makes this node the awarder of an at-most-once job: the only node that may assign its tasks.
 func becomeAwarder(a action.BecomeAwarder) Change {
 	return edited(newChange("inherit", a.Job, api.WriteOptions{}, nil), func(e *Editor, j *record.Job) (bool, error) {
-		after := uint64(1)
+		predecessors := uint64(1)
 		if j.Awarder != nil {
-			after += j.Awarder.After
+			predecessors += j.Awarder.After
 		}
-		j.Awarder = e.awarder(after)
+		j.Awarder = e.awarder(predecessors)
 		return j.Incarnation() == a.Incarnation, nil
 	})
 }
 
-// rollBack returns the change that gives a job its previous version again.
+// rollBack returns the change that automatically rolls a job back to its previous version.
 func rollBack(a action.RollBack) Change {
 	ch := newChange("roll back", a.Job, api.WriteOptions{}, nil)
 	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
@@ -50,6 +50,8 @@ func rollBack(a action.RollBack) Change {
 		next := e.nextOf(old, now)
 		next.Spec, next.Previous = previousWithGuards(old), old.AsRead()
 		next.Rollback = &record.Rollback{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.DropTakenPorts(old, next)}
+
+		// The prefix makes this write lose to a concurrent write by a user.
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
 	}
@@ -67,6 +69,8 @@ func followSecrets(a action.FollowSecrets) Change {
 		next := e.nextOf(old, now)
 		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
 		next.Previous = old.AsRead()
+
+		// The prefix makes this write lose to a concurrent write by a user.
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
 	}

@@ -10,38 +10,41 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
-// permitted returns a Forbidden error if the token of ch may not give the job old the specification next. Old is nil if there is
-// no such job. Stop, restart, scale and remove bring no specification, and need only the right to the job's project,
-// unless they make a job with a priority grow.
+// permitted returns a Forbidden error if the requesting token may not make the change. The old version is nil if the job does not exist.
+//
+// Stop, restart, scale and remove send no spec. They only need access to the job's project, unless they enlarge a job that has a
+// priority.
 func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
-	who := ch.By
+	token := ch.By
 	switch {
-	case who == nil || who.Role == api.AdminRole:
+	case token == nil || token.Role == api.AdminRole:
+		// Admins and orch itself may do anything.
 	case ch.wants != nil:
-		all := e.Index.Rights()
-		all.OwnPorts = e.OwnPorts
+		cluster := e.Index.Rights()
+		cluster.OwnPorts = e.OwnPorts
 		for _, name := range ch.Found {
-			if !e.Index.KnowsVolume(name) { // else a task has made it since the engines were asked
-				all.Volumes[name] = rights.Volume{Foreign: true}
+			// A volume without a record was created outside orch. If it has a record by now, a task has just created it.
+			if !e.Index.KnowsVolume(name) {
+				cluster.Volumes[name] = rights.Volume{Foreign: true}
 			}
 		}
-		return cmp.Or(all.MayStore(*who, *next), e.mayChooseValues(all, *who, next), mayGrow(*who, old, next))
+		return cmp.Or(cluster.MayStore(*token, *next), e.mayChooseValues(cluster, *token, next), mayGrow(*token, old, next))
 	case old != nil && !old.Removed:
-		return cmp.Or(who.MayHave(old.Spec), mayGrow(*who, old, next))
+		return cmp.Or(token.MayHave(old.Spec), mayGrow(*token, old, next))
 	}
 	return nil
 }
 
-// mayGrow is [rights.MayGrow] for a job and a specification that may each be missing.
-func mayGrow(who api.Token, old *record.Job, next *api.Job) error {
+// mayGrow calls [rights.MayGrow] if both the job and its new spec exist.
+func mayGrow(token api.Token, old *record.Job, next *api.Job) error {
 	if old == nil || old.Removed || next == nil {
 		return nil
 	}
-	return rights.MayGrow(who, &old.Spec, next)
+	return rights.MayGrow(token, &old.Spec, next)
 }
 
-// asked returns the specification that ch would give the job old, as far as that is known before a registry was asked. It returns
-// nil if ch brings no specification.
+// asked returns the spec that the job would have after the change, except that the image digest is not resolved yet. It returns nil if
+// the request has no spec.
 func (ch Change) asked(old *record.Job) *api.Job {
 	if ch.wants == nil || old == nil || old.Removed {
 		return ch.wants
@@ -51,39 +54,40 @@ func (ch Change) asked(old *record.Job) *api.Job {
 	return &spec
 }
 
-// sign records in j.Keys the name of the token that writes this version of the job, in place of an earlier one. The entry goes to
-// the front, since [record.Conflicting] compares the last one.
-func sign(j *record.Job, who *api.Token) {
+// sign records in the job's Keys which token wrote this version, replacing any earlier signature. The entry is placed first, because
+// [record.Conflicting] compares the last entry.
+func sign(j *record.Job, token *api.Token) {
 	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {
 		return strings.HasPrefix(k.Key, record.SignaturePrefix)
 	})
-	if who == nil || who.Name == "" {
+	if token == nil || token.Name == "" {
 		return
 	}
-	j.Keys = append([]record.UsedKey{record.SignatureOf(j.Stamp, who.Name)}, j.Keys[max(0, len(j.Keys)-record.KeysKept+1):]...)
+	j.Keys = append([]record.UsedKey{record.SignatureOf(j.Stamp, token.Name)}, j.Keys[max(0, len(j.Keys)-record.KeysKept+1):]...)
 }
 
-// confine records in j the token whose rights limit the job: the last token that changed its specification, not counting scaling.
-// Nothing is recorded for an admin. See [record.ConfinementPrefix].
+// confine records in the job's Keys the token whose permissions limit the job. This is the last token that changed the spec, not counting
+// scaling. Nothing is recorded for an admin. See [record.ConfinementPrefix].
 func confine(j *record.Job, ch Change, old *record.Job) {
-	var who *api.Token
+	var token *api.Token
 	exists := old != nil && !old.Removed
 	if exists {
-		who = old.Creator()
+		token = old.Creator()
 	}
 
-	limited := who != nil || ch.By != nil && ch.By.Role != api.AdminRole
+	limited := token != nil || ch.By != nil && ch.By.Role != api.AdminRole
 	if ch.wants != nil && limited && (!exists || !rights.OnlyScales(old.Spec, j.Spec)) {
-		who = ch.By
+		token = ch.By
 	}
 
 	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {
 		return strings.HasPrefix(k.Key, record.ConfinementPrefix)
 	})
-	if who == nil || who.Role == api.AdminRole {
+	if token == nil || token.Role == api.AdminRole {
 		return
 	}
 
+	// If the list is full, drop its second entry, because the first may be the signature.
 	if len(j.Keys) >= record.KeysKept {
 		j.Keys = slices.Delete(j.Keys, 1, 2) // the first one may be the signature
 	}
@@ -91,7 +95,7 @@ func confine(j *record.Job, ch Change, old *record.Job) {
 	// The key differs in each version: record.Conflicting takes an entry that two versions share as a sign of one retried request.
 	note := record.UsedKey{
 		Key:     record.ConfinementPrefix + record.SignatureOf(j.Stamp, "").Key,
-		Request: strings.Join(append([]string{who.Name}, who.Allow...), " "),
+		Request: strings.Join(append([]string{token.Name}, token.Allow...), " "),
 	}
 	j.Keys = append([]record.UsedKey{note}, j.Keys...)
 }

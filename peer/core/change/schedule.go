@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// settleSchedule normalizes the schedule of spec for storing. Old is the specification that spec replaces, or nil. The time zone
-// "localtime", which differs between nodes, is refused unless the job has it already.
+// settleSchedule normalizes a spec's cron schedule before it is stored. It rejects the time zone "localtime", which differs between
+// nodes, unless the old spec already has it. The old spec is nil for a new job.
 func settleSchedule(spec, old *api.Job) error {
 	spec.Schedule = record.NormalizeSchedule(spec.Schedule)
 	if strings.EqualFold(path.Base(spec.TimeZone), "localtime") && (old == nil || old.TimeZone != spec.TimeZone) {
@@ -25,10 +25,10 @@ func settleSchedule(spec, old *api.Job) error {
 	return nil
 }
 
-// settleTimer computes the next run of a job version before it is written, and clears Timer.Last if it is redundant.
+// settleTimer computes when a scheduled job runs next, before a new version is written.
 //
-// A user's write also discards a last run that is dated in the future. That is skipped if another node is the awarder, since its
-// release may not support Timer.Last.
+// If a wrong clock has dated the last run in the future, a user's write resets that time. The reset is skipped if another node is the
+// job's awarder (the only node that may assign its tasks), because that node may be too old to support Timer.Last.
 func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 	if err := j.SetDue(e.Zones); err != nil || j.Due.IsZero() {
 		return err
@@ -41,16 +41,17 @@ func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 		j.Due = j.Schedule.Next(now)
 	}
 
-	without := *j
-	without.Timer.Last = time.Time{}
-	if j.Schedule.Next(without.LastRun()).Equal(j.Due) && !record.InFuture(without.LastRun(), now) {
-		j.Timer = without.Timer
+	// Omit Timer.Last if it makes no difference, because older nodes refuse to change a job that has the field.
+	withoutLast := *j
+	withoutLast.Timer.Last = time.Time{}
+	if j.Schedule.Next(withoutLast.LastRun()).Equal(j.Due) && !record.InFuture(withoutLast.LastRun(), now) {
+		j.Timer = withoutLast.Timer
 	}
 	return nil
 }
 
-// allKnowTimeLimit returns an error if next adds a time limit while some member does not support time limits. That node would ignore
-// the job, even if it runs one of its tasks or is its awarder. Old may be nil.
+// allKnowTimeLimit returns an error if the write adds a time limit while some member does not support time limits. That node would ignore
+// the job, even if it runs or assigns the job's tasks. The old version may be nil.
 func (e *Editor) allKnowTimeLimit(old, next *record.Job, now time.Time) error {
 	had := old != nil && !old.Removed && old.Spec.TimeLimit != 0
 	if had || next.Spec.TimeLimit == 0 {
@@ -82,9 +83,9 @@ func resetTimer(a action.ResetTimer) Change {
 	})
 }
 
-// onSchedule returns a change that a node makes for a job's schedule, by calling edit. It does nothing unless the job still has
-// that ETag. The next run is the first after the time last.
-func onSchedule(job, etag string, last time.Time, edit func(*Editor, Change, *record.Job, time.Time) (*record.Job, error)) Change {
+// onSchedule wraps the edit callback in an automatic change to a scheduled job. The change does nothing if the job's ETag no longer
+// matches. Afterwards, the next run is the first scheduled time after lastRun.
+func onSchedule(job, etag string, lastRun time.Time, edit func(*Editor, Change, *record.Job, time.Time) (*record.Job, error)) Change {
 	ch := newChange("run", job, api.WriteOptions{}, nil)
 	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed || old.ETag != etag {
@@ -96,19 +97,19 @@ func onSchedule(job, etag string, last time.Time, edit func(*Editor, Change, *re
 			return nil, err
 		}
 
-		next.Timer.Last, next.Timer.Follows = last, old.UserStamp()
+		next.Timer.Last, next.Timer.Follows = lastRun, old.UserStamp()
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
 	}
 	return ch
 }
 
-// runAgain returns a new incarnation of the batch job old, which runs its tasks once more. If the job has a schedule, the number
-// of the incarnation is the time at, raised above that of old.
-func (e *Editor) runAgain(ch Change, old *record.Job, at, now time.Time) (*record.Job, error) {
+// runAgain returns a new incarnation of a batch job, which runs all its tasks again. For a scheduled job, the incarnation number is the
+// due time, raised if necessary to exceed the old number.
+func (e *Editor) runAgain(ch Change, old *record.Job, dueTime, now time.Time) (*record.Job, error) {
 	next := e.incarnationAfter(old.Spec, old, now)
 	if old.Lifecycle().Scheduled {
-		next.Stamp.Major = record.NextIncarnation(at.UnixMilli(), old)
+		next.Stamp.Major = record.NextIncarnation(dueTime.UnixMilli(), old)
 		next.Stamp.Minor = old.Version() + 1
 		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
 		next.Previous, next.Timer = old.Previous, record.Timer{}
@@ -120,12 +121,12 @@ func (e *Editor) runAgain(ch Change, old *record.Job, at, now time.Time) (*recor
 // runsKept is how many earlier runs of a job are remembered.
 const runsKept = record.ExitedKept
 
-// runsBefore returns the record of the earlier runs for next, a new run of the job old: those before old, and how the tasks of
-// old have ended. It has to be written together with next.
+// runsBefore returns the run history to store together with a new run of a batch job. It extends the existing history by the outcome of
+// the run that is being replaced.
 func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 	r := &record.Runs{Job: old.Spec.Name, Stamp: e.Writer.First(next.Stamp.Major)}
-	if was := e.Index.Runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
-		r.Runs = slices.Clone(was.Runs)
+	if history := e.Index.Runs[r.Job]; history != nil && !history.Removed && history.Stamp.Major == old.Stamp.Major {
+		r.Runs = slices.Clone(history.Runs)
 	}
 
 	run := record.EarlierRun{Incarnation: old.Incarnation()}
@@ -143,7 +144,9 @@ func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 	}
 
 	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })
-	if !old.Timer.Waits { // else that incarnation only waited for its first run
+
+	// An incarnation that was only waiting for its first scheduled time is not a run.
+	if !old.Timer.Waits {
 		r.Runs = append(r.Runs, run)
 	}
 	r.Runs = r.Runs[max(0, len(r.Runs)-runsKept):]

@@ -12,12 +12,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// userLead is how many versions of a secret with deployed values a user's write skips. So it wins over all the values that nodes publish
-// on the other side of a partition.
+// userLead is the number of versions that a user's write skips when a secret has deployed values. The lead makes the write win over any
+// values that nodes publish on the other side of a partition.
 const userLead = 1 << 20
 
-// SetSecret returns the record that creates a secret with the value v or gives it that value, or nil if the secret and its jobs have
-// that already. The record overrides all values that were deployed before.
+// SetSecret returns the record that creates a secret or sets its value, overriding all values from earlier deploys. It returns nil if the
+// secret and the jobs that use it already have this value.
 func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
@@ -69,8 +69,8 @@ func (e *Editor) newSecret(name string, v record.SealedValue, now time.Time) (*r
 	return &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}, Stamp: stamp}, nil
 }
 
-// RemoveSecret returns the tombstone of a secret, which has no value. It fails if a job uses the secret, or might since its
-// record cannot be read.
+// RemoveSecret returns the tombstone of a secret, which contains no value. It fails if a job uses the secret, or if any job record is
+// unreadable and so might use it.
 func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
@@ -85,12 +85,12 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 	if old == nil {
 		return nil, status.SecretNotFound(name)
 	}
-	if by := e.Index.JobsWithSecret(name); len(by) > 0 {
-		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
+	if jobs := e.Index.JobsWithSecret(name); len(jobs) > 0 {
+		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(jobs, ", ")).
 			WithHint(reason.TryOtherSecret)
 	}
 
-	gone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
-	r, err := gone.Record(now)
+	tombstone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	r, err := tombstone.Record(now)
 	return &r, err
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// SetIsolation returns the record that isolates or opens the cluster. There is one even if nothing seems to change, since it has to
-// win against an earlier write that this node has not seen.
+// SetIsolation returns the record that turns network isolation on or off. It returns a record even if the setting seems unchanged,
+// because the write must win over any earlier write that this node has not seen yet.
 func (e *Editor) SetIsolation(isolated bool, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
@@ -21,9 +21,9 @@ func (e *Editor) SetIsolation(isolated bool, now time.Time) (*gossip.Record, err
 	return &rec, err
 }
 
-// RequestLog returns the record that replaces the settings of the request log with s.
-func RequestLog(w *world.World, s api.RequestLogSettings, by record.Writer) *record.RequestLog {
-	return &record.RequestLog{RequestLogSettings: s, Stamp: by.First(record.NextIncarnation(w.Now.UnixMilli(), w.Index.RequestLog))}
+// RequestLog returns the record that replaces the request log settings.
+func RequestLog(w *world.World, s api.RequestLogSettings, writer record.Writer) *record.RequestLog {
+	return &record.RequestLog{RequestLogSettings: s, Stamp: writer.First(record.NextIncarnation(w.Now.UnixMilli(), w.Index.RequestLog))}
 }
 
 // Dismiss returns the record that ends the alert about one past event.

@@ -7,14 +7,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// withStopTimeout returns ch, a stop or a restart, so that the version that it writes has the stop timeout of its options.
+// withStopTimeout wraps a stop or restart change so that it stores the stop timeout from the request's options, if there is one.
 func withStopTimeout(ch Change) Change {
 	if ch.Options.StopTimeout == nil {
 		return ch
 	}
-	plain := ch.next
+	wrapped := ch.next
 	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
-		next, err := plain(e, ch, old, now)
+		next, err := wrapped(e, ch, old, now)
 		if err != nil || next == nil {
 			return nil, err
 		}

@@ -11,7 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// CreateToken returns the record of a new API token whose SHA-256 is hash. It may take the name of a removed or expired token.
+// CreateToken returns the record of a new API token, given the token's SHA-256 hash. The name of a removed or expired token may be
+// reused.
 func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err

@@ -9,25 +9,28 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// checkVolumeOptions returns an error if spec changes the driver or options of an existing volume. Engines cannot change either, so tasks
-// would silently keep the old settings. Settings already in old, the job's current specification or nil, are accepted.
+// checkVolumeOptions returns an error if the spec changes the driver or options of an existing volume. Engines cannot change either, so
+// tasks would silently keep the old settings. Settings that the old spec already has are accepted. The old spec is nil for a new job.
 func (e *Editor) checkVolumeOptions(spec, old *api.Job) error {
 	for _, v := range spec.Volumes {
-		was := volumeIn(old, v)
+		oldMount := volumeIn(old, v)
+
+		// As with docker run -v, a new or external mount without settings accepts the volume as it is.
 		plain := v.Driver == "" && len(v.Options) == 0
-		takesAny := plain && (was == nil || v.External) // as with docker run -v
-		unchanged := was != nil && v.Unlike(*was) == ""
-		if !v.Named() || unchanged || takesAny {
+		acceptsAny := plain && (oldMount == nil || v.External) // whatever its driver and options
+		unchanged := oldMount != nil && v.Unlike(*oldMount) == ""
+		if !v.Named() || unchanged || acceptsAny {
 			continue
 		}
 
-		only := api.Job{Volumes: []api.Volume{v}}
+		// A per-task mount can match several volumes.
+		mountOnly := api.Job{Volumes: []api.Volume{v}}
 		for _, name := range slices.Sorted(maps.Keys(e.Index.Volumes)) {
-			if !only.Mounts(name) {
+			if !mountOnly.Mounts(name) {
 				continue
 			}
-			if unlike := e.volumeMismatch(v, was, name); unlike != "" {
-				return api.Errorf(api.VolumeDiffers, "volume %s already exists and cannot be changed: %s", name, unlike).
+			if mismatch := e.volumeMismatch(v, oldMount, name); mismatch != "" {
+				return api.Errorf(api.VolumeDiffers, "volume %s already exists and cannot be changed: %s", name, mismatch).
 					WithHint(reason.TryNewVolume, name)
 			}
 		}
@@ -35,7 +38,7 @@ func (e *Editor) checkVolumeOptions(spec, old *api.Job) error {
 	return nil
 }
 
-// volumeIn returns the named volume of j that has the name of v, or nil.
+// volumeIn returns the job's named-volume mount that has the same source as the given mount, or nil. The job may be nil.
 func volumeIn(j *api.Job, v api.Volume) *api.Volume {
 	if j == nil {
 		return nil
@@ -46,9 +49,9 @@ func volumeIn(j *api.Job, v api.Volume) *api.Volume {
 	return nil
 }
 
-// volumeMismatch describes how the existing volumes of that name differ from v in driver or options, or returns "". Records of older
-// releases have neither, so the job's current mount is compared instead, unless it is nil.
-func (e *Editor) volumeMismatch(v api.Volume, current *api.Volume, name string) string {
+// volumeMismatch describes how a mount's driver or options differ from those of the existing volumes with the given name. It returns ""
+// if they match. Records written by older nodes lack these settings, so the job's current mount, if any, is compared instead.
+func (e *Editor) volumeMismatch(mount api.Volume, current *api.Volume, name string) string {
 	for _, existing := range e.Index.Volumes[name] {
 		actual := api.Volume{Driver: existing.Driver, Options: existing.Options}
 		if existing.Driver == "" && current != nil {
@@ -56,15 +59,15 @@ func (e *Editor) volumeMismatch(v api.Volume, current *api.Volume, name string) 
 		}
 
 		known := existing.Driver != "" || current != nil
-		if unlike := v.Unlike(actual); unlike != "" && known && existing.IsSettled() {
-			return unlike
+		if mismatch := mount.Unlike(actual); mismatch != "" && known && existing.IsSettled() {
+			return mismatch
 		}
 	}
 	return ""
 }
 
-// removedBefore lists the incarnations of removed volumes whose data the tasks of next must not reuse. It omits volumes that the job
-// has mounted all along, since the job keeps their data.
+// removedBefore lists the incarnations of removed volumes whose data the job's next version must not reuse. It omits volumes that the job
+// has mounted all along, because the job keeps their data.
 func (e *Editor) removedBefore(old, next *record.Job) (incarnations []int64) {
 	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
 		return nil
@@ -73,7 +76,9 @@ func (e *Editor) removedBefore(old, next *record.Job) (incarnations []int64) {
 	for k, v := range e.Index.VolumeRecords {
 		switch {
 		case !v.Removed || v.Incarnation == 0 || v.Unused || !next.Spec.Mounts(k.Name):
+			// This is not a removed volume with leftover data that the job could find.
 		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.RemovedVolumes, v.Incarnation):
+			// The mount is new, or the job already had to avoid this data.
 			incarnations = append(incarnations, v.Incarnation)
 		}
 	}
