@@ -7,51 +7,55 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// tuning has the fields of a job that people change between deploys without giving it another release.
+// tuning lists the job fields that users may adjust between deploys while the job still counts as running the same release.
 var tuning = []string{"replicas", "update", "labels", "copies", "copy_every", "max_pause", "failover_after"}
 
-// released returns spec as a release has it. A rollback does not wait at canaries.
+// released returns the spec in the form stored in a release. The canary count is cleared, so that a rollback does not pause.
 func released(spec api.Job) api.Job {
 	spec.Update.Canary = 0
 	return spec.Spec()
 }
 
-// differences returns the fields in which the job j is not as a release has it in spec. The values of secrets that people set are no
-// part of a release.
+// differences returns the fields in which the job differs from a spec stored in a release. Secret values that users set directly are not
+// part of a release, so their versions are ignored.
 func (p *Project) differences(j *record.Job, spec api.Job) []string {
-	now := released(j.Spec)
-	now.Secrets = slices.Clone(now.Secrets)
-	for i, f := range now.Secrets {
-		if i < len(spec.Secrets) && p.w.Index.ValueInForce(record.DeployedKeyOf(&now, f)) == nil {
-			now.Secrets[i].Version = spec.Secrets[i].Version
+	current := released(j.Spec)
+	current.Secrets = slices.Clone(current.Secrets)
+	for i, f := range current.Secrets {
+		if i < len(spec.Secrets) && p.w.Index.ValueInForce(record.DeployedKeyOf(&current, f)) == nil {
+			current.Secrets[i].Version = spec.Secrets[i].Version
 		}
 	}
-	return now.Differs(spec)
+	return current.Differs(spec)
 }
 
-// has reports whether the job of s has that version, but for the ignored fields. The service may be nil.
-func (p *Project) has(s *record.ReleasedService, ignored []string) bool {
-	if s == nil {
+// has reports whether a service's job currently matches the spec stored in its release, apart from the ignored fields. It returns false
+// if the service is nil.
+func (p *Project) has(service *record.ReleasedService, ignored []string) bool {
+	if service == nil {
 		return false
 	}
-	j, spec := p.job(s.Job), p.spec(*s)
+	j, spec := p.job(service.Job), p.spec(*service)
 	if j == nil || spec == nil {
 		return false
 	}
-	counts := func(field string) bool { return !slices.Contains(ignored, field) }
-	return j.ETag == s.ETag || !slices.ContainsFunc(p.differences(j, *spec), counts)
+	isRelevant := func(field string) bool { return !slices.Contains(ignored, field) }
+	return j.ETag == service.ETag || !slices.ContainsFunc(p.differences(j, *spec), isRelevant)
 }
 
-// releaseOf returns the release that the named job has, or nil. If several have the job like this, it is the last good one, or else
-// the newest.
+// releaseOf returns the release that the named job currently matches, or nil. If several match, it prefers the last successful release,
+// and then the newest.
 func (p *Project) releaseOf(job string) *record.ProjectRelease {
 	current, newest := p.current(), p.newest()
+
+	// Compare exactly first, since the newest release may have changed only tuning fields such as the replica count.
 	if s := serviceIn(newest, job); s != nil && len(s.Changed) > 0 && p.has(s, nil) && !p.has(serviceIn(current, job), nil) {
-		return newest // even if it has only tuned the job
+		return newest // even if its deploy has not succeeded
 	}
 	if p.has(serviceIn(current, job), tuning) {
 		return current
 	}
+
 	for _, r := range slices.Backward(p.releases) {
 		if p.has(serviceIn(r, job), tuning) {
 			return r
@@ -60,12 +64,13 @@ func (p *Project) releaseOf(job string) *record.ProjectRelease {
 	return nil
 }
 
-// changes returns the fields in which next differs from old, with the paths of changed files in place of the fields that mount them.
-// Labels count only alone, since a deploy changes some along with an image.
+// changes lists the fields that differ between two specs. A changed file is listed by its path, instead of the field that mounts it.
+// Labels are listed only if nothing else changed, because a deploy updates some labels along with the image.
 func changes(old, next api.Job) []string {
 	old, next = released(old), released(next)
 	old.Secrets, old.Volumes = slices.Clone(old.Secrets), slices.Clone(old.Volumes)
 
+	// Copy each changed file into the old spec, so that Differs does not report it again.
 	var paths []string
 	for _, f := range next.Secrets {
 		i := slices.IndexFunc(old.Secrets, func(o api.SecretFile) bool { return o.Path == f.Path })

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// emptyGrace is how long the releases of a project stay if it has no jobs, and nothing shows that they were removed.
+// emptyGrace is how long releases are kept for a project that has no jobs, when there is no evidence that the jobs were removed.
 const emptyGrace = time.Hour
 
 // An Edit collects the records of one change to a project. It writes nothing itself.
@@ -21,13 +21,13 @@ type Edit struct {
 	values []record.Value
 }
 
-// Edit begins a change by that writer. The project then shows the change, and must not be edited again.
+// Edit starts a change to the project. The change is applied to this Project value too, so Edit must be called only once on it.
 func (p *Project) Edit(writer record.Writer) *Edit { return &Edit{Project: p, writer: writer} }
 
-// Values returns what has to be written.
+// Values returns the values that the caller must write to the table.
 func (e *Edit) Values() []record.Value { return e.values }
 
-// Records returns what has to be written, encoded.
+// Records returns the encoded records that the caller must write to the table. It fails if one is too large.
 func (e *Edit) Records() (recs []gossip.Record, err error) {
 	for _, v := range e.values {
 		r, err := v.Record(e.w.Now)
@@ -43,21 +43,23 @@ func (e *Edit) Records() (recs []gossip.Record, err error) {
 	return recs, nil
 }
 
-// Lock does what r asks for, and says who has the lock then.
-func (e *Edit) Lock(r api.LockRequest) api.ProjectLock {
+// Lock acquires, renews or releases the project's deploy lock, and returns the resulting state of the lock.
+func (e *Edit) Lock(request api.LockRequest) api.ProjectLock {
 	old := e.w.Index.ProjectLocks[e.Name]
-	own := old != nil && old.Deploy == r.Deploy && !old.Removed
+	isHolder := old != nil && old.Deploy == request.Deploy && !old.Removed
 	var next record.ProjectLock
 	switch {
-	case own && r.Action == api.LockGiveUp:
+	case isHolder && request.Action == api.LockGiveUp:
 		next = *old
 		next.Stamp, next.Removed = e.writer.Removal(old.Stamp), true
-	case own:
+	case isHolder:
+		// Renew the lock.
 		next = *old
 		next.Stamp = e.writer.Next(old.Stamp)
-	case r.Action == api.LockTake && (!old.Held(e.w.Now) || e.w.Bug == planted.SharesLock):
-		e.Tend(false) // a project that was just removed begins anew
-		next = record.ProjectLock{Project: e.Name, Deploy: r.Deploy, Deployer: r.By, Since: e.w.Now.UTC()}
+	case request.Action == api.LockTake && (!old.Held(e.w.Now) || e.w.Bug == planted.SharesLock):
+		// Acquire the lock if it is free. SharesLock is a bug that only the simulator sets.
+		e.Tend(false) // clears the history of a project that was just removed
+		next = record.ProjectLock{Project: e.Name, Deploy: request.Deploy, Deployer: request.By, Since: e.w.Now.UTC()}
 		next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), old))
 	case old == nil:
 		return api.ProjectLock{}
@@ -69,11 +71,13 @@ func (e *Edit) Lock(r api.LockRequest) api.ProjectLock {
 	return api.ProjectLock{Granted: !next.Removed, By: next.Deployer, Since: next.Since}
 }
 
-// Tend does the upkeep that no command triggers. It marks the newest release as good once its jobs are, records which services have
-// exited, and deletes the releases of a removed project, since their variables may be secret. Set wholeTable if this node knows all jobs.
+// Tend does a project's background maintenance. It marks the newest release as successful once its jobs run well, and records which
+// services have exited. It also deletes the releases of a removed project, whose environment variables may be secret. Set wholeTable if
+// this node knows all jobs.
 func (e *Edit) Tend(wholeTable bool) {
 	switch newest := e.newest(); {
 	case newest == nil:
+		// The project has no releases.
 	case e.wasRemoved(), wholeTable && e.isEmpty() && e.w.Now.Sub(newest.Began) > emptyGrace:
 		for len(e.releases) > 0 {
 			e.remove(e.newest())
@@ -86,7 +90,8 @@ func (e *Edit) Tend(wholeTable bool) {
 	e.noteEnds()
 }
 
-// change returns the next version of r, for the caller to modify.
+// change returns a writable next version of the release, and queues it for writing. A release that is already queued is returned as it
+// is.
 func (e *Edit) change(r *record.ProjectRelease) *record.ProjectRelease {
 	if slices.Contains(e.values, record.Value(r)) {
 		return r
@@ -99,22 +104,23 @@ func (e *Edit) change(r *record.ProjectRelease) *record.ProjectRelease {
 	return &next
 }
 
+// remove replaces the release with a tombstone.
 func (e *Edit) remove(r *record.ProjectRelease) {
 	r = e.change(r)
 	*r = record.ProjectRelease{Key: r.Key, Stamp: e.writer.Removal(r.Stamp), Removed: true}
 	e.releases = slices.DeleteFunc(e.releases, func(other *record.ProjectRelease) bool { return other == r })
 }
 
-// prune removes the oldest releases beyond those that are kept, but neither the last good one nor that with the number target, to which a
-// rollback has yet to get.
+// prune removes the oldest releases that exceed the retention limit. It always keeps the last successful release, and the release with
+// the target number, which an unfinished rollback still needs.
 func (e *Edit) prune(target int) {
-	mayGo := func(r *record.ProjectRelease) bool { return r != e.current() && r.Number != target }
+	isRemovable := func(r *record.ProjectRelease) bool { return r != e.current() && r.Number != target }
 	for len(e.releases) > api.ProjectReleasesKept {
-		e.remove(e.releases[slices.IndexFunc(e.releases, mayGo)])
+		e.remove(e.releases[slices.IndexFunc(e.releases, isRemovable)])
 	}
 }
 
-// removeUnusedSpecs removes the project's specifications that no release names.
+// removeUnusedSpecs removes the project's stored specs that no release refers to.
 func (e *Edit) removeUnusedSpecs() {
 	unused := map[string]*record.ReleasedJob{}
 	for k, j := range e.w.Index.ReleasedJobs {
@@ -135,19 +141,19 @@ func (e *Edit) removeUnusedSpecs() {
 	}
 }
 
-// setSpec gives s, a service of r, the version j of its job. It shares the record of an earlier release if that is the same.
-func (e *Edit) setSpec(r *record.ProjectRelease, s *record.ReleasedService, j *api.Job) {
+// setSpec stores the job's spec for a service of the release. If a release already has an identical spec, its record is shared.
+func (e *Edit) setSpec(release *record.ProjectRelease, service *record.ReleasedService, j *api.Job) {
 	spec := released(*j)
-	s.ETag = j.ETag
+	service.ETag = j.ETag
 	for _, other := range slices.Backward(e.releases) {
-		if o := serviceIn(other, s.Job); o != nil && e.spec(*o) != nil && len(spec.Differs(*e.spec(*o))) == 0 {
-			s.SpecID = o.SpecID
+		if o := serviceIn(other, service.Job); o != nil && e.spec(*o) != nil && len(spec.Differs(*e.spec(*o))) == 0 {
+			service.SpecID = o.SpecID
 			return
 		}
 	}
 
-	s.SpecID = r.Key.ID + "/" + s.Job
-	next := &record.ReleasedJob{Key: record.ProjectKey{Project: e.Name, ID: s.SpecID}, Spec: spec, Format: spec.Format()}
+	service.SpecID = release.Key.ID + "/" + service.Job
+	next := &record.ReleasedJob{Key: record.ProjectKey{Project: e.Name, ID: service.SpecID}, Spec: spec, Format: spec.Format()}
 	next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), e.w.Index.ReleasedJobs[next.Key]))
 	e.values = append(e.values, next)
 }

@@ -7,11 +7,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A Compose file does not say that a service runs only once: its program just exits. The table forgets that with the removed job, while
-// a rollback may come much later. So the releases note how each service has ended.
+// A Compose file does not declare that a service runs only once: its program just exits. The table forgets the exit when the job is
+// removed, but a rollback may come much later. Releases therefore record whether each service completed or was stopped.
 
-// noteEnds notes the end of each service that no longer runs, in the last good release with its job and in those with the same version.
-// It changes only good releases, since a deploy on another node may be writing the others.
+// noteEnds records for each service that no longer runs whether it completed or was stopped. The result goes into the latest successful
+// release that contains the job, and into earlier ones with the same spec. Only successful releases are changed, because a deploy on
+// another node may be writing the others.
 func (e *Edit) noteEnds() {
 	type noted struct {
 		specID string
@@ -39,7 +40,8 @@ func (e *Edit) noteEnds() {
 	}
 }
 
-// endOf returns how the version s has ended. It returns "" if the job still runs, has another version, or is no longer known.
+// endOf returns whether a released service has completed or was stopped. It returns "" if the job is still running, has a different spec,
+// is a batch job, or is no longer known.
 func (p *Project) endOf(s record.ReleasedService) api.ServiceEnd {
 	j := p.w.Index.Jobs[s.Job]
 	if j == nil || j.Spec.Project() != p.Name || j.Lifecycle().Batch {
@@ -62,7 +64,7 @@ func (p *Project) endOf(s record.ReleasedService) api.ServiceEnd {
 	return end
 }
 
-// hasCompleted reports whether tasks of the service j have exited by themselves with code 0, and none still runs or has failed.
+// hasCompleted reports whether a service has finished by itself: at least one task exited with code 0, and none is running or has failed.
 func (p *Project) hasCompleted(j *record.Job) (completed bool) {
 	for k, a := range p.w.Index.Slots[j.Spec.Name] {
 		if k.Incarnation != j.Incarnation() {

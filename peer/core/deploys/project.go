@@ -1,13 +1,13 @@
 // Package deploys keeps the releases of projects, and the lock that lets one deploy of a project run at a time. In this package, a
 // release is always that of a project.
 //
-// The command orch deploy writes the jobs, and may die at any point. So the node that takes a write notes the job's version in the
-// open release, and whatever the command has not said is derived from the jobs: which release each has, and whether a release that
-// nobody watches has become good. No client sends the specifications of a release, so a rollback can only bring back what somebody
-// had the right to write.
+// The orch deploy command writes the jobs, and may die at any point. The node that accepts a write therefore records the job's version in
+// the open release. Anything that the command did not report is derived from the jobs: which release each job runs, and whether an
+// unwatched release has succeeded. Clients never send the specs of a release, so a rollback can only restore what somebody was permitted
+// to write.
 //
-// The lock is a record that its command renews. It needs no quorum: each side of a partition can have a holder, and when the sides
-// meet, the one with the smaller stamp fails to renew.
+// The lock is a record that the deploy command renews. It needs no quorum, so each side of a partition can have a holder. When the
+// partition heals, the holder with the smaller stamp fails to renew.
 package deploys
 
 import (
@@ -53,7 +53,8 @@ func All(w *world.World) (all []*Project) {
 	return all
 }
 
-// newProject sorts the releases. Where both sides of a partition have used a number, the later releases move up.
+// newProject returns a project with its releases sorted, oldest first. If both sides of a partition used the same release number, the
+// later releases are renumbered in memory.
 func newProject(w *world.World, name string, releases []*record.ProjectRelease) *Project {
 	slices.SortFunc(releases, func(a, b *record.ProjectRelease) int {
 		return cmp.Or(cmp.Compare(a.Number, b.Number), a.Began.Compare(b.Began), cmp.Compare(a.Key.ID, b.Key.ID))
@@ -68,7 +69,7 @@ func newProject(w *world.World, name string, releases []*record.ProjectRelease) 
 	return &Project{Name: name, w: w, releases: releases}
 }
 
-// hasMoved reports whether r has another number than its record, since another release was made without knowing of it.
+// hasMoved reports whether the release was renumbered in memory because of a concurrent release, so that its stored number differs.
 func (p *Project) hasMoved(r *record.ProjectRelease) bool {
 	return p.w.Index.ProjectReleases[r.Key].Number != r.Number
 }
@@ -81,7 +82,7 @@ func (p *Project) newest() *record.ProjectRelease {
 	return p.releases[len(p.releases)-1]
 }
 
-// current returns the last good release, or nil.
+// current returns the last successful release, or nil.
 func (p *Project) current() *record.ProjectRelease {
 	for _, r := range slices.Backward(p.releases) {
 		if r.Outcome == api.DeploySucceeded {
@@ -99,7 +100,7 @@ func (p *Project) holder() string {
 	return ""
 }
 
-// openBy returns the release that a deploy has begun and not ended, or nil.
+// openBy returns the release that the given deploy has started but not finished, or nil.
 func (p *Project) openBy(deploy string) *record.ProjectRelease {
 	for _, r := range slices.Backward(p.releases) {
 		if r.Deploy == deploy && r.Outcome == "" {
@@ -117,7 +118,7 @@ func (p *Project) job(name string) *record.Job {
 	return nil
 }
 
-// spec returns the specification that a release has for s, or nil.
+// spec returns the stored spec of a released service, or nil.
 func (p *Project) spec(s record.ReleasedService) *api.Job {
 	if j := p.w.Index.ReleasedJobs[record.ProjectKey{Project: p.Name, ID: s.SpecID}]; j != nil && !j.Removed {
 		return &j.Spec
@@ -125,7 +126,7 @@ func (p *Project) spec(s record.ReleasedService) *api.Job {
 	return nil
 }
 
-// serviceIn returns the service of r that has the named job, or nil. The release may be nil.
+// serviceIn returns the release's entry for the named job, or nil. The release may be nil.
 func serviceIn(r *record.ProjectRelease, job string) *record.ReleasedService {
 	if r == nil {
 		return nil
@@ -136,11 +137,11 @@ func serviceIn(r *record.ProjectRelease, job string) *record.ReleasedService {
 	return nil
 }
 
-// Images returns the images that the releases of all projects need. Those that a node should keep longest come first: of the last
-// good releases, and then of the newest.
+// Images returns the images used by the releases of all projects, with those most worth keeping first. The images of each project's last
+// successful release lead the list, followed by the rest from newest to oldest.
 func Images(w *world.World) (images []string) {
 	seen := map[string]bool{"": true}
-	add := func(p *Project, r *record.ProjectRelease) {
+	addImages := func(p *Project, r *record.ProjectRelease) {
 		for _, s := range r.Services {
 			spec := p.spec(s)
 			if spec == nil {
@@ -158,14 +159,15 @@ func Images(w *world.World) (images []string) {
 	all := All(w)
 	for _, p := range all {
 		if r := p.current(); r != nil {
-			add(p, r)
+			addImages(p, r)
 		}
 	}
 
-	for back := 1; back <= api.ProjectReleasesKept+1; back++ { // one more while a deploy runs
+	// A project has one release more than the limit while a deploy is running.
+	for age := 1; age <= api.ProjectReleasesKept+1; age++ {
 		for _, p := range all {
-			if back <= len(p.releases) {
-				add(p, p.releases[len(p.releases)-back])
+			if age <= len(p.releases) {
+				addImages(p, p.releases[len(p.releases)-age])
 			}
 		}
 	}

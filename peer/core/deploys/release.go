@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Begin begins the next release, and returns its number. A repeated request returns the same.
+// Begin starts a new release and returns its number. The deploy must hold the project's lock. A retry returns the same number.
 func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 	if e.holder() != b.Deploy {
 		return 0, api.Errorf(api.Stale, "this deploy no longer holds the lock on %s", e.Name).
@@ -38,7 +38,7 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 	return r.Number, nil
 }
 
-// settle stores what can be derived only until the next release begins.
+// settle stores the derived outcomes and numbers of existing releases, which can no longer be derived once a new release starts.
 func (e *Edit) settle() {
 	e.Tend(false)
 	for _, r := range e.releases {
@@ -66,17 +66,17 @@ func (e *Edit) add(r *record.ProjectRelease) {
 	e.values = append(e.values, r)
 }
 
-// recordFound makes a release of the jobs as they are, if 0.4.0 has deployed them or a person has changed them since the last release.
-// So there is a way back to what ran before the deploy b.
-func (e *Edit) recordFound(b api.ReleaseBegin) {
+// recordFound saves the current state of the project's jobs as a release, so that the coming deploy can be rolled back. This is needed if
+// the jobs were deployed by orch 0.4.0, which kept no releases, or were changed by hand since the last release.
+func (e *Edit) recordFound(request api.ReleaseBegin) {
 	last := e.newest()
-	if last != nil && (last != e.current() || !e.changedByHand(b)) {
+	if last != nil && (last != e.current() || !e.changedByHand(request)) {
 		return
 	}
 
-	r := e.newRelease(b.Deploy)
+	r := e.newRelease(request.Deploy)
 	r.Outcome = api.DeploySucceeded
-	for _, planned := range b.Services {
+	for _, planned := range request.Services {
 		if j := e.job(planned.Job); j != nil {
 			e.carry(r, j, planned)
 		}
@@ -84,8 +84,8 @@ func (e *Edit) recordFound(b api.ReleaseBegin) {
 	e.carryOthers(r)
 
 	for i, s := range r.Services {
-		if was := serviceIn(last, s.Job); was != nil && e.spec(*was) != nil {
-			r.Services[i].Changed = changes(*e.spec(*was), e.job(s.Job).Spec)
+		if previous := serviceIn(last, s.Job); previous != nil && e.spec(*previous) != nil {
+			r.Services[i].Changed = changes(*e.spec(*previous), e.job(s.Job).Spec)
 		}
 	}
 
@@ -94,8 +94,8 @@ func (e *Edit) recordFound(b api.ReleaseBegin) {
 	}
 }
 
-// changedByHand reports whether the jobs differ from the newest release. That a job is stopped or removed does not count if the deploy b
-// starts it again.
+// changedByHand reports whether the project's jobs differ from the newest release. A stopped or removed job does not count as a
+// difference if the coming deploy starts it again.
 func (e *Edit) changedByHand(b api.ReleaseBegin) bool {
 	for _, s := range e.newest().Services {
 		j := e.job(s.Job)
@@ -108,7 +108,7 @@ func (e *Edit) changedByHand(b api.ReleaseBegin) bool {
 	return len(e.jobsOutside(e.newest())) > 0
 }
 
-// jobsOutside returns the jobs of the project that r lacks, except for stopped ones and one-off commands.
+// jobsOutside returns the project's jobs that are not part of the release, except for stopped jobs and one-off commands.
 func (e *Edit) jobsOutside(r *record.ProjectRelease) (out []*record.Job) {
 	for _, j := range e.w.Index.SortedJobs() {
 		name := j.Spec.Name
@@ -122,14 +122,15 @@ func (e *Edit) jobsOutside(r *record.ProjectRelease) (out []*record.Job) {
 	return out
 }
 
-// carryOthers adds to r the jobs outside of it.
+// carryOthers adds the project's remaining jobs to the release, marked as untouched by the deploy.
 func (e *Edit) carryOthers(r *record.ProjectRelease) {
 	for _, j := range e.jobsOutside(r) {
 		e.carry(r, j, api.DeployedService{Name: e.serviceName(r, j.Spec.Name), Job: j.Spec.Name})
 	}
 }
 
-// serviceName returns a name for a job in r that no deploy has named: web for shop-web, unless a service has that name.
+// serviceName derives a service name for a job that no deploy has named, such as "web" for the job shop-web. If the release already has a
+// service of that name, the result is "job shop-web".
 func (e *Edit) serviceName(r *record.ProjectRelease, job string) string {
 	name := strings.TrimPrefix(job, e.Name+"-")
 	if slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return s.Name == name }) {
@@ -138,7 +139,8 @@ func (e *Edit) serviceName(r *record.ProjectRelease, job string) string {
 	return name
 }
 
-// carry adds the job j to r as it is. The service is as the job's release describes it, or else the newest, or else as given.
+// carry adds a job to the release in its current state, marked as untouched by the deploy. The service description is taken from the
+// release that the job matches, or else from the newest release, or else from the argument.
 func (e *Edit) carry(r *record.ProjectRelease, j *record.Job, service api.DeployedService) {
 	if s := serviceIn(e.newest(), service.Job); s != nil {
 		service = s.DeployedService
@@ -153,7 +155,8 @@ func (e *Edit) carry(r *record.ProjectRelease, j *record.Job, service api.Deploy
 	r.Services = append(r.Services, s)
 }
 
-// Note gives the open release the version of a job that was just put, if it is to write that job. Old is the version before, or nil.
+// Note records a job version that was just written in the release being deployed. It does nothing unless that deploy planned to write the
+// job. The old version is nil for a new job.
 func (e *Edit) Note(old *record.Job, written api.Job) {
 	r := e.openBy(e.holder())
 	if s := serviceIn(r, written.Name); s == nil || s.Carried {
@@ -173,16 +176,16 @@ func (e *Edit) Note(old *record.Job, written api.Job) {
 	s.Changed = slices.Compact(s.Changed)
 }
 
-// End ends the release that a deploy has begun. A repeated request does nothing.
+// End records the outcome of a deploy in its release, and prunes old releases. A retry does nothing.
 func (e *Edit) End(end api.ReleaseEnd) {
 	r := e.openBy(end.Deploy)
 	if r == nil {
 		return
 	}
 
-	good := e.current()
+	lastGood := e.current()
 	// A rollback that keeps all mounts may change no job. It is recorded all the same, so that the next one goes further back.
-	goesFurther := good != nil && r.BackTo != 0 && r.BackTo != good.Number && r.BackTo != good.BackTo
+	goesFurther := lastGood != nil && r.BackTo != 0 && r.BackTo != lastGood.Number && r.BackTo != lastGood.BackTo
 
 	r = e.change(r)
 	r.Outcome = end.Outcome
@@ -193,11 +196,14 @@ func (e *Edit) End(end api.ReleaseEnd) {
 
 	if r.Outcome == api.DeploySucceeded {
 		e.complete(r)
-		if r.BackTo == 0 && good != nil && sameVersions(r, good) { // else the next rollback would change nothing
-			r.BackTo = good.Number
+
+		// Mark a release that equals the last successful one. Otherwise the next rollback would change nothing.
+		if r.BackTo == 0 && lastGood != nil && sameVersions(r, lastGood) {
+			r.BackTo = lastGood.Number
 		}
 	}
 
+	// A deploy that changed nothing is merged into the preceding release.
 	if i := slices.Index(e.releases, r); i > 0 && !goesFurther && e.repeats(r, e.releases[i-1]) {
 		if before := e.releases[i-1]; before.Outcome != api.DeploySucceeded {
 			e.change(before).Outcome = r.Outcome
@@ -205,6 +211,7 @@ func (e *Edit) End(end api.ReleaseEnd) {
 		e.remove(r)
 	}
 
+	// Keep the target of a rollback that has not succeeded yet.
 	target := 0
 	if end.Outcome != api.DeploySucceeded {
 		target = r.BackTo
@@ -222,8 +229,8 @@ func sameVersions(a, b *record.ProjectRelease) bool {
 	return len(a.Services) == len(b.Services) && !slices.ContainsFunc(a.Services, differs)
 }
 
-// complete gives r, whose deploy has succeeded, the jobs that were written through a node which did not note them. While canaries
-// wait, r is not good yet.
+// complete finalizes the release of a successful deploy. It fills in the specs of jobs that were written through a node that did not
+// record them. If a job is paused at its canaries, the release does not count as successful yet.
 func (e *Edit) complete(r *record.ProjectRelease) {
 	for i, s := range r.Services {
 		if j := e.job(s.Job); j != nil && s.SpecID == "" {
@@ -235,17 +242,18 @@ func (e *Edit) complete(r *record.ProjectRelease) {
 	}
 }
 
-// repeats reports whether r has changed nothing since the release before it, and neither has failed.
-func (e *Edit) repeats(r, before *record.ProjectRelease) bool {
-	if r.Outcome == api.DeployFailed || before.Outcome == api.DeployFailed || len(r.Services) != len(before.Services) {
+// repeats reports whether a release changes nothing compared with its predecessor, and neither of the two has failed.
+func (e *Edit) repeats(r, predecessor *record.ProjectRelease) bool {
+	if r.Outcome == api.DeployFailed || predecessor.Outcome == api.DeployFailed || len(r.Services) != len(predecessor.Services) {
 		return false
 	}
+
 	for _, s := range r.Services {
-		was := serviceIn(before, s.Job)
-		if s.SpecID == "" || s.Added || len(s.Changed) > 0 || !e.has(was, tuning) {
+		previous := serviceIn(predecessor, s.Job)
+		if s.SpecID == "" || s.Added || len(s.Changed) > 0 || !e.has(previous, tuning) {
 			return false
 		}
-		if s.Image != was.Image || !maps.Equal(s.DependsOn, was.DependsOn) {
+		if s.Image != previous.Image || !maps.Equal(s.DependsOn, previous.DependsOn) {
 			return false
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // completed is the condition of depends_on that makes a service a migration.
 const completed = "service_completed_successfully"
 
-// state says what has become of r.
+// state returns the state of the release as shown to users.
 func (p *Project) state(r *record.ProjectRelease) api.ReleaseState {
 	switch {
 	case r == p.current():
@@ -28,16 +28,20 @@ func (p *Project) state(r *record.ProjectRelease) api.ReleaseState {
 	return p.unwatchedState(r)
 }
 
-// unwatchedState returns the state of the newest release r, whose command has left without knowing the outcome.
+// unwatchedState derives the state of the newest release from its jobs. It is used when the deploy command exited without reporting
+// success or failure.
 func (p *Project) unwatchedState(r *record.ProjectRelease) api.ReleaseState {
 	state := api.ReleaseDeploying
 	if p.waitsAtCanaries(r) {
 		state = api.ReleaseCanary
 	}
+
 	for _, s := range r.Services {
 		switch j := p.job(s.Job); {
 		case p.has(&s, tuning), s.Carried && j == nil:
+			// The job matches the release, or was not part of the deploy and is gone.
 		case s.SpecID != "" && j != nil && j.Rollback != nil:
+			// The deploy wrote the job, but it was rolled back automatically.
 			return api.ReleaseFailed
 		default:
 			state = api.ReleaseInterrupted
@@ -46,6 +50,7 @@ func (p *Project) unwatchedState(r *record.ProjectRelease) api.ReleaseState {
 	return state
 }
 
+// waitsAtCanaries reports whether the update of any job in the release is paused at its canaries.
 func (p *Project) waitsAtCanaries(r *record.ProjectRelease) bool {
 	return slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool {
 		j := p.job(s.Job)
@@ -53,7 +58,8 @@ func (p *Project) waitsAtCanaries(r *record.ProjectRelease) bool {
 	})
 }
 
-// hasBecomeGood reports whether no command watches r, and all jobs that it has written run as it has them.
+// hasBecomeGood reports whether a release that no deploy command is watching has succeeded: every job that it wrote matches the release
+// and runs well.
 func (p *Project) hasBecomeGood(r *record.ProjectRelease) bool {
 	if r == p.openBy(p.holder()) || p.state(r) != api.ReleaseDeploying {
 		return false
@@ -61,11 +67,13 @@ func (p *Project) hasBecomeGood(r *record.ProjectRelease) bool {
 	return !slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return !s.Carried && !p.runsWell(p.job(s.Job)) })
 }
 
-// runsWell reports whether each task of j has its version, and is complete, or good after it has run for as long as an update is watched.
+// runsWell reports whether all tasks of the job have its current version, and have either finished successfully or are ready and past the
+// update's monitoring period. A scheduled job always qualifies.
 func (p *Project) runsWell(j *record.Job) bool {
 	if j.Lifecycle().Scheduled {
 		return true
 	}
+
 	for i := range p.w.Wanted(j) {
 		a := p.w.Slots(j.Slot(i))
 		if a == nil || a.Hash != j.Hash || a.HoldsUpUpdate(j) {
@@ -80,7 +88,7 @@ func (p *Project) runsWell(j *record.Job) bool {
 	return !j.Stopped
 }
 
-// HasConfirmed reports whether a deploy or rollback that succeeded has asked for the version that j has.
+// HasConfirmed reports whether the job's current version was requested by a deploy or rollback that succeeded.
 func (p *Project) HasConfirmed(j *record.Job) bool {
 	return slices.ContainsFunc(p.releases, func(r *record.ProjectRelease) bool {
 		s := serviceIn(r, j.Spec.Name)
@@ -88,14 +96,15 @@ func (p *Project) HasConfirmed(j *record.Job) bool {
 	})
 }
 
-// List returns the releases as users see them, newest first and with the specifications of their jobs, which must not be changed.
+// List returns the project's releases in API form, newest first. The caller must not modify the job specs in the result.
 func (p *Project) List() []api.ProjectRelease {
 	out := []api.ProjectRelease{}
 	if p.wasRemoved() {
 		return out
 	}
 
-	if r := p.newest(); r != nil && p.hasBecomeGood(r) { // before the next tick has stored that
+	// Show a success right away, even if the next tick has yet to store it.
+	if r := p.newest(); r != nil && p.hasBecomeGood(r) {
 		good := *r
 		good.Outcome = api.DeploySucceeded
 		p.releases[len(p.releases)-1] = &good
@@ -132,8 +141,9 @@ type Split struct {
 	Services map[int][]string // by release, the names of the services that have it
 }
 
-// Split returns which services have which release, if a deploy that did not succeed has left some with another release than the last
-// good one, or if deploys on two sides of a partition have. Otherwise it returns nil. Migrations and stopped jobs do not count.
+// Split describes which services run which release in a partly deployed project. That state results from a failed or interrupted deploy,
+// or from concurrent deploys during a partition. It returns nil if the project is not in that state. Migrations and stopped jobs are
+// ignored.
 func (p *Project) Split() *Split {
 	current, newest := p.current(), p.newest()
 	if current == nil || p.holder() != "" {
@@ -147,35 +157,37 @@ func (p *Project) Split() *Split {
 	}
 
 	split := &Split{Good: current.Number, Since: newest.Began, Services: map[int][]string{}}
-	strays := false
+	isMixed := false
 	for _, s := range newest.Services {
 		r := p.releaseOf(s.Job)
 		if r == nil || p.job(s.Job).Stopped || p.isMigration(newest, s) {
 			continue
 		}
 		split.Services[r.Number] = append(split.Services[r.Number], s.Name)
-		strays = strays || r != current
+		isMixed = isMixed || r != current
 	}
 
-	if !strays {
+	if !isMixed {
 		return nil
 	}
 	return split
 }
 
-// isMigration reports whether the existing job of s, a service of r, runs once for a release.
+// isMigration reports whether a service runs once per release: it is an unscheduled batch job, or another service waits for it to
+// complete. The service's job must exist.
 func (p *Project) isMigration(r *record.ProjectRelease, s record.ReleasedService) bool {
 	awaits := func(other record.ReleasedService) bool { return other.DependsOn[s.Name] == completed }
 	return p.job(s.Job).Lifecycle().HasOneRun() || slices.ContainsFunc(r.Services, awaits)
 }
 
-// isEmpty reports whether no deploy of the project runs, and none of the jobs of its releases exists.
+// isEmpty reports whether the project has no running deploy, and none of the jobs in its releases exists. An unreadable job counts as
+// existing.
 func (p *Project) isEmpty() bool {
 	return p.holder() == "" && !p.anyJob(func(name string) bool { return p.job(name) != nil || !p.w.Index.CanRead(name) })
 }
 
-// wasRemoved reports whether the project is empty because a user has removed its jobs. That the jobs are unknown is not enough: their
-// records may be on their way.
+// wasRemoved reports whether the project is empty because a user removed its jobs. It requires a tombstone that is no older than the
+// newest release, because the records of unknown jobs may simply not have arrived yet.
 func (p *Project) wasRemoved() bool {
 	if len(p.releases) == 0 || !p.isEmpty() {
 		return false
@@ -186,10 +198,10 @@ func (p *Project) wasRemoved() bool {
 	})
 }
 
-// anyJob reports whether is holds for the name of a job that a release has written.
-func (p *Project) anyJob(is func(name string) bool) bool {
+// anyJob reports whether the predicate is true for the name of any job whose spec is stored in a release.
+func (p *Project) anyJob(predicate func(name string) bool) bool {
 	for _, r := range slices.Backward(p.releases) {
-		if slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return s.SpecID != "" && is(s.Job) }) {
+		if slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return s.SpecID != "" && predicate(s.Job) }) {
 			return true
 		}
 	}
