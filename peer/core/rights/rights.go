@@ -35,65 +35,67 @@ type Job struct {
 	Versions []*api.Job
 	Unknown  bool // a task may run in a version that Versions lacks
 	Runs     bool // the job wants tasks
-	Gone     bool // it was removed or created anew, and some of its tasks have not ended yet
+	Gone     bool // it was removed or recreated, and some of its tasks have not exited yet
 }
 
 // Volume is a named volume as engines have it.
 type Volume struct {
 	Project string       // the project recorded with the volume, or ""
-	Foreign bool         // orch did not make it, so it may have data of other programs
+	Foreign bool         // orch did not create it, so it may have data of other programs
 	As      []api.Volume // the driver and the options that it has on each engine
 }
 
-// MayStore returns a Forbidden error unless the token who may create the job next, or update the job of that name
-// to it.
-func (c *Cluster) MayStore(who api.Token, next api.Job) error {
+// MayStore returns a Forbidden error unless the token may create or update a job with the given spec.
+func (c *Cluster) MayStore(token api.Token, next api.Job) error {
 	old := c.job(next.Name)
-	var was *api.Job
+	var current *api.Job
 	if old != nil {
-		was = old.Versions[0]
-		if err := who.MayHave(*was); err != nil {
+		current = old.Versions[0]
+		if err := token.MayHave(*current); err != nil {
 			return err
 		}
 	}
-	if err := who.MayHave(next); err != nil {
+	if err := token.MayHave(next); err != nil {
 		return err
 	}
 
 	switch {
 	case old == nil:
-		if err := c.mayName(who, next.Name); err != nil {
+		if err := c.mayName(token, next.Name); err != nil {
 			return err
 		}
-	case OnlyScales(*was, next):
+	case OnlyScales(*current, next):
 		return nil
 	default:
-		if err := c.couldMake(who, old.Versions...); err != nil {
+		// A token may change only a job that it could have created itself.
+		if err := c.couldMake(token, old.Versions...); err != nil {
 			return refuse(err, "change job "+next.Name)
 		}
 	}
 
-	return cmp.Or(c.mayShare(who, &next), c.couldMake(who, &next), c.mayResolveAs(who, was, &next), c.mayPublish(who, was, &next),
-		c.mayServe(who, &next), mayPrioritize(who, was, &next))
+	return cmp.Or(c.mayShare(token, &next), c.couldMake(token, &next), c.mayResolveAs(token, current, &next),
+		c.mayPublish(token, current, &next),
+		c.mayServe(token, &next), mayPrioritize(token, current, &next))
 }
 
-// mayPrioritize returns a Forbidden error if next raises the priority of the job above 0, with which it could stop the tasks of other
-// projects. It may keep what an admin has given to was, the job so far or nil.
-func mayPrioritize(who api.Token, was, next *api.Job) error {
+// mayPrioritize returns a Forbidden error if the write raises the job's priority above 0, which would let it preempt tasks of other
+// projects. A priority that an admin has already set may be kept. The current spec is nil for a new job.
+func mayPrioritize(token api.Token, current, next *api.Job) error {
 	limit := 0
-	if was != nil {
-		limit = max(0, was.Priority)
+	if current != nil {
+		limit = max(0, current.Priority)
 	}
 	if next.Priority <= limit {
 		return nil
 	}
-	return api.Errorf(api.Forbidden, "token %s cannot raise the priority of job %s above %d", who.Name, next.Name, limit).
+	return api.Errorf(api.Forbidden, "token %s cannot raise the priority of job %s above %d", token.Name, next.Name, limit).
 		WithHint("ask an admin to set the priority; later deploys with this token can keep it")
 }
 
-// OnlyScales reports whether next differs from old in no more than the number of its tasks, and what orch itself notes in a job.
+// OnlyScales reports whether two specs differ at most in their replica count. Secret versions and the origin label, which orch sets
+// itself, are ignored.
 func OnlyScales(old, next api.Job) bool {
-	bare := func(j api.Job) api.Job {
+	normalize := func(j api.Job) api.Job {
 		j = j.Spec()
 		for i := range j.Secrets {
 			j.Secrets[i].Version = ""
@@ -107,66 +109,67 @@ func OnlyScales(old, next api.Job) bool {
 		j.Replicas, j.Labels = 0, labels
 		return j
 	}
-	return len(bare(old).Differs(bare(next))) == 0
+	return len(normalize(old).Differs(normalize(next))) == 0
 }
 
-// MayEnter returns a Forbidden error unless the token who may run a command in a task of job. task has the
-// versions in which this one task may run.
-func (c *Cluster) MayEnter(who api.Token, job api.Job, task Job) error {
-	if err := who.MayHave(job); err != nil {
+// MayEnter returns a Forbidden error unless the token may run a command in a task of the job. The task argument lists the job versions
+// that this task may be running.
+func (c *Cluster) MayEnter(token api.Token, job api.Job, task Job) error {
+	if err := token.MayHave(job); err != nil {
 		return err
 	}
 	if task.Unknown {
-		return unknownVersion(who, job.Name)
+		return unknownVersion(token, job.Name)
 	}
-	return refuse(c.couldMake(who, task.Versions...), "run a command in this task")
+	return refuse(c.couldMake(token, task.Versions...), "run a command in this task")
 }
 
-// MaySetSecret returns a Forbidden error unless the token who may change the value of a secret, and so influence
-// the jobs that use it.
-func (c *Cluster) MaySetSecret(who api.Token, name string) error {
-	if err := c.OwnsSecret(who, name); err != nil {
+// MaySetSecret returns a Forbidden error unless the token may change a secret's value. The value influences the jobs that use it, so the
+// token must also be permitted to create those jobs.
+func (c *Cluster) MaySetSecret(token api.Token, name string) error {
+	if err := c.OwnsSecret(token, name); err != nil {
 		return err
 	}
-	var fed []*api.Job
+	var consumers []*api.Job
 	for _, version := range c.versions() {
 		if version.UsesSecret(name) {
-			fed = append(fed, version)
+			consumers = append(consumers, version)
 		}
 	}
-	return refuse(c.couldMake(who, fed...), "set secret "+name)
+	return refuse(c.couldMake(token, consumers...), "set secret "+name)
 }
 
-// couldMake returns a Forbidden error unless the token who could have created all that programs in these job
-// versions can gain control of: the versions themselves, the jobs with which they share a network namespace, those
-// that mount a volume to which they write, and so on transitively.
-func (c *Cluster) couldMake(who api.Token, versions ...*api.Job) error {
-	queue, way := slices.Clone(versions), map[*api.Job]string{}
+// couldMake prevents privilege escalation. It returns a Forbidden error unless the token could have created the given job versions, and
+// every job that their programs could take control of. Control spreads transitively through shared network namespaces, and from a job
+// that writes a volume to the jobs that mount it.
+func (c *Cluster) couldMake(token api.Token, versions ...*api.Job) error {
+	// Search breadth first. The map marks visited versions, and describes how each was reached for the error message.
+	queue, paths := slices.Clone(versions), map[*api.Job]string{}
 	for _, version := range versions {
-		way[version] = ""
+		paths[version] = ""
 	}
 
 	for ; len(queue) > 0; queue = queue[1:] {
 		version := queue[0]
-		if err := cmp.Or(who.MayUse(*version), c.mayExposeHost(who, version)); err != nil {
-			return prefixed(err, way[version])
+		if err := cmp.Or(token.MayUse(*version), c.mayExposeHost(token, version)); err != nil {
+			return prefixed(err, paths[version])
 		}
 		if networkOwner := c.job(version.NetworkOf()); networkOwner != nil && networkOwner.Unknown {
-			return unknownVersion(who, version.NetworkOf())
+			return unknownVersion(token, version.NetworkOf())
 		}
 
-		for other, how := range c.controlled(version) {
-			if _, seen := way[other]; !seen {
+		for other, link := range c.controlled(version) {
+			if _, seen := paths[other]; !seen {
 				queue = append(queue, other)
-				way[other] = way[version] + how + "; "
+				paths[other] = paths[version] + link + "; "
 			}
 		}
 	}
 	return nil
 }
 
-// controlled yields the job versions that a program in this version can gain control of directly, through a shared
-// network namespace or a volume. Each comes with a description of the way, for error messages.
+// controlled yields the job versions that a program in the given version could take control of directly, through a shared network
+// namespace or a volume. Each comes with a description of the link, for error messages.
 func (c *Cluster) controlled(version *api.Job) iter.Seq2[*api.Job, string] {
 	return func(yield func(*api.Job, string) bool) {
 		var written []string
@@ -177,13 +180,13 @@ func (c *Cluster) controlled(version *api.Job) iter.Seq2[*api.Job, string] {
 		}
 
 		for _, other := range c.versions() {
-			how := ""
+			link := ""
 			if other.Name == version.NetworkOf() || other.NetworkOf() == version.Name {
-				how = fmt.Sprintf("job %s shares its network with %s", version.Name, other.Name)
+				link = fmt.Sprintf("job %s shares its network with %s", version.Name, other.Name)
 			} else if i := slices.IndexFunc(written, func(name string) bool { return reads(other, name) }); i >= 0 {
-				how = fmt.Sprintf("job %s writes to volume %s, which %s mounts", version.Name, written[i], other.Name)
+				link = fmt.Sprintf("job %s writes to volume %s, which %s mounts", version.Name, written[i], other.Name)
 			}
-			if how != "" && !yield(other, how) {
+			if link != "" && !yield(other, link) {
 				return
 			}
 		}
@@ -213,23 +216,22 @@ func (c *Cluster) versions() iter.Seq2[*Job, *api.Job] {
 	}
 }
 
-func unknownVersion(who api.Token, job string) error {
+func unknownVersion(token api.Token, job string) error {
 	return api.Errorf(api.Forbidden,
-		"a task runs an older version of job %s that is unknown to this node and may exceed the permissions of token %s", job, who.Name).
+		"a task runs an older version of job %s that is unknown to this node and may exceed the permissions of token %s", job, token.Name).
 		WithHint("wait until the task is replaced, or connect to another node")
 }
 
-// refuse prefixes err with "the token cannot WHAT: ". It returns nil if err is nil.
-func refuse(err error, what string) error { return prefixed(err, "the token cannot "+what+": ") }
+// refuse prefixes the error with "the token cannot ACTION: ". It returns nil if the error is nil.
+func refuse(err error, action string) error { return prefixed(err, "the token cannot "+action+": ") }
 
-// prefixed returns a copy of an *api.Error with words before its detail. It returns other errors, and nil, as they
-// are.
-func prefixed(err error, words string) error {
+// prefixed returns a copy of an *api.Error with the prefix added to its detail. Other errors and nil are returned unchanged.
+func prefixed(err error, prefix string) error {
 	var e *api.Error
 	if !errors.As(err, &e) {
 		return err
 	}
 	longer := *e
-	longer.Detail = words + e.Detail
+	longer.Detail = prefix + e.Detail
 	return &longer
 }
