@@ -7,9 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A Kind names what a sentence says, for nodes that get the sentence in a record or a message and have to decide by it. The value of a
-// [Code] is its wording, which may change. That of a Kind is stored and sent, and never changes. Most reasons have the kind "", since
-// nothing depends on them.
+// A Kind is a stable identifier for a message, so that a node can act on a stored or received message without parsing it. The wording of
+// a [Code] may change, but the value of a Kind never does. Most reasons have the empty kind, because no decision depends on them.
 type Kind string
 
 // The kinds of the reason why an attempt is in its state.
@@ -23,22 +22,22 @@ const (
 	KindNotRestarted       = Kind(api.ReasonNotRestarted)
 )
 
-// KindFirstPlacement is the kind of the reason for an auction of a slot that no node has ever had.
+// KindFirstPlacement marks the auction of a slot that has never been assigned.
 const KindFirstPlacement Kind = "first_placement"
 
-// KindSpare is the kind of the reason for an auction of a slot whose owner is silent.
+// KindSpare marks an auction that starts a second instance because the slot's owner has stopped responding.
 const KindSpare Kind = "spare"
 
-// KindOwnerFailed returns the kind of the reason for an auction of a slot whose owner, the node of that name, has failed.
+// KindOwnerFailed returns the kind that marks an auction held because the slot's owner, the named node, has failed.
 func KindOwnerFailed(node string) Kind { return Kind("owner_failed:" + node) }
 
-// The kinds of the reason why a migration has failed. Both tell the user how to go on with orch move.
+// The kinds of the reason why a migration has failed. Both tell the user how to continue with orch move.
 const (
-	KindNoWholeCopy Kind = "no_whole_copy" // the primary has lost its data, and the best replica is damaged
+	KindNoWholeCopy Kind = "no_whole_copy" // the primary has lost its data, and the best copy is damaged
 	KindAdvisesMove Kind = "advises_move"  // any other failure with such advice
 )
 
-// KindLacksReplica is the kind of an error of replication which says that data have no replica, as opposed to an old one.
+// KindLacksReplica marks a replication error in which a copy is missing, as opposed to outdated.
 const KindLacksReplica Kind = "lacks_replica"
 
 // publicCodes has the reasons whose kinds are also codes of the API.
@@ -56,11 +55,12 @@ var publicCodes = map[Code]api.ReasonCode{
 	DataSilent:         api.ReasonEngineSilent,
 }
 
-// Kind returns the kind of r, or "" if r is nil or has none.
+// Kind returns the reason's stable identifier, or "" if the reason is nil or has none.
 func (r *Reason) Kind() Kind {
 	if r == nil {
 		return ""
 	}
+
 	switch r.code {
 	case DiskMissing:
 		return KindAwaitsDisk
@@ -81,6 +81,7 @@ func (r *Reason) Kind() Kind {
 	case FewReplicas, NoReplicaYet, MountsNotReplicated:
 		return KindLacksReplica
 	}
+
 	if code, ok := publicCodes[r.code]; ok {
 		return Kind(code)
 	}
@@ -90,7 +91,7 @@ func (r *Reason) Kind() Kind {
 	return r.kind
 }
 
-// advisesMove reports whether r, or a reason among its facts, says how to go on with orch move after a migration has failed.
+// advisesMove reports whether the reason, or one nested in it, tells the user how to recover from a failed migration with orch move.
 func (r *Reason) advisesMove() bool {
 	switch r.code {
 	case VolumeLost, PrimaryBehind, MountsStay, UseReplica, UseReplicaOfTime,
@@ -103,7 +104,7 @@ func (r *Reason) advisesMove() bool {
 	})
 }
 
-// Public returns k as a code of the API, or "" if the API has no such code.
+// Public returns the API reason code for the kind, or "" if there is none.
 func (k Kind) Public() api.ReasonCode {
 	for _, code := range publicCodes {
 		if Kind(code) == k {

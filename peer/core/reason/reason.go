@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A Reason says why something is as it is, by a code and the facts of the case. A nil *Reason means that there is none.
+// A Reason is an explanation for users. It consists of a code and its format arguments, called facts. A nil *Reason means no reason.
 type Reason struct {
 	code  Code
 	facts []any
@@ -21,7 +21,7 @@ type Code string
 // New returns a reason with that code. It needs one fact for each verb in the code.
 func New(code Code, facts ...any) *Reason { return &Reason{code: code, facts: facts} }
 
-// FromText wraps a finished sentence, as a record or another node has it, in a reason. It returns nil if text is "".
+// FromText wraps an already formatted message, such as one from a record or another node. It returns nil if the text is empty.
 func FromText(text string) *Reason { return Stored(text, "") }
 
 // Stored is like [FromText] for a sentence that comes with its kind.
@@ -39,7 +39,7 @@ func FromError(err error) *Reason {
 	return Stored(err.Error(), known.Why.Kind())
 }
 
-// Is reports whether r has that code. It is false if r is nil.
+// Is reports whether the reason has the given code. It returns false for a nil reason.
 func (r *Reason) Is(code Code) bool { return r != nil && r.code == code }
 
 // String returns the sentence for users, or "" if r is nil. If the last fact is "", the colon before it is left out.
@@ -50,19 +50,20 @@ func (r *Reason) String() string {
 	return strings.TrimSuffix(fmt.Sprintf(string(r.code), r.facts...), ": ")
 }
 
-// Replace returns a copy of r in which the code from is replaced by to, also in the reasons among its facts. Both take the same facts.
-func (r *Reason) Replace(from, to Code) *Reason {
+// Replace returns a copy of the reason with one code substituted for another, including in nested reasons. Both codes must take the same
+// arguments.
+func (r *Reason) Replace(oldCode, newCode Code) *Reason {
 	if r == nil {
 		return nil
 	}
 
 	out := &Reason{code: r.code, facts: slices.Clone(r.facts), kind: r.kind}
-	if out.code == from {
-		out.code = to
+	if out.code == oldCode {
+		out.code = newCode
 	}
 	for i, fact := range out.facts {
 		if nested, ok := fact.(*Reason); ok {
-			out.facts[i] = nested.Replace(from, to)
+			out.facts[i] = nested.Replace(oldCode, newCode)
 		}
 	}
 	return out

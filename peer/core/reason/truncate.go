@@ -2,19 +2,19 @@ package reason
 
 import "unicode/utf8"
 
-// Shorten returns s, cut if necessary so that the result, with its ellipsis, has at most that many bytes. It does not split characters.
-func Shorten(s string, most int) string {
-	const more = "…"
+// Shorten truncates a string to at most maxBytes, including the ellipsis that it adds. It does not split characters.
+func Shorten(s string, maxBytes int) string {
+	const ellipsis = "…"
 	switch {
-	case len(s) <= most:
+	case len(s) <= maxBytes:
 		return s
-	case most < len(more):
+	case maxBytes < len(ellipsis):
 		return ""
 	}
-	return s[:wholeRunes(s, most-len(more))] + more
+	return s[:wholeRunes(s, maxBytes-len(ellipsis))] + ellipsis
 }
 
-// Cut returns s, cut to n bytes and an ellipsis if it is longer. It does not split characters.
+// Cut truncates a string that is longer than n bytes, and appends an ellipsis beyond that limit. It does not split characters.
 func Cut(s string, n int) string {
 	if len(s) <= n {
 		return s

@@ -13,7 +13,7 @@ const (
 	Settling      Code = "waiting for other nodes"
 )
 
-// What a user has to decide about a node whose replica of the table is damaged or lost. Some have the data directory as a fact.
+// What a user has to decide about a node whose table is damaged or lost. Some have the data directory as a fact.
 const (
 	TableLost Code = "the cluster state of node %s %s, and no other node has restored it: jobs and secrets may be missing. " +
 		"Containers and volumes are left untouched. " +

@@ -92,7 +92,7 @@ const (
 	RunNotifyTest = "orch notify test %s"
 )
 
-// What users feel. The first fact is the job or the task.
+// Problems that affect clients. The first fact is the job or the task.
 const (
 	ServiceDown  Code = "%s has no ready task: %s"
 	ServiceFlaps Code = "%s is flapping: it had no ready task %d times in the last hour"
@@ -121,7 +121,7 @@ const (
 	WithWaiting  Code = "%s; %s cannot run without this node"
 )
 
-// Who misses a node that is away. The first fact is its name.
+// The consequences of an unreachable node. The first fact is its name.
 const (
 	AwayAwarder Code = "node %s is unreachable, and no other node can start the runs of %s: check its power and network"
 	AwayEntry   Code = "node %s is unreachable, so domains and ingress ports are unavailable at its address"

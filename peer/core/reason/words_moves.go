@@ -1,8 +1,8 @@
 package reason
 
-// This file has the sentences about data that have to leave their node, about anonymous volumes, and of dry runs.
+// This file has the sentences about data that must leave its node, about anonymous volumes, and of dry runs.
 
-// Why the data of a task do not move, or have to.
+// Why the data of a task does not move, or has to move.
 const (
 	DataMisplaced Code = "%s, but %s %s: change the constraint, or move the task and its volumes to a matching node: " +
 		"orch move %s NODE"
@@ -27,7 +27,7 @@ const (
 	ReplicaUnfit  Code = "%s has a copy of volume %s but cannot run the task (%s): fix the cause, then move the task there"
 )
 
-// Alerts about data that cannot go where they should, or that a task has left.
+// Alerts about data that cannot go where it should, or that a task has left.
 const (
 	CopyInUse Code = "container %s on %s is using volume %s, which blocks failover to the copy on that node: " +
 		"stop the container"
@@ -82,7 +82,7 @@ const (
 	PlanTakeThere  Code = "to keep using this data, first run: orch volume create %s --node %s -o type=none -o o=bind -o device=%s"
 )
 
-// What a dry run says about the replicas of a volume.
+// What a dry run says about the copies of a volume.
 const (
 	PlanCopiesAsked Code = "volume %s has copies because %s requests %d"
 	PlanCopiesKept  Code = "volume %s keeps its copies on %s"

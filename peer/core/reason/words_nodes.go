@@ -52,17 +52,17 @@ const (
 // ServiceRefuses is the alert about refused connections. The facts are the service and the nodes that refuse them.
 const ServiceRefuses Code = "connections to %s keep being refused on %s; for details, run on that node: orch events"
 
-// RelayRestarts is why a member is away and does not count as dead. The fact is the name of its relay.
+// RelayRestarts is why a member is unreachable and does not count as dead. The fact is the name of its relay.
 const RelayRestarts Code = "reached through %s, which is restarting"
 
-// What becomes of the tasks of a node that is away.
+// What becomes of the tasks of a node that is unreachable.
 const (
 	WillStay     = "not start elsewhere automatically"
 	WillFailOver = "fail over to a copy"
 	WillMove     = "start elsewhere when a node is available"
 )
 
-// What is wrong with a disk. The first fact is the node, and the last how much room there is.
+// What is wrong with a disk. The first fact is the node, and the last how much space there is.
 const (
 	DataDiskFull  Code = "the disk of node %s is full, so the node accepts no new tasks: %s"
 	DataDiskLow   Code = "the disk of node %s is nearly full: %s; check usage on that node with du or docker system df"

@@ -117,7 +117,7 @@ const (
 	KindAwaitsRoom      = Kind(api.ReasonAwaitsRoom)
 )
 
-// Why a node keeps room for a task.
+// Why a node reserves capacity for a task.
 const (
 	KeptByPriority Code = "which has priority %d"
 	KeptForService Code = "whose service has no running task"
@@ -140,7 +140,7 @@ const (
 	RoomAfterFetch Code = "waiting for capacity on %s, which %s"
 )
 
-// UpdateStopsNone says how an update gets the room of tasks with a lower priority. The facts are the node, and twice the job.
+// UpdateStopsNone says how an update gets the capacity of tasks with a lower priority. The facts are the node, and twice the job.
 const UpdateStopsNone Code = "updates do not preempt other tasks: scale down a lower-priority job on %s; " +
 	"or, to preempt at the cost of downtime, run: orch stop %s && orch restart %s"
 

@@ -40,7 +40,7 @@ const (
 		"or delete the old data if you do not need it: orch volume rm %s --node %[1]s"
 )
 
-// TryBackupInstead follows the advice about a lost volume whose replicas are listed.
+// TryBackupInstead follows the advice about a lost volume whose copies are listed.
 const TryBackupInstead = "if the copies are also lost, or to restore a backup: stop the jobs, " +
 	"move their tasks with --without-data, and try again"
 

@@ -2,7 +2,7 @@ package reason
 
 import "github.com/exitae337/orchestergo/api"
 
-// This file has the sentences about how a task stands, and why it does not start, stops or gets no connections.
+// This file has the sentences about the state of a task, and why it does not start, stops or gets no connections.
 
 // Why a node stops a container.
 const (
@@ -98,7 +98,7 @@ const (
 		"if the node is permanently gone, remove it with orch node rm"
 )
 
-// How an update with canaries stands. The first fact is the job.
+// The state of a canary update. The first fact is the job.
 const (
 	CanariesWait      Code = "the update is paused at the canary; to continue: orch promote %s; to undo: orch rollback %[1]s"
 	CanariesForgotten Code = "the update of %s is still paused at the canary; to continue: orch promote %[1]s; " +
@@ -111,7 +111,7 @@ const (
 	TryPromote = "first finish the update: orch promote %s; or undo it: orch rollback %[1]s"
 )
 
-// How the hooks of a task stand.
+// The state of a task's hooks.
 const (
 	RunsPostStart   Code = "running post_start"
 	PostStartFailed Code = "post_start failed: %s"

@@ -1,6 +1,6 @@
 package reason
 
-// This file has the sentences about volumes: their migration, their replicas and failover.
+// This file has the sentences about volumes: their migration, their copies and failover.
 
 // Why the named volumes of a task are not migrated to another node.
 const (
@@ -19,7 +19,7 @@ const (
 	NotMigratedYet       Code = "cannot move to %s yet: %s; to cancel the move, run: orch move %s %s"
 )
 
-// Why the volumes of a task do not have the replicas that its job wants.
+// Why the volumes of a task do not have the copies that its job wants.
 const (
 	FewReplicas  Code = "has %d of %d copies of its data: %s"
 	NoReplicaYet Code = "has no complete copy of its data on %s yet: %s"
@@ -35,7 +35,7 @@ const (
 	LateWrites Code = "may have writes that the new home lacks, which are set aside when this copy is first updated"
 )
 
-// Why a primary sends nothing to its replicas, and what a user can do if it has lost its data or its node is lost.
+// Why a primary sends nothing to its copies, and what a user can do if it has lost its data or its node is lost.
 const (
 	PrimaryLost   Code = "%s has lost volume %s, so the copies are not updated"
 	OthersInDoubt Code = "copying of the other volumes (%s) is paused, and they are outdated if the host was rolled back"
@@ -83,7 +83,7 @@ const (
 	VolumeFault Code = "volume %s on %s: %s"
 )
 
-// Why a task that reads replicas of volumes waits, is refused, or has ended.
+// Why a task that reads copies of volumes waits, is refused, or has ended.
 const (
 	NoReplicaHere    Code = "has no copy of volume %s"
 	WritesToReplica  Code = "holds a copy of volume %s, which the task would write to: mount it read-only, or use another volume"
@@ -96,7 +96,7 @@ const (
 	NoSuchVolume     Code = "volume %s does not exist, so it has no copy; to list volumes, run: orch volume ls"
 )
 
-// What becomes of a task whose node is lost, if other nodes have replicas of its volumes.
+// What becomes of a task whose node is lost, if other nodes have copies of its volumes.
 const (
 	FailsOver      Code = "after %s, the task fails over to the node with the newest copy, if a majority of nodes agree"
 	ReplicaRefuses Code = "%s has a copy, but failover is blocked until that node can run the task: %s"
@@ -110,7 +110,7 @@ const (
 	LaterKept Code = "started from a snapshot taken at %s; the data from %s, including any later writes, is in volume %s"
 )
 
-// Why a node does not promote its replicas yet, although the primary is away.
+// Why a node does not promote its copies yet, although the primary is unreachable.
 const (
 	ReplicaSilent Code = "%s also has copies but has not reported their age"
 	ReplicaNewer  Code = "%s has newer copies, or equally new copies and more capacity"
