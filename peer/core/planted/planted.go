@@ -1,5 +1,5 @@
-// Package planted names the bugs that the simulator plants in a node, to show that it notices the lack of each safety rule. The code
-// of a rule compares the node's [Bug] with the one that breaks it. Real nodes have [None].
+// Package planted lists the bugs that the simulator injects into a node, to prove that it detects a violation of each safety rule. The
+// code that implements a rule skips it if the node has the matching [Bug]. Real nodes always have [None].
 package planted
 
 // A Bug is one planted bug, or [None]. Its number is neither stored nor sent.
@@ -11,11 +11,11 @@ const (
 
 	// Views and tables.
 
-	ActsAfterBoot        // takes its view for current as soon as it is ready
-	ActsAfterSleep       // takes its view for current after a stall
-	TrustsAnyWitness     // takes its view for current after a sync with a node whose view is not
-	IgnoresRelayRestart  // takes members for dead while the relay through which it reaches them restarts
-	KeepsFiguresToItself // leaves it to the table alone to show what it has free
+	ActsAfterBoot        // treats its view as current as soon as it is ready
+	ActsAfterSleep       // treats its view as current after a stall
+	TrustsAnyWitness     // treats its view as current after a sync with a node whose view is stale
+	IgnoresRelayRestart  // treats members as dead while the relay through which it reaches them restarts
+	KeepsFiguresToItself // reports its free capacity only through the table
 	TrustsLostTable      // stops the containers of unknown jobs although its table was lost
 	TrustsAnyTable       // takes the table of any node as a replacement for its lost one
 
@@ -28,7 +28,7 @@ const (
 	ReclaimsAnySlot    // reclaims a slot that a user or a failover has moved away
 	SparesAnyTask      // a task on a silent node gets a spare even if it has data, or must not run twice
 	SkipsSilentBidders // all auctions leave out silent nodes, and not only those for spares
-	YieldsToSpares     // a node that was silent stops its tasks in favour of their spares
+	YieldsToSpares     // a node that was silent stops its tasks in favor of their spares
 	RebalancesUnproven // calls the new instance of a rebalanced task good as soon as it runs
 	RebalancesAtOnce   // rebalances a task while another one of its job is moving
 
@@ -36,39 +36,39 @@ const (
 
 	PreemptsEquals        // a task is stopped for one of the same priority
 	PreemptsLastTasks     // the last task of a service is as good a victim as any other
-	StartsBesideVictims   // a task starts while those that make room for it still run
+	StartsBesideVictims   // a task starts while the tasks that it preempts are still running
 	IgnoresUse            // a node bids as if only reserved memory were in use
-	ForgetsSizes          // a task that heals counts as its reservation
+	ForgetsSizes          // a rescheduled task is sized by its reservation alone
 	TrustsOldBids         // a winner accepts without another look at the memory in use
-	KeepsNoRoom           // room that frees goes to the first job that asks
+	KeepsNoRoom           // freed capacity goes to the first job that asks
 	ForeseesNoRivals      // a forecast judges each task as if it alone needed a node
 	AuctionsByName        // freed capacity wakes all waiting jobs, and their auctions are held in the order of their names
 	SharesNoBatchCapacity // batch work is ordered by age alone, whatever its project
 	ReservesNoNode        // small tasks take all capacity that frees, while a larger one waits at the head of the queue
-	SkipsNoWaiter         // a waiter keeps its seat for ever, although it does not use it
+	SkipsNoWaiter         // a waiting task keeps its turn forever, although it does not use it
 	IgnoresFreedRoom      // a slot waits out its backoff although capacity has become free
 
-	// Starting on data, and moving them.
+	// Starting on data, and moving it.
 
 	SkipsGate          // starts a task whatever its mounts have, and wherever its volumes are
-	StartsOnOldData    // starts a task of which it has only data that were left or given up
+	StartsOnOldData    // starts a task on data that was left behind or given up
 	HidesFoundVolumes  // the node's bids leave out the volumes that an earlier cluster has left on it
 	ForgetsAnonymous   // places and moves tasks without regard to the records of their anonymous volumes
-	MigratesRunning    // migrates volumes while their tasks go on writing
-	MigratesHalf       // hands volumes over although not all of their data have arrived
+	MigratesRunning    // migrates volumes while their tasks keep writing
+	MigratesHalf       // hands volumes over although not all of their data has arrived
 	MigratesToLeaver   // hands volumes over to a node that leaves the cluster
 	LeavesEarly        // leaves the cluster without waiting for volumes that are on their way to it
 	MovesAllOrNothing  // a move sends no volume if its target has one of them
 	ForgetsIdleVolumes // a node counts as empty although it has volumes of jobs that do not run
 
-	// Replicas.
+	// Copies of volumes.
 
-	AcceptsAnyReplica      // accepts replicas that the table does not assign to it
-	DropsReplicas          // deletes replicas although no user has asked for fewer
-	ReadsAnywhere          // lets a task that reads replicas run on a node without them
+	AcceptsAnyReplica      // accepts copies that the table does not assign to it
+	DropsReplicas          // deletes copies although no user has asked for fewer
+	ReadsAnywhere          // lets a task that reads copies run on a node without them
 	ForgetsDemand          // replicates a volume only while a job asks for that
-	ReadersReplaceReplicas // records its replica as an ordinary volume when a global or scratch mount uses it
-	ReadersLowerDemand     // a job that only reads a volume can end the replicas that other jobs have asked for
+	ReadersReplaceReplicas // records its copy as an ordinary volume when a global or scratch mount uses it
+	ReadersLowerDemand     // a job that only reads a volume can end the copies that other jobs have asked for
 
 	// Leases.
 
@@ -78,29 +78,29 @@ const (
 	StartsWithoutLease    // starts a container before it has given it a lease
 	HooksOutlastLease     // lets the hooks of a task run although its lease ends
 	DirectoryNeedsNoLease // a task may write to the directory of a replicated volume without a lease, through a bind mount
-	JoinsWithoutLease     // a volume that joins a replicated group gets its replicas before its quorum
-	SkipsOldLease         // starts a task that a user has moved to a replica while the lease of the old primary may last
+	JoinsWithoutLease     // a volume that joins a replicated group gets its copies before its quorum
+	SkipsOldLease         // starts a task that a user has moved to a copy while the lease of the old primary may last
 	SkipsJointQuorum      // changes the voters of a volume without a quorum of the old ones
 	DropsQuorumOnMove     // migrates a volume without passing its quorum to the new primary
 
 	// Failover.
 
-	PromotesWithHalf   // promotes its replica with the votes of only half of the voters
-	PromotesAnyReplica // promotes its replica without asking whether another one is newer
-	PromotesUnfit      // promotes its replicas although it would not bid for their tasks
+	PromotesWithHalf   // promotes its copy with the votes of only half of the voters
+	PromotesAnyReplica // promotes its copy without asking whether another one is newer
+	PromotesUnfit      // promotes its copies although it would not bid for their tasks
 	OpensFailoverEarly // allows failover before all running containers have a lease
 	YieldsToOldPrimary // the node's records of a failover can lose to what the old primary writes meanwhile
-	SkipsDemotion      // records an old primary as a plain replica, if it has a replica of another volume of the group
+	SkipsDemotion      // records an old primary as a plain copy, if it has a copy of another volume of the group
 
 	// Deploys.
 
 	SharesLock           // grants the lock of a project although another deploy holds it
 	CollectsDuringDeploy // removes deployed values although a deploy holds the lock of their project
-	CollectsInPartition  // removes deployed values that a member which is away may need
+	CollectsInPartition  // removes deployed values that a member which is unreachable may need
 
 	// Notifications. The simulator sends none, so the tests of scenarios/datatest have to catch these.
 
 	HidesRelapses    // keeps quiet about an alert that has come back
 	NeverEndsAlerts  // never says that an alert is over
-	SaysAlertsAtOnce // tells of an alert however short it is
+	SaysAlertsAtOnce // reports an alert however short it is
 )
