@@ -12,15 +12,15 @@ import (
 // An Auction returns the node on which the cluster would place a task of job, or "" if no node would take it. It stores nothing.
 type Auction func(job api.Job) api.NodeID
 
-// GroupsWithVolumes returns the groups for [Planner.Colocate]: those with a volume that ties them to a machine, and with several
-// services or a reason to be on the local machine.
+// GroupsWithVolumes returns the groups that [Planner.Colocate] must place. A group qualifies if a volume ties it to one machine, and it
+// either contains several services or has a reason to run on the local machine.
 func (p *Planner) GroupsWithVolumes() []Group {
 	return slices.DeleteFunc(p.groups(), func(g Group) bool {
 		return len(g.volumes()) == 0 || len(g) == 1 && g[0].Here() == "" && !p.isWantedHere(g)
 	})
 }
 
-// isWantedHere reports whether a disabled service would need a volume of g on p.Self.
+// isWantedHere reports whether a currently disabled service would need one of the group's volumes to be on the project's host, p.Self.
 func (p *Planner) isWantedHere(g Group) bool {
 	return p.Local && slices.ContainsFunc(g.volumes(), func(v api.Volume) bool { return slices.Contains(p.Plan.WantedHere, v.Source) })
 }
@@ -31,35 +31,37 @@ func (p *Planner) isWantedHere(g Group) bool {
 func (p *Planner) Colocate(groups []Group, c Cluster, auction Auction) ([]NewVolumes, error) {
 	var all []NewVolumes
 	for _, g := range groups {
-		have := g.primaries(c.Volumes)
-		if split, err := p.checkSplit(g, have, c.Nodes); err != nil {
+		// Skip a group whose data is already split across machines, and a single service that may run anywhere.
+		primaries := g.primaries(c.Volumes)
+		if split, err := p.checkSplit(g, primaries, c.Nodes); err != nil {
 			return nil, err
 		} else if split || len(g) == 1 && !p.isWantedHere(g) {
 			continue
 		}
-		if err := p.mergeConstraints(g, len(have) > 0, c.Nodes); err != nil {
+		if err := p.mergeConstraints(g, len(primaries) > 0, c.Nodes); err != nil {
 			return nil, err
 		}
-		if create, ok := p.placeVolumes(g, have, c.Nodes, auction); ok {
-			all = append(all, create)
+		if volumes, ok := p.placeVolumes(g, primaries, c.Nodes, auction); ok {
+			all = append(all, volumes)
 		}
 	}
 	return all, nil
 }
 
-// checkSplit reports whether a service of g mounts a path of the local machine while one of have, the existing volumes of g, is on
-// another machine. The task would follow the volume and mount that machine's path instead. That is an error if the service gains
-// such a mount, and only a warning if its stored job has them all.
-func (p *Planner) checkSplit(g Group, have []api.VolumeCopy, nodes []api.Node) (split bool, err error) {
-	at := p.firstElsewhere(have, nodes)
+// checkSplit reports whether a service of the group mounts a path on the local machine while one of the group's existing volumes is on
+// another machine. The task would follow the volume and mount the other machine's path instead.
+//
+// That is an error if this deploy adds such a mount. If the stored job already has all of these mounts, it is only a warning.
+func (p *Planner) checkSplit(g Group, primaries []api.VolumeCopy, nodes []api.Node) (split bool, err error) {
+	remoteIndex := p.firstElsewhere(primaries, nodes)
 	for _, s := range g {
-		if at < 0 || s.Here() == "" {
+		if remoteIndex < 0 || s.Here() == "" {
 			continue
 		}
 
-		v := have[at]
+		v := primaries[remoteIndex]
 		split = true
-		if !p.Plan.Has(s.Job.Name) {
+		if !p.Plan.Has(s.Job.Name) { // the service is not part of this deploy
 			continue
 		}
 
@@ -67,6 +69,8 @@ func (p *Planner) checkSplit(g Group, have []api.VolumeCopy, nodes []api.Node) (
 			s.Name, p.Self.Name, s.Here(), v.Name, v.NodeName)
 		hint := fmt.Sprintf("deploy from %s, or move the volume here (to find its job: orch volume ls; to move the job: orch move --help)",
 			v.NodeName)
+
+		// Fail only if the service mounts a host path that its stored job does not.
 		stored := p.Jobs[s.Job.Name].Volumes
 		if slices.ContainsFunc(s.Job.Volumes, func(m api.Volume) bool {
 			return m.OfNode() && !slices.ContainsFunc(stored, func(o api.Volume) bool { return o.OfNode() && o.Source == m.Source })
@@ -78,38 +82,42 @@ func (p *Planner) checkSplit(g Group, have []api.VolumeCopy, nodes []api.Node) (
 	return split, nil
 }
 
-// mergeConstraints gives each deployed service of g the constraints of all services of g. If each service fits some node but no
-// node fits all, it changes nothing, and fails unless hasData says that a volume of g exists already.
+// mergeConstraints keeps a group together by giving each service being deployed the constraints of all services in the group.
+//
+// The constraints conflict if every service fits some node but no node fits them all. In that case nothing is changed, and an error is
+// returned unless the group already has a volume (hasData).
 func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) error {
-	fits := func(constraints []string) bool {
+	fitsSomeNode := func(constraints []string) bool {
 		return slices.ContainsFunc(nodes, func(n api.Node) bool { return api.Job{Constraints: constraints}.Misfit(n.Traits()) == "" })
 	}
-	var all []string
-	each := true
+	var merged []string
+	eachFits := true
 	for _, s := range g {
-		all, each = append(all, s.Job.Constraints...), each && fits(s.Job.Constraints)
+		merged, eachFits = append(merged, s.Job.Constraints...), eachFits && fitsSomeNode(s.Job.Constraints)
 	}
 
-	all = slices.Compact(slices.Sorted(slices.Values(all)))
-	if each && len(all) > 0 && !fits(all) {
+	merged = slices.Compact(slices.Sorted(slices.Values(merged)))
+	if eachFits && len(merged) > 0 && !fitsSomeNode(merged) {
 		if hasData {
 			return nil
 		}
 		return api.Errorf(api.Invalid, "%s cannot be deployed: %s share a volume, and no node meets all their constraints: %s",
-			p.Plan.Project, g, strings.Join(all, ", ")).
+			p.Plan.Project, g, strings.Join(merged, ", ")).
 			WithHint("change the constraints, or give each service its own volume")
 	}
 
-	here := OnNode(p.Self.ID)
+	hostPin := OnNode(p.Self.ID)
 	for _, s := range g {
-		for _, text := range all {
-			if !p.Plan.Has(s.Job.Name) || slices.Contains(s.Job.Constraints, text) {
+		for _, constraint := range merged {
+			if !p.Plan.Has(s.Job.Name) || slices.Contains(s.Job.Constraints, constraint) {
 				continue
 			}
-			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), text)
-			if i := slices.IndexFunc(g, func(o *compose.Service) bool { return o.Here() != "" }); text == here && i >= 0 {
+			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), constraint)
+
+			// If the service is now pinned to the project's host because of another service's bind mount, explain why.
+			if i := slices.IndexFunc(g, func(o *compose.Service) bool { return o.Here() != "" }); constraint == hostPin && i >= 0 {
 				p.Needs = append(p.Needs, s.Job.Access().Needs()...)
-				if !p.DryRun && slices.Contains(p.Jobs[s.Job.Name].Constraints, here) { // an earlier deploy has said it
+				if !p.DryRun && slices.Contains(p.Jobs[s.Job.Name].Constraints, hostPin) { // already reported by an earlier deploy
 					continue
 				}
 				p.report().Notef("%s runs only on %s: it shares a volume with %s, which %s",

@@ -13,31 +13,32 @@ import (
 type Group []*compose.Service
 
 // groupsOf partitions services into groups, which may have a single service. Global services are left out.
-func groupsOf(services []*compose.Service) (all []Group) {
+func groupsOf(services []*compose.Service) (groups []Group) {
 	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
 	for _, s := range services {
 		if s.Job.Type == api.GlobalJob {
 			continue
 		}
 
-		var joined Group
-		all = slices.DeleteFunc(all, func(g Group) bool {
-			joins := slices.ContainsFunc(g, func(o *compose.Service) bool {
+		// Merge all groups that share a network namespace or a volume with this service.
+		var merged Group
+		groups = slices.DeleteFunc(groups, func(g Group) bool {
+			shares := slices.ContainsFunc(g, func(o *compose.Service) bool {
 				return network(o) == network(s) ||
 					slices.ContainsFunc(s.Job.BindingVolumes(0), func(name string) bool { return binds(o, name) })
 			})
-			if joins {
-				joined = append(joined, g...)
+			if shares {
+				merged = append(merged, g...)
 			}
-			return joins
+			return shares
 		})
-		all = append(all, append(joined, s))
+		groups = append(groups, append(merged, s))
 	}
-	return all
+	return groups
 }
 
-// groups returns the groups in which at least one service is deployed now. The services of the Compose files that are not
-// deployed now are members too, but as copies, so that changing them has no effect.
+// groups returns the groups that contain at least one service of this deploy. The project's other services are included as copies, so
+// changing them has no effect.
 func (p *Planner) groups() []Group {
 	var services []*compose.Service
 	for i := range p.Plan.Services {
@@ -48,6 +49,8 @@ func (p *Planner) groups() []Group {
 		if p.Plan.Has(s.Job.Name) {
 			continue
 		}
+
+		// A service that mounts local paths would be pinned to this node if it were deployed.
 		if s.Here() != "" && p.Self.ID != "" && p.Local {
 			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), OnNode(p.Self.ID))
 		}
@@ -59,12 +62,12 @@ func (p *Planner) groups() []Group {
 	})
 }
 
-// binds reports whether the first task of s has to run on the machine that has the named volume.
+// binds reports whether the service's first task must run on the machine that stores the named volume.
 func binds(s *compose.Service, volume string) bool {
 	return slices.Contains(s.Job.BindingVolumes(0), volume)
 }
 
-// volumes returns the named volumes that tie a service of g to a machine, each once.
+// volumes returns the named volumes that tie any of the group's services to a machine, without duplicates.
 func (g Group) volumes() (out []api.Volume) {
 	for _, s := range g {
 		for _, v := range s.Job.Volumes {
@@ -77,21 +80,21 @@ func (g Group) volumes() (out []api.Volume) {
 	return out
 }
 
-// primaries returns those of the cluster's volume records that have the live data of a volume which ties g to a machine.
-func (g Group) primaries(records []api.VolumeCopy) (have []api.VolumeCopy) {
+// primaries filters the cluster's volume records down to the primaries (the live data) of the volumes that tie the group to a machine.
+func (g Group) primaries(records []api.VolumeCopy) (found []api.VolumeCopy) {
 	for _, v := range records {
 		if v.Used && !v.Shared && slices.ContainsFunc(g, func(s *compose.Service) bool { return binds(s, v.Name) }) {
-			have = append(have, v)
+			found = append(found, v)
 		}
 	}
-	return have
+	return found
 }
 
-// constrain lets the services of g for which selected returns true run only on node.
+// constrain pins the selected services of the group to the node.
 func (g Group) constrain(node api.NodeID, selected func(*compose.Service) bool) {
 	for _, s := range g {
-		if at := OnNode(node); selected(s) && !slices.Contains(s.Job.Constraints, at) {
-			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), at)
+		if pin := OnNode(node); selected(s) && !slices.Contains(s.Job.Constraints, pin) {
+			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), pin)
 		}
 	}
 }

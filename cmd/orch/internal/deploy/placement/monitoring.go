@@ -8,22 +8,24 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 )
 
-// MonitoringGroups returns the groups for [Planner.PlaceMonitoring]: those with a service that mounts the Docker socket, /proc,
-// /sys or /, unless the place of one of their services is decided already.
+// MonitoringGroups returns the groups that [Planner.PlaceMonitoring] must place. These contain a service that mounts the Docker socket,
+// /proc, /sys or /. A group is omitted if the placement of any of its services is already decided.
 func (p *Planner) MonitoringGroups() []Group {
 	return slices.DeleteFunc(p.groups(), func(g Group) bool { return g.monitor() == nil || slices.ContainsFunc(g, isPlaced) })
 }
 
-// PlaceMonitoring places groups with a monitoring service, such as Portainer or node-exporter, on p.Self. Such a service could
-// start on any machine and would show that one, while the user means the machine on which orch deploy runs. A group stays where
-// it is if it runs already or has volumes on another machine, and is left to the cluster if p.Self cannot run it.
+// PlaceMonitoring places groups that contain a monitoring service, such as Portainer or node-exporter, on the project's host (p.Self). Such
+// a service monitors whichever machine it runs on, and the user expects that to be the machine they deploy from.
+//
+// A group is not moved if it is already running or has volumes on another machine. If the host cannot run the group, the cluster chooses a
+// node.
 func (p *Planner) PlaceMonitoring(groups []Group, c Cluster) {
 	for _, g := range groups {
 		p.placeMonitoring(g, g.primaries(c.Volumes), c.Nodes)
 	}
 }
 
-// monitor returns the first service of g that mounts the Docker socket, /proc or the like, or nil if there is none.
+// monitor returns the group's first service that mounts the Docker socket, /proc or a similar path, or nil if there is none.
 func (g Group) monitor() *compose.Service {
 	if i := slices.IndexFunc(g, func(s *compose.Service) bool { return len(s.Watches) > 0 }); i >= 0 {
 		return g[i]
@@ -31,83 +33,95 @@ func (g Group) monitor() *compose.Service {
 	return nil
 }
 
-// isPlaced reports whether the Compose file or orch deploy has constrained where s runs, or whether its tasks need several machines.
+// isPlaced reports whether the service's placement is already decided: it has constraints in the Compose file, the deploy has pinned it to
+// a node, or it has more replicas than one node can run.
 func isPlaced(s *compose.Service) bool {
-	most := s.Job.MaxPerNode
+	maxPerNode := s.Job.MaxPerNode
 	if slices.ContainsFunc(s.Job.HostPorts(), func(p api.Port) bool { return p.Published != 0 }) {
-		most = 1
+		maxPerNode = 1 // only one task per node can bind a fixed host port
 	}
-	return len(s.Constraints) > 0 || NodeOf(s.Job.Constraints) != "" || most > 0 && s.Job.Replicas > most
+	return len(s.Constraints) > 0 || NodeOf(s.Job.Constraints) != "" || maxPerNode > 0 && s.Job.Replicas > maxPerNode
 }
 
-// placeMonitoring chooses the node for one group with a monitoring service. Have lists the volumes of g that exist already.
-func (p *Planner) placeMonitoring(g Group, have []api.VolumeCopy, nodes []api.Node) {
-	all := func(*compose.Service) bool { return true }
+// placeMonitoring chooses the node for one group that contains a monitoring service. An existing placement or volume takes precedence.
+// Otherwise the group goes to the project's host (p.Self), if that node can run it. The primaries are the group's existing volumes.
+func (p *Planner) placeMonitoring(g Group, primaries []api.VolumeCopy, nodes []api.Node) {
+	everyService := func(*compose.Service) bool { return true }
+
+	// Do not move a group that is already deployed.
 	for _, s := range g {
-		old, runs := p.Jobs[s.Job.Name]
-		was := NodeOf(old.Constraints)
-		if runs && len(s.Watches) == 0 && len(have) == 0 && was == "" {
-			return // s shares only a network namespace with the monitoring service, and may be running on another machine
+		old, deployed := p.Jobs[s.Job.Name]
+		pinnedNode := NodeOf(old.Constraints)
+		if deployed && len(s.Watches) == 0 && len(primaries) == 0 && pinnedNode == "" {
+			return // the service shares only the monitor's network namespace, and may be running on another machine
 		}
 
 		if !slices.ContainsFunc(old.Volumes, func(v api.Volume) bool { return compose.ShowsMachine(v.Source) }) {
-			continue // s is new, or did not monitor a machine so far
+			continue // the service is new, or was not monitoring a machine before
 		}
-		if was == "" {
+		if pinnedNode == "" { // deployed without a pin, so leave it unpinned
 			return
 		}
 
-		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == was }) { // else that node has left the cluster
-			g.constrain(was, all)
+		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == pinnedNode }) { // the node is still a member
+			g.constrain(pinnedNode, everyService)
 			return
 		}
 	}
 
-	m := g.monitor()
-	why := strings.Join(m.Watches, ", ")
-	if at := p.firstElsewhere(have, nodes); at >= 0 {
-		p.report().Notef("%s mounts %s of %s, because the volume %s is there", m.Name, why, have[at].NodeName, have[at].Name)
+	monitor := g.monitor()
+	mounts := strings.Join(monitor.Watches, ", ")
+	if i := p.firstElsewhere(primaries, nodes); i >= 0 {
+		p.report().Notef("%s mounts %s of %s, because the volume %s is there",
+			monitor.Name, mounts, primaries[i].NodeName, primaries[i].Name)
 		return
 	}
 
 	var needs []string
 	for _, s := range g {
 		if s.Job.Misfit(p.Self.Traits()) != "" {
-			return // s needs another platform, or GPUs
+			return // the service needs another platform, or GPUs
 		}
 		needs = append(needs, s.Job.Access().Needs()...)
 	}
 
+	// Leave the choice to the cluster if the node has no Docker, or is remote and lacks a required permission.
 	if !slices.Contains(p.Self.Drivers, "docker") || !p.Local && api.Lacks(needs, p.Self.Allow) != "" {
 		return
 	}
 
 	p.Needs = append(p.Needs, needs...)
+
+	// A constraint would prevent volumes with copies from failing over, so choose only where the group starts.
 	if len(g.volumes()) > 0 && slices.ContainsFunc(g, func(s *compose.Service) bool { return s.Job.Copies > 0 }) {
-		p.startOnSelf(g, have)
-		p.report().Notef("%s starts on %s: it mounts %s", m.Name, p.Self.Name, why)
+		p.startOnSelf(g, primaries)
+		p.report().Notef("%s starts on %s: it mounts %s", monitor.Name, p.Self.Name, mounts)
 		return
 	}
 
-	g.constrain(p.Self.ID, all)
-	p.report().Notef("%s runs only on %s: it mounts %s. To override, set a placement constraint or mode: global", m.Name, p.Self.Name, why)
+	g.constrain(p.Self.ID, everyService)
+	p.report().Notef("%s runs only on %s: it mounts %s. To override, set a placement constraint or mode: global",
+		monitor.Name, p.Self.Name, mounts)
 	for _, s := range g {
-		if s != m && p.Plan.Has(s.Job.Name) {
-			p.report().Notef("%s runs only on %s: it shares a volume or network with %s", s.Name, p.Self.Name, m.Name)
+		if s != monitor && p.Plan.Has(s.Job.Name) {
+			p.report().Notef("%s runs only on %s: it shares a volume or network with %s", s.Name, p.Self.Name, monitor.Name)
 		}
 	}
 }
 
-// startOnSelf makes g start on p.Self by having its new volumes created there. It is for volumes with replicas, whose failover a
-// constraint would prevent. Have lists the volumes of g that exist already.
-func (p *Planner) startOnSelf(g Group, have []api.VolumeCopy) {
+// startOnSelf makes the group start on the project's host (p.Self) by marking its new volumes for creation there. It is used for volumes
+// with copies, because a constraint would prevent their failover. The primaries are the group's existing volumes.
+func (p *Planner) startOnSelf(g Group, primaries []api.VolumeCopy) {
 	for _, s := range g {
 		for _, v := range (Group{s}).volumes() {
-			if !slices.ContainsFunc(have, func(c api.VolumeCopy) bool { return c.Name == v.Source }) && v.For(0).Source == v.Source {
+			// Skip existing volumes, and per-task volumes, whose names depend on the slot.
+			if !slices.ContainsFunc(primaries, func(c api.VolumeCopy) bool { return c.Name == v.Source }) && v.For(0).Source == v.Source {
 				s.Adopts = append(s.Adopts, v)
 			}
 		}
 	}
+
+	// A dry run creates no volumes, so use a constraint to show the same placement.
 	if p.DryRun {
 		g.constrain(p.Self.ID, func(s *compose.Service) bool { return len(s.Adopts) > 0 })
 	}

@@ -19,10 +19,10 @@ import (
 
 // A Planner places the services of one project. Its methods change the services of Plan in place.
 type Planner struct {
-	Plan   *compose.Plan      // the services that are deployed now
+	Plan   *compose.Plan      // the services being deployed
 	All    []compose.Service  // all services of the Compose files if Plan has only some of them, else nil
 	Jobs   map[string]api.Job // the project's jobs that the cluster has already, by name
-	Self   api.Node           // the node of the NodeDir of Plan, or else the one that answers orch deploy; zero if it has not been read
+	Self   api.Node           // the project's host: the node in Plan.NodeDir, or else the connected node; zero if not read yet
 	Local  bool               // Self has the paths that services mount: the NodeDir names it, or orch deploy runs there
 	DryRun bool               // no volume will be created, so constraints have to show where the volumes would be
 
@@ -52,7 +52,7 @@ func NodeOf(constraints []string) api.NodeID {
 	return ""
 }
 
-// firstElsewhere returns the index of the first of volumes that is not on the machine of p.Self, or -1 if there is none.
+// firstElsewhere returns the index of the first volume that is stored on a different machine than p.Self, or -1 if there is none.
 func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) int {
 	return slices.IndexFunc(volumes, func(v api.VolumeCopy) bool {
 		return v.Node != p.Self.ID && !slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == v.Node && sameMachine(n, p.Self) })
@@ -69,8 +69,9 @@ func sameMachine(a, b api.Node) bool {
 	return hostA == hostB || net.ParseIP(hostA).IsLoopback() && net.ParseIP(hostB).IsLoopback()
 }
 
-// KeepCompleted gives the service of a completed batch job the constraints that the stored job has, if nothing differs but the
-// constraints that orch deploy adds to those of the Compose file. Any change would run the job again.
+// KeepCompleted prevents completed batch jobs from running again just because their automatic placement has changed. Any change to a batch
+// job reruns it. So if a job differs from its stored version only in the constraints that the deploy added, it keeps the stored
+// constraints.
 func (p *Planner) KeepCompleted() {
 	for i := range p.Plan.Services {
 		s := &p.Plan.Services[i]
@@ -81,12 +82,13 @@ func (p *Planner) KeepCompleted() {
 			continue
 		}
 
+		// Compare the jobs as if the constraints were unchanged.
 		kept := *s
 		kept.Job.Constraints = old.Constraints
 		kept.KeepReservation(old)
 		old.Secrets = slices.Clone(old.Secrets)
 		for k := range min(len(old.Secrets), len(s.Job.Secrets)) {
-			if s.Job.Secrets[k].Version == "" { // the cluster sets it
+			if s.Job.Secrets[k].Version == "" { // ignore a version that the cluster fills in
 				old.Secrets[k].Version = ""
 			}
 		}

@@ -21,32 +21,36 @@ type NewVolumes struct {
 	byAll bool // Volumes is a single volume, which all services of the group mount
 }
 
-// placeVolumes chooses the node for the volumes of g that do not exist yet: the node of have, the existing ones, or else a node
-// that can run all services of g. Ok is false if nothing has to be created in advance, because a constraint or an existing volume
-// of all services decides already, or because this is a dry run.
-func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node, auction Auction) (to NewVolumes, ok bool) {
-	to.group = g
+// placeVolumes chooses the node on which to create the group's missing volumes. It uses the node of the existing volumes (the primaries),
+// or else a node that can run all of the group's services.
+//
+// It returns false if nothing must be created in advance: no volume is missing, a constraint or an existing volume mounted by every service
+// already determines the node, or this is a dry run.
+func (p *Planner) placeVolumes(g Group, primaries []api.VolumeCopy, nodes []api.Node, auction Auction) (result NewVolumes, ok bool) {
+	result.group = g
 	exists := map[string]bool{}
-	for _, v := range have {
-		to.Node, exists[v.Name] = cmp.Or(to.Node, v.Node), true
+	for _, v := range primaries {
+		result.Node, exists[v.Name] = cmp.Or(result.Node, v.Node), true
 	}
 
+	// Volumes that the cluster is about to adopt count as existing on the project's host.
 	for _, s := range g {
 		for _, v := range s.Adopts {
-			to.Node = cmp.Or(to.Node, p.Self.ID)
+			result.Node = cmp.Or(result.Node, p.Self.ID)
 			exists[v.Source] = true
 		}
 	}
 
+	// Collect the missing volumes that the services of this deploy need.
 	all := g.volumes()
 	isNew := func(v api.Volume) bool { return !exists[v.For(0).Source] }
-	ofOneTask := func(v api.Volume) bool { return v.For(0).Source != v.Source }
-	to.Volumes = slices.DeleteFunc(slices.Clone(all), func(v api.Volume) bool {
+	isPerTask := func(v api.Volume) bool { return v.For(0).Source != v.Source }
+	result.Volumes = slices.DeleteFunc(slices.Clone(all), func(v api.Volume) bool {
 		return !isNew(v) || !slices.ContainsFunc(g, func(s *compose.Service) bool {
 			return p.Plan.Has(s.Job.Name) && binds(s, v.For(0).Source)
 		})
 	})
-	if len(to.Volumes) == 0 || NodeOf(g[0].Job.Constraints) != "" {
+	if len(result.Volumes) == 0 || NodeOf(g[0].Job.Constraints) != "" {
 		return NewVolumes{}, false
 	}
 
@@ -55,25 +59,28 @@ func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node,
 		return slices.ContainsFunc(g, func(s *compose.Service) bool { return !binds(s, v.For(0).Source) })
 	})
 	decided := slices.ContainsFunc(common, func(v api.Volume) bool { return !isNew(v) })
-	if len(common) > 0 && to.Node == "" {
-		to.Volumes, to.byAll = common[:1], true
+	if len(common) > 0 && result.Node == "" {
+		result.Volumes, result.byAll = common[:1], true
 	}
 
-	if slices.ContainsFunc(to.Volumes, ofOneTask) {
-		to.Node = "" // each task has a volume of its own, on any node
-	} else if to.Node == "" {
-		to.Node = p.chooseNode(g, nodes, auction)
+	if slices.ContainsFunc(result.Volumes, isPerTask) {
+		result.Node = "" // each task has a volume of its own, on any node
+	} else if result.Node == "" {
+		result.Node = p.chooseNode(g, nodes, auction)
 	}
 
-	if p.DryRun && to.Node != "" {
-		g.constrain(to.Node, func(s *compose.Service) bool { _, runs := p.Jobs[s.Job.Name]; return !runs })
+	// A dry run creates no volumes, so pin the new services to show the same placement.
+	if p.DryRun && result.Node != "" {
+		g.constrain(result.Node, func(s *compose.Service) bool { _, deployed := p.Jobs[s.Job.Name]; return !deployed })
 	}
-	return to, !p.DryRun && !decided
+	return result, !p.DryRun && !decided
 }
 
-// chooseNode returns the node that would win one task with the reservations, volumes and ports of all services of g together,
-// or "" if no node would take it. It prefers p.Self if a disabled service would need the volumes there.
+// chooseNode returns a node that can run the whole group, or "" if there is none. It simulates an auction for a single task that combines
+// the reservations, volumes and ports of all the services. It prefers the project's host (p.Self) if a disabled service would need the
+// volumes there.
 func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.NodeID {
+	// Base the combined job on a service of this deploy that has its own network namespace.
 	i := slices.IndexFunc(g, func(s *compose.Service) bool { return p.Plan.Has(s.Job.Name) && s.Job.NetworkOf() == "" })
 	if i < 0 {
 		return ""
@@ -104,7 +111,8 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 		}
 	}
 
-	for k, v := range g.volumes() { // a node whose engine has one of the volumes from docker compose wins the auction
+	// Mount all of the group's volumes, so that a node that already has one from docker compose wins the auction.
+	for k, v := range g.volumes() {
 		if !binds(g[i], v.For(0).Source) {
 			v.Target = fmt.Sprintf("/orch-volume-%d", k)
 			job.Volumes = append(slices.Clip(job.Volumes), v)
@@ -112,30 +120,30 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 	}
 
 	if p.isWantedHere(g) {
-		here := job
-		here.Constraints = append(slices.Clip(job.Constraints), OnNode(p.Self.ID))
-		if node := auction(here); node != "" {
+		pinned := job
+		pinned.Constraints = append(slices.Clip(job.Constraints), OnNode(p.Self.ID))
+		if node := auction(pinned); node != "" {
 			return node
 		}
 	}
 	return auction(job)
 }
 
-// NotCreated keeps the services that mount v on one machine although the caller could not create v in advance. If all of them
-// mount one volume, or if v has no node, one service starts first and creates the volume. Otherwise constraints hold them on
-// v.Node until the next deploy.
-func (p *Planner) NotCreated(v NewVolumes) {
-	if v.byAll || v.Node == "" {
-		p.startOneFirst(v.group)
+// NotCreated is the fallback for when the caller could not create a group's volumes in advance. It keeps the services on one machine by
+// other means. If they all mount one volume, or if no node was chosen, one service starts first and creates the volume. Otherwise the
+// services are pinned to the chosen node until the next deploy.
+func (p *Planner) NotCreated(volumes NewVolumes) {
+	if volumes.byAll || volumes.Node == "" {
+		p.startOneFirst(volumes.group)
 		return
 	}
-	v.group.constrain(v.Node, func(*compose.Service) bool { return true })
+	volumes.group.constrain(volumes.Node, func(*compose.Service) bool { return true })
 }
 
-// startOneFirst makes each service of g depend on the first service of the plan that mounts the same volume. That adds no cycle,
-// since the plan lists each service after those that it depends on.
+// startOneFirst makes each service of the group depend on the first service in the plan that mounts the same volume, so that only one of
+// them creates it. This cannot add a cycle, because the plan lists every service after its dependencies.
 func (p *Planner) startOneFirst(g Group) {
-	first := map[string]string{} // the name of a service, by volume
+	first := map[string]string{} // maps each volume to the first service that mounts it
 	for i := range p.Plan.Services {
 		s := &p.Plan.Services[i]
 		if !slices.Contains(g, s) || s.Job.Schedule != "" || s.Job.Replicas == 0 {
