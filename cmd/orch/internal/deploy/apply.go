@@ -34,14 +34,16 @@ type rollout struct {
 	done    chan struct{} // closed when the rollout has succeeded or failed
 	err     error         // why it failed; valid once done is closed
 	changed bool          // deploy has changed or restarted the job
-	stopped []string      // orphans that were stopped since they wrote to the service's data
+	stopped []string      // orphans that were stopped because they wrote to the service's data
 
 	// These are set if the job was stopped for its pre_start.
-	etag     string          // of the stopped job
-	replaces map[string]bool // the template hashes of the tasks that ran
+	etag     string          // the ETag of the stopped job
+	replaces map[string]bool // the template hashes of the tasks that ran before the stop
 }
 
-// apply rolls out all services. Only if all succeed do domains move and orphans end, so that after a failure these still serve.
+// apply rolls out all services of the plan. If they all succeed, it removes moved domains from their previous jobs and cleans up the
+// orphans, which are the project's jobs that the plan no longer contains. After a failure it skips both steps, so the old jobs keep
+// serving.
 func (a *applier) apply(ctx context.Context, c console.Client) error {
 	reportEgress := jobview.WatchEgress(ctx, a.report, c)
 	defer reportEgress()
@@ -70,7 +72,7 @@ func (a *applier) apply(ctx context.Context, c console.Client) error {
 	return a.endOrphans(ctx, c, orphans)
 }
 
-// rollOutAll runs the rollouts of all services at once, and waits for their ends.
+// rollOutAll rolls out all services concurrently and waits for them to finish. The results are left in a.rollouts.
 func (a *applier) rollOutAll(ctx context.Context, c console.Client) {
 	var jobs []string
 	a.rollouts = map[string]*rollout{}
@@ -91,7 +93,8 @@ func (a *applier) rollOutAll(ctx context.Context, c console.Client) {
 	a.observer.Observe(RolloutsEnded{})
 }
 
-// failures returns the errors of the rollouts. If there are any, it reports what is left half done.
+// failures returns the errors of the failed rollouts, or nil if all succeeded. After a failure it also reports the unfinished work: old
+// jobs that remain stopped, and domains that have not moved to their new service.
 func (a *applier) failures() error {
 	var errs console.ErrorList
 	for _, service := range a.plan.Services {
@@ -108,6 +111,7 @@ func (a *applier) failures() error {
 		return nil
 	}
 
+	// withDomainsKept appends the domains that are still waiting to move after the job's own domains.
 	for _, job := range a.plan.Jobs() {
 		if kept := a.plan.withDomainsKept(job).Domains[len(job.Domains):]; len(kept) > 0 {
 			a.observer.Observe(DomainsKept{Job: job.Name, Domains: domainNames(kept)})
@@ -116,16 +120,17 @@ func (a *applier) failures() error {
 	return errs
 }
 
-// rollOut takes one service from its stored job to running tasks of the planned one.
+// rollOut deploys one service. It waits for the service's dependencies, stops obsolete jobs that write to the same data, writes the
+// service's job, and waits for the new tasks.
 func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) error {
 	if err := a.awaitDependencies(ctx, s); err != nil {
 		return err
 	}
-	j := a.watch(c, s)
+	watch := a.watch(c, s)
 
 	// The old writers of the service's data have to be gone before its first step or task starts.
 	for _, orphan := range a.plan.stopBefore[s.Job.Name] {
-		if err := a.stopFirst(ctx, j.Waiter, orphan, s.Name); err != nil {
+		if err := a.stopFirst(ctx, watch.Waiter, orphan, s.Name); err != nil {
 			return err
 		}
 		s.stopped = append(s.stopped, orphan)
@@ -135,33 +140,37 @@ func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) err
 	if a.plan.purpose == toPromote {
 		write = a.promote
 	}
-	oldTemplates, err := write(ctx, c, s, j)
+	oldTemplates, err := write(ctx, c, s, watch)
 	if err != nil {
 		return err
 	}
 	if !a.watches(s) {
-		j.NotWatched()
+		watch.NotWatched()
 		return nil
 	}
 
-	err = j.UntilReached(ctx, oldTemplates)
+	err = watch.UntilReached(ctx, oldTemplates)
 	if err == nil {
 		return a.checkRequests(ctx, c, s)
 	}
+
+	// A service counts as failed even if its task exits with code 0. Point that case out to the user.
 	if errors.Is(err, exit.Status(exit.Failed)) && s.Job.Type == api.ServiceJob && hasCleanExit(ctx, c, s.Job.Name) {
 		a.observer.Observe(ServiceExited{Job: s.Job.Name})
 	}
 	return err
 }
 
-// awaitDependencies waits until the conditions in the depends_on of s hold. It fails with the exit code of a dependency that has failed.
+// awaitDependencies waits until the service's depends_on conditions are met. If a dependency fails first, it returns that dependency's exit
+// code.
 func (a *applier) awaitDependencies(ctx context.Context, s *rollout) error {
 	for _, after := range s.After {
 		dependency := a.rollouts[after.Service]
-		if dependency == nil { // --no-deps has left it out
+		if dependency == nil { // excluded by --no-deps
 			continue
 		}
 
+		// Announce the wait only if the dependency is still rolling out.
 		select {
 		case <-dependency.done:
 		default:
@@ -176,7 +185,8 @@ func (a *applier) awaitDependencies(ctx context.Context, s *rollout) error {
 	return nil
 }
 
-// watch returns the wait for the tasks of s, with the conditions that the user and the dependent services ask for.
+// watch returns a watcher for the service's tasks. The watcher also waits for the tasks to become healthy or to complete if the options or
+// a dependent service require it.
 func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 	j := a.observer.Watch(c, s.Job.Name, a.opts.Timeout.Limit)
 	j.Stable = time.Second
@@ -188,23 +198,24 @@ func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 	return j
 }
 
-// watches reports whether the command waits for the tasks of s.
+// watches reports whether the command should wait for the service's tasks. It never waits for a scheduled job, or for a stopped job in a
+// promotion. With --detach, it waits only if another service depends on this one.
 func (a *applier) watches(s *rollout) bool {
 	staysStopped := a.plan.purpose == toPromote && isStopped(a.plan.stored[s.Job.Name])
 	return s.Job.Schedule == "" && !staysStopped && (!a.opts.Detach || a.plan.awaitedAs(s.Name, ""))
 }
 
-// firstMonitor returns how long deploy itself watches the new tasks of job, which is stored as old or not at all. Nodes monitor only a
-// task that replaces a good one.
-func firstMonitor(job, old api.Job) time.Duration {
-	if job.Replicas == 0 || old.Status != nil && old.Status.Running > 0 {
+// firstMonitor returns how long the deploy command itself must monitor the job's new tasks for failures. Nodes monitor a task only if it
+// replaces a working one, so the command does it when the stored job is missing or has no running tasks.
+func firstMonitor(job, stored api.Job) time.Duration {
+	if job.Replicas == 0 || stored.Status != nil && stored.Status.Running > 0 {
 		return 0
 	}
 	return job.Monitor()
 }
 
-// until blocks until s meets a condition of depends_on, so that a service which depends on s can start. It returns the error of s if
-// the rollout ends without meeting the condition.
+// until blocks until the service meets the given depends_on condition, so that a dependent service can start. If the rollout finishes
+// without meeting the condition, until returns the rollout's error.
 func (s *rollout) until(condition string) error {
 	if condition == compose.Healthy || condition == compose.Ended {
 		<-s.done
@@ -212,20 +223,20 @@ func (s *rollout) until(condition string) error {
 	}
 
 	select {
-	case <-s.runs: // do not wait for health: s may need the dependent service to become healthy
+	case <-s.runs: // do not wait for health, which may require the dependent service
 		return nil
 	case <-s.done:
 	}
 
 	select {
-	case <-s.runs: // if both channels are closed, having run counts
+	case <-s.runs: // both channels may be closed; tasks that have started satisfy the condition
 		return nil
 	default:
 		return s.err
 	}
 }
 
-// hasCleanExit reports whether a task of a job has ended with exit code 0.
+// hasCleanExit reports whether any task of the job has exited with code 0.
 func hasCleanExit(ctx context.Context, c console.Client, job string) bool {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()

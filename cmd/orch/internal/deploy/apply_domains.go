@@ -13,38 +13,39 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// requestGrace is how long an orphan that has given up its domains has for its open requests, before it is removed.
+// requestGrace is how long an obsolete job may finish its open requests between losing its domains and being removed.
 const requestGrace = 3 * time.Second
 
-// movedDomains returns the domains that the named job has in the cluster, and that the file gives to other services only.
-func (p *plan) movedDomains(name string) (out []api.Domain) {
-	for _, has := range p.stored[name].Domains {
-		var gets []string
+// movedDomains returns the domains that the named job currently serves, but that the plan assigns only to other jobs.
+func (p *plan) movedDomains(name string) (moved []api.Domain) {
+	for _, domain := range p.stored[name].Domains {
+		var newOwners []string
 		for _, job := range p.Jobs() {
-			if slices.ContainsFunc(job.Spec().Domains, func(o api.Domain) bool { return o.Name == has.Name && o.Path == has.Path }) {
-				gets = append(gets, job.Name)
+			if slices.ContainsFunc(job.Spec().Domains, func(o api.Domain) bool { return o.Name == domain.Name && o.Path == domain.Path }) {
+				newOwners = append(newOwners, job.Name)
 			}
 		}
-		if len(gets) > 0 && !slices.Contains(gets, name) {
-			out = append(out, has)
+		if len(newOwners) > 0 && !slices.Contains(newOwners, name) {
+			moved = append(moved, domain)
 		}
 	}
-	return out
+	return moved
 }
 
-// withDomainsKept returns job with the domains that the file moves from it to other services, unless that would make it invalid. The job
-// keeps them until all services run, so that no name is without a job, or free for another project.
+// withDomainsKept returns the job with its outgoing domains appended, which are the domains that the plan moves to other services. The job
+// keeps them until all services are running, so that a domain is never unserved or free for another project to claim. If the extra domains
+// would make the job invalid, it is returned unchanged.
 func (p *plan) withDomainsKept(job api.Job) api.Job {
-	kept, passed := job, p.movedDomains(job.Name)
-	kept.Domains = slices.Concat(job.Domains, passed)
-	if len(passed) == 0 || kept.Validate() != nil {
+	kept, moved := job, p.movedDomains(job.Name)
+	kept.Domains = slices.Concat(job.Domains, moved)
+	if len(moved) == 0 || kept.Validate() != nil {
 		return job
 	}
 	return kept
 }
 
-// releaseDomains removes each moved domain from the job that had it before. It changes orphans only with --prune, and then waits for
-// requestGrace.
+// releaseDomains removes each domain that has moved to another service from its previous job. Orphans (jobs that are no longer in the plan)
+// lose their domains only with --prune, and are then given requestGrace to finish their open requests.
 func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans []string) error {
 	for _, job := range a.plan.Jobs() {
 		if err := a.releaseDomainsOf(ctx, c, job.Name); err != nil {
@@ -66,10 +67,10 @@ func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans 
 	return ctx.Err()
 }
 
-// releaseDomainsOf stores the named job without the domains that it passes on. That replaces none of its tasks.
+// releaseDomainsOf rewrites the named job without the domains that have moved to other services. The write does not replace any tasks.
 func (a *applier) releaseDomainsOf(ctx context.Context, c console.Client, name string) error {
-	passed := a.plan.movedDomains(name)
-	if len(passed) == 0 {
+	moved := a.plan.movedDomains(name)
+	if len(moved) == 0 {
 		return nil
 	}
 
@@ -78,11 +79,11 @@ func (a *applier) releaseDomainsOf(ctx context.Context, c console.Client, name s
 	job, err := c.Job(ctx, name)
 	if err == nil {
 		spec := job.Spec()
-		spec.Domains = slices.DeleteFunc(slices.Clone(spec.Domains), func(has api.Domain) bool { return slices.Contains(passed, has) })
+		spec.Domains = slices.DeleteFunc(slices.Clone(spec.Domains), func(d api.Domain) bool { return slices.Contains(moved, d) })
 		_, err = c.Put(ctx, spec, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
 	}
 	if err != nil {
-		return fmt.Errorf("cannot remove %s from %s (deploy again to retry): %w", strings.Join(domainNames(passed), ", "), name, err)
+		return fmt.Errorf("cannot remove %s from %s (deploy again to retry): %w", strings.Join(domainNames(moved), ", "), name, err)
 	}
 	return nil
 }

@@ -12,21 +12,25 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// endOrphans stops the orphans in a rollback, and otherwise removes them if the user has asked for that.
+// endOrphans cleans up the project's jobs that are no longer in the plan. A rollback stops them. A deploy removes them with --prune, and
+// otherwise only reports them.
 func (a *applier) endOrphans(ctx context.Context, c console.Client, orphans []string) error {
 	if a.plan.purpose == toRollBack {
 		return a.stopAdded(ctx, c, orphans)
 	}
 
 	orphans = slices.DeleteFunc(orphans, a.plan.sparesOneOff)
-	if len(orphans) > 0 && !a.opts.Prune { // a forgotten file makes orphans too
+
+	// Removal must be explicit, because forgetting to pass one of the Compose files also produces orphans.
+	if len(orphans) > 0 && !a.opts.Prune {
 		a.observer.Observe(OrphansKept{Jobs: orphans})
 		return nil
 	}
 	return a.remove(ctx, c, orphans)
 }
 
-// remove removes the named jobs and waits until their tasks have ended. Their volumes stay.
+// remove removes the named jobs and waits for their tasks to exit. Their volumes are kept. It continues after an error and returns all
+// errors together.
 func (a *applier) remove(ctx context.Context, c console.Client, names []string) error {
 	var errs console.ErrorList
 	for _, name := range names {
@@ -54,7 +58,8 @@ func (a *applier) remove(ctx context.Context, c console.Client, names []string) 
 	return errs.OrNil()
 }
 
-// stopAdded stops the jobs that releases after the target of a rollback have added. They are kept, since their containers may have data.
+// stopAdded stops the named jobs, which were added after the release that a rollback restores. It does not remove them, because their
+// containers may hold data.
 func (a *applier) stopAdded(ctx context.Context, c console.Client, names []string) error {
 	for _, name := range names {
 		if err := a.stop(ctx, c, name, OrphanStopped{Job: name, Release: a.plan.target.Number}); err != nil {
@@ -64,12 +69,13 @@ func (a *applier) stopAdded(ctx context.Context, c console.Client, names []strin
 	return nil
 }
 
-// stopFailing stops the migrations that have failed and would be tried again, since one could succeed under the earlier release.
+// stopFailing stops each of the given migration jobs that has failed and would be retried. Otherwise a retry could succeed after the
+// rollback, while the earlier release is running.
 func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations []string) error {
 	for _, name := range migrations {
-		s, err := progress.StatusOf(ctx, c, name)
-		triesAgain := slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.MayRun() && t.Restarts > 0 })
-		if err == nil && (s.ShouldRetry() || triesAgain) && !isOver(s.Job) {
+		status, err := progress.StatusOf(ctx, c, name)
+		isRetrying := slices.ContainsFunc(status.Tasks, func(t api.Task) bool { return t.MayRun() && t.Restarts > 0 })
+		if err == nil && (status.ShouldRetry() || isRetrying) && !isOver(status.Job) {
 			err = a.stop(ctx, c, name, MigrationStopped{Job: name})
 		}
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
@@ -79,24 +85,24 @@ func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations 
 	return nil
 }
 
-// stop stops a job, reports that as the event stopped, and waits until its tasks have ended.
-func (a *applier) stop(ctx context.Context, c console.Client, name string, stopped Event) error {
-	asking, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+// stop stops the named job, sends the event to the observer, and waits for the job's tasks to exit.
+func (a *applier) stop(ctx context.Context, c console.Client, name string, event Event) error {
+	requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	before, err := progress.StatusOf(asking, c, name)
+	before, err := progress.StatusOf(requestCtx, c, name)
 	if err == nil {
-		_, err = c.Stop(asking, name, api.WriteOptions{})
+		_, err = c.Stop(requestCtx, name, api.WriteOptions{})
 	}
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", name, err)
 	}
 
-	a.observer.Observe(stopped)
+	a.observer.Observe(event)
 	return a.observer.Watch(c, name, a.opts.Timeout.Limit).UntilGone(ctx, before)
 }
 
-// stopFirst stops the job orphan, which writes to the data of the service that is about to start, and waits until its tasks have
-// ended. It fails if one of them is on a node that does not answer.
+// stopFirst stops an orphan (a job that is no longer in the plan) and waits for its tasks to exit. It is called before starting a service
+// that writes to the same data. It fails if any of the orphan's tasks is on an unreachable node.
 func (a *applier) stopFirst(ctx context.Context, w *progress.Waiter, orphan, service string) error {
 	before, err := progress.StatusOf(ctx, w.Service, orphan)
 	if err != nil {
@@ -116,9 +122,10 @@ func (a *applier) stopFirst(ctx context.Context, w *progress.Waiter, orphan, ser
 	return (&progress.Job{Waiter: w, Name: orphan}).UntilGone(ctx, before)
 }
 
-// checkReachable fails if a task of a job, whose data service is about to write to, is on a node that does not answer.
-func checkReachable(before progress.Status, service string) error {
-	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
+// checkReachable returns an error if a job that must be stopped has a task on an unreachable node. That task may still be writing, so the
+// named service, which uses the same data, must not start.
+func checkReachable(oldWriter progress.Status, service string) error {
+	for _, t := range slices.Concat(oldWriter.Tasks, oldWriter.Leaving) {
 		if t.State == api.Lost {
 			return api.Errorf(api.NodeUnreachable,
 				"cannot start %s: %s writes to the same data and may still be running on %s, which is unreachable",

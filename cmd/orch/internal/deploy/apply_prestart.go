@@ -15,21 +15,23 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// A preStart runs the steps of one service.
+// A preStart runs the pre_start steps of one service. Each step is a batch job that must succeed before the service is updated.
 type preStart struct {
 	runner  stepRunner
 	service *rollout
 	ports   *portHandover
 	old     api.Job         // the stored job of the service, or the zero value
-	jobs    map[string]bool // the steps that the cluster may have, also from earlier deploys
-	stopped uint64          // the generation of the service if this or an earlier deploy has stopped it, or else 0
+	jobs    map[string]bool // names of the step jobs that may exist, including leftovers of earlier deploys
+	stopped uint64          // the service's generation after this or an earlier deploy stopped it; 0 if not stopped
 }
 
-// writeAfterPreStart runs the steps of s that are due, and then is [applier.write]. After a failure, a service that was stopped for a step
-// starts again, unless that step may still run.
+// writeAfterPreStart runs the service's pending pre_start steps, writes its job, and removes the step jobs. Like [applier.write], it
+// returns the template hashes of the tasks to replace.
+//
+// On failure, a service that was stopped for a step is started again, unless that step may still be running.
 func (a *applier) writeAfterPreStart(ctx context.Context, c console.Client, s *rollout,
-	j *progress.Job) (old map[string]bool, err error) {
-	runner := stepRunner{waiter: j.Waiter, observe: a.observer.Observe}
+	watch *progress.Job) (oldTemplates map[string]bool, err error) {
+	runner := stepRunner{waiter: watch.Waiter, observe: a.observer.Observe}
 	p := &preStart{runner: runner, service: s, ports: &a.plan.ports, old: a.plan.stored[s.Job.Name], jobs: map[string]bool{}}
 	p.findEarlier(a.plan.stored)
 
@@ -38,7 +40,7 @@ func (a *applier) writeAfterPreStart(ctx context.Context, c console.Client, s *r
 		if err := p.run(ctx, steps); err != nil {
 			return nil, err
 		}
-		old, err = a.write(ctx, c, s, j)
+		oldTemplates, err = a.write(ctx, c, s, watch)
 	}
 	if err != nil {
 		return nil, p.giveUp(ctx, fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err))
@@ -47,10 +49,11 @@ func (a *applier) writeAfterPreStart(ctx context.Context, c console.Client, s *r
 	for _, name := range slices.Sorted(maps.Keys(p.jobs)) {
 		p.runner.remove(ctx, name)
 	}
-	return old, nil
+	return oldTemplates, nil
 }
 
-// run runs the steps, one after the other, until one fails.
+// run runs the pre_start steps in order, stopping the service before any step that can write to its data. It returns at the first failure,
+// after restarting the service if that is safe.
 func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 	name := p.service.Job.Name
 	for i, step := range steps {
@@ -60,8 +63,8 @@ func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 		}
 
 		p.runner.observe(StepStarted{Step: step.Name, Job: name})
-		end, err := p.runner.run(ctx, withStopLabel(withoutDirectoryPins(step.Spec()), p.stopped))
-		if end == stepMayRun && p.stopped != 0 {
+		outcome, err := p.runner.run(ctx, withStopLabel(withoutDirectoryPins(step.Spec()), p.stopped))
+		if outcome == stepMayRun && p.stopped != 0 {
 			// Starting the service now would give its data two writers.
 			p.runner.observe(ServiceLeftStopped{Job: name, Step: step.Name})
 			return err
@@ -73,7 +76,8 @@ func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 	return nil
 }
 
-// findEarlier notes the steps that earlier deploys have left among jobs, and whether the service is still stopped for one of them.
+// findEarlier records the service's step jobs that earlier deploys left in the cluster. It also detects whether the service is still
+// stopped on behalf of one of those steps.
 func (p *preStart) findEarlier(jobs map[string]api.Job) {
 	isStopped := progress.Status{Job: p.old}.Stopped()
 	for name, job := range jobs {
@@ -87,7 +91,8 @@ func (p *preStart) findEarlier(jobs map[string]api.Job) {
 	}
 }
 
-// withStopLabel returns step with the label that its service is stopped for it, and has that generation then. 0 adds no label.
+// withStopLabel returns the step with a label recording that its service was stopped for it. The label's value is the generation of the
+// stopped service. If the generation is 0, the step is returned unchanged.
 func withStopLabel(step api.Job, generation uint64) api.Job {
 	if generation != 0 {
 		step.Labels = maps.Clone(step.Labels)
@@ -96,22 +101,25 @@ func withStopLabel(step api.Job, generation uint64) api.Job {
 	return step
 }
 
-// stopFor stops the service if the first of the remaining steps can write to its data, and waits until its tasks have ended.
+// stopFor stops the service and waits for its tasks to exit if the next pre_start step, steps[0], can write to the service's data. The
+// images of all remaining steps are pulled first, to keep the downtime short.
 func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
 	name := p.service.Job.Name
-	data, err := writtenByBoth(ctx, p.runner.waiter.Service, steps[0], p.old)
-	if data == "" {
+	sharedPath, err := writtenByBoth(ctx, p.runner.waiter.Service, steps[0], p.old)
+	if sharedPath == "" {
 		return err
 	}
 
-	reading, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	readCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	before, err := progress.StatusOf(reading, p.runner.waiter.Service, name)
+	before, err := progress.StatusOf(readCtx, p.runner.waiter.Service, name)
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", name, err)
 	}
+
+	// Leave an idle batch job alone, because restarting it afterwards would trigger a run.
 	if before.Job.Type == api.BatchJob && !slices.ContainsFunc(before.Tasks, api.Task.MayRun) {
-		return nil // starting it again would begin a run
+		return nil
 	}
 
 	// A task on an unreachable node cannot be stopped, and may still write.
@@ -120,20 +128,23 @@ func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
 	}
 
 	if !before.Stopped() {
-		generation := before.Job.Generation + 1
+		generation := before.Job.Generation + 1 // the generation that the job will have once it is stopped
 		if err := p.fetchImages(ctx, steps, generation); err != nil {
 			return err
 		}
 
-		p.runner.observe(ServiceStopped{Job: name, Step: steps[0].Name, Data: data})
+		p.runner.observe(ServiceStopped{Job: name, Step: steps[0].Name, Data: sharedPath})
 		p.stopped = generation
-		writing, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout) // the answer matters also after Ctrl-C
+
+		// Complete the request even after Ctrl-C, because the cleanup must know whether the service was stopped.
+		writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
 		defer cancel()
-		written, err := p.runner.waiter.Service.Stop(writing, name, api.WriteOptions{IfMatch: before.Job.ETag})
+		written, err := p.runner.waiter.Service.Stop(writeCtx, name, api.WriteOptions{IfMatch: before.Job.ETag})
 		if err != nil {
 			return fmt.Errorf("cannot stop %s: %w", name, err)
 		}
 
+		// Stopping changed the job's ETag, which the later write needs as its precondition.
 		p.service.etag = written.Job.ETag
 		p.service.replaces = before.Templates()
 		p.ports.noteWrite(name, before.Job.ETag, written.Job.ETag)
@@ -141,25 +152,30 @@ func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
 	return p.watch().UntilGone(ctx, before)
 }
 
-// watch returns a wait for the tasks of the service that redraws nothing, since the screen belongs to the rollouts.
+// watch returns a watcher for the service's tasks. It does not redraw the screen, which is showing the progress of the rollouts.
 func (p *preStart) watch() *progress.Job {
 	w := *p.runner.waiter
 	w.Redraw = false
 	return &progress.Job{Waiter: &w, Name: p.service.Job.Name, Short: true}
 }
 
-// fetchImages has the node of the first step fetch the images of all steps and of the service, while that still serves. For each it starts
-// a container whose program never runs. That takes the name and the labels of the step, so the service is never stopped without a trace.
+// fetchImages pulls the images of all steps and of the service onto the first step's node, while the service is still running. It pulls
+// each image by running a placeholder job whose command is never executed.
+//
+// The placeholder has the first step's name and labels, and records the generation that the service will have once it is stopped. The
+// cluster therefore always has a job that explains why the service was stopped.
 func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, generation uint64) error {
-	idle := idleJob(steps[0])
+	// Pin the placeholder to the node that the step's dry run chose.
+	placeholder := idleJob(steps[0])
 	for _, slot := range slices.Backward(steps[0].Plan.Slots) {
 		switch {
 		case slot.Action != "create":
+			// Only new tasks show where the step will run.
 		case slot.Node == "":
-			p.runner.observe(StepUnplaced{Step: idle.Name, Reason: slot.Reason})
+			p.runner.observe(StepUnplaced{Step: placeholder.Name, Reason: slot.Reason})
 			return exit.Status(exit.Waiting)
 		default:
-			idle.Constraints = []string{placement.OnNode(slot.Node)}
+			placeholder.Constraints = []string{placement.OnNode(slot.Node)}
 		}
 	}
 
@@ -169,20 +185,23 @@ func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, generation 
 			continue
 		}
 		fetched[job.Image] = true
-		idle.Image, idle.Digest, idle.Pull = job.Image, job.Digest, job.Pull
-		if end, err := p.runner.run(ctx, withStopLabel(idle, generation)); err != nil && end != stepUnplaced { // the step can fetch it too
+		placeholder.Image, placeholder.Digest, placeholder.Pull = job.Image, job.Digest, job.Pull
+
+		// It is not an error if no node accepts the placeholder, because the step can pull the image itself.
+		if outcome, err := p.runner.run(ctx, withStopLabel(placeholder, generation)); err != nil && outcome != stepUnplaced {
 			return err
 		}
 	}
 	return nil
 }
 
-// idleJob returns a step with the name, the image and the place of job, whose program never runs. So its node only fetches the image.
+// idleJob returns a placeholder batch job whose only effect is that a node pulls the given job's image. The placeholder has the same name,
+// resources and constraints as the job, but its command is never executed.
 func idleJob(job api.Job) api.Job {
 	idle := api.NewJob()
 	idle.Name = job.Name
 	idle.Labels = maps.Clone(job.Labels)
-	delete(idle.Labels, api.LabelPreStartImage) // it runs other images too, and lacks the mounts that cover their VOLUME paths
+	delete(idle.Labels, api.LabelPreStartImage) // the placeholder also runs other images, and has no mounts for their VOLUME paths
 	idle.Image, idle.Digest, idle.Pull = job.Image, job.Digest, job.Pull
 	idle.Resources = job.Resources
 	idle.Constraints = job.Constraints
@@ -195,36 +214,37 @@ func idleJob(job api.Job) api.Job {
 	return idle
 }
 
-// giveUp starts the service again if it was stopped for a step, also after Ctrl-C, and returns why.
-func (p *preStart) giveUp(ctx context.Context, why error) error {
+// giveUp cleans up after a failed rollout and always returns cause. If the service was stopped for a pre_start step, giveUp starts it
+// again, even after Ctrl-C.
+func (p *preStart) giveUp(ctx context.Context, cause error) error {
 	name := p.service.Job.Name
 	if p.stopped == 0 {
 		if len(p.jobs) > 0 && p.old.Name != "" {
 			p.runner.observe(ServiceUntouched{Job: name})
 		}
-		return why
+		return cause
 	}
 
-	writing, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
+	writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
 	defer cancel()
-	now, err := progress.StatusOf(writing, p.runner.waiter.Service, name)
-	if err == nil && !now.Stopped() {
-		return why
+	status, err := progress.StatusOf(writeCtx, p.runner.waiter.Service, name)
+	if err == nil && !status.Stopped() {
+		return cause
 	}
 	if err == nil {
-		_, err = p.runner.waiter.Service.Restart(writing, name, api.WriteOptions{IfMatch: now.Job.ETag})
+		_, err = p.runner.waiter.Service.Restart(writeCtx, name, api.WriteOptions{IfMatch: status.Job.ETag})
 	}
 	if err != nil {
 		p.runner.observe(ServiceRestarted{Job: name, Err: err})
-		return why
+		return cause
 	}
 
 	p.runner.observe(ServiceRestarted{Job: name})
 	if ctx.Err() == nil {
 		err := p.watch().UntilReached(ctx, nil)
-		if err != nil && !errors.As(err, new(exit.Status)) { // else the wait has said why
+		if err != nil && !errors.As(err, new(exit.Status)) { // for an exit status, the watcher has already printed the reason
 			notices(p.runner.observe).Warnf("%s", err)
 		}
 	}
-	return why
+	return cause
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// A service without a health check is good as soon as it listens. So a deploy also compares the responses of the new version with those of
-// the old one, as the proxies of the domains have counted them.
+// A service without a health check counts as working as soon as it listens. To catch broken versions, a deploy also compares the error
+// rates of the old and new versions, using the request counts of the domain proxies.
 
 const (
-	minRequests   = 10               // that a version must have got to be judged
-	minRecent     = 5                // requests in the last ten seconds, for which it is worth waiting for more
-	requestsWait  = 20 * time.Second // for minRequests at that rate
+	minRequests   = 10               // the number of requests needed to judge a version
+	minRecent     = 5                // the number of requests in the last ten seconds that justifies waiting for more
+	requestsWait  = 20 * time.Second // the time needed to reach minRequests at that rate
 	requestsEvery = 250 * time.Millisecond
 )
 
-// A verdict is what the requests say about a new version.
+// A verdict is the assessment of a new version based on its responses to requests.
 type verdict int
 
 const (
@@ -29,16 +29,18 @@ const (
 	onlyErrors
 )
 
-// judgeRequests returns the verdict about the version next, which replaces old.
-func judgeRequests(old, next api.VersionStats) verdict {
-	oldFailed := old.Total > 0 && 2*old.Errors >= old.Total
-	successes := next.Total - next.Errors
+// judgeRequests compares the request statistics of a service's old and new versions. It returns onlyErrors if the new version has failed at
+// least 90% of a large enough sample, and undecided if the sample is too small but more requests are expected soon.
+func judgeRequests(oldStats, newStats api.VersionStats) verdict {
+	oldFailed := oldStats.Total > 0 && 2*oldStats.Errors >= oldStats.Total
+	successes := newStats.Total - newStats.Errors
 	switch {
-	case oldFailed, 10*successes > max(next.Total, minRequests):
+	case oldFailed, 10*successes > max(newStats.Total, minRequests):
+		// Either the old version already failed at least half of its requests, or more than 10% succeed now.
 		return noObjection
-	case next.Total >= minRequests:
+	case newStats.Total >= minRequests:
 		return onlyErrors
-	case old.Recent+next.Recent >= minRecent:
+	case oldStats.Recent+newStats.Recent >= minRecent:
 		return undecided
 	}
 	return noObjection
@@ -46,6 +48,7 @@ func judgeRequests(old, next api.VersionStats) verdict {
 
 // checkRequests warns if the new version of a service answers nearly all requests with errors. With --atomic it fails instead.
 func (a *applier) checkRequests(ctx context.Context, c console.Client, s *rollout) error {
+	// Only a watched deploy that updates an existing service with a domain has two versions to compare.
 	before, existed := a.plan.stored[s.Job.Name]
 	if a.plan.purpose != toDeploy || a.opts.Detach || !existed || !s.changed || len(s.Job.Domains) == 0 {
 		return nil
@@ -63,32 +66,33 @@ func (a *applier) checkRequests(ctx context.Context, c console.Client, s *rollou
 	return exit.Status(exit.Failed)
 }
 
-// awaitRequests returns the requests of a job's version before the deploy and of its current one, once they allow a verdict. Both are empty
-// if the tasks were not replaced, or if the node does not count them.
-func awaitRequests(ctx context.Context, c console.Client, before api.Job) (old, next api.VersionStats) {
+// awaitRequests returns the request statistics of a job's previous and current versions. It polls for up to requestsWait, until there are
+// enough requests to judge the current version. Both results are empty if the deploy did not replace the tasks, or if the node does not
+// count requests.
+func awaitRequests(ctx context.Context, c console.Client, previous api.Job) (oldStats, newStats api.VersionStats) {
 	ctx, cancel := context.WithTimeout(ctx, requestsWait)
 	defer cancel()
 	reader, err := console.As[api.StatsReader](c)
 	if err != nil {
-		return old, next
+		return oldStats, newStats
 	}
-	now, err := c.Job(ctx, before.Name)
-	if err != nil || now.Template == before.Template {
-		return old, next
+	current, err := c.Job(ctx, previous.Name)
+	if err != nil || current.Template == previous.Template {
+		return oldStats, newStats
 	}
 
 	for {
-		stats, err := reader.Stats(ctx, api.StatsFilter{Names: []string{before.Name}, Versions: true})
+		stats, err := reader.Stats(ctx, api.StatsFilter{Names: []string{previous.Name}, Versions: true})
 		for _, v := range stats.Versions {
 			switch v.TemplateHash {
-			case before.Template:
-				old = v
-			case now.Template:
-				next = v
+			case previous.Template:
+				oldStats = v
+			case current.Template:
+				newStats = v
 			}
 		}
-		if err != nil || judgeRequests(old, next) != undecided || !timing.Sleep(ctx, requestsEvery) {
-			return old, next
+		if err != nil || judgeRequests(oldStats, newStats) != undecided || !timing.Sleep(ctx, requestsEvery) {
+			return oldStats, newStats
 		}
 	}
 }

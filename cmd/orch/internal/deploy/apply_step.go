@@ -16,25 +16,25 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// A step is a batch job that runs at most once, and that has to succeed before a command goes on. No command ends a step that runs.
+// A step is a batch job that runs at most once and must succeed before the command continues. A command never stops a running step.
 
-// labelRun has a random value, so that each write of a step begins a run of its own.
+// labelRun is set to a random value, so that every write of a step starts a new run.
 const labelRun = "orch.run"
 
-// placeWait is how long a step may find no node.
+// placeWait is how long a step may wait for a node before it is given up.
 const placeWait = 20 * time.Second
 
-// A stepEnd says how the wait for a step has ended.
+// A stepEnd is the outcome of waiting for a step.
 type stepEnd int
 
 const (
-	stepMayRun    stepEnd = iota // the wait has ended first
+	stepMayRun    stepEnd = iota // the wait ended, but the step may still be running
 	stepSucceeded                // all its tasks are complete
-	stepFailed                   // it has ended otherwise, or was refused
-	stepUnplaced                 // no node took it, and it was stopped so that none does later
+	stepFailed                   // the step finished unsuccessfully or was rejected
+	stepUnplaced                 // no node accepted the step, so it was stopped to keep it from running later
 )
 
-// A stepRunner runs steps, and waits for their ends.
+// A stepRunner runs steps and waits for them to finish.
 type stepRunner struct {
 	waiter  *progress.Waiter
 	observe func(Event)
@@ -44,7 +44,7 @@ func newStepRunner(observer Observer, c console.Client, timeout time.Duration) s
 	return stepRunner{waiter: observer.Waiter(c, timeout), observe: observer.Observe}
 }
 
-// run begins a run of job, and waits for its end. The error is nil only with stepSucceeded.
+// run starts a new run of the step's job and waits for it to finish. The error is nil only if the outcome is stepSucceeded.
 func (r stepRunner) run(ctx context.Context, job api.Job) (stepEnd, error) {
 	if ctx.Err() != nil {
 		return stepFailed, ctx.Err()
@@ -52,22 +52,24 @@ func (r stepRunner) run(ctx context.Context, job api.Job) (stepEnd, error) {
 
 	job.Labels = maps.Clone(job.Labels)
 	job.Labels[labelRun] = rand.Text()
-	writing, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	writeCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	written, err := r.waiter.Service.Put(writing, job, api.WriteOptions{KeepDigest: true})
+	written, err := r.waiter.Service.Put(writeCtx, job, api.WriteOptions{KeepDigest: true})
 	if err == nil {
 		return r.await(ctx, written.Job)
 	}
 
-	end := stepMayRun // the answer may have been lost
+	// Unless the cluster clearly rejected the job, assume that it was stored and only the response was lost.
+	outcome := stepMayRun
 	if slices.Contains([]api.Code{api.Invalid, api.Forbidden, api.NewerRelease, api.TableFull}, api.CodeOf(err)) {
-		end = stepFailed
+		outcome = stepFailed
 	}
-	return end, fmt.Errorf("cannot run %s: %w", job.Name, err)
+	return outcome, fmt.Errorf("cannot run %s: %w", job.Name, err)
 }
 
-// await waits for the end of the run that the stored job stands for, and reports why if it does not succeed. A task on a node that is
-// out of reach has not ended. An attended job succeeds once its container runs.
+// await waits for the current run of a stored step to finish, streams its output, and reports any failure to the observer. A task on an
+// unreachable node counts as still running. An attended job, which is used here only to pull an image, succeeds as soon as its container is
+// running.
 func (r stepRunner) await(ctx context.Context, job api.Job) (stepEnd, error) {
 	watch := &stepWatch{w: r.waiter, job: job, placedAt: r.waiter.Now(), output: newStepOutput(ctx, r)}
 	err := r.waiter.Poll(ctx, watch.poll)
@@ -95,7 +97,8 @@ func (r stepRunner) await(ctx context.Context, job api.Job) (stepEnd, error) {
 	return stepSucceeded, nil
 }
 
-// leaveRunning reports that the named job continues in that state, and returns the error for a wait that has ended with err.
+// leaveRunning tells the user that the named job is still running although the wait for it ended with err. It returns the "waiting" exit
+// status for a timeout, and any other error unchanged.
 func (r stepRunner) leaveRunning(name, state string, err error) error {
 	if !errors.Is(err, progress.ErrTimeout) {
 		r.observe(StepUnwatched{Step: name})
@@ -105,17 +108,18 @@ func (r stepRunner) leaveRunning(name, state string, err error) error {
 	return exit.Status(exit.Waiting)
 }
 
-// A stepWatch decides, poll by poll, how a step ends.
+// A stepWatch polls a step to determine its outcome.
 type stepWatch struct {
 	w        *progress.Waiter
 	job      api.Job
-	placedAt time.Time // when a node last had a task of it, or the wait began
-	state    string    // how its first task stands that is not complete
+	placedAt time.Time // when the step last had a task on a node, or when the wait began
+	state    string    // the status of the step's first incomplete task, for messages
 	end      stepEnd
-	output   *stepOutput // nil prints none
+	output   *stepOutput // nil if the output is not printed
 }
 
-// poll reads the tasks of the step, and reports whether s.end is final.
+// poll checks the step's tasks once and reports whether the outcome in s.end is final. If no node has accepted the step within placeWait,
+// poll stops the step's job, and a later call reports the outcome.
 func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 	job, err := s.w.Service.Job(ctx, s.job.Name)
 	removed := api.CodeOf(err) == api.JobNotFound
@@ -123,6 +127,7 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 	case err != nil && !removed:
 		return false, err
 	case !removed && job.ID != s.job.ID:
+		// This is a different run. A newer run has replaced ours; an older one means that the node has not caught up yet.
 		s.end = stepMayRun
 		return job.CreatedAt.After(s.job.CreatedAt), nil
 	}
@@ -131,6 +136,8 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
 		return false, err
 	}
+
+	// Stream the logs of this run's tasks. A task's Life is the creation time of the run that it belongs to.
 	for _, t := range tasks {
 		if s.output != nil && !s.job.Attended && t.Life == s.job.CreatedAt.UnixMilli() {
 			s.output.follow(t)
@@ -147,6 +154,7 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 		s.placedAt = s.w.Now()
 		return false, nil
 	case cancelled || pending == 0:
+		// Nothing more will run. Keep the outcome stepUnplaced if an earlier poll stopped the step.
 		s.end = cmp.Or(s.end, stepFailed)
 		s.state = cmp.Or(s.state, "stopped")
 		return true, nil
@@ -160,12 +168,14 @@ func (s *stepWatch) poll(ctx context.Context) (bool, error) {
 	return false, err
 }
 
-// count returns how many tasks of the run have succeeded, may be running, and have no node yet. It notes s.state on the way. Cancelled says
-// that the job was stopped or removed, which gives up the tasks that are out of reach.
+// count returns how many tasks of the current run have succeeded, may be running, and are waiting for a node. It also stores the status of
+// the first incomplete task in s.state. A task on an unreachable node counts as active unless the job was stopped or removed, as indicated
+// by the cancelled flag.
 func (s *stepWatch) count(tasks []api.Task, cancelled bool) (done, active, pending int) {
 	for _, t := range slices.Backward(tasks) {
 		switch {
 		case t.Life != s.job.CreatedAt.UnixMilli():
+			// The task belongs to another run.
 			continue
 		case t.State == api.Complete, s.job.Attended && t.State == api.Running:
 			done++
@@ -176,6 +186,7 @@ func (s *stepWatch) count(tasks []api.Task, cancelled bool) (done, active, pendi
 			pending++
 		}
 
+		// Once the step has been given up, preserve the reason why no node accepted it.
 		if s.end != stepUnplaced {
 			s.state = cmp.Or(t.Reason, string(t.State))
 		}
@@ -183,16 +194,16 @@ func (s *stepWatch) count(tasks []api.Task, cancelled bool) (done, active, pendi
 	return done, active, pending
 }
 
-// hasEnded reports whether the stored step job is known to have ended.
+// hasEnded reports whether a stored step is known to have finished. It returns false if the step's status cannot be read.
 func (r stepRunner) hasEnded(ctx context.Context, job api.Job) bool {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	watch := &stepWatch{w: r.waiter, job: job, placedAt: r.waiter.Now()}
-	over, err := watch.poll(ctx)
-	return err == nil && over && watch.end != stepMayRun
+	finished, err := watch.poll(ctx)
+	return err == nil && finished && watch.end != stepMayRun
 }
 
-// remove removes the job of a step that has ended. A failure is only a warning.
+// remove removes the job of a finished step, even after Ctrl-C. It only warns if that fails.
 func (r stepRunner) remove(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), console.RequestTimeout)
 	defer cancel()

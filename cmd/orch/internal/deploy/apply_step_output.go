@@ -9,10 +9,10 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// outputWait is how long the output of a step that has ended may pause before the deploy continues without the rest.
+// outputWait is how long the deploy waits for more output from a finished step before it continues.
 const outputWait = 3 * time.Second
 
-// A stepOutput passes on what the tasks of a step write, as they write it. A step is removed once it has succeeded, and its log with it.
+// A stepOutput streams the logs of a step's tasks to the observer. The logs cannot be read later, because a successful step is removed.
 type stepOutput struct {
 	runner   stepRunner
 	ctx      context.Context
@@ -28,7 +28,7 @@ func newStepOutput(ctx context.Context, runner stepRunner) *stepOutput {
 	return o
 }
 
-// follow begins to pass on the output of t, once t has started.
+// follow starts streaming the task's log in the background. It does nothing if the task has no container yet or is already being followed.
 func (o *stepOutput) follow(t api.Task) {
 	if t.ContainerID == "" || o.followed[t.Attempt] {
 		return
@@ -47,7 +47,7 @@ func (o *stepOutput) follow(t api.Task) {
 	})
 }
 
-// drain waits for the remaining output of tasks that have ended.
+// drain waits for the remaining output of tasks that have exited. It gives up when no line has arrived for outputWait.
 func (o *stepOutput) drain() {
 	done := make(chan struct{})
 	go func() {
@@ -65,7 +65,7 @@ func (o *stepOutput) drain() {
 	}
 }
 
-// stop ends the output, and reports whether there was any.
+// stop cancels the log streams and reports whether any line was printed.
 func (o *stepOutput) stop() (printed bool) {
 	o.cancel()
 	o.readers.Wait()

@@ -12,9 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// write stores the job of s, and restarts it if it was stopped, has ended for good or has failed. It returns the template hashes of
-// the running tasks that have to be replaced.
-func (a *applier) write(ctx context.Context, c console.Client, s *rollout, j *progress.Job) (old map[string]bool, err error) {
+// write stores the service's job in the cluster, and restarts the job if it was stopped, has exited permanently or has failed. It sets
+// s.changed, prepares the watcher for the rollout, and returns the template hashes of the running tasks that must be replaced.
+func (a *applier) write(ctx context.Context, c console.Client, s *rollout, watch *progress.Job) (oldTemplates map[string]bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
@@ -25,19 +25,19 @@ func (a *applier) write(ctx context.Context, c console.Client, s *rollout, j *pr
 		if err != nil {
 			return nil, err
 		}
-		j.After(before)
+		watch.After(before)
 	}
 
 	if a.rolledBackAfterSecretChange(before.Job) {
-		j.Before = before.Job.RolledBack.From // the wait reports that
+		watch.Before = before.Job.RolledBack.From // lets the watcher report the rollback
 		return nil, nil
 	}
 
 	s.KeepReservation(a.plan.stored[s.Job.Name])
-	asked := j.Now()
-	o := a.plan.writeOptions(s.Job)
-	o.IfMatch = cmp.Or(s.etag, o.IfMatch)
-	w, err := a.plan.ports.put(ctx, c, a.plan.withDomainsKept(s.Job), o)
+	startedAt := watch.Now()
+	opts := a.plan.writeOptions(s.Job)
+	opts.IfMatch = cmp.Or(s.etag, opts.IfMatch) // s.etag is set if the job was stopped for a pre_start step
+	w, err := a.plan.ports.put(ctx, c, a.plan.withDomainsKept(s.Job), opts)
 	if err == nil {
 		err = a.checkSent(s.Job, w.Job)
 	}
@@ -45,69 +45,76 @@ func (a *applier) write(ctx context.Context, c console.Client, s *rollout, j *pr
 		return nil, err
 	}
 
+	// Handing a port or a domain to another service counts as a change, although that is a separate write.
 	s.changed = !exists || w.Job.ETag != before.Job.ETag || a.plan.ports.releasedPort(s.Job.Name) || len(a.plan.movedDomains(s.Job.Name)) > 0
-	j.Retried = a.mayRetry(s.Job) && w.Job.Template == before.Job.Template && before.ShouldRetry()
+	watch.Retried = a.mayRetry(s.Job) && w.Job.Template == before.Job.Template && before.ShouldRetry()
 	a.notes.forgetPull(w.Job)
-	w, err = a.restartIfDue(ctx, c, s, before, w, j)
+	w, err = a.restartIfDue(ctx, c, s, before, w, watch)
 	if err != nil {
 		return nil, err
 	}
 
 	if s.changed {
-		j.Stored(w, j.Now().Sub(asked))
+		watch.Stored(w, watch.Now().Sub(startedAt))
 	}
 
-	j.Timeout = a.opts.Timeout.ForRollout(w.Job)
+	watch.Timeout = a.opts.Timeout.ForRollout(w.Job)
 	if !exists || w.Job.Type == api.BatchJob {
 		return nil, nil
 	}
 
-	old = before.Templates()
-	maps.Copy(old, s.replaces)
-	delete(old, w.Job.Template)
-	s.changed = s.changed || len(old) > 0 || a.plan.followed[s.Job.Name] // one of its secrets has changed
-	return old, nil
+	// Every template but the new one is outdated, including those of tasks that were stopped for pre_start.
+	oldTemplates = before.Templates()
+	maps.Copy(oldTemplates, s.replaces)
+	delete(oldTemplates, w.Job.Template)
+
+	// A changed secret can replace tasks even if the write itself changed nothing.
+	s.changed = s.changed || len(oldTemplates) > 0 || a.plan.followed[s.Job.Name]
+	return oldTemplates, nil
 }
 
-// restartIfDue restarts the job of s, which had the status before and was written as w, if the write alone does not bring the tasks
-// that the command wants. It returns the last write.
-func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout, before progress.Status, w api.Written,
-	j *progress.Job) (api.Written, error) {
-	if before.Job.Name == "" {
-		return w, nil
+// restartIfDue restarts a job that was just written if the write alone will not start the desired tasks. That applies to a job that is
+// down, a failed job that is retried, and an unchanged job whose tasks must be recreated. It returns the result of the restart, or the
+// original write if there was no restart.
+func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout, oldStatus progress.Status, written api.Written,
+	watch *progress.Job) (api.Written, error) {
+	if oldStatus.Job.Name == "" { // the job is new
+		return written, nil
 	}
 
-	if j.Retried || s.staysDown(before, w.Job) {
+	if watch.Retried || s.staysDown(oldStatus, written.Job) {
 		s.changed = true
-		if a.plan.purpose == toRollBack && w.Job.Schedule != "" { // a rollback resumes the schedule, and begins no run
-			return c.Restart(ctx, w.Job.Name, api.WriteOptions{NoRun: true})
+		if a.plan.purpose == toRollBack && written.Job.Schedule != "" { // a rollback resumes the schedule without starting a run
+			return c.Restart(ctx, written.Job.Name, api.WriteOptions{NoRun: true})
 		}
-		return restartJob(ctx, c, w.Job, j.Retried)
+		return restartJob(ctx, c, written.Job, watch.Retried)
 	}
 
-	if !a.plan.recreates(s.Service) || w.Job.Template != before.Job.Template {
-		return w, nil
+	// Recreating tasks requires a restart only if the template is unchanged. A new template replaces them anyway.
+	if !a.plan.recreates(s.Service) || written.Job.Template != oldStatus.Job.Template {
+		return written, nil
 	}
-	if w.Job.Update.Canary > 0 {
-		a.observer.Observe(RecreateSkipped{Job: w.Job.Name})
-		return w, nil
+	if written.Job.Update.Canary > 0 {
+		a.observer.Observe(RecreateSkipped{Job: written.Job.Name})
+		return written, nil
 	}
 
 	s.changed = true
-	return c.Restart(ctx, w.Job.Name, api.WriteOptions{IfMatch: w.Job.ETag})
+	return c.Restart(ctx, written.Job.Name, api.WriteOptions{IfMatch: written.Job.ETag})
 }
 
-// staysDown reports whether the job of s, which had the status before, needs a restart to run after it was written.
-func (s *rollout) staysDown(before progress.Status, written api.Job) bool {
-	if written.ID != before.Job.ID && written.Schedule == "" {
-		return false // a changed batch job is a new one, which is not stopped
+// staysDown reports whether the service's job needs an explicit restart after being written. It does if it was stopped, or if it had exited
+// permanently, is unchanged and has no schedule.
+func (s *rollout) staysDown(oldStatus progress.Status, written api.Job) bool {
+	if written.ID != oldStatus.Job.ID && written.Schedule == "" {
+		return false // changing a batch job creates a new run, which is not stopped
 	}
-	return before.Stopped() || isOver(before.Job) && !s.changed && s.Job.Schedule == ""
+	return oldStatus.Stopped() || isOver(oldStatus.Job) && !s.changed && s.Job.Schedule == ""
 }
 
-// restartJob starts a job again. One that is retried keeps its complete tasks complete, since it is stopped first.
-func restartJob(ctx context.Context, c console.Client, job api.Job, retried bool) (api.Written, error) {
-	if retried && job.Type == api.BatchJob {
+// restartJob restarts a job. When a batch job is retried, it is stopped first, so that the restart does not repeat its completed tasks.
+func restartJob(ctx context.Context, c console.Client, job api.Job, isRetry bool) (api.Written, error) {
+	if isRetry && job.Type == api.BatchJob {
 		if w, err := c.Stop(ctx, job.Name, api.WriteOptions{}); err != nil {
 			return w, err
 		}
@@ -115,17 +122,19 @@ func restartJob(ctx context.Context, c console.Client, job api.Job, retried bool
 	return c.Restart(ctx, job.Name, api.WriteOptions{})
 }
 
-// mayRetry reports whether job exists, and is restarted if it has failed. A rollback does not repeat a scheduled run.
+// mayRetry reports whether the job may be restarted if it has failed. That applies to every existing job, except that a rollback does not
+// repeat a scheduled run.
 func (a *applier) mayRetry(job api.Job) bool {
 	_, exists := a.plan.stored[job.Name]
 	return exists && (a.plan.purpose != toRollBack || job.Schedule == "")
 }
 
-// checkSent returns an error if the job that was stored for sent lacks one of the values that this deploy has sent for it.
-func (a *applier) checkSent(sent, stored api.Job) error {
-	for _, f := range sent.Spec().Secrets {
-		ours := f.Version != "" && slices.ContainsFunc(a.plan.Values, func(v compose.Value) bool { return v.Name == f.Secret })
-		if ours && !slices.Contains(stored.Secrets, f) {
+// checkSent verifies that the job as stored by the cluster uses the secret versions that this deploy uploaded. A mismatch means that the
+// secret was changed concurrently.
+func (a *applier) checkSent(requested, stored api.Job) error {
+	for _, f := range requested.Spec().Secrets {
+		uploaded := f.Version != "" && slices.ContainsFunc(a.plan.Values, func(v compose.Value) bool { return v.Name == f.Secret })
+		if uploaded && !slices.Contains(stored.Secrets, f) {
 			return api.Errorf(api.Stale,
 				"%s differs from the uploaded version, because secret %s changed during the deploy", f.Path, f.Secret).
 				WithHint("to upload it again, run: orch deploy")
@@ -134,7 +143,8 @@ func (a *applier) checkSent(sent, stored api.Job) error {
 	return nil
 }
 
-// rolledBackAfterSecretChange reports whether job has got its new files from setSecrets, and has gone back before deploy came to write it.
+// rolledBackAfterSecretChange reports whether the job picked up new files from [valueSender.setSecrets] and was rolled back automatically
+// before the deploy could write it. It always returns false with --detach.
 func (a *applier) rolledBackAfterSecretChange(job api.Job) bool {
 	return job.RolledBack != nil && a.plan.followed[job.Name] && !a.opts.Detach
 }

@@ -14,12 +14,13 @@ type Deployer struct {
 	Observer Observer
 }
 
-// A Request asks for a deploy.
+// A Request holds the parameters of a deploy.
 type Request struct {
 	Source  compose.Source // see [SourceIn]
 	Options Options
 
-	// PolicyOrService is "", or one of Source.Services that means Options.Pull unless the files have such a service, as in --pull never.
+	// PolicyOrService is an ambiguous entry of Source.Services, such as "never" in "--pull never", or empty. It names a service if the
+	// Compose files define one with that name, and otherwise sets Options.Pull.
 	PolicyOrService string
 	// UsageHint replaces the usual hint if the files cannot be read, or lack a named service.
 	UsageHint string
@@ -38,7 +39,8 @@ func (d Deployer) Deploy(ctx context.Context, r Request) error {
 	})
 }
 
-// deploy plans, prepares and applies.
+// deploy checks the plan against the cluster, uploads what the jobs need, and rolls them out as a new release. A dry run shows a preview
+// after the checks instead.
 func (op *operation) deploy(ctx context.Context, c console.Client) error {
 	if err := op.planner.check(ctx, c); err != nil {
 		return err
@@ -67,7 +69,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 func (op *operation) dryRun(ctx context.Context, c console.Client) error {
 	op.check(ctx, c, jobview.Previewed)
 
-	// This stores nothing in a dry run, but gives the jobs the versions of their files, by which they may differ.
+	// In a dry run, send stores nothing. It still fills in the file versions, which are needed to detect changed jobs.
 	if err := op.preparer.values.send(ctx, c); err != nil {
 		return err
 	}

@@ -1,13 +1,13 @@
 // Package deploy runs the services of a Compose project as jobs. It is the library behind orch deploy, orch compose, and the rollback
-// and promotion of a project. A caller gives a [Deployer] values, and learns of the progress as an [Observer] of each [Event].
+// and promotion of a project. Callers invoke a [Deployer], which reports progress by sending each [Event] to an [Observer].
 //
 // # The three parts
 //
 // Start at deploy.go, which has the whole sequence. The other files are named after their part:
 //
-//  1. Plan (plan_*.go) writes no job. [projectFiles] makes a [plan] of the Compose files, and the [planner] fits that to the cluster, or
-//     refuses it. The [placer] decides which services need a certain node, and the [dataChecker] looks for what would lose or damage data.
-//  2. Prepare (prepare_*.go) brings to the cluster what only this machine has. The [preparer] makes directories and volumes. The
+//  1. Plan (plan_*.go) writes no job. [projectFiles] builds a [plan] from the Compose files. The [planner] adapts it to the cluster or
+//     rejects it. The [placer] decides which services need a certain node, and the [dataChecker] looks for what would lose or damage data.
+//  2. Prepare (prepare_*.go) provides what the jobs need before they start. The [preparer] creates directories and volumes. The
 //     [builder], the [uploader] and the [valueSender] provide images, files and secrets.
 //  3. Apply (apply_*.go) changes what runs. The [applier] writes each job when its dependencies are ready and its pre_start has run, and
 //     waits for its tasks.
@@ -17,7 +17,7 @@
 //
 // # Other operations
 //
-// A rollback (rollback_*.go) and a promotion (promote.go) make their plans of what the cluster has stored, prepare nothing, and use the
+// A rollback (rollback_*.go) and a promotion (promote.go) build their plans from the cluster state, prepare nothing, and use the
 // same applier. A one-off command (oneoff.go), and a separate build or pull (images.go), apply nothing.
 //
 // # Terms

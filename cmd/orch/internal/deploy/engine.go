@@ -70,13 +70,13 @@ func (e engine) hasName(ctx context.Context, name string) bool {
 	return err == nil && known != ""
 }
 
-// hasImage reports whether name means the image with that ID in the local engine.
+// hasImage reports whether the name refers to the image with the given ID in the local engine.
 func (e engine) hasImage(ctx context.Context, name, id string) bool {
 	if !e.hasName(ctx, name) {
 		return false
 	}
-	has, err := e.imageID(ctx, name)
-	return err == nil && has == id
+	actualID, err := e.imageID(ctx, name)
+	return err == nil && actualID == id
 }
 
 // imageID returns the ID of the image that has this name in the local engine.
@@ -93,7 +93,7 @@ func (e engine) imageContent(ctx context.Context, name string) (oci.Content, err
 	return oci.ContentOf([]byte(inspected))
 }
 
-// hasSameContent reports whether the local engine has an image of that name with the same content as the image id.
+// hasSameContent reports whether the named image exists in the local engine and has the same content as the image with the given ID.
 func (e engine) hasSameContent(ctx context.Context, name, id string) bool {
 	if !e.hasName(ctx, name) {
 		return false
@@ -107,7 +107,7 @@ func (e engine) hasSameContent(ctx context.Context, name, id string) bool {
 	return err == nil && built.Hash == named.Hash
 }
 
-// saveTo saves the local image id to a file, and returns the archive in it.
+// saveTo writes the image with the given ID to the file using docker save, and opens the result as an archive.
 func (e engine) saveTo(ctx context.Context, id string, file *os.File) (*oci.Archive, error) {
 	if err := e.run(ctx, nil, nil, file, "save", id); err != nil {
 		return nil, err
@@ -121,11 +121,11 @@ func (e engine) saveTo(ctx context.Context, id string, file *os.File) (*oci.Arch
 
 // localVolumes are the volumes of an engine, as sets of names.
 type localVolumes struct {
-	ofOrch  map[string]bool // made by this cluster or an earlier one
-	foreign map[string]bool // made by another program, such as docker compose
+	ofOrch  map[string]bool // created by this cluster or an earlier one
+	foreign map[string]bool // created by another program, such as docker compose
 }
 
-// volumes lists the volumes of the engine. With an error, it returns those that were listed before.
+// volumes lists the volumes of the local engine. If the command fails, it returns the partial list along with the error.
 func (e engine) volumes(ctx context.Context) (localVolumes, error) {
 	listed, err := e.output(ctx, nil, "volume", "ls", "--format", `{{.Name}} {{.Label "orch.volume"}}`)
 

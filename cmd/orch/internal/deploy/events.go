@@ -11,24 +11,24 @@ import (
 
 // An Observer shows the progress and the result of an operation. Package deployview has the one for terminals and logs.
 type Observer interface {
-	// Observe takes each event as it happens. Rollouts and steps call it from several goroutines.
+	// Observe is called for each event as it happens. It may be called from several goroutines.
 	Observe(Event)
 
 	// Waiter returns a waiter that polls c, and shows its progress among the events.
 	Waiter(c console.Client, timeout time.Duration) *progress.Waiter
-	// Watch is like Waiter for the tasks of one job among many.
+	// Watch is like Waiter, but tracks the tasks of one job while other jobs may be rolling out too.
 	Watch(c console.Client, job string, timeout time.Duration) *progress.Job
 
-	// ShowJobs takes the jobs of the project after a success. Its error becomes that of the operation.
+	// ShowJobs displays the project's jobs after a successful operation. If it fails, the operation returns its error.
 	ShowJobs(output.List[api.Job]) error
-	// ShowPreview takes the place of ShowJobs in a dry run.
+	// ShowPreview is called instead of ShowJobs in a dry run.
 	ShowPreview(Preview) error
 }
 
 // An Event is something that has happened in an operation: one of the types in this file, or a [Summary].
 type Event interface{ isEvent() }
 
-// A Notice is a note or warning that only people read, such as a finding about a Compose file.
+// A Notice is a human-readable note or warning, such as a problem found in a Compose file.
 type Notice struct{ Message output.Message }
 
 // notices returns the reporter that passes each message to observe.
@@ -100,10 +100,10 @@ type (
 		Interrupted     bool // the whole operation was cancelled
 	}
 
-	// RecreateSkipped means that a job keeps its tasks although new ones are due, since it is paused at its canaries.
+	// RecreateSkipped means that a job's tasks were not recreated, because its update is paused at the canaries.
 	RecreateSkipped struct{ Job string }
 
-	// ServiceExited means that a service counts as failed although a task of it has exited with code 0.
+	// ServiceExited means that a service counts as failed although one of its tasks exited with code 0.
 	ServiceExited struct{ Job string }
 
 	// RequestsFailed means that the new version of a job answers nearly all requests with server errors.
@@ -122,7 +122,7 @@ type (
 	// OldWriterStopped means that an orphan is stopped, since a service is about to write to its data.
 	OldWriterStopped struct{ Orphan, Service string }
 
-	// OldWriterKept means that such an orphan stays stopped and is not removed, since the job of that service has failed.
+	// OldWriterKept means that a stopped orphan is not removed, because the service that took over its data has failed.
 	OldWriterKept struct{ Orphan, Service, Job string }
 
 	// OrphansKept means that there are orphans, and the user has not asked to remove them.
@@ -146,7 +146,7 @@ type (
 	// EarlierStepAwaited means that a step or migration of an earlier deploy still runs.
 	EarlierStepAwaited struct{ Step string }
 
-	// StepStarted means that a step of the pre_start of a job begins.
+	// StepStarted means that one of a job's pre_start steps is starting.
 	StepStarted struct{ Step, Job string }
 
 	// StepOutput means that a step has printed a line, which may have control characters.
@@ -155,10 +155,10 @@ type (
 	// StepFailed means that a step has ended without success.
 	StepFailed struct{ Step, State string }
 
-	// StepUnplaced means that no node takes a step.
+	// StepUnplaced means that no node can run a step.
 	StepUnplaced struct{ Step, Reason string }
 
-	// StepTimedOut means that a step has outlasted the timeout, and keeps running.
+	// StepTimedOut means that the wait for a step timed out. The step keeps running.
 	StepTimedOut struct {
 		Step, State string
 		After       time.Duration
@@ -170,10 +170,10 @@ type (
 	// ServiceStopped means that a job is stopped, since a step can write to its data.
 	ServiceStopped struct{ Job, Step, Data string }
 
-	// ServiceLeftStopped means that such a job is not started again, since the step may still run.
+	// ServiceLeftStopped means that a job that was stopped for a step stays stopped, because the step may still be running.
 	ServiceLeftStopped struct{ Job, Step string }
 
-	// ServiceRestarted means that such a job was started again after a failure, unless Err is set.
+	// ServiceRestarted means that a job that was stopped for a step was restarted after a failure. Err is set if the restart failed.
 	ServiceRestarted struct {
 		Job string
 		Err error

@@ -17,14 +17,15 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// platformTimeout is how long a separate build waits for a node to say which processor it has.
+// platformTimeout is how long a standalone build waits for a node to report its CPU architecture.
 const platformTimeout = 5 * time.Second
 
-// Build builds the images of a project on this machine, and changes no job. The next deploy from here runs these very images, as long as
-// their files stay the same. With push, each image that the files name is also sent to its registry.
+// Build builds a project's images on this machine without changing any job. The next deploy from this machine uses these images, provided
+// that their source files have not changed. If push is set, images that are named in the Compose files are also pushed to their registries.
 func (d Deployer) Build(ctx context.Context, source compose.Source, options Options, push bool) error {
+	// Hold back the command line's build arguments, because the next deploy looks up the image by a hash computed without them.
 	args := options.Build.Args
-	options.Build.Args = nil // the next deploy looks for the hash that the files have without them
+	options.Build.Args = nil // applied below, after hashing
 	op := d.newOperation(toDeploy, source, options)
 	if err := op.files.readFor(ctx, "build", "build"); err != nil {
 		return err
@@ -36,17 +37,17 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 		return nil
 	}
 
-	// If no node answers, the images are built for the processor of this machine.
+	// Find out the node's architecture. If no node is reachable, the images are built for this machine's architecture.
 	_ = d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, platformTimeout)
 		defer cancel()
 		return op.plan.site.findSelf(ctx, c)
 	})
 
-	ofFiles := output.Texts(builds, hashOf)
+	fileHashes := output.Texts(builds, hashOf)
 	op.plan.SetBuildArgs(args, op.files.project.Environment)
 	for i, s := range builds {
-		note, err := op.preparer.builder.buildAhead(ctx, s, ofFiles[i], push)
+		note, err := op.preparer.builder.buildAhead(ctx, s, fileHashes[i], push)
 		if err != nil {
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
 		}
@@ -58,8 +59,8 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 	return nil
 }
 
-// Pull has the nodes fetch the images of a project from their registries, and replaces no task. The next deploy from this machine gives
-// the services these images. With ignoreFailures, an image that cannot be pulled is only a warning.
+// Pull downloads a project's images from their registries to the nodes, without replacing any task. The next deploy from this machine
+// switches the services to these images. If ignoreFailures is set, a failed pull is only a warning.
 func (d Deployer) Pull(ctx context.Context, source compose.Source, options Options, ignoreFailures bool) error {
 	op := d.newOperation(toPull, source, options)
 	if err := op.files.readFor(ctx, "pull", "image", "pull_policy"); err != nil {
@@ -72,7 +73,7 @@ func (d Deployer) Pull(ctx context.Context, source compose.Source, options Optio
 	})
 }
 
-// A puller pulls each image on the nodes that have tasks of its service or, if there are none, on one that could have.
+// A puller pulls each service's image onto the nodes that run the service. If the service is not running, it uses one eligible node.
 type puller struct {
 	plan     *plan
 	notes    noteStore
@@ -82,6 +83,7 @@ type puller struct {
 	ignoresFailures bool
 }
 
+// pullAll pulls the image of every service. It continues after a failure and returns all errors together, unless failures are ignored.
 func (pu *puller) pullAll(ctx context.Context, c console.Client) error {
 	var errs console.ErrorList
 	for _, s := range pu.plan.Services {
@@ -90,6 +92,7 @@ func (pu *puller) pullAll(ctx context.Context, c console.Client) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err == nil:
+			// The image was pulled or skipped.
 		case pu.ignoresFailures:
 			pu.report.Warnf("cannot pull %s for %s: %v", s.Job.Image, s.Name, err)
 		default:
@@ -99,7 +102,8 @@ func (pu *puller) pullAll(ctx context.Context, c console.Client) error {
 	return errs.OrNil()
 }
 
-// pullImage has the nodes of s fetch what its registry has under the name of its image, and says whether that is new.
+// pullImage pulls the latest version of the service's image onto the service's nodes. If the image differs from the deployed one, it tells
+// the user and records the new digest for the next deploy.
 func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Service) error {
 	if slices.ContainsFunc(pu.plan.Builds(), func(b *compose.Service) bool { return b.Job.Image == s.Job.Image }) {
 		pu.report.Notef("Skipped %s: its image is built locally", s.Name)
@@ -111,21 +115,23 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 		return nil
 	}
 
+	// The nodes pull the image by running a temporary job that does nothing.
 	idle := idleJob(s.Job)
 	idle.Name = pu.plan.temporaryJobName(s.Name, "pull")
 	idle.Labels = map[string]string{api.LabelProject: pu.plan.Project}
 	idle.Digest, idle.Pull, idle.Resources = "", "always", compose.DefaultReservation
 	MarkOneOff(&idle)
 
-	asking, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	// A dry run resolves the tag to a digest, so that all nodes pull the same image.
+	requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	planned, err := c.Plan(asking, idle, false, api.WriteOptions{})
+	planned, err := c.Plan(requestCtx, idle, false, api.WriteOptions{})
 	if err != nil {
 		return err
 	}
 
 	idle.Digest = planned.Digest
-	places, err := placesOf(asking, c, s.Job)
+	places, err := placesOf(requestCtx, c, s.Job)
 	if err != nil {
 		return err
 	}
@@ -142,7 +148,8 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 	return nil
 }
 
-// placesOf returns constraints for each node on which a task of job may be running or, if there is none, those of the job.
+// placesOf returns one set of constraints for each node that may be running a task of the job. Each set selects exactly that node. If there
+// is no such node, the only set is the job's own constraints.
 func placesOf(ctx context.Context, c console.Client, job api.Job) (places [][]string, err error) {
 	tasks, err := c.Tasks(ctx, api.TaskFilter{Job: job.Name})
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
@@ -163,24 +170,24 @@ func placesOf(ctx context.Context, c console.Client, job api.Job) (places [][]st
 	return places, nil
 }
 
-// fetchAt runs the step idle once with each of the constraints in places, and removes it.
-func (pu *puller) fetchAt(ctx context.Context, c console.Client, idle api.Job, places [][]string) error {
+// fetchAt pulls an image onto nodes by running the placeholder job once for each set of constraints. It removes the job afterwards.
+func (pu *puller) fetchAt(ctx context.Context, c console.Client, placeholder api.Job, constraintSets [][]string) error {
 	runner := newStepRunner(pu.observer, c, 0)
-	defer runner.remove(ctx, idle.Name)
+	defer runner.remove(ctx, placeholder.Name)
 
-	// The advice of a wait would be about a job that is about to be removed.
+	// Silence the waiter, because its hints would refer to a job that is about to be removed.
 	waiter := *runner.waiter
 	waiter.Stderr = io.Discard
 	quiet := stepRunner{waiter: &waiter, observe: func(Event) {}}
 
-	for _, constraints := range places {
-		idle.Constraints = constraints
-		end, err := quiet.run(ctx, idle)
+	for _, constraints := range constraintSets {
+		placeholder.Constraints = constraints
+		outcome, err := quiet.run(ctx, placeholder)
 		switch {
-		case end == stepUnplaced:
+		case outcome == stepUnplaced:
 			return errors.New("no node could run the service")
 		case errors.As(err, new(exit.Status)):
-			return whyFailed(ctx, c, idle.Name)
+			return whyFailed(ctx, c, placeholder.Name)
 		case err != nil:
 			return err
 		}
@@ -188,7 +195,7 @@ func (pu *puller) fetchAt(ctx context.Context, c console.Client, idle api.Job, p
 	return nil
 }
 
-// whyFailed returns as an error why the task of the named job has failed.
+// whyFailed returns an error that describes why the named job's first task failed.
 func whyFailed(ctx context.Context, c console.Client, job string) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()

@@ -11,27 +11,27 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// With Docker, a build or a pull changes what a name means on this machine, and the next start takes that image. A job keeps its image,
-// whatever the name means by now. So a separate build and a separate pull leave a note in the user's cache, by which the next deploy
-// finds their result.
+// In Docker, a build or pull moves a tag on the local machine, and the next container uses the new image. An orch job keeps its image even
+// if the tag moves. A standalone build or pull therefore saves a note in the user's cache directory, which tells the next deploy about the
+// new image.
 
-// A note is what a command leaves for the next deploy of a job.
+// A note is a small record that a command saves on this machine for a later deploy.
 type note interface{ kind() string }
 
-// A builtNote says which image a separate build has made.
+// A builtNote records the image that a standalone build produced.
 type builtNote struct {
 	ID       string `json:"id"`
 	Platform string `json:"platform"`
-	Hash     string `json:"hash"`     // of the inputs of the build
-	OfFiles  string `json:"of_files"` // the hash that these have without the arguments of the command line
+	Hash     string `json:"hash"`     // the hash of the build inputs
+	OfFiles  string `json:"of_files"` // the same hash without the command line's build arguments
 }
 
 func (builtNote) kind() string { return "built" }
 
-// A pulledNote says that a separate pull has found a new image for a job. It holds while the job has the image that it had then.
+// A pulledNote records that a standalone pull found a newer image for a job. It is valid only until the job's image changes.
 type pulledNote struct {
 	JobID  string `json:"job_id"`
-	From   string `json:"from"` // the name and digest of that image
+	From   string `json:"from"` // the name and digest of the job's image at the time of the pull
 	Digest string `json:"digest"`
 }
 
@@ -43,7 +43,7 @@ type noteStore struct {
 	report output.Reporter
 }
 
-// path returns the file for a note like n about the named job.
+// path returns the path of the file that stores this kind of note for the named job.
 func (ns noteStore) path(job string, n note) (string, error) {
 	cache := ns.env.Getenv("XDG_CACHE_HOME")
 	if !filepath.IsAbs(cache) {
@@ -55,7 +55,7 @@ func (ns noteStore) path(job string, n note) (string, error) {
 	return filepath.Join(cache, "orch", n.kind(), job+".json"), nil
 }
 
-// read fills n with the note about the named job, and reports whether there is one.
+// read loads the named job's note into n and reports whether a valid note was found.
 func (ns noteStore) read(job string, n note) bool {
 	name, err := ns.path(job, n)
 	if err != nil {
@@ -65,15 +65,16 @@ func (ns noteStore) read(job string, n note) bool {
 	return err == nil && json.Unmarshal(content, n) == nil
 }
 
-// write leaves n for the next deploy of the named job. A failure is only a warning.
+// write saves a note for the next deploy of the named job. It only warns if that fails.
 func (ns noteStore) write(job string, n note) {
 	if err := ns.store(job, n); err != nil {
 		ns.report.Warnf("cannot record this image for the next deploy of %s (%v); deploy with --build or --pull", job, err)
 	}
 }
 
+// store writes a note to the user's cache directory, replacing the job's previous note of the same kind.
 func (ns noteStore) store(job string, n note) error {
-	content, _ := json.Marshal(n) // it has only strings
+	content, _ := json.Marshal(n) // cannot fail: notes contain only strings
 	name, err := ns.path(job, n)
 	if err != nil {
 		return err
@@ -84,11 +85,12 @@ func (ns noteStore) store(job string, n note) error {
 	return os.WriteFile(name, content, 0o600)
 }
 
-// forgetPull removes the note that has brought the stored job its image, so that the deploy after a rollback does not bring it again.
+// forgetPull deletes the record of a standalone pull once the job uses the pulled image. Otherwise a deploy after a rollback would apply
+// that image again.
 func (ns noteStore) forgetPull(job api.Job) {
 	var note pulledNote
 	if ns.read(job.Name, &note) && note.JobID == job.ID && note.Digest == job.Digest {
-		name, _ := ns.path(job.Name, note) // it has just been read
-		_ = os.Remove(name)                // if it stays, it only names an image that the user has asked for
+		name, _ := ns.path(job.Name, note) // cannot fail: the note was just read
+		_ = os.Remove(name)                // a leftover note only names an image that the user asked for
 	}
 }

@@ -16,19 +16,19 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// A OneOff asks for a single run of a service as the files describe it now, whether it is deployed or not.
+// A OneOff is a request to run a service once, as currently defined in the Compose files. The service does not have to be deployed.
 type OneOff struct {
 	Source  compose.Source
 	Service string
 	Options Options
 
-	// StartsDependencies has the services deployed that Service needs and that do not run, as docker compose run does. Without it, they
-	// have to be deployed already.
+	// StartsDependencies deploys any dependencies of the service that are not running, as docker compose run does. If it is false, the
+	// dependencies must already be deployed.
 	StartsDependencies bool
 }
 
-// PrepareOneOff returns the job for r, without hooks, for the caller to run. Except in a dry run, it first sends the images and files,
-// and runs the jobs that the service depends on.
+// PrepareOneOff returns a job that runs the requested service once, without its lifecycle hooks. The caller is responsible for running it.
+// Unless this is a dry run, PrepareOneOff first uploads the images and files, and runs the jobs that the service depends on.
 func (d Deployer) PrepareOneOff(ctx context.Context, r OneOff) (job api.Job, err error) {
 	r.Source.Services, r.Source.OneOff = []string{r.Service}, true
 	op := d.newOperation(toDeploy, r.Source, r.Options)
@@ -42,12 +42,12 @@ func (d Deployer) PrepareOneOff(ctx context.Context, r OneOff) (job api.Job, err
 		return job, err
 	}
 
-	job.PostStart, job.PreStop = nil, nil // they expect the program of the service
+	job.PostStart, job.PreStop = nil, nil // the hooks expect the service's normal command
 	MarkOneOff(&job)
 	return job, nil
 }
 
-// A oneOff sees to the dependencies of a one-off command.
+// A oneOff prepares the dependencies of a one-off command.
 type oneOff struct {
 	plan     *plan
 	opts     *Options
@@ -58,7 +58,8 @@ type oneOff struct {
 	startsDependencies bool
 }
 
-// prepare does all that has to precede a single run of the named service, and returns its job.
+// prepare gets the cluster ready for a one-off run of the named service and returns the job to run. It makes sure that the service's
+// dependencies are ready, and uploads its images and files.
 func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (job api.Job, err error) {
 	if err := oo.op.files.readToDeploy(ctx, "", ""); err != nil {
 		return job, err
@@ -71,16 +72,17 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (j
 		return job, err
 	}
 
-	runs, idle, err := oo.needs(name)
+	toRun, toStart, err := oo.needs(name)
 	if err != nil {
 		return job, err
 	}
 
+	// Deploy the dependencies that are not running.
 	if oo.startsDependencies {
-		idle = append(idle, oo.exitedDependencies(name)...)
+		toStart = append(toStart, oo.exitedDependencies(name)...)
 	}
-	if len(idle) > 0 {
-		if err := oo.startFirst(ctx, c, idle); err != nil {
+	if len(toStart) > 0 {
+		if err := oo.startFirst(ctx, c, toStart); err != nil {
 			return job, err
 		}
 		if err := oo.plan.readJobs(ctx, c); err != nil {
@@ -88,11 +90,12 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (j
 		}
 	}
 
-	if err := oo.awaitConditions(ctx, c, runs); err != nil {
+	if err := oo.awaitConditions(ctx, c, toRun); err != nil {
 		return job, err
 	}
 
-	oo.plan.Keep(runs)
+	// From here on, the plan contains only the service and the Compose jobs that must run before it.
+	oo.plan.Keep(toRun)
 	oo.lendImages()
 	if err := oo.checkAndSend(ctx, c); err != nil {
 		return job, err
@@ -108,11 +111,12 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (j
 		}
 	}
 
+	// Pass on the status of the deployed service. A service that is not deployed counts as stopped.
 	job.Status = cmp.Or(oo.plan.stored[job.Name].Status, &api.Status{State: api.JobStopped})
 	return job, nil
 }
 
-// checkAndSend checks the plan and, except in a dry run, prepares it.
+// checkAndSend checks the plan of a one-off command and, unless this is a dry run, uploads what its jobs need.
 func (oo *oneOff) checkAndSend(ctx context.Context, c console.Client) error {
 	if err := oo.op.planner.checkOneOff(ctx, c); err != nil || oo.opts.DryRun {
 		return err
@@ -120,7 +124,8 @@ func (oo *oneOff) checkAndSend(ctx context.Context, c console.Client) error {
 	return oo.op.preparer.prepare(ctx, c)
 }
 
-// startFirst deploys the named services, on which the one-off command depends, if it may. It leaves all others as they are.
+// startFirst deploys the given dependencies of a one-off command, leaving all other services unchanged. It returns an error instead if the
+// command is not allowed to start dependencies.
 func (oo *oneOff) startFirst(ctx context.Context, c console.Client, services []string) error {
 	if !oo.startsDependencies {
 		return api.Errorf(api.NotRunning, "dependency %s is not running", services[0]).
@@ -135,21 +140,23 @@ func (oo *oneOff) startFirst(ctx context.Context, c console.Client, services []s
 	source.Services, source.OneOff = services, false
 	options.NoDeps, options.Timeout = true, progress.Timeout{Limit: DefaultTimeout}
 
-	first := oo.op.deployer.newOperation(toDeploy, source, options)
-	first.files.project = oo.op.files.project // a file on stdin cannot be read again
-	if err := first.files.makePlan(); err != nil {
+	deployOp := oo.op.deployer.newOperation(toDeploy, source, options)
+	deployOp.files.project = oo.op.files.project // a file on stdin cannot be read again
+	if err := deployOp.files.makePlan(); err != nil {
 		return err
 	}
-	first.plan.describe()
-	return first.locked(ctx, c, first.deploy)
+	deployOp.plan.describe()
+	return deployOp.locked(ctx, c, deployOp.deploy)
 }
 
-// needs returns what runs for a one-off command: the named service, and the jobs that it depends on. Idle lists the services that
-// have to run for these, and do not.
-func (oo *oneOff) needs(name string) (runs map[string]bool, idle []string, err error) {
-	runs = map[string]bool{}
+// needs walks the dependencies of a one-off command. The set toRun contains the named service and the Compose jobs that it depends on, each
+// of which is run once. The list toStart contains the required services that are stopped or not deployed.
+func (oo *oneOff) needs(name string) (toRun map[string]bool, toStart []string, err error) {
+	toRun = map[string]bool{}
 	needed := map[string]bool{name: true}
-	for _, s := range slices.Backward(oo.plan.Services) { // each comes after what it depends on
+
+	// The plan lists dependencies first, so a single backward pass finds the indirect dependencies too.
+	for _, s := range slices.Backward(oo.plan.Services) {
 		stored, deployed := oo.plan.stored[s.Job.Name]
 		switch {
 		case !needed[s.Name]:
@@ -158,10 +165,11 @@ func (oo *oneOff) needs(name string) (runs map[string]bool, idle []string, err e
 			if err := CheckManual(s.Job); err != nil {
 				return nil, nil, err
 			}
-			runs[s.Name] = true
+			toRun[s.Name] = true
 		case !deployed || isStopped(stored):
-			idle = append(idle, s.Name)
+			toStart = append(toStart, s.Name)
 		default:
+			// The service is already deployed, so its own dependencies are not examined.
 			continue
 		}
 
@@ -169,14 +177,16 @@ func (oo *oneOff) needs(name string) (runs map[string]bool, idle []string, err e
 			needed[after.Service] = true
 		}
 	}
-	return runs, idle, nil
+	return toRun, toStart, nil
 }
 
-// exitedDependencies lists the services that the named one depends on, also by way of others, and whose tasks have all exited. It leaves
-// out batch jobs, which never repeat what is complete.
+// exitedDependencies returns the direct and indirect dependencies of the named service whose tasks have all exited. It omits batch jobs,
+// because their completed tasks are never repeated.
 func (oo *oneOff) exitedDependencies(name string) (exited []string) {
 	needed := map[string]bool{name: true}
-	for _, s := range slices.Backward(oo.plan.Services) { // each comes after what it depends on
+
+	// The plan lists dependencies first, so a single backward pass finds the indirect dependencies too.
+	for _, s := range slices.Backward(oo.plan.Services) {
 		if !needed[s.Name] {
 			continue
 		}
@@ -193,28 +203,31 @@ func (oo *oneOff) exitedDependencies(name string) (exited []string) {
 	return exited
 }
 
-// awaitConditions waits until the deployed services are healthy or have ended, as far as those in runs depend on that.
-func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, runs map[string]bool) error {
+// awaitConditions waits for deployed services to become healthy or to complete, wherever a service in toRun requires that through
+// depends_on. It does not wait in a dry run.
+func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, toRun map[string]bool) error {
 	for _, s := range oo.plan.Services {
-		asks := func(condition string) bool {
+		isRequired := func(condition string) bool {
 			return slices.ContainsFunc(oo.plan.Services, func(o compose.Service) bool {
-				return runs[o.Name] && slices.Contains(o.After, compose.Condition{Service: s.Name, Condition: condition})
+				return toRun[o.Name] && slices.Contains(o.After, compose.Condition{Service: s.Name, Condition: condition})
 			})
 		}
-		j := oo.observer.Watch(c, s.Job.Name, DefaultTimeout)
-		j.Healthy, j.Ended = asks(compose.Healthy), asks(compose.Ended)
-		if runs[s.Name] || oo.opts.DryRun || !j.Healthy && !j.Ended {
+		watch := oo.observer.Watch(c, s.Job.Name, DefaultTimeout)
+		watch.Healthy, watch.Ended = isRequired(compose.Healthy), isRequired(compose.Ended)
+
+		// Services in toRun have not started yet. The caller runs them later, in dependency order.
+		if toRun[s.Name] || oo.opts.DryRun || !watch.Healthy && !watch.Ended {
 			continue
 		}
-		if err := j.UntilReached(ctx, nil); err != nil {
+		if err := watch.UntilReached(ctx, nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// lendImages gives each service of the plan that names the image of a deployed builder the one that runs there, so that a one-off command
-// has the code of the release. A build that the flags ask for comes first.
+// lendImages makes a one-off command run the same code as the current release. If a service uses an image that another service builds, it
+// gets the exact image with which that other service is deployed. This is skipped if the user forces a new build.
 func (oo *oneOff) lendImages() {
 	for _, builder := range oo.plan.Builders {
 		stored, deployed := oo.plan.stored[builder.Job.Name]
@@ -226,7 +239,8 @@ func (oo *oneOff) lendImages() {
 	}
 }
 
-// runFirst runs s, a job on which a one-off command depends, to its end. It is removed if it succeeds.
+// runFirst runs a Compose job that a one-off command depends on, and waits for it to finish. It runs under a temporary name and is removed
+// if it succeeds.
 func (oo *oneOff) runFirst(ctx context.Context, c console.Client, s compose.Service) error {
 	job := s.Job
 	job.Name = oo.plan.temporaryJobName(s.Name, "run")
@@ -247,7 +261,7 @@ func (oo *oneOff) runFirst(ctx context.Context, c console.Client, s compose.Serv
 	return nil
 }
 
-// temporaryJobName returns a new name for a job that does something once for a service, and is removed then.
+// temporaryJobName returns a randomized name for a short-lived job of a service, such as "shop-web-pull-x7k2".
 func (p *plan) temporaryJobName(service, purpose string) string {
 	return compose.JobName(p.Project, fmt.Sprintf("%s-%s-%.4s", service, purpose, strings.ToLower(rand.Text())))
 }
@@ -263,7 +277,8 @@ func MarkOneOff(job *api.Job) {
 // IsOneOff reports whether job is a one-off command of a project.
 func IsOneOff(job api.Job) bool { return job.Labels[api.LabelOneOff] != "" }
 
-// sparesOneOff reports whether the named job is a one-off command that stays. Only --prune removes one, once it has ended.
+// sparesOneOff reports whether the named job is a one-off command that the deploy must keep. A one-off job is removed only with --prune,
+// and only if it is no longer running.
 func (p *plan) sparesOneOff(name string) bool {
 	job := p.stored[name]
 	complete := job.Status != nil && job.Status.State == api.JobComplete
@@ -271,7 +286,8 @@ func (p *plan) sparesOneOff(name string) bool {
 	return IsOneOff(job) && (!p.opts.Prune || mayRun)
 }
 
-// FileMayHave reports whether this directory has a Compose file with a service or job of that name, or one with errors.
+// FileMayHave reports whether the Compose file in the working directory may define a service or job with the given name. It also returns
+// true if the file exists but cannot be loaded.
 func FileMayHave(ctx context.Context, env *console.Env, name string) bool {
 	source := compose.Source{Services: []string{name}, Environ: env.Environ(), Stdin: env.Stdin, OneOff: true}
 	if compose.Name(ctx, source) == "" {
@@ -281,7 +297,7 @@ func FileMayHave(ctx context.Context, env *console.Env, name string) bool {
 	return err != nil || slices.Contains(project.ServiceNames(), name)
 }
 
-// CheckManual fails if the Compose file allows job to run only by its schedule.
+// CheckManual returns an error if the Compose file forbids running the job manually, outside its schedule.
 func CheckManual(job api.Job) error {
 	if job.Labels[compose.LabelManual] != "false" {
 		return nil

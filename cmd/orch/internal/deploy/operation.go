@@ -21,12 +21,12 @@ const (
 	toPull
 )
 
-// String returns the verb that errors have for p.
+// String returns the verb that describes the operation in error messages.
 func (p purpose) String() string {
 	return [...]string{toDeploy: "deploy", toRollBack: "roll back", toPromote: "promote", toPull: "pull the images of"}[p]
 }
 
-// An operation is one call of a [Deployer]. It owns the parts, and calls them in order.
+// An operation holds the state of one call to a [Deployer]. It owns the planner, preparer and applier, and runs them in order.
 type operation struct {
 	deployer Deployer
 	opts     *Options
@@ -40,29 +40,30 @@ type operation struct {
 	releases *releaseLog
 }
 
-// newOperation connects the parts of an operation. One that reads no files needs only the project's name in source.
-func (d Deployer) newOperation(why purpose, source compose.Source, options Options) *operation {
+// newOperation creates an operation and wires up its components. If the operation reads no Compose files, the source needs only the project
+// name.
+func (d Deployer) newOperation(goal purpose, source compose.Source, options Options) *operation {
 	env, observer, opts := d.Session.Env, d.Observer, &options
 	report := notices(observer.Observe)
 	docker := engine{env: env}
 	notes := noteStore{env: env, report: report}
-	where := &site{}
+	location := &site{}
 
-	p := &plan{purpose: why, opts: opts, site: where, notes: notes, named: source.Services, isOneOff: source.OneOff}
+	p := &plan{purpose: goal, opts: opts, site: location, notes: notes, named: source.Services, isOneOff: source.OneOff}
 	p.Project = source.Project
 
 	op := &operation{deployer: d, opts: opts, report: report, plan: p}
 	op.releases = &releaseLog{plan: p, opts: opts, env: env, observer: observer, report: report}
-	op.files = &projectFiles{plan: p, opts: opts, site: where, engine: docker, notes: notes, report: report, source: source}
+	op.files = &projectFiles{plan: p, opts: opts, site: location, engine: docker, notes: notes, report: report, source: source}
 	op.planner = &planner{
-		plan: p, opts: opts, site: where, observer: observer, report: report, files: op.files, releases: op.releases,
-		placer: &placer{plan: p, opts: opts, site: where, env: env, engine: docker, report: report},
-		data:   &dataChecker{plan: p, opts: opts, site: where, notes: notes, report: report},
+		plan: p, opts: opts, site: location, observer: observer, report: report, files: op.files, releases: op.releases,
+		placer: &placer{plan: p, opts: opts, site: location, env: env, engine: docker, report: report},
+		data:   &dataChecker{plan: p, opts: opts, site: location, notes: notes, report: report},
 	}
 	op.preparer = &preparer{
-		plan: p, opts: opts, site: where, notes: notes, report: report,
-		builder:  &builder{plan: p, opts: opts, site: where, engine: docker, notes: notes, report: report},
-		uploader: &uploader{site: where, engine: docker, observer: observer, report: report},
+		plan: p, opts: opts, site: location, notes: notes, report: report,
+		builder:  &builder{plan: p, opts: opts, site: location, engine: docker, notes: notes, report: report},
+		uploader: &uploader{site: location, engine: docker, observer: observer, report: report},
 		values:   &valueSender{plan: p, opts: opts, observer: observer, report: report},
 	}
 	op.applier = &applier{plan: p, opts: opts, notes: notes, observer: observer, report: report}
@@ -82,13 +83,13 @@ func inOrder(ctx context.Context, c console.Client, stages ...stage) error {
 	return nil
 }
 
-// locked runs stages while it holds the lock of the project. However they end, it then reports which release runs.
+// locked runs the stages in order while holding the project's lock. Afterwards it reports which release is running, even if a stage failed.
 func (op *operation) locked(ctx context.Context, c console.Client, stages ...stage) error {
 	defer op.releases.summarize(ctx, c)
 	return op.releases.withLock(ctx, c, func(ctx context.Context) error { return inOrder(ctx, c, stages...) })
 }
 
-// showJobs gives the observer the jobs of the project. A dry run has shown its preview instead.
+// showJobs sends the project's jobs, except one-off commands, to the observer. It does nothing in a dry run, which shows a preview instead.
 func (op *operation) showJobs(ctx context.Context, c console.Client) error {
 	if op.opts.DryRun {
 		return nil
@@ -102,24 +103,24 @@ func (op *operation) showJobs(ctx context.Context, c console.Client) error {
 	return op.deployer.Observer.ShowJobs(jobs)
 }
 
-// checkedAs maps each purpose that writes jobs to its name in the checklist.
+// checkedAs maps each kind of operation that writes jobs to the corresponding command in the checklist of package jobview.
 var checkedAs = map[purpose]jobview.Command{
 	toDeploy:   jobview.ByDeploy,
 	toRollBack: jobview.ByProjectRollback,
 	toPromote:  jobview.ByProjectPromote,
 }
 
-// check runs a stage of the checklist for the jobs of the plan.
-func (op *operation) check(ctx context.Context, c console.Client, at jobview.Stage) {
+// check runs one stage of the checklist that is shared by commands that write jobs (see [jobview.Write]) on the jobs of the plan.
+func (op *operation) check(ctx context.Context, c console.Client, checkStage jobview.Stage) {
 	write := jobview.Write{
 		By: checkedAs[op.plan.purpose], Jobs: op.plan.Jobs(), Before: op.plan.storedJobs(), Detached: op.opts.Detach, Report: op.report,
 	}
-	write.Check(ctx, c, at)
+	write.Check(ctx, c, checkStage)
 }
 
-// checkResult runs the checklist after the plan was applied with the result err.
+// checkResult runs the final stages of the jobview checklist, given the error from applying the plan.
 func (op *operation) checkResult(ctx context.Context, c console.Client, err error) {
-	if op.opts.Prune { // otherwise no service has ended
+	if op.opts.Prune { // services are stopped or removed only when pruning
 		op.check(ctx, c, jobview.Ended)
 	}
 

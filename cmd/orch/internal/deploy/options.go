@@ -13,10 +13,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// DefaultTimeout is how long a deploy usually waits for each service.
+// DefaultTimeout is how long a deploy waits for each service by default.
 const DefaultTimeout = 10 * time.Minute
 
-// Options say how a project is changed. An operation ignores those that mean nothing to it, as a rollback does with Build.
+// Options configure an operation on a project. Options that do not apply are ignored; for example, a rollback ignores Build.
 type Options struct {
 	DryRun bool // change nothing, and show what would change
 	MayAsk bool // questions are allowed if stdin is a terminal
@@ -31,19 +31,19 @@ type Options struct {
 	Pull      PullPolicy
 	Build     BuildOptions
 
-	// What the user accepts, and is otherwise refused.
-	TakeOver    bool     // the project was deployed from another place
-	WithoutData bool     // a service starts without its newest data
-	WithImage   []string // a rollback gives these services older images, although they have data
+	// Overrides for safety checks.
+	TakeOver    bool     // allow deploying a project that was deployed from another location
+	WithoutData bool     // allow a service to start without its newest data
+	WithImage   []string // services that may be rolled back to an older image although they have data
 
 	// How to wait.
-	Detach      bool // only for the services on which others depend
-	WaitHealthy bool // also for the health checks of all services
+	Detach      bool // wait only for services that others depend on
+	WaitHealthy bool // also wait for the health checks of all services
 	Atomic      bool // roll back if a service fails
 	Timeout     progress.Timeout
 }
 
-// BuildOptions say how images are built.
+// BuildOptions configure how images are built.
 type BuildOptions struct {
 	Args      []string // NAME=VALUE, or NAME for the value of that variable
 	Force     bool     // also build the images whose files have not changed
@@ -51,7 +51,7 @@ type BuildOptions struct {
 	PullBases bool     // ask the registry for newer base images
 }
 
-// buildsAgain reports whether o asks for builds of which nothing has changed.
+// buildsAgain reports whether the options require rebuilding images even if their inputs are unchanged.
 func (o Options) buildsAgain() bool { return o.Build.Force || o.Build.NoCache || o.Pull == PullAlways }
 
 // A PullPolicy says when a deploy asks the registry for an image.
@@ -59,10 +59,10 @@ type PullPolicy string
 
 // The policies for pulling.
 const (
-	PullAsWritten PullPolicy = ""        // as pull_policy says
-	PullAlways    PullPolicy = "always"  // also for the names that jobs have already
-	PullMissing   PullPolicy = "missing" // only for names that are new to a job
-	PullNever     PullPolicy = "never"   // not at all: some node has to have the image
+	PullAsWritten PullPolicy = ""        // follow the service's pull_policy
+	PullAlways    PullPolicy = "always"  // pull even if the job's image name is unchanged
+	PullMissing   PullPolicy = "missing" // pull only if the image name is new to the job
+	PullNever     PullPolicy = "never"   // never pull; a node must already have the image
 )
 
 // ParseScale parses SERVICE=N, an entry of [Options.Scale].
@@ -75,7 +75,7 @@ func ParseScale(text string) (service string, tasks int, _ error) {
 	return service, tasks, nil
 }
 
-// SourceIn returns source with the variables and the stdin of env, and with the working directory.
+// SourceIn returns the source with its environment variables, standard input and working directory filled in.
 func SourceIn(env *console.Env, source compose.Source) compose.Source {
 	source.Environ = env.Environ()
 	source.Stdin = env.Stdin

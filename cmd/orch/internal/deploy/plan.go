@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// A plan has the jobs that an operation is to write, those that the cluster has now, and what has to happen on the way.
+// A plan holds the jobs that an operation will write, the jobs currently in the cluster, and the work needed to get from one to the other.
 type plan struct {
 	compose.Plan
 
@@ -23,24 +23,24 @@ type plan struct {
 	opts     *Options
 	named    []string            // the services that the user has named; none means all
 	isOneOff bool                // the named service is to run once
-	target   *api.ProjectRelease // what a rollback returns to
+	target   *api.ProjectRelease // the release that a rollback restores
 
 	// Where the project comes from.
 	site        *site
 	notes       noteStore
 	dir         string                         // the project's directory
 	allServices []compose.Service              // all services of the files if only some are deployed, else nil
-	commit      string                         // of the git checkout with the files
-	subject     string                         // of that commit
-	described   map[string]api.DeployedService // by job: what the release says of its service
+	commit      string                         // the git commit of the Compose files
+	subject     string                         // the subject line of that commit
+	described   map[string]api.DeployedService // by job: the service's description for the release record
 
 	// What the cluster has.
 	stored map[string]api.Job // the project's jobs, by name
 	others []api.Job          // the jobs outside the project
 
 	// Work for the preparer.
-	prebuilt   []prebuiltImage        // what --no-build takes from this machine
-	newDirs    []hostPath             // directories to make on other machines
+	prebuilt   []prebuiltImage        // local images to use with --no-build
+	newDirs    []hostPath             // directories to create on other machines
 	newVolumes []placement.NewVolumes // volumes to create before any service starts
 
 	// Work for the applier.
@@ -49,21 +49,22 @@ type plan struct {
 	ports      portHandover
 
 	// What the preparer has changed already.
-	followed     map[string]bool // the jobs that have changed with their secrets, see [valueSender.setSecrets]
-	newPasswords bool            // a secret that the option auth of a domain names has a new value
+	followed     map[string]bool // jobs that were updated because a secret changed; see [valueSender.setSecrets]
+	newPasswords bool            // a secret used by a domain's auth option has a new value
 }
 
-// finish gives the plan the form that the applier needs. It has to follow the last change to images and files.
+// finish prepares the plan for the applier: it separates the pre_start steps from the services, and keeps completed batch jobs from running
+// again. It must be called after the last change to images and files.
 func (p *plan) finish() {
 	p.takeSteps()
 	p.placement().KeepCompleted()
 }
 
-// undoesFailure reports whether this is an atomic deploy, and not the rollback that follows one.
+// undoesFailure reports whether a failure triggers an automatic rollback. That is true for an atomic deploy, but not for its rollback.
 func (p *plan) undoesFailure() bool { return p.opts.Atomic && p.purpose != toRollBack }
 
-// readJobs reads the project's stored jobs into p.stored, and decides which image of its name each service gets. It fails if
-// a job outside the project has the name of one of the project's jobs.
+// readJobs loads the cluster's jobs into p.stored and p.others, and chooses the image digest for each service. It fails if the name of a
+// planned job is taken by a job outside the project.
 func (p *plan) readJobs(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -75,13 +76,13 @@ func (p *plan) readJobs(ctx context.Context, c console.Client) error {
 	p.stored = map[string]api.Job{}
 	p.others = nil
 	for _, job := range all {
-		own := job.Labels[api.LabelProject] == p.Project
-		if own {
+		inProject := job.Labels[api.LabelProject] == p.Project
+		if inProject {
 			p.stored[job.Name] = job
 		} else {
 			p.others = append(p.others, job)
 		}
-		if !own && p.Has(job.Name) {
+		if !inProject && p.Has(job.Name) {
 			return api.Errorf(api.JobExists, "job %s already exists and does not belong to project %s", job.Name, p.Project).
 				WithHint("choose another project name with -p, or remove the job: orch rm %s", job.Name)
 		}
@@ -110,18 +111,20 @@ func (p *plan) orphans() []string {
 	return names
 }
 
-// writeOptions returns the conditions for writing job: it must still be absent, or still be as deploy has read it. The stored digest is
-// kept unless the image has changed or is to be pulled again. A rollback has the digest of its release.
+// writeOptions returns the options for writing the job. The write succeeds only if nobody has created or changed the job since the deploy
+// read it. The image digest is kept unless the image name has changed or must be pulled again. A rollback always keeps the digest from its
+// release.
 func (p *plan) writeOptions(job api.Job) api.WriteOptions {
 	old, exists := p.stored[job.Name]
 	if !exists {
 		return api.WriteOptions{IfNoneMatch: "*", KeepDigest: p.purpose == toRollBack}
 	}
-	same := old.Image == job.Image && !p.asksRegistry(job)
-	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: same || p.purpose == toRollBack}
+	keepsImage := old.Image == job.Image && !p.asksRegistry(job)
+	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: keepsImage || p.purpose == toRollBack}
 }
 
-// storedService returns the stored job of s or, if s is a step, that of its service. It is the zero value if there is none.
+// storedService returns the service's stored job, or the zero value if there is none. For a pre_start step, it returns the job of the
+// service that owns the step.
 func (p *plan) storedService(s compose.Service) api.Job {
 	return p.stored[cmp.Or(s.Job.Labels[api.LabelPreStartOf], s.Job.Name)]
 }
@@ -140,26 +143,31 @@ func (p *plan) awaitedAs(name, condition string) bool {
 	return slices.ContainsFunc(p.Services, func(s compose.Service) bool { return slices.ContainsFunc(s.After, matches) })
 }
 
-// asksRegistry reports whether job gets what the registry has now under the name of its image, even if it has that name already.
+// asksRegistry reports whether the pull policy requires resolving the job's image in the registry even if the image name is unchanged.
 func (p *plan) asksRegistry(job api.Job) bool {
 	return p.opts.Pull == PullAlways || p.opts.Pull == PullAsWritten && job.Pull == "always"
 }
 
-// chooseImage lets s keep the image of its stored job if the name is the same, unless a separate pull has found a newer one or the
-// registry is to be asked. With --pull never, it keeps the nodes from pulling an image that is new to the job.
+// chooseImage sets the image digest and pull policy of the service's job. If the image name is unchanged, the job keeps its deployed
+// digest, unless a standalone pull found a newer one or the pull policy requires a registry lookup.
 func (p *plan) chooseImage(s *compose.Service) {
 	job := &s.Job
 	old, exists := p.stored[job.Name]
-	same := exists && old.Image == job.Image
-	if p.opts.Pull == PullNever && s.StepOf == "" && (!same || old.Pull == "never") { // else the flag alone would replace the tasks
+	sameName := exists && old.Image == job.Image
+
+	// Apply --pull never only if the image is new to the job or the job already has that policy. Otherwise the flag alone would change the
+	// job and replace its tasks.
+	if p.opts.Pull == PullNever && s.StepOf == "" && (!sameName || old.Pull == "never") {
 		job.Pull = "never"
 	}
 
-	if !same || p.asksRegistry(*job) {
+	if !sameName || p.asksRegistry(*job) {
 		return
 	}
 
 	job.Digest = old.Digest
+
+	// Prefer the digest from a standalone pull, if the job's image has not changed since that pull.
 	var note pulledNote
 	fromFiles := p.purpose == toDeploy || p.purpose == toPull
 	if fromFiles && p.notes.read(job.Name, &note) && note.JobID == old.ID && note.From == old.PinnedImage() {
@@ -167,16 +175,17 @@ func (p *plan) chooseImage(s *compose.Service) {
 	}
 }
 
-// recreates reports whether the tasks of s are replaced even if its job has not changed. It spares batch jobs, of which that would begin a
-// run. As with docker compose, --force-recreate spares the services that are deployed only since the named ones depend on them.
+// recreates reports whether the service's tasks must be replaced even if its job is unchanged, because of --force-recreate or a change to
+// the volumes in its volumes_from. Batch jobs are exempt, because replacing their tasks would start a run. As in docker compose,
+// --force-recreate does not affect services that are included only as dependencies.
 func (p *plan) recreates(s compose.Service) bool {
 	_, exists := p.stored[s.Job.Name]
 	named := len(p.named) == 0 || slices.Contains(p.named, s.Name)
 	return exists && s.Job.Type != api.BatchJob && (p.opts.Recreate && named || p.changesSharedVolumes(s.Job))
 }
 
-// changesSharedVolumes reports whether the plan may give other anonymous volumes to a job in the volumes_from of job. A running container
-// would not see them.
+// changesSharedVolumes reports whether the plan may change the anonymous volumes that the job inherits through volumes_from. A running
+// container would not see the new volumes.
 func (p *plan) changesSharedVolumes(job api.Job) bool {
 	return slices.ContainsFunc(p.Services, func(source compose.Service) bool {
 		if !slices.ContainsFunc(job.VolumesFrom(), func(from api.VolumeSource) bool { return from.Job == source.Job.Name }) {
@@ -187,11 +196,13 @@ func (p *plan) changesSharedVolumes(job api.Job) bool {
 		sameMounts := slices.EqualFunc(old.AnonymousVolumes(), source.Job.AnonymousVolumes(), func(a, b api.Volume) bool {
 			return a.Source == b.Source
 		})
+
+		// A different image may declare different VOLUME paths.
 		return !sameMounts || old.Image != source.Job.Image
 	})
 }
 
 func isStopped(j api.Job) bool { return j.Status != nil && j.Status.State == api.JobStopped }
 
-// isOver reports whether no task of j runs and none will start again by itself.
+// isOver reports whether the job has no running tasks and will not start any on its own.
 func isOver(j api.Job) bool { return j.Over() || j.Status != nil && j.Status.Over }

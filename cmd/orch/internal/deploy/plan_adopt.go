@@ -13,9 +13,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// findVolumes sets the Adopts of each service to its named volumes that exist on this machine but are unknown to the cluster:
-// volumes that are backed by a directory here and, if ask is set, volumes that the local Docker engine has, as from docker compose.
-func (pc *placer) findVolumes(ctx context.Context, c console.Client, ask bool) error {
+// findVolumes finds the named volumes that exist on this machine but are unknown to the cluster, and records them in each service's Adopts
+// field. These are volumes backed by a local directory and, if queryEngine is set, volumes that another program such as docker compose
+// created in the local Docker engine.
+func (pc *placer) findVolumes(ctx context.Context, c console.Client, queryEngine bool) error {
 	known, err := readVolumes(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot list volumes: %w", err)
@@ -27,7 +28,7 @@ func (pc *placer) findVolumes(ctx context.Context, c console.Client, ask bool) e
 
 	var local localVolumes
 	hasVolume := func(s compose.Service) bool { return slices.ContainsFunc(s.Job.Volumes, api.Volume.Named) }
-	if ask && slices.ContainsFunc(pc.plan.Services, hasVolume) {
+	if queryEngine && slices.ContainsFunc(pc.plan.Services, hasVolume) {
 		local, err = pc.engine.volumes(ctx)
 	}
 	if err != nil {
@@ -37,7 +38,7 @@ func (pc *placer) findVolumes(ctx context.Context, c console.Client, ask bool) e
 	for i := range pc.plan.Services {
 		s := &pc.plan.Services[i]
 
-		// An earlier cluster may have left newer data of its volumes on other nodes, so for these the auction decides.
+		// Do not adopt a volume left by an earlier orch cluster. Another node may have newer data, so the auction decides.
 		s.Adopts = slices.DeleteFunc(s.Adopts, func(v api.Volume) bool { return isKnown(v) || local.ofOrch[v.Source] })
 
 		for _, v := range s.Job.Volumes {
@@ -51,21 +52,21 @@ func (pc *placer) findVolumes(ctx context.Context, c console.Client, ask bool) e
 	return nil
 }
 
-// noteAdoption tells the user that s starts on this machine, if it has volumes here that the cluster is to adopt, and records that
-// the node has to allow host mounts for that. The service can move later, with the volumes.
+// noteAdoption tells the user that the service will start on the project's host, if the cluster is about to adopt its volumes there. It
+// also records that the node must allow host mounts. The service is not pinned, and can later move with its volumes.
 func (pc *placer) noteAdoption(s *compose.Service) {
 	if len(s.Adopts) == 0 {
 		return
 	}
 
 	names := strings.Join(output.Texts(s.Adopts, pathOf), ", ")
-	if slices.ContainsFunc(s.Adopts, func(v api.Volume) bool { return v.Directory() != "" }) { // it may have yet to be made
+	if slices.ContainsFunc(s.Adopts, func(v api.Volume) bool { return v.Directory() != "" }) { // the directory may not exist yet
 		pc.report.Notef("%s starts on %s: it mounts %s", s.Name, pc.site.host.Name, names)
 	} else {
 		pc.report.Notef("%s starts on %s, which has its data in the volume %s", s.Name, pc.site.host.Name, names)
 	}
 
-	if pc.opts.DryRun { // a dry run adopts nothing, so a constraint has to show the place
+	if pc.opts.DryRun { // a dry run adopts nothing, so use a constraint to show the same placement
 		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pc.site.host.ID))
 	}
 	pc.needs = append(pc.needs, api.AllowHostMounts)

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A planner fits a plan to the cluster, and refuses it if it would not work there.
+// A planner adapts a plan to the state of the cluster, and rejects a plan that would not work there.
 type planner struct {
 	plan     *plan
 	opts     *Options
@@ -28,8 +28,8 @@ type planner struct {
 	releases *releaseLog
 }
 
-// check fits the plan of a deploy to the cluster. The order matters, since each stage sees the mounts and constraints that the earlier
-// ones have added.
+// check completes, places and validates the jobs of a deploy against the cluster. The order matters, because each stage sees the mounts and
+// constraints added by earlier stages.
 func (pl *planner) check(ctx context.Context, c console.Client) error {
 	return inOrder(ctx, c,
 		// Complete the jobs with what the cluster has.
@@ -63,12 +63,14 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 	)
 }
 
-// checkRollback is check for the jobs of an earlier release, which are complete and placed already.
+// checkRollback validates the plan of a rollback. It needs fewer stages than a deploy, because the jobs of an earlier release are already
+// complete and placed.
 func (pl *planner) checkRollback(ctx context.Context, c console.Client) error {
 	return inOrder(ctx, c, pl.data.checkWriters, pl.checkPorts, pl.checkAllWrites, pl.data.checkPaths, pl.data.checkData)
 }
 
-// checkOneOff is check for a task that has no ports and no names.
+// checkOneOff places and validates the jobs of a one-off command. It needs fewer stages than a deploy, because a one-off task has no ports
+// or network names.
 func (pl *planner) checkOneOff(ctx context.Context, c console.Client) error {
 	if err := pl.files.checkOrigin(); err != nil {
 		return err
@@ -77,8 +79,8 @@ func (pl *planner) checkOneOff(ctx context.Context, c console.Client) error {
 		pl.placer.checkAllowances, pl.data.checkPaths)
 }
 
-// continueProject checks that the stored jobs are of this very project, waits for their migrations, and keeps those of their settings
-// that the files do not have.
+// continueProject reconciles the plan with earlier deploys. It verifies that the stored jobs come from the same project, waits for any
+// running migrations, and carries over settings that the Compose files do not specify.
 func (pl *planner) continueProject(ctx context.Context, c console.Client) error {
 	if err := pl.files.checkOrigin(); err != nil {
 		return err
@@ -87,7 +89,8 @@ func (pl *planner) continueProject(ctx context.Context, c console.Client) error 
 		return err
 	}
 
-	if name := pl.plan.Hidden(); name != "" && len(pl.plan.stored) == 0 { // too late for a project that runs already
+	// Warn only on the first deploy. After that, it is too late to choose another name.
+	if name := pl.plan.Hidden(); name != "" && len(pl.plan.stored) == 0 {
 		pl.report.Warnf("this project name hides internet hosts such as %s from all containers; choose another name with -p", name)
 	}
 	pl.keepCopies()
@@ -95,23 +98,26 @@ func (pl *planner) continueProject(ctx context.Context, c console.Client) error 
 	return nil
 }
 
-// keepMountOrder is the stage for [compose.Plan.KeepMountOrder]. It follows the last stage that adds mounts.
+// keepMountOrder wraps [compose.Plan.KeepMountOrder] as a stage. It must run after all stages that add mounts.
 func (pl *planner) keepMountOrder(context.Context, console.Client) error {
 	pl.plan.KeepMountOrder(pl.plan.stored)
 	return nil
 }
 
-// keepCopies lets each service for which the files name no number of copies keep those that it has, and says so.
+// keepCopies preserves the current number of volume copies for each service that does not set x-orch-copies, and tells the user.
 func (pl *planner) keepCopies() {
 	for i := range pl.plan.Services {
 		s := &pl.plan.Services[i]
-		asked := s.Job.FailoverAfter
-		// The API deletes copies if it gets a lower number, and a file that names none has not asked for that.
+		failoverAfter := s.Job.FailoverAfter
+
+		// Writing a lower number would delete copies, and omitting the setting is not a request to do that.
 		if s.NamesCopies || !jobspec.KeepCopies(&s.Job, pl.plan.stored[s.Job.Name]) {
 			continue
 		}
-		if time.Duration(asked) >= time.Minute { // the least that copies allow
-			s.Job.FailoverAfter = asked
+
+		// Keep the failover delay from the Compose file if it is at least a minute, the minimum for a job with copies.
+		if time.Duration(failoverAfter) >= time.Minute {
+			s.Job.FailoverAfter = failoverAfter
 		}
 		pl.report.Notef("%s keeps the copies of its data. To delete them, set x-orch-copies: 0", s.Name)
 	}
@@ -121,15 +127,18 @@ func (pl *planner) keepCopies() {
 // some services. It fails if a job changes the driver or options of an existing volume, asks for a port or a domain that is taken, or
 // needs more rights than the token has.
 func (pl *planner) checkWrites(ctx context.Context, c console.Client) error {
-	special := func(v api.Volume) bool { return v.Named() && (v.Driver != "" || len(v.Options) > 0) }
-	limited := notAdmin(ctx, c)
+	hasDriverConfig := func(v api.Volume) bool { return v.Named() && (v.Driver != "" || len(v.Options) > 0) }
+	limitedToken := notAdmin(ctx, c)
 	for _, s := range pl.plan.Services {
 		old := pl.plan.stored[s.Job.Name]
-		gains := slices.ContainsFunc(s.Job.Ports, func(p api.Port) bool { return p.Ingress() && !old.HasIngress(p.Published) })
-		gains = gains || !slices.Equal(s.Job.Spec().Domains, old.Domains)
-		gains = gains || len(s.Job.PostStart)+len(s.Job.PreStop) > 0 && old.Format() < api.FormatFive
-		gains = gains || s.Job.Priority != 0 && old.Priority == 0
-		if !limited && !gains && !slices.ContainsFunc(slices.Concat(s.Job.Volumes, old.Volumes), special) {
+
+		// The cluster may reject a new ingress port, changed domains, or the first use of hooks or priority, which older nodes do not
+		// support.
+		risky := slices.ContainsFunc(s.Job.Ports, func(p api.Port) bool { return p.Ingress() && !old.HasIngress(p.Published) })
+		risky = risky || !slices.Equal(s.Job.Spec().Domains, old.Domains)
+		risky = risky || len(s.Job.PostStart)+len(s.Job.PreStop) > 0 && old.Format() < api.FormatFive
+		risky = risky || s.Job.Priority != 0 && old.Priority == 0
+		if !limitedToken && !risky && !slices.ContainsFunc(slices.Concat(s.Job.Volumes, old.Volumes), hasDriverConfig) {
 			continue
 		}
 
@@ -140,6 +149,8 @@ func (pl *planner) checkWrites(ctx context.Context, c console.Client) error {
 	return nil
 }
 
+// checkWrite does a dry run of writing the job. It fails only on problems that the rest of the deploy cannot resolve, such as a port that
+// is taken, missing permissions, or a missing password secret.
 func (pl *planner) checkWrite(ctx context.Context, c console.Client, job api.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -151,8 +162,8 @@ func (pl *planner) checkWrite(ctx context.Context, c console.Client, job api.Job
 	return pl.checkPasswords(ctx, c, job) // any other error is reported when the job is written
 }
 
-// refusesDomains reports whether err, of a dry run of job, is about its domains. Other secrets than certificates may be missing still,
-// since deploy makes them later.
+// refusesDomains reports whether the error from a dry run of the job should be attributed to its domains. A missing secret counts only if
+// the job mounts no secrets, because mounted secrets may not exist until later in the deploy.
 func refusesDomains(job api.Job, err error) bool {
 	switch api.CodeOf(err) {
 	case api.DomainTaken, api.BadRequest, api.Invalid:
@@ -163,7 +174,7 @@ func refusesDomains(job api.Job, err error) bool {
 	return false
 }
 
-// notAdmin reports whether the token of c has a role below admin.
+// notAdmin reports whether the client's token is known to lack the admin role.
 func notAdmin(ctx context.Context, c console.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -171,8 +182,8 @@ func notAdmin(ctx context.Context, c console.Client) bool {
 	return api.CodeOf(err) == api.Forbidden
 }
 
-// checkExternalSecrets fails if the deploy would wait for a service that mounts a secret which the cluster lacks. Otherwise the secret can
-// be created later, so it only warns.
+// checkExternalSecrets looks for external secrets that services mount but that do not exist in the cluster. It fails if the deploy would
+// wait for such a service to start. Otherwise it only warns, because the secret can be created later.
 func (pl *planner) checkExternalSecrets(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -195,12 +206,13 @@ func (pl *planner) checkExternalSecrets(ctx context.Context, c console.Client) e
 	return nil
 }
 
-// startsAtOnce reports whether job gets tasks as soon as it is written.
+// startsAtOnce reports whether the job starts tasks as soon as it is written.
 func startsAtOnce(job api.Job) bool {
 	return job.Schedule == "" && (job.Replicas > 0 || job.Type == api.GlobalJob)
 }
 
-// checkPasswords returns an error if the option auth of a domain of job names a secret that neither the file nor the cluster has.
+// checkPasswords returns an error if the auth option of any of the job's domains refers to a secret that exists neither in the Compose
+// files nor in the cluster.
 func (pl *planner) checkPasswords(ctx context.Context, c console.Client, job api.Job) error {
 	for _, domain := range job.Domains {
 		if domain.Auth == "" || slices.ContainsFunc(pl.plan.Values, func(v compose.Value) bool { return v.Name == domain.Auth }) {
@@ -213,11 +225,12 @@ func (pl *planner) checkPasswords(ctx context.Context, c console.Client, job api
 	return nil
 }
 
-// checkAllWrites fails if the cluster would refuse one of the jobs. Unlike a deploy, a rollback prepares nothing that could change that.
+// checkAllWrites does a dry run of every job in a rollback and fails on any error. Unlike a deploy, a rollback uploads nothing, so no error
+// would be resolved before the real write.
 func (pl *planner) checkAllWrites(ctx context.Context, c console.Client) error {
 	for _, job := range pl.plan.Jobs() {
-		asking, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-		_, err := pl.plan.ports.plan(asking, c, job, pl.plan.writeOptions(job))
+		requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+		_, err := pl.plan.ports.plan(requestCtx, c, job, pl.plan.writeOptions(job))
 		cancel()
 		if err != nil {
 			return fmt.Errorf("cannot roll back %s (nothing was changed): %w", job.Name, err)

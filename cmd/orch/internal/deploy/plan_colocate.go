@@ -13,13 +13,13 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// placement returns a planner of placements that works on the plan, with what is known of the cluster so far.
+// placement returns a [placement.Planner] that modifies this plan, based on the cluster state read so far.
 func (p *plan) placement() *placement.Planner {
 	local := p.hasNodeDir() || isLocal(p.site.host)
 	return &placement.Planner{Plan: &p.Plan, All: p.allServices, Jobs: p.stored, Self: p.site.host, Local: local, DryRun: p.opts.DryRun}
 }
 
-// accept prints what p has decided, and records what site.host has to allow for that.
+// accept prints the placement planner's notes, and records the permissions that its decisions require on the project's host.
 func (pc *placer) accept(p *placement.Planner) {
 	pc.report.All(p.Notes)
 	pc.needs = append(pc.needs, p.Needs...)
@@ -59,8 +59,8 @@ func (pc *placer) placeMonitoring(ctx context.Context, c console.Client) (err er
 	return nil
 }
 
-// colocate makes sure that services which share a volume start on one machine. It records in plan.newVolumes the volumes that have
-// to be created for that before any service starts.
+// colocate makes sure that services that share a volume start on the same machine. Volumes that must be created in advance to achieve this
+// are recorded in plan.newVolumes.
 func (pc *placer) colocate(ctx context.Context, c console.Client) (err error) {
 	p := pc.plan.placement()
 	groups := p.GroupsWithVolumes()
@@ -68,16 +68,16 @@ func (pc *placer) colocate(ctx context.Context, c console.Client) (err error) {
 		return nil
 	}
 
-	reading, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	readCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
 	var cluster placement.Cluster
-	cluster.Nodes, err = c.Nodes(reading)
+	cluster.Nodes, err = c.Nodes(readCtx)
 	if err != nil {
 		return fmt.Errorf("cannot determine where services that share a volume can run: %w", err)
 	}
 
-	cluster.Volumes, err = readVolumes(reading, c)
+	cluster.Volumes, err = readVolumes(readCtx, c)
 	if err != nil {
 		return fmt.Errorf("cannot list volumes: %w", err)
 	}
@@ -112,7 +112,8 @@ func readVolumes(ctx context.Context, c console.Client) (records []api.VolumeCop
 	return records, err
 }
 
-// localByNetwork returns why s must run on this machine if it shares a network namespace with a service that must, and otherwise "".
+// localByNetwork checks whether the service shares a network namespace with another service that mounts paths on the project's host. If so,
+// both must run there, and it returns the reason as text for the user. Otherwise it returns "".
 func (pc *placer) localByNetwork(s *compose.Service) string {
 	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
 	for i := range pc.plan.Services {
@@ -123,14 +124,14 @@ func (pc *placer) localByNetwork(s *compose.Service) string {
 	return ""
 }
 
-// findNetworkOwners resolves network_mode: container:NAME where the container belongs to another project. The container's name is an
-// alias of its service, so the job's network mode is set to the job with that alias. If there is none yet, it warns.
+// findNetworkOwners resolves "network_mode: container:NAME" for containers outside this deploy. A container name is an alias of its
+// service, so the network mode is rewritten to refer to the job with that alias. It warns if no such job exists yet.
 func (pc *placer) findNetworkOwners(ctx context.Context, c console.Client) error {
 	var services []api.NamedService
 	for i := range pc.plan.Services {
 		s := &pc.plan.Services[i]
 		name := s.Job.NetworkOf()
-		is := func(o api.NamedService) bool { return o.Job == name }
+		hasJobName := func(o api.NamedService) bool { return o.Job == name }
 		if name == "" || pc.plan.Has(name) {
 			continue
 		}
@@ -145,18 +146,19 @@ func (pc *placer) findNetworkOwners(ctx context.Context, c console.Client) error
 			}
 		}
 
-		if slices.ContainsFunc(services, is) {
+		// A job name needs no rewriting.
+		if slices.ContainsFunc(services, hasJobName) {
 			continue
 		}
 
-		at := slices.IndexFunc(services, func(o api.NamedService) bool {
+		owner := slices.IndexFunc(services, func(o api.NamedService) bool {
 			return slices.ContainsFunc(o.Aliases, func(alias string) bool { return strings.EqualFold(alias, name) })
 		})
-		if at < 0 {
+		if owner < 0 {
 			pc.report.Warnf("%s will not start until job %s exists, because it uses that job's network", s.Name, name)
 			continue
 		}
-		s.Job.NetworkMode = "job:" + services[at].Job
+		s.Job.NetworkMode = "job:" + services[owner].Job
 	}
 	return nil
 }
@@ -173,6 +175,7 @@ func (pc *placer) placeProxies(ctx context.Context, c console.Client) error {
 			}
 		}
 
+		// Skip a service that discovers nothing, and a group that already has common constraints.
 		if len(group) == 1 || sameConstraints(group) {
 			continue
 		}
@@ -190,8 +193,8 @@ func (pc *placer) placeProxies(ctx context.Context, c console.Client) error {
 		}
 
 		for _, s := range group {
-			if at := placement.OnNode(node.ID); !slices.Contains(s.Job.Constraints, at) {
-				s.Job.Constraints = append(s.Job.Constraints, at)
+			if pin := placement.OnNode(node.ID); !slices.Contains(s.Job.Constraints, pin) {
+				s.Job.Constraints = append(s.Job.Constraints, pin)
 			}
 		}
 
@@ -205,27 +208,29 @@ func (pc *placer) placeProxies(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// sameConstraints reports whether all services in group have constraints, and the same ones.
+// sameConstraints reports whether all services in the group have the same, non-empty constraints.
 func sameConstraints(group []*compose.Service) bool {
 	first := group[0].Job.Constraints
 	return len(first) > 0 && !slices.ContainsFunc(group, func(s *compose.Service) bool { return !slices.Equal(s.Job.Constraints, first) })
 }
 
-// commonNode returns the node on which all services in group can run together. That is the node to which a constraint or a volume
-// ties some of them or, for new services, a ready node that allows them all, preferably the one that answers. It returns the zero
-// Node if a service runs already without being tied to a node, has other constraints, or if they are tied to different nodes.
+// commonNode returns a node on which all services in the group can run together. If a constraint or a volume ties any of them to a node,
+// that node is used. Otherwise it picks a ready node that grants the required permissions, preferring the connected node.
+//
+// It returns the zero Node if the services are tied to different nodes, or if an unpinned service is already deployed or has other
+// constraints.
 func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*compose.Service) (node api.Node, err error) {
-	var bound, needs []string
+	var tiedNodes, needs []string
 	for _, s := range group {
-		old, known := pc.plan.stored[s.Job.Name]
-		all := slices.Concat(s.Job.Constraints, old.Constraints)
-		if id := placement.NodeOf(all); id != "" {
-			bound = append(bound, string(id))
-		} else if known || len(all) > 0 {
+		old, deployed := pc.plan.stored[s.Job.Name]
+		constraints := slices.Concat(s.Job.Constraints, old.Constraints)
+		if id := placement.NodeOf(constraints); id != "" {
+			tiedNodes = append(tiedNodes, string(id))
+		} else if deployed || len(constraints) > 0 {
 			return node, nil
 		}
 		if len(s.Adopts) > 0 {
-			bound = append(bound, string(pc.site.host.ID))
+			tiedNodes = append(tiedNodes, string(pc.site.host.ID))
 		}
 		needs = append(needs, s.Job.Access().Needs()...)
 	}
@@ -237,13 +242,14 @@ func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*com
 		return node, err
 	}
 
+	// An existing volume ties its service to the node with the primary.
 	for _, v := range volumes {
 		if v.Used && slices.ContainsFunc(group, func(s *compose.Service) bool {
-			return slices.ContainsFunc(s.Job.Volumes, func(of api.Volume) bool {
-				return of.Named() && !of.Anywhere() && of.Source == v.Name
+			return slices.ContainsFunc(s.Job.Volumes, func(mount api.Volume) bool {
+				return mount.Named() && !mount.Anywhere() && mount.Source == v.Name
 			})
 		}) {
-			bound = append(bound, string(v.Node))
+			tiedNodes = append(tiedNodes, string(v.Node))
 		}
 	}
 
@@ -254,8 +260,10 @@ func (pc *placer) commonNode(ctx context.Context, c console.Client, group []*com
 
 	for _, n := range nodes {
 		fits := n.Status == api.NodeReady && api.Lacks(needs, n.Allow) == ""
-		if len(bound) > 0 {
-			fits = !slices.ContainsFunc(bound, func(id string) bool { return id != string(n.ID) })
+
+		// If any service is tied to a node, all ties must point to this node.
+		if len(tiedNodes) > 0 {
+			fits = !slices.ContainsFunc(tiedNodes, func(id string) bool { return id != string(n.ID) })
 		}
 		if fits && (node.ID == "" || n.Self) {
 			node = n

@@ -20,7 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 )
 
-// A dataChecker refuses a plan with which a service would start without its data, or write to it together with another program.
+// A dataChecker rejects a plan if a service would start without its data, or would write to the data at the same time as another program.
 type dataChecker struct {
 	plan   *plan
 	opts   *Options
@@ -29,18 +29,18 @@ type dataChecker struct {
 	report output.Reporter
 }
 
-// checkData says what the deployment would do to data, and fails if a service would start on other data than its newest.
+// checkData reports how the deploy would affect stored data. It fails if a service would start without its newest data.
 func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 	var writes []preview.Write
 	for _, s := range dc.plan.Services {
-		if len(s.Adopts) > 0 { // the cluster does not know yet that these volumes will be here
+		if len(s.Adopts) > 0 { // the cluster does not know yet that these volumes are on the project's host
 			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), placement.OnNode(dc.site.host.ID))
 		}
 		writes = append(writes, preview.Write{Job: s.Job, Old: dc.plan.stored[s.Job.Name], NamesCopies: s.NamesCopies})
 	}
 	err := preview.Check(ctx, dc.report, c, preview.Flags{DryRun: dc.opts.DryRun, WithoutData: dc.opts.WithoutData}, writes...)
 
-	// Only on the host itself can the directories beside a mount be seen.
+	// The next check reads the local file system, so it works only when deploying from the project's host.
 	isOnHost := !dc.site.remote && dc.site.host.ID == dc.site.self.ID
 	if err == nil && !dc.opts.WithoutData && isOnHost {
 		err = dc.checkStandIns()
@@ -51,8 +51,8 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// checkStandIns fails if a service would begin to use a directory of this machine that only stands in for a replica. The cluster
-// cannot know that if the project has got another path and another name.
+// checkStandIns fails if a service would start using a local directory that is only an empty placeholder, because this host has a copy of
+// the volume and not the primary. The cluster cannot detect this if the project has been both moved and renamed.
 func (dc *dataChecker) checkStandIns() error {
 	for _, s := range dc.plan.Services {
 		var dirs []string
@@ -71,7 +71,7 @@ func (dc *dataChecker) checkStandIns() error {
 	return nil
 }
 
-// isStandIn reports whether dir is empty, and a replica lies beside it.
+// isStandIn reports whether the directory is the placeholder of a volume copy: it is empty, and the copy is stored next to it.
 func isStandIn(dir string) bool {
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
 		return false
@@ -81,20 +81,23 @@ func isStandIn(dir string) bool {
 	return err == nil
 }
 
-// The cluster forgets a project that is removed, while its directories stay. So before a new service starts with an empty directory,
-// deploy looks for its data: at the same path of the other nodes, and in the node directory that the project last had from this machine.
+// When a project is removed, the cluster forgets it, but its directories remain. Before a new service starts with an empty directory, the
+// deploy therefore looks for earlier data in two places: at the same path on the other nodes, and in the node directory used by the last
+// deploy from this machine.
 
-// A placeNote says which node directory a project has had. Unlike other notes, it has the name of the project.
+// A placeNote records the node directory of a project's last deploy. Unlike other notes, it is stored by project name, not job name.
 type placeNote struct {
 	NodeDir compose.NodeDir `json:"node_directory"`
 }
 
 func (placeNote) kind() string { return "placed" }
 
-// checkElsewhere fails if p, which is empty or missing and new to its service, has files in another place of the project.
-func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, p hostPath) error {
-	// Data can be left behind only at a writable path of a node directory. If the job is stored, hostPath.refusal has decided.
-	if !dc.plan.hasNodeDir() || dc.opts.WithoutData || p.before != "" || p.readOnly || p.original == "" {
+// checkElsewhere keeps a service from starting with an empty directory while its data is somewhere else. Given a newly mounted path that is
+// empty or missing, it fails if the corresponding path has files on another node or in the project's previous node directory.
+func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, mount hostPath) error {
+	// Only a writable path in a node directory can have earlier data. If the stored job already has a mount at this target,
+	// hostPath.refusal has checked it.
+	if !dc.plan.hasNodeDir() || dc.opts.WithoutData || mount.before != "" || mount.readOnly || mount.original == "" {
 		return nil
 	}
 
@@ -102,23 +105,25 @@ func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, p h
 	defer cancel()
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot look for the data of %s: %w", p.service, err)
+		return fmt.Errorf("cannot look for the data of %s: %w", mount.service, err)
 	}
 
-	rel, _ := filepath.Rel(dc.plan.NodeDir.Dir, p.path) // both are absolute
+	rel, _ := filepath.Rel(dc.plan.NodeDir.Dir, mount.path) // both are absolute
 	places := dc.otherPlaces(nodes)
 	found := make([]api.PathContent, len(places))
 	var group errgroup.Group
 	group.SetLimit(maxParallelQueries)
 	for i, place := range places {
 		group.Go(func() error {
-			there := hostPath{node: place.node, path: path.Join(place.dir, rel)}
-			found[i], _ = askPath(ctx, c, there, false) // a node that cannot say must not hold up each new service
+			candidate := hostPath{node: place.node, path: path.Join(place.dir, rel)}
+			found[i], _ = askPath(ctx, c, candidate, false) // ignore errors, so that one failing node does not block every new service
 			return nil
 		})
 	}
 
 	_ = group.Wait() // the goroutines return no errors
+
+	// PathDirectory means a directory that is not empty.
 	i := slices.Index(found, api.PathDirectory)
 	if i < 0 {
 		return nil
@@ -127,17 +132,18 @@ func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, p h
 	name, dir := places[i].node.Name, places[i].dir
 	return preview.OtherData(
 		fmt.Sprintf("%s would start with an empty %s on %s, while %s on %s has files",
-			p.service, p.path, p.node.Name, path.Join(dir, rel), name),
+			mount.service, mount.path, mount.node.Name, path.Join(dir, rel), name),
 		fmt.Sprintf("to use those files, add --node-directory %s:%s", name, dir))
 }
 
-// A place is a node directory, with its node.
+// A place is a project directory on a specific node.
 type place struct {
 	node api.Node
 	dir  string
 }
 
-// otherPlaces returns where on nodes the project may have been before, the likeliest place first.
+// otherPlaces returns the locations where the project may have left data. The node directory of the last deploy comes first, followed by
+// the current directory on every other node. Only live nodes that allow host mounts are considered.
 func (dc *dataChecker) otherPlaces(nodes []api.Node) (places []place) {
 	var last placeNote
 	dc.notes.read(dc.plan.Project, &last)

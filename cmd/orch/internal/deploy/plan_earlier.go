@@ -17,8 +17,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// awaitEarlier waits, up to timeout for each, until the migrations have ended that earlier deploys have left running: steps of pre_start,
-// and services whose end others wait for. How they end does not matter, since each deploy runs its own. It then rereads the jobs.
+// awaitEarlier waits for migrations that earlier deploys left running, and reloads the jobs if it had to wait. A migration is a pre_start
+// step, or a service that must complete before another starts. The timeout applies to each migration separately. A failed migration is not
+// an error, because every deploy runs its own.
 func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout time.Duration) error {
 	if pl.opts.DryRun {
 		return nil
@@ -54,15 +55,16 @@ func (pl *planner) awaitEarlier(ctx context.Context, c console.Client, timeout t
 	return pl.plan.readJobs(ctx, c)
 }
 
-// awaitedJobs returns the jobs that are awaited in the release which they have now. The files cannot tell, since they may have changed.
+// awaitedJobs returns the deployed jobs that act as migrations, meaning that another service waits for them to complete. It consults the
+// release that each job currently runs, because the Compose files may have changed since.
 func (pl *planner) awaitedJobs(ctx context.Context, c console.Client) (map[string]bool, error) {
 	awaited := map[string]bool{}
 	if !pl.releases.isRecording() || len(pl.plan.stored) == 0 {
 		return awaited, nil
 	}
 
-	all, err := Releases(ctx, c, pl.plan.Project, api.ReleaseQuery{})
-	for _, r := range all {
+	releases, err := Releases(ctx, c, pl.plan.Project, api.ReleaseQuery{})
+	for _, r := range releases {
 		for _, s := range r.Services {
 			if s.Active && isAwaited(r, s) {
 				awaited[s.Service.Job] = true
@@ -72,7 +74,7 @@ func (pl *planner) awaitedJobs(ctx context.Context, c console.Client) (map[strin
 	return awaited, err
 }
 
-// isAwaited reports whether a service of r waits for the end of s.
+// isAwaited reports whether any service in the release waits for the given service to complete.
 func isAwaited(r api.ProjectRelease, s api.ReleasedService) bool {
 	return slices.ContainsFunc(r.Services, func(o api.ReleasedService) bool { return o.Service.DependsOn[s.Service.Name] == compose.Ended })
 }
@@ -80,7 +82,7 @@ func isAwaited(r api.ProjectRelease, s api.ReleasedService) bool {
 // awaitCurrentRuns waits until the running tasks of the named job have exited, and calls announce if there are any. It does not wait
 // for their restarts, since a failing migration restarts forever.
 func (r stepRunner) awaitCurrentRuns(ctx context.Context, name string, announce func()) error {
-	var first []api.Task
+	var initial []api.Task
 	err := r.waiter.Poll(ctx, func(ctx context.Context) (bool, error) {
 		tasks, err := r.waiter.Service.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
@@ -91,13 +93,14 @@ func (r stepRunner) awaitCurrentRuns(ctx context.Context, name string, announce 
 			awaitsRestart := t.State == api.Starting && t.ExitCode != nil
 			return !t.MayRun() || awaitsRestart
 		})
-		if first == nil && len(tasks) > 0 {
-			first = tasks
+		if initial == nil && len(tasks) > 0 {
+			initial = tasks
 			announce()
 		}
 
+		// Wait only for the executions seen first. A different attempt or restart count means that the task has exited since.
 		stillRuns := func(t api.Task) bool {
-			return slices.ContainsFunc(first, func(f api.Task) bool { return f.Attempt == t.Attempt && f.Restarts == t.Restarts })
+			return slices.ContainsFunc(initial, func(f api.Task) bool { return f.Attempt == t.Attempt && f.Restarts == t.Restarts })
 		}
 		return !slices.ContainsFunc(tasks, stillRuns), nil
 	})
@@ -107,8 +110,9 @@ func (r stepRunner) awaitCurrentRuns(ctx context.Context, name string, announce 
 	return nil
 }
 
-// AwaitPreStart waits until the named jobs may be started. A service that is down must not start while a step of its pre_start runs,
-// since both may write to its data. So it waits for such steps, and for the deploy that runs them, which may begin another one.
+// AwaitPreStart waits until it is safe to start the named jobs. A stopped service must not start while one of its pre_start steps is
+// running, because both may write to the same data. AwaitPreStart first waits for any deploy in progress, which may start further steps,
+// and then for the steps themselves.
 func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []string, timeout time.Duration) error {
 	runner := newStepRunner(d.Observer, c, timeout)
 	steps, err := stepsOfStopped(ctx, c, names)
@@ -121,6 +125,8 @@ func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []s
 			return err
 		}
 	}
+
+	// The deploy may have added or removed steps in the meantime.
 	steps, err = stepsOfStopped(ctx, c, names)
 	if err != nil {
 		return err
@@ -134,8 +140,8 @@ func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []s
 	return nil
 }
 
-// stepsOfStopped returns the stored steps of pre_start that belong to one of the named jobs, if that is stopped. A deploy does not stop
-// a batch job between its runs, so such a job counts too.
+// stepsOfStopped returns the stored pre_start steps of each named job that is stopped. Batch jobs are always included, because a deploy
+// runs their steps without stopping them if they are between runs.
 func stepsOfStopped(ctx context.Context, c console.Client, names []string) (steps []api.Job, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -182,9 +188,10 @@ func (r stepRunner) awaitDeploy(ctx context.Context, c console.Client, project s
 	return err
 }
 
-// awaitEarlier waits for the end of a stored step, and calls announce if it has not ended yet. It fails only if the step may still run.
+// awaitEarlier waits for a step from an earlier deploy to finish, and calls announce first if it has to wait. It returns an error only if
+// the step may still be running, not if the step failed.
 func (r stepRunner) awaitEarlier(ctx context.Context, step api.Job, announce func()) error {
-	if step.Attended || r.hasEnded(ctx, step) { // an attended one only fetches an image
+	if step.Attended || r.hasEnded(ctx, step) { // an attended step only pulls an image
 		return nil
 	}
 

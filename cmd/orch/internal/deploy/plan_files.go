@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A projectFiles reads the Compose files, and makes the plan of them.
+// A projectFiles reads the Compose files and builds a plan from them.
 type projectFiles struct {
 	plan   *plan
 	opts   *Options
@@ -28,7 +28,8 @@ type projectFiles struct {
 	project *compose.Project // nil until the files are read
 }
 
-// readToDeploy makes the plan, and reports the faults of the files. See [Request] for the arguments.
+// readToDeploy loads the Compose files, builds the plan, and prints any warnings and errors about the files. The arguments are described in
+// [Request].
 func (pf *projectFiles) readToDeploy(ctx context.Context, policyOrService, usageHint string) error {
 	if err := pf.load(ctx, policyOrService); err != nil {
 		return &exit.UsageError{Text: "cannot deploy: " + err.Error(), Hint: cmp.Or(usageHint, "nothing was changed")}
@@ -44,7 +45,8 @@ func (pf *projectFiles) readToDeploy(ctx context.Context, policyOrService, usage
 	return pf.overrideCanaries()
 }
 
-// readFor is readToDeploy for an operation that starts no service, and that verb names. Only the faults below keys of a service count.
+// readFor loads the Compose files for an operation that starts no services, such as a build. The verb names the operation in error
+// messages. Findings are ignored unless they concern one of the given service keys, such as "image".
 func (pf *projectFiles) readFor(ctx context.Context, verb string, keys ...string) error {
 	if err := pf.load(ctx, ""); err != nil {
 		return exit.Usagef("cannot %s: %s", verb, err)
@@ -56,7 +58,7 @@ func (pf *projectFiles) readFor(ctx context.Context, verb string, keys ...string
 	return pf.reportFaults("used")
 }
 
-// load reads the project, applies the options that override its files, and makes the plan.
+// load reads the Compose project, applies the options that override its files, and builds the plan.
 func (pf *projectFiles) load(ctx context.Context, policyOrService string) (err error) {
 	if _, err := compose.ParseNodeDir(pf.source.NodeDir); err != nil {
 		return fmt.Errorf("--node-directory: %w", err)
@@ -66,6 +68,7 @@ func (pf *projectFiles) load(ctx context.Context, policyOrService string) (err e
 		return err
 	}
 
+	// In "--pull never", the word is a pull policy unless the project has a service with that name.
 	if policyOrService != "" && !slices.Contains(pf.project.ServiceNames(), policyOrService) {
 		pf.opts.Pull = PullPolicy(policyOrService)
 		pf.plan.named = slices.DeleteFunc(slices.Clone(pf.plan.named), func(name string) bool { return name == policyOrService })
@@ -99,10 +102,11 @@ func (pf *projectFiles) overrideCanaries() error {
 	return nil
 }
 
-// makePlan sets the plan to those services of pf.project that the command is about.
+// makePlan builds the plan for the selected services from the Compose files alone, without consulting the cluster.
 func (pf *projectFiles) makePlan() error { return pf.makePlanFor(compose.Deployed{}) }
 
-// makePlanFor is makePlan with what the cluster knows about the project.
+// makePlanFor builds the plan from the Compose files, taking the project's deployed state into account. If the user named services, the
+// plan is limited to those services and, unless --no-deps is set, their dependencies.
 func (pf *projectFiles) makePlanFor(deployed compose.Deployed) error {
 	pf.plan.Plan = compose.MakeFor(pf.project, deployed)
 	pf.plan.dir = pf.project.WorkingDir
@@ -129,24 +133,26 @@ func (pf *projectFiles) makePlanFor(deployed compose.Deployed) error {
 	return nil
 }
 
-// reportFaults prints the warnings and errors about the files. If there are errors, it fails: the project cannot be what done says.
-func (pf *projectFiles) reportFaults(done string) error {
+// reportFaults prints the warnings and errors about the Compose files, and fails if there are errors. The action, such as "deployed",
+// completes the message "PROJECT cannot be ...".
+func (pf *projectFiles) reportFaults(action string) error {
 	for _, text := range pf.project.Warnings {
 		pf.report.Warnf("%s", text)
 	}
-	return pf.reportFindings(done)
+	return pf.reportFindings(action)
 }
 
-// reportFindings is reportFaults for the findings of the plan alone.
-func (pf *projectFiles) reportFindings(done string) error {
+// reportFindings prints the warnings and errors found while building the plan, and fails if there are errors. The action, such as
+// "deployed", completes the message "PROJECT cannot be ...".
+func (pf *projectFiles) reportFindings(action string) error {
 	for _, f := range pf.plan.Warnings(enforcesSELinux()) {
 		pf.report.Warnf("%s", f)
 	}
 	for _, f := range pf.plan.Refused() {
 		pf.report.Errorf("%s", f)
 	}
-	if bad := len(pf.plan.Refused()); bad > 0 {
-		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be %s: %s", pf.plan.Project, done, output.Count(bad, "error")),
+	if count := len(pf.plan.Refused()); count > 0 {
+		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be %s: %s", pf.plan.Project, action, output.Count(count, "error")),
 			Hint: "nothing was changed"}
 	}
 	return nil

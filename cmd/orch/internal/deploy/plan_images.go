@@ -10,16 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// With --no-build, docker compose runs the image that this machine has built before. So does a deploy, if a separate build has left a
-// note of it.
+// With --no-build, docker compose runs the image that was last built on this machine. A deploy does the same if a standalone build has
+// recorded the image in a note.
 
-// A prebuiltImage is an image that a separate build has made for a service, and that still has its name on this machine.
+// A prebuiltImage is an image from a standalone build that is still tagged on this machine.
 type prebuiltImage struct {
-	service compose.Service // only with the names of the service, its job and the image
+	service compose.Service // only the service, job and image names are set
 	note    builtNote
 }
 
-// findPrebuilt sets plan.prebuilt, and gives each of these images to its service in pf.project.
+// findPrebuilt finds the local images from earlier standalone builds when deploying with --no-build. It assigns each image to its service
+// and records it in plan.prebuilt.
 func (pf *projectFiles) findPrebuilt(ctx context.Context) {
 	if !pf.source.NoBuild || pf.opts.Pull == PullAlways {
 		return
@@ -37,8 +38,8 @@ func (pf *projectFiles) findPrebuilt(ctx context.Context) {
 	}
 }
 
-// checkPrebuilt leaves in plan.prebuilt the images that the plan needs and that can be sent. For the others, it warns that the nodes ask
-// the registry, or fails if the files name no image that one could have.
+// checkPrebuilt reduces plan.prebuilt to the local images that the plan uses and that can be uploaded. Uploading to a remote node requires
+// an admin token. Without one, the nodes pull from the registry instead, and it is an error if a service has no image name to pull.
 func (pl *planner) checkPrebuilt(ctx context.Context, c console.Client) error {
 	pl.plan.prebuilt = slices.DeleteFunc(pl.plan.prebuilt, func(p prebuiltImage) bool {
 		return !slices.ContainsFunc(pl.plan.Services, func(s compose.Service) bool { return s.Job.Image == p.service.Job.Image })
@@ -48,6 +49,7 @@ func (pl *planner) checkPrebuilt(ctx context.Context, c console.Client) error {
 	}
 
 	for _, p := range pl.plan.prebuilt {
+		// The image is named after the job if the Compose file does not name it.
 		if p.service.Job.Image == p.service.Job.Name {
 			return pl.adminRequiredError(p.service.Name)
 		}
@@ -59,7 +61,7 @@ func (pl *planner) checkPrebuilt(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// checkUpload fails if an image is built on this machine and has to be uploaded to a node, but the token is not that of an admin.
+// checkUpload fails if a locally built image must be uploaded to a remote node and the client has no admin token.
 func (pl *planner) checkUpload(ctx context.Context, c console.Client) error {
 	builds := pl.plan.Builds()
 	if len(builds) == 0 || !pl.site.remote || !notAdmin(ctx, c) {
@@ -68,7 +70,7 @@ func (pl *planner) checkUpload(ctx context.Context, c console.Client) error {
 	return pl.adminRequiredError(builds[0].Name)
 }
 
-// adminRequiredError returns the error for a token that may not send the image of that service.
+// adminRequiredError returns an error explaining that uploading the service's image requires an admin token.
 func (pl *planner) adminRequiredError(service string) error {
 	return api.Errorf(api.Forbidden,
 		"%s cannot be deployed (nothing was changed): the image of %s is built locally, and uploading it to %s requires an admin token",

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
 
-// noteFormerAuthPorts sets [api.LabelFormerAuthPorts] for each login service whose port changes in the plan's domains. The label stays in
-// later deploys, so that these find the service unchanged.
+// noteFormerAuthPorts records the ports of each login (forward-auth) service that domains used before but no longer use, in the label
+// [api.LabelFormerAuthPorts]. Later deploys carry the label over, so that the service does not appear changed.
 func (pl *planner) noteFormerAuthPorts() {
 	before := jobspec.LoginUses(pl.plan.storedJobs())
 	after := jobspec.LoginUses(pl.plan.jobsAfter())
@@ -28,6 +28,7 @@ func (pl *planner) noteFormerAuthPorts() {
 	}
 }
 
+// authPorts returns the ports on which domains contact the named login service.
 func authPorts(uses []jobspec.LoginUse, login string) (ports []string) {
 	for _, use := range uses {
 		if use.Login == login {
@@ -37,17 +38,17 @@ func authPorts(uses []jobspec.LoginUse, login string) (ports []string) {
 	return ports
 }
 
-// warnOfAccess warns of the paths that the plan opens, and of those that it locks. It does so before the first write, since the command may
-// be interrupted afterwards.
+// warnOfAccess warns about URL paths that lose their access protection in this deploy, and about paths that will reject all requests
+// because their login service is missing. It runs before the first write, because the command may be interrupted later.
 func (pl *planner) warnOfAccess() {
 	orphans := pl.plan.orphans()
-	after := slices.DeleteFunc(pl.plan.jobsAfter(), func(j api.Job) bool { return pl.opts.Prune && slices.Contains(orphans, j.Name) })
-	after = append(after, pl.plan.others...)
-	for _, lost := range jobview.LostGuards(slices.Concat(pl.plan.storedJobs(), pl.plan.others), after) {
+	jobsAfter := slices.DeleteFunc(pl.plan.jobsAfter(), func(j api.Job) bool { return pl.opts.Prune && slices.Contains(orphans, j.Name) })
+	jobsAfter = append(jobsAfter, pl.plan.others...)
+	for _, lost := range jobview.LostGuards(slices.Concat(pl.plan.storedJobs(), pl.plan.others), jobsAfter) {
 		pl.report.Warnf("with this deploy, %s is no longer protected by %s", lost.Path, lost.Guards)
 	}
 
-	uses := jobspec.LoginUses(after)
+	uses := jobspec.LoginUses(jobsAfter)
 	for _, job := range pl.plan.Jobs() {
 		for _, domain := range job.Domains {
 			hasLogin := slices.ContainsFunc(uses, func(u jobspec.LoginUse) bool { return u.Job == job.Name && u.Domain == domain })

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// keepMounts makes the plan again with what the cluster knows about the project, so that no mount becomes a copy. It has to follow the
-// first readJobs directly, since it drops other changes to the plan.
+// keepMounts rebuilds the plan using the project's deployed state, so that an existing bind mount is not replaced by an uploaded copy of
+// the files. It must be called directly after the first readJobs, because it discards other changes to the plan.
 func (pf *projectFiles) keepMounts(ctx context.Context, c console.Client) error {
 	deployed, err := pf.readDeployed(ctx, c)
 	if err != nil {
@@ -22,23 +22,25 @@ func (pf *projectFiles) keepMounts(ctx context.Context, c console.Client) error 
 		return nil
 	}
 
-	before := pf.plan.Plan
+	oldPlan := pf.plan.Plan
 	if err := pf.makePlanFor(deployed); err != nil {
 		return err
 	}
 	for i := range pf.plan.Services {
 		s := &pf.plan.Services[i]
-		s.Job.Update.Canary = before.Services[i].Job.Update.Canary // from --canary
+		s.Job.Update.Canary = oldPlan.Services[i].Job.Update.Canary // from --canary
 		pf.plan.chooseImage(s)
 	}
 
+	// Report only the findings that were not already printed for the first plan.
 	pf.plan.Findings = slices.DeleteFunc(pf.plan.Findings, func(f compose.Finding) bool {
-		return slices.ContainsFunc(before.Findings, func(o compose.Finding) bool { return o.Key == f.Key && o.Text == f.Text })
+		return slices.ContainsFunc(oldPlan.Findings, func(o compose.Finding) bool { return o.Key == f.Key && o.Text == f.Text })
 	})
 	return pf.reportFindings("deployed")
 }
 
-// readDeployed returns what the cluster knows about the mounts of the project.
+// readDeployed collects the cluster state that affects the project's mounts: the stored jobs, whether they use the current directory as
+// their node directory, and the files in which services have stored data.
 func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (compose.Deployed, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -76,8 +78,11 @@ func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (com
 	return deployed, nil
 }
 
-// formerData returns the files of which s would get a writable copy, although a job of its name has kept data in them. The cluster
-// remembers that for weeks after the job is removed, and reports it in the dry run of a job that mounts these files.
+// formerData returns the files that the plan would upload as writable copies for the service, although a job of the same name has stored
+// data in them.
+//
+// The cluster remembers such files for weeks after the job is removed. To find them, formerData does a dry run of a probe job that
+// bind-mounts the files.
 func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s compose.Service) (files []string, err error) {
 	old, exists := pf.plan.stored[s.Job.Name]
 	probe := api.NewJob()
@@ -93,7 +98,9 @@ func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s comp
 	}
 
 	planned, err := c.Plan(ctx, probe, !exists, api.WriteOptions{KeepDigest: true})
-	if _, refused := errors.AsType[*api.Error](err); refused { // as for a token that may mount nothing, which must still deploy copies
+
+	// A rejected probe is not an error. For example, a token that may not mount host paths must still be able to deploy copies.
+	if _, refused := errors.AsType[*api.Error](err); refused {
 		return nil, nil
 	}
 	if err != nil {
@@ -109,7 +116,7 @@ func (pf *projectFiles) formerData(ctx context.Context, c console.Client, s comp
 	return files, nil
 }
 
-// nameAnonymous gives the anonymous volumes of the plan the names that they have in the cluster.
+// nameAnonymous assigns the plan's anonymous volumes their names in the cluster.
 func (pf *projectFiles) nameAnonymous(ctx context.Context, c console.Client) error {
 	if !pf.project.HasAnonymous() {
 		return nil

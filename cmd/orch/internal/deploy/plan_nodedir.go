@@ -15,16 +15,17 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// The paths that services mount are those of one node, the host of the project: this machine, or the node of a [compose.NodeDir]. In the
-// second case deploy cannot see them. So it asks that node what they have, and has it make the missing directories.
+// All bind mounts of a project refer to one node, the project's host. That is either this machine or the node named by a [compose.NodeDir]
+// (a "node directory"). In the second case the deploy cannot access the paths directly, so it asks the node to inspect them and to create
+// missing directories.
 
-// labelNodeDir has the [compose.NodeDir] with which a job was deployed that mounts paths of its node.
+// labelNodeDir records the [compose.NodeDir] that a job was deployed with. It is set on jobs that mount host paths.
 const labelNodeDir = "orch.node-directory"
 
-// hasNodeDir reports whether a flag or the files name the host of the project.
+// hasNodeDir reports whether the project has a node directory (NODE:DIR), in which its relative bind mounts are resolved.
 func (p *plan) hasNodeDir() bool { return p.NodeDir.Node != "" }
 
-// isHost reports whether the project has its paths on node, if that is the one that answers.
+// isHost reports whether the given node, which must be the connected node, is the one whose paths the project mounts.
 func (pc *placer) isHost(node api.Node) bool {
 	return !pc.plan.hasNodeDir() || isNamed(node, pc.plan.NodeDir.Node)
 }
@@ -34,18 +35,18 @@ func isNamed(node api.Node, name string) bool {
 	return slices.Contains([]string{node.Name, string(node.ID), node.ID.Short()}, name)
 }
 
-// keepNodeDir gives the plan the node directory of the stored jobs, if it has none and deploy runs in that very directory. All paths mean
-// the same then, so deploying there and from a laptop in turn changes nothing.
+// keepNodeDir inherits the node directory (NODE:DIR) of the stored jobs if the plan has none and the deploy is running in that same
+// directory on that node. All paths are then identical, so alternating between deploys from the node and from a laptop changes no job.
 func (p *plan) keepNodeDir() {
 	for _, job := range p.storedJobs() {
-		was, _ := compose.ParseNodeDir(job.Labels[labelNodeDir]) // a faulty one names no directory
-		if !p.hasNodeDir() && !p.site.remote && was.Dir == p.dir && isNamed(p.site.self, was.Node) {
-			p.NodeDir = was
+		previous, _ := compose.ParseNodeDir(job.Labels[labelNodeDir]) // an invalid label matches no directory
+		if !p.hasNodeDir() && !p.site.remote && previous.Dir == p.dir && isNamed(p.site.self, previous.Node) {
+			p.NodeDir = previous
 		}
 	}
 }
 
-// hostName returns what messages call the host of the project.
+// hostName returns the name of the project's host for use in messages.
 func (p *plan) hostName() string {
 	if p.hasNodeDir() {
 		return p.site.host.Name
@@ -53,7 +54,8 @@ func (p *plan) hostName() string {
 	return "this host"
 }
 
-// findHost sets site.host. A node that the cluster does not have is an error only if a service needs it: volumes with copies outlast it.
+// findHost sets site.host to the node whose paths the project mounts. If the node directory names an unknown node, that is an error only if
+// a service needs the node, because volumes with copies can outlive it.
 func (pc *placer) findHost(ctx context.Context, c console.Client) error {
 	pc.site.host = pc.site.self
 	if !pc.plan.hasNodeDir() {
@@ -61,8 +63,8 @@ func (pc *placer) findHost(ctx context.Context, c console.Client) error {
 	}
 
 	host, err := c.Node(ctx, pc.plan.NodeDir.Node)
-	mounts := func(s compose.Service) bool { return s.Here() != "" }
-	isNeeded := slices.ContainsFunc(pc.plan.Services, needsHost) || slices.ContainsFunc(pc.plan.allServices, mounts)
+	mountsHostPath := func(s compose.Service) bool { return s.Here() != "" }
+	isNeeded := slices.ContainsFunc(pc.plan.Services, needsHost) || slices.ContainsFunc(pc.plan.allServices, mountsHostPath)
 	switch {
 	case err == nil:
 		pc.site.host = host
@@ -72,10 +74,11 @@ func (pc *placer) findHost(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// needsHost reports whether s has to run, or to start, on the host of the project.
+// needsHost reports whether the service must run, or at least start, on the project's host because of a path or volume there.
 func needsHost(s compose.Service) bool { return s.Here() != "" || len(s.Adopts) > 0 }
 
-// labelNodeDir marks s if it mounts paths of a node that is named. A batch job keeps what it has, since a change would run it again.
+// labelNodeDir labels the service's job with the project's node directory if the job mounts host paths. An existing batch job keeps its
+// current label, because any change would run it again.
 func (pc *placer) labelNodeDir(s *compose.Service) {
 	value := ""
 	if pc.plan.hasNodeDir() && len(hostPaths(s.Job)) > 0 {
@@ -89,7 +92,7 @@ func (pc *placer) labelNodeDir(s *compose.Service) {
 	}
 }
 
-// wrongHostError returns the error for s, which needs a path or a volume of this machine, while the node that answers is another one.
+// wrongHostError returns the error for a service that needs a path or volume on this machine while the connected node is a different host.
 func (pc *placer) wrongHostError(ctx context.Context, c console.Client, s *compose.Service) error {
 	need := "run on this host, because " + s.Here()
 	if len(s.Adopts) > 0 {
@@ -102,7 +105,8 @@ func (pc *placer) wrongHostError(ctx context.Context, c console.Client, s *compo
 			compose.NodeDirKey, pc.likelyNodeDir(ctx, c, s))
 }
 
-// likelyNodeDir returns where the project is on a node, as far as its stored jobs tell, or else a place that it could have.
+// likelyNodeDir suggests a NODE:DIR value for --node-directory in an error hint. It infers the value from the stored jobs if possible, and
+// otherwise proposes a directory under /srv.
 func (pc *placer) likelyNodeDir(ctx context.Context, c console.Client, s *compose.Service) string {
 	old := pc.plan.stored[s.Job.Name]
 	node := pc.site.self
@@ -112,10 +116,11 @@ func (pc *placer) likelyNodeDir(ctx context.Context, c console.Client, s *compos
 		}
 	}
 
+	// If the service was deployed from the node itself, its stored mounts reveal the project directory.
 	for _, v := range hostPaths(s.Job) {
 		rel, _ := filepath.Rel(pc.plan.dir, pathOf(v)) // both are absolute
 		if dir, ok := strings.CutSuffix(pathAt(old, v.Target), "/"+rel); ok && old.Labels[labelNodeDir] == "" {
-			return node.Name + ":" + dir // it was deployed on that node
+			return node.Name + ":" + dir // the stored path without its project-relative part
 		}
 	}
 
@@ -123,17 +128,18 @@ func (pc *placer) likelyNodeDir(ctx context.Context, c console.Client, s *compos
 	return cmp.Or(old.Labels[labelNodeDir], cmp.Or(known...), node.Name+":/srv/"+pc.plan.Project)
 }
 
-// hostPaths returns the mounts of job that show a path of its node, directly or as a volume, except for paths that all machines have.
+// hostPaths returns the job's mounts that are backed by a path on the node, either as a bind mount or as a volume with a directory. System
+// paths that exist on every machine are omitted.
 func hostPaths(job api.Job) []api.Volume {
 	return slices.DeleteFunc(slices.Clone(job.Volumes), func(v api.Volume) bool {
 		return !v.OfNode() && v.Directory() == "" || compose.IsSystemPath(pathOf(v))
 	})
 }
 
-// pathOf returns the path of the node that one of [hostPaths] shows.
+// pathOf returns the host path behind a mount. For a named volume without a directory, it returns the volume name.
 func pathOf(v api.Volume) string { return cmp.Or(v.Directory(), v.Source) }
 
-// pathAt returns the path of its node that job mounts at target, or "".
+// pathAt returns the host path that the job mounts at the target path, or "" if there is none.
 func pathAt(job api.Job, target string) string {
 	all := hostPaths(job)
 	if i := slices.IndexFunc(all, func(v api.Volume) bool { return v.Target == target }); i >= 0 {

@@ -15,30 +15,30 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
-// A hostPath is a path of a node that a service is to mount.
+// A hostPath is a path on a node that a service will mount.
 type hostPath struct {
 	service   string
 	node      api.Node
 	path      string
-	found     api.PathContent // empty if the node cannot say
+	found     api.PathContent // what the node found at the path; empty if unknown
 	readOnly  bool
-	mayCreate bool   // a missing directory is made
-	original  string // what the path stands for on this machine, or ""
-	before    string // the path that the stored job mounts in its place, or ""
+	mayCreate bool   // the directory may be created if it is missing
+	original  string // the corresponding path on this machine, or ""
+	before    string // the stored job already mounts this path on this node
 	same      bool   // that is this very path, on this node
 }
 
-// moves reports whether the service gets p in place of another path, or of that of another node.
+// moves reports whether this path replaces a different one in the stored job, or the same path on a different node.
 func (p hostPath) moves() bool { return p.before != "" && !p.same }
 
 // isAt reports whether p and o are the same path of the same node.
 func (p hostPath) isAt(o hostPath) bool { return p.path == o.path && p.node.ID == o.node.ID }
 
-// checkPaths asks the nodes what they have at the paths of the services that have a node directory, or have had one. It fails if a service
-// would lose its data without a word, and notes in plan.newDirs the directories to make.
+// checkPaths inspects the host paths of services that use, or previously used, a node directory (--node-directory). It fails if a service
+// would silently lose its data, and records the directories to create in plan.newDirs.
 func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 	var checked []hostPath
-	namesNoPlace := dc.plan.purpose == toDeploy && !dc.plan.hasNodeDir() && !dc.opts.WithoutData
+	nodeDirOmitted := dc.plan.purpose == toDeploy && !dc.plan.hasNodeDir() && !dc.opts.WithoutData
 	for _, s := range dc.plan.Services {
 		old := dc.plan.stored[s.Job.Name]
 		if !dc.plan.hasNodeDir() && old.Labels[labelNodeDir] == "" && s.Job.Labels[labelNodeDir] == "" {
@@ -53,16 +53,16 @@ func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 
 		for _, p := range paths {
 			isInUse := p.same && old.Status != nil && old.Status.Running > 0
-			isShared := slices.ContainsFunc(checked, p.isAt) // as with a step of pre_start
+			isShared := slices.ContainsFunc(checked, p.isAt) // for example, by a service and its pre_start step
 			checked = append(checked, p)
 
-			// A path that a running task has mounted is known to have its data.
+			// Skip a new mount of a path that was already checked, and a path that a running task uses, which must have its data.
 			if isShared && p.before == "" || isInUse {
 				continue
 			}
 
 			// A forgotten --node-directory must not swap the data of the service for the files of this machine.
-			if p.moves() && namesNoPlace {
+			if p.moves() && nodeDirOmitted {
 				return p.missingNodeDirError(old.Labels[labelNodeDir], dc.plan.dir)
 			}
 
@@ -74,33 +74,34 @@ func (dc *dataChecker) checkPaths(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// noteNewCopies warns if s gets files of this machine where its stored job mounts those of its node.
+// noteNewCopies warns if the deploy replaces one of the service's bind mounts with an uploaded copy of local files.
 func (dc *dataChecker) noteNewCopies(s compose.Service) {
-	for _, c := range s.Copies {
-		if was := pathAt(dc.plan.stored[s.Job.Name], c.Target()); was != "" {
+	for _, file := range s.Copies {
+		if oldPath := pathAt(dc.plan.stored[s.Job.Name], file.Target()); oldPath != "" {
 			dc.report.Warnf("%s will use a copy of the local %s instead of %s on its node; to keep the mount, "+
-				"use its absolute path in the Compose file", s.Name, c.Name, was)
+				"use its absolute path in the Compose file", s.Name, file.Name, oldPath)
 		}
 	}
 }
 
-// pathsOf returns the paths of a node that s is to mount. It leaves out the directories of volumes that the cluster knows, since
-// it looks after these itself.
+// pathsOf returns the host paths that the service will mount, or nil if the service is not tied to a known node. It omits the directories
+// of volumes that the cluster already manages.
 func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.Service) (paths []hostPath, err error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	id := placement.NodeOf(s.Job.Constraints)
+	plannedNode := placement.NodeOf(s.Job.Constraints)
 	if len(s.Adopts) > 0 {
-		id = dc.site.host.ID
+		plannedNode = dc.site.host.ID
 	}
 
-	home, _, err := dc.plan.dataNode(ctx, c, &s)
-	if err != nil || cmp.Or(home, id) == "" {
+	// The node that holds the service's data takes precedence over the planned node.
+	dataNode, _, err := dc.plan.dataNode(ctx, c, &s)
+	if err != nil || cmp.Or(dataNode, plannedNode) == "" {
 		return nil, err
 	}
 
-	node, err := c.Node(ctx, string(cmp.Or(home, id)))
-	if api.CodeOf(err) == api.NodeNotFound { // the task waits, and says why
+	node, err := c.Node(ctx, string(cmp.Or(dataNode, plannedNode)))
+	if api.CodeOf(err) == api.NodeNotFound { // the task will stay pending and report the reason
 		return nil, nil
 	}
 
@@ -113,7 +114,7 @@ func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.
 
 		p := hostPath{service: s.Name, node: node, path: pathOf(v), readOnly: v.ReadOnly, before: pathAt(old, v.Target)}
 		p.mayCreate = adopted || slices.Contains(s.Dirs, p.path)
-		p.same = p.before == p.path && cmp.Or(home, placement.NodeOf(old.Constraints), node.ID) == node.ID
+		p.same = p.before == p.path && cmp.Or(dataNode, placement.NodeOf(old.Constraints), node.ID) == node.ID
 		if i := slices.IndexFunc(s.Originals, func(o compose.Original) bool { return o.There == p.path }); i >= 0 {
 			p.original = s.Originals[i].Here
 		}
@@ -122,11 +123,13 @@ func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.
 	return paths, err
 }
 
-// checkPath asks the node of p what it has there, and says or refuses what the user may not expect.
+// checkPath asks a node to inspect a path that a service will mount. It fails if the service would start without its data or files, and
+// tells the user if a new path is empty or cannot be checked. A missing directory that may be created is added to plan.newDirs.
 func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, p hostPath) (err error) {
 	p.found, err = askPath(ctx, c, p, false)
 	switch code := api.CodeOf(err); {
 	case code == api.NodeUnreachable && p.same:
+		// The mount is unchanged, so an unreachable node need not block the deploy.
 		return nil
 	case err != nil && code != api.NotSupported:
 		return fmt.Errorf("cannot inspect %s on %s: %w", p.path, p.node.Name, err)
@@ -156,8 +159,8 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, p hostPa
 	return nil
 }
 
-// refusal returns an error if the service would not find at p what it has had there, or what this machine has for it. The user accepts an
-// empty directory with withoutData.
+// refusal returns an error if mounting the path would leave the service without its existing data, or without files that exist only on this
+// machine. If withoutData is set, the user has accepted an empty directory, and only a missing file is an error.
 func (p hostPath) refusal(withoutData bool) error {
 	place := p.path + " on " + p.node.Name
 	missing := p.found == api.PathMissing
@@ -186,16 +189,17 @@ func (p hostPath) refusal(withoutData bool) error {
 	return nil
 }
 
-// missingNodeDirError returns the error for a deploy from dir that omits was, the service's current node directory.
-// What p has does not matter: the directory of a developer has data too.
-func (p hostPath) missingNodeDirError(was, dir string) error {
+// missingNodeDirError returns the error for a deploy that omits the node directory that the service currently uses. The error applies even
+// if the new path has files, because a developer's local directory may contain data too.
+func (p hostPath) missingNodeDirError(nodeDir, projectDir string) error {
 	return api.Errorf(api.VolumeDiffers, "%s would mount %s on %s instead of its current %s. Nothing was changed",
 		p.service, p.path, p.node.Name, p.before).
 		WithHint("use --node-directory %s as in the last deploy, or add %s: %[1]s at the top of the Compose file. "+
-			"If the data has moved here, use --node-directory %[3]s:%s", was, compose.NodeDirKey, p.node.Name, dir)
+			"If the data has moved here, use --node-directory %[3]s:%s", nodeDir, compose.NodeDirKey, p.node.Name, projectDir)
 }
 
-// notUploadedNote returns the end of a sentence that says that the files which this machine has for p stay here, or "" if it has none.
+// notUploadedNote returns a sentence to append to a message, explaining that the local files for this path are not uploaded. It returns ""
+// if there are no local files.
 func (p hostPath) notUploadedNote() string {
 	if !hasFiles(p.original) {
 		return ""
@@ -203,12 +207,14 @@ func (p hostPath) notUploadedNote() string {
 	return fmt.Sprintf(". The local files in %s are uploaded only if you mount the directory with :ro", p.original)
 }
 
+// hasFiles reports whether the directory contains anything other than git files such as .gitkeep.
 func hasFiles(dir string) bool {
-	entries, _ := os.ReadDir(dir) // one that cannot be read has none to miss
+	entries, _ := os.ReadDir(dir) // an unreadable directory counts as empty
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".git") })
 }
 
-// askPath returns what the node of p has had at its path, and with create has it make a missing directory.
+// askPath asks a node what exists at a host path. If create is set, the node also creates a missing directory, and the result describes the
+// path before that.
 func askPath(ctx context.Context, c console.Client, p hostPath, create bool) (api.PathContent, error) {
 	preparer, err := console.As[api.PathPreparer](c)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// checkPorts fails if a service asks for an ingress port that another job holds and keeps. It records in plan.ports the ports that pass
-// from one job of the project to another.
+// checkPorts fails if a service requests an ingress port that another job will continue to use. Ports that move between jobs of the project
+// are recorded in plan.ports.
 func (pl *planner) checkPorts(ctx context.Context, c console.Client) error {
 	if !slices.ContainsFunc(pl.plan.Jobs(), func(j api.Job) bool { return slices.ContainsFunc(j.Ports, api.Port.Ingress) }) {
 		return nil
@@ -44,20 +44,20 @@ func (pl *planner) checkPorts(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// portHolder returns the one of the stored jobs from which job takes over the port p, or "". It fails if that job keeps the port, or if
-// another of the wanted jobs asks for it too.
-func (pl *planner) portHolder(job api.Job, p api.Port, wanted, stored []api.Job) (string, error) {
-	holds := func(j api.Job) bool { return j.Replicas > 0 && j.HasIngress(p.Published) && !isStopped(j) }
-	if !p.Ingress() || job.Replicas == 0 || holds(pl.plan.stored[job.Name]) {
+// portHolder returns the name of the stored job that must release the port before the given job can publish it, or "" if no handover is
+// needed. It fails if the holder will keep the port, or if another planned job also requests it.
+func (pl *planner) portHolder(job api.Job, port api.Port, planned, stored []api.Job) (string, error) {
+	holdsPort := func(j api.Job) bool { return j.Replicas > 0 && j.HasIngress(port.Published) && !isStopped(j) }
+	if !port.Ingress() || job.Replicas == 0 || holdsPort(pl.plan.stored[job.Name]) {
 		return "", nil
 	}
 
-	if i := slices.IndexFunc(wanted, func(j api.Job) bool { return j.Name != job.Name && holds(j) }); i >= 0 {
-		return "", api.PortHeld(job.Name, p.Published, wanted[i].Name).
+	if i := slices.IndexFunc(planned, func(j api.Job) bool { return j.Name != job.Name && holdsPort(j) }); i >= 0 {
+		return "", api.PortHeld(job.Name, port.Published, planned[i].Name).
 			WithHint("both services publish this port in the Compose file; change one of them")
 	}
 
-	i := slices.IndexFunc(stored, holds)
+	i := slices.IndexFunc(stored, holdsPort)
 	if i < 0 {
 		return "", nil
 	}
@@ -65,10 +65,11 @@ func (pl *planner) portHolder(job api.Job, p api.Port, wanted, stored []api.Job)
 
 	switch isOrphan := slices.Contains(pl.plan.orphans(), holder); {
 	case pl.plan.Has(holder), isOrphan && pl.opts.Prune:
+		// The holder is about to be updated without the port, or pruned.
 		return holder, nil
 	case isOrphan:
-		return "", api.PortHeld(job.Name, p.Published, holder).
+		return "", api.PortHeld(job.Name, port.Published, holder).
 			WithHint("%s is no longer in the Compose file; to remove it and reuse its port, use --prune", holder)
 	}
-	return "", api.PortHeld(job.Name, p.Published, holder)
+	return "", api.PortHeld(job.Name, port.Published, holder)
 }

@@ -18,7 +18,7 @@ type Preview struct {
 	Changes []string       // what would be done, such as "update shop-web: image"
 }
 
-// preview gives the observer the result of a dry run. It returns exit code 5 if a task would find no node.
+// preview sends the result of a dry run to the observer. It returns exit code 5 if a task could not be placed on any node.
 func (pl *planner) preview(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -48,7 +48,7 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 	return jobview.CheckPlaced(pl.report, result.Slots)
 }
 
-// previewService adds to result what would become of s.
+// previewService does a dry run for one service, and appends its changes and task placements to the result.
 func (pl *planner) previewService(ctx context.Context, c console.Client, s compose.Service, result *Preview) error {
 	stored := pl.plan.stored[s.Job.Name]
 	s.KeepReservation(stored)
@@ -75,7 +75,7 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 	return nil
 }
 
-// describeSteps returns the lines of a dry run about the pre_start of s.
+// describeSteps returns one line of dry-run output for each pre_start step that the service would run.
 func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compose.Service) (lines []string, err error) {
 	steps, err := pl.plan.dueSteps(ctx, c, s)
 	for _, step := range steps {
@@ -93,17 +93,18 @@ func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compo
 	return lines, err
 }
 
-// asReplaced returns the slots of a dry run, with each task replaced that it would keep.
+// asReplaced adjusts the slots of a dry run for a job whose tasks will be recreated. It returns a copy in which every task that the cluster
+// would keep is shown as replaced.
 func (pl *planner) asReplaced(slots []api.PlanSlot) []api.PlanSlot {
-	why := "--force-recreate"
+	reason := "--force-recreate"
 	if !pl.opts.Recreate {
-		why = "a service in its volumes_from has changed"
+		reason = "a service in its volumes_from has changed"
 	}
 
 	slots = slices.Clone(slots)
 	for i := range slots {
 		if slot := &slots[i]; slot.Action == "keep" {
-			slot.Action, slot.Reason = "move", why
+			slot.Action, slot.Reason = "move", reason
 		}
 	}
 	return slots

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// warn reports what the user may not expect of the checked plan.
+// warn tells the user about effects of the validated plan that may be surprising.
 func (pl *planner) warn(ctx context.Context, c console.Client) {
 	pl.noteCopies()
 	pl.warnOfDowntime()
@@ -21,18 +21,19 @@ func (pl *planner) warn(ctx context.Context, c console.Client) {
 	pl.warnOfMissingImages(ctx, c)
 }
 
-// noteCopies names the files and directories that tasks get a copy of instead of a live mount, so that nobody expects a local
-// change to reach the tasks. Except in a dry run, it leaves out those that the stored jobs have copies of already.
+// noteCopies tells the user which files and directories are copied into tasks instead of being mounted, because later local edits will not
+// reach the tasks. It also warns that writes to such copies are lost. Each copy is reported when it is first deployed, and in every dry
+// run.
 func (pl *planner) noteCopies() {
-	var names, lost []string
+	var names, writable []string
 	for _, s := range pl.plan.Services {
-		for _, c := range s.Copies {
-			if !pl.opts.DryRun && c.IsIn(pl.plan.storedService(s)) {
+		for _, file := range s.Copies {
+			if !pl.opts.DryRun && file.IsIn(pl.plan.storedService(s)) {
 				continue
 			}
-			names = append(names, c.Name)
-			if !c.ReadOnly {
-				lost = append(lost, fmt.Sprintf("%s (%s)", c.Name, c.Where))
+			names = append(names, file.Name)
+			if !file.ReadOnly {
+				writable = append(writable, fmt.Sprintf("%s (%s)", file.Name, file.Where))
 			}
 		}
 	}
@@ -42,14 +43,15 @@ func (pl *planner) noteCopies() {
 			strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
 	}
 
-	if len(lost) > 0 {
+	if len(writable) > 0 {
 		pl.report.Warnf("changes that a task makes to its copy of %s are lost; add :ro if the file is only read, "+
 			"or mount its directory to keep changes",
-			strings.Join(lost, ", "))
+			strings.Join(writable, ", "))
 	}
 }
 
-// warnOfDowntime warns when a web service with several replicas first gets data. Its owner expects updates without downtime.
+// warnOfDowntime warns if all replicas of a public service must run on one node because they write to the same volume. A user who runs
+// several replicas expects to avoid downtime. The warning is not repeated if the deployed job already has several replicas and writes data.
 func (pl *planner) warnOfDowntime() {
 	for _, s := range pl.plan.Services {
 		old := pl.plan.stored[s.Job.Name]
@@ -71,8 +73,9 @@ func (pl *planner) warnOfDowntime() {
 	}
 }
 
-// sharedData returns a written volume that binds all tasks of job to one node, or "".
+// sharedData returns the name of a writable volume that ties all of the job's tasks to one node, or "" if there is none.
 func sharedData(job api.Job) string {
+	// A volume that both slot 0 and slot 1 use is shared, as opposed to a per-task volume.
 	for _, name := range job.BindingVolumes(0) {
 		if job.WritesVolume(name) && slices.Contains(job.BindingVolumes(1), name) {
 			return name
@@ -81,26 +84,28 @@ func sharedData(job api.Job) string {
 	return ""
 }
 
-// warnOfMissingImages warns of new images that must not be pulled, that the deploy does not provide, and that no node has.
+// warnOfMissingImages warns if a service cannot start because its pull policy is "never" and no node has its image. It checks only images
+// that are new to the service and that this deploy does not provide.
 func (pl *planner) warnOfMissingImages(ctx context.Context, c console.Client) {
 	builders := slices.Concat(pl.plan.Services, pl.plan.Builders)
-	unsure := slices.DeleteFunc(slices.Clone(pl.plan.Services), func(s compose.Service) bool {
+	toCheck := slices.DeleteFunc(slices.Clone(pl.plan.Services), func(s compose.Service) bool {
 		isBuilt := slices.ContainsFunc(builders, func(b compose.Service) bool { return b.Build != nil && b.Job.Image == s.Job.Image })
 		return s.Job.Pull != "never" || isBuilt || s.Job.Image == pl.plan.storedService(s).Image
 	})
 	lister, err := console.As[api.ImageLister](c)
-	if err != nil || len(unsure) == 0 || len(pl.plan.prebuilt) > 0 {
+	if err != nil || len(toCheck) == 0 || len(pl.plan.prebuilt) > 0 {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	list, err := lister.ListImages(ctx)
-	if err != nil || len(list.Missing) > 0 { // then the image may be anywhere
+	if err != nil || len(list.Missing) > 0 { // a node that did not respond may have the image
 		return
 	}
 
-	for _, s := range unsure {
+	for _, s := range toCheck {
+		// Only references by tag can be compared with the list.
 		name, err := reference.ParseDockerRef(s.Job.Image)
 		tagged, isTag := name.(reference.NamedTagged)
 		if err != nil || !isTag || strings.HasPrefix(s.Job.Image, "sha256:") {
@@ -115,8 +120,8 @@ func (pl *planner) warnOfMissingImages(ctx context.Context, c console.Client) {
 	}
 }
 
-// warnOfMisfits warns of the services that no node could run even if it were empty. A suitable node may be about to join, so the deploy
-// continues.
+// warnOfMisfits warns about services whose constraints or reservations no node could satisfy, even with no other tasks. This is not an
+// error, because a suitable node may be about to join.
 func (pl *planner) warnOfMisfits(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -129,6 +134,7 @@ func (pl *planner) warnOfMisfits(ctx context.Context, c console.Client) error {
 		allowed := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return s.Job.Misfit(n.Traits()) != "" })
 		switch {
 		case !startsAtOnce(s.Job) || len(nodes) == 0:
+			// No task needs a node yet, or there are no nodes to compare.
 		case len(allowed) == 0:
 			pl.report.Warnf("%s cannot start: no node meets its constraints (%s: %s)", s.Name, nodes[0].Name, s.Job.Misfit(nodes[0].Traits()))
 		case !slices.ContainsFunc(allowed, func(n api.Node) bool { return s.Job.Resources.Fits(n.Capacity) }):
@@ -138,7 +144,7 @@ func (pl *planner) warnOfMisfits(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// checkPlatforms warns of services that no machine can run because of their platform.
+// checkPlatforms warns about services that require a platform that no node has.
 func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
 	if !slices.ContainsFunc(pl.plan.Services, func(s compose.Service) bool { return s.Platform != "" }) {
 		return nil
@@ -165,13 +171,13 @@ func (pl *planner) checkPlatforms(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// noteIsolation says if the cluster does not enforce the networks that the file declares, or else which networks of services that exist
-// become internal. It never fails, and is silent if the node does not answer.
+// noteIsolation warns if the Compose files declare networks but the cluster does not enforce network isolation. If isolation is enforced,
+// it instead reports the existing networks that become internal. It always returns nil, and prints nothing if the node is unreachable.
 func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
-	declares := func(s compose.Service) bool {
+	declaresNetworks := func(s compose.Service) bool {
 		return s.Job.Labels[api.LabelNetworks] != "" || len(s.Job.InternalNetworks()) > 0
 	}
-	if !slices.ContainsFunc(pl.plan.Services, declares) {
+	if !slices.ContainsFunc(pl.plan.Services, declaresNetworks) {
 		return nil
 	}
 
@@ -188,14 +194,14 @@ func (pl *planner) noteIsolation(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// noteInternal names the networks of list that the deploy makes internal.
+// noteInternal tells the user which existing networks become internal with this deploy.
 func (pl *planner) noteInternal(list api.NetworkList) {
 	for _, network := range list.Networks {
-		marks := func(s compose.Service) bool {
+		makesInternal := func(s compose.Service) bool {
 			wasInternal := slices.Contains(pl.plan.stored[s.Job.Name].InternalNetworks(), network.Name)
 			return slices.Contains(s.Job.InternalNetworks(), network.Name) && !wasInternal
 		}
-		if network.InternalBy == "" && slices.ContainsFunc(pl.plan.Services, marks) {
+		if network.InternalBy == "" && slices.ContainsFunc(pl.plan.Services, makesInternal) {
 			pl.report.Notef("note: the network %s becomes internal: services that are only on internal networks lose outbound access",
 				network.Name)
 		}

@@ -23,12 +23,12 @@ import (
 // composeTimeout is how long all nodes together may take to list the containers that docker compose runs on them.
 const composeTimeout = 6 * time.Second
 
-// maxParallelQueries is how many nodes are asked at the same time for their containers of docker compose.
+// maxParallelQueries limits how many nodes are queried concurrently.
 const maxParallelQueries = 8
 
-// checkWriters fails if a new or stopped service would write to the same data as an orphan (a job that the Compose files do not have
-// any more) or as a container of docker compose: two databases on the same files destroy them. With --prune, it records the orphan
-// in plan.stopBefore instead of failing. Services that run already are never refused.
+// checkWriters prevents two programs from writing to the same data, which would corrupt a database. It fails if a new or stopped service
+// shares writable data with a docker compose container, or with an orphan (a job that is no longer in the Compose files). With --prune, the
+// orphan is recorded in plan.stopBefore instead. Services that are already running are never rejected.
 func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error {
 	starting := dc.startingWriters()
 	for i := range starting {
@@ -64,8 +64,10 @@ func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error
 	return dc.checkComposeWriters(ctx, c, starting)
 }
 
-// checkOtherProjects looks for a job of another project that writes to the data of a new or stopped service, and has its name or its image:
-// that is the same project under another name. It fails if one of them has a node directory, and else warns.
+// checkOtherProjects detects a project that is being deployed a second time under a different name. It looks for an active job of another
+// project that writes to the same data as a starting service, and has the same service name or image repository.
+//
+// A match is an error if either project uses a node directory and the other job mounts host paths. Otherwise it is a warning.
 func (dc *dataChecker) checkOtherProjects(ctx context.Context, c console.Client) error {
 	starting := dc.startingWriters()
 	if len(starting) == 0 {
@@ -86,10 +88,10 @@ func (dc *dataChecker) checkOtherProjects(ctx context.Context, c console.Client)
 		for _, other := range others {
 			data := s.Job.BothWrite(other)
 			sameImage := compose.Repository(other.Image) == compose.Repository(s.Job.Image)
-			alike := sameImage || other.Name == compose.JobName(other.Project(), s.Name)
+			sameProgram := sameImage || other.Name == compose.JobName(other.Project(), s.Name)
 
 			// Different programs may share data on purpose, as a backup does with a database.
-			if data == "" || !alike || onOtherNode(s.Job, other) {
+			if data == "" || !sameProgram || onOtherNode(s.Job, other) {
 				continue
 			}
 
@@ -146,76 +148,79 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}
 
-	var mu sync.Mutex // guards found and silent
-	var found error
-	var silent []string
+	var mu sync.Mutex // guards conflict and unreachable
+	var conflict error
+	var unreachable []string
 	var group errgroup.Group
 	group.SetLimit(maxParallelQueries)
 	for _, n := range nodes {
-		here := slices.DeleteFunc(slices.Clone(starting), func(s compose.Service) bool {
+		eligible := slices.DeleteFunc(slices.Clone(starting), func(s compose.Service) bool {
 			return s.Job.Misfit(n.Traits()) != ""
 		})
-		if len(here) == 0 || !check.IsAlive(n) || !slices.Contains(n.Drivers, "docker") {
+		if len(eligible) == 0 || !check.IsAlive(n) || !slices.Contains(n.Drivers, "docker") {
 			continue
 		}
 
 		group.Go(func() error {
-			all, err := c.NodeCompose(ctx, string(n.ID))
+			containers, err := c.NodeCompose(ctx, string(n.ID))
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				silent = append(silent, n.Name)
+				unreachable = append(unreachable, n.Name)
 			}
-			for _, container := range all {
-				found = cmp.Or(found, dc.clash(here, container, n))
+			for _, container := range containers {
+				conflict = cmp.Or(conflict, dc.clash(eligible, container, n))
 			}
 			return nil
 		})
 	}
 
 	_ = group.Wait() // the goroutines return no errors
-	if found == nil && len(silent) > 0 {
-		slices.Sort(silent)
+	if conflict == nil && len(unreachable) > 0 {
+		slices.Sort(unreachable)
 		dc.report.Warnf("cannot check whether docker compose is still running this project on %s; if so, "+
 			"two programs may write to the same data. To stop it, run there: docker compose down",
-			strings.Join(silent, ", "))
+			strings.Join(unreachable, ", "))
 	}
-	return found
+	return conflict
 }
 
-// clash returns an error if the container of docker compose writes to the same data as a starting service, and belongs to the same
-// project or runs the same image. Other programs of other projects may share the data.
-func (dc *dataChecker) clash(starting []compose.Service, with api.ComposeContainer, on api.Node) error {
+// clash returns an error if a docker compose container writes to the same data as a starting service, and belongs to the same project or
+// runs the same image. Unrelated programs are allowed to share the data.
+func (dc *dataChecker) clash(starting []compose.Service, other api.ComposeContainer, node api.Node) error {
 	for _, s := range starting {
-		data := s.Job.BothWrite(api.Job{Volumes: with.Volumes})
-		own := with.Project == dc.plan.Project || with.Dir == dc.plan.dir || compose.Repository(with.Image) == compose.Repository(s.Job.Image)
-		if data == "" || !own {
+		data := s.Job.BothWrite(api.Job{Volumes: other.Volumes})
+		related := other.Project == dc.plan.Project || other.Dir == dc.plan.dir ||
+			compose.Repository(other.Image) == compose.Repository(s.Job.Image)
+		if data == "" || !related {
 			continue
 		}
 
 		state := "is still running"
-		if !with.Running {
+		if !other.Running {
 			state = "would restart with the Docker engine"
 		}
 		return api.Errorf(api.Invalid,
 			"%s cannot be deployed: %s would write to %s at the same time as the docker compose container %s, which %s on %s",
-			dc.plan.Project, s.Name, data, with.Name, state, on.Name).
-			WithHint("to remove the container and keep its data, run on %s: %s", on.Name, dc.downCommand(with))
+			dc.plan.Project, s.Name, data, other.Name, state, node.Name).
+			WithHint("to remove the container and keep its data, run on %s: %s", node.Name, dc.downCommand(other))
 	}
 	return nil
 }
 
-// downCommand returns the command that removes a container of docker compose.
+// downCommand returns the shell command that the user can run to remove a docker compose container.
 func (dc *dataChecker) downCommand(c api.ComposeContainer) string {
-	words := "docker compose down"
+	command := "docker compose down"
+
+	// Add -p unless docker compose would derive the project name from the directory or the Compose file.
 	if c.Project != loader.NormalizeProjectName(filepath.Base(c.Dir)) && (c.Project != dc.plan.Project || c.Dir != dc.plan.dir) {
-		words = "docker compose -p " + c.Project + " down"
+		command = "docker compose -p " + c.Project + " down"
 	}
 	if !slices.ContainsFunc(dc.plan.Services, func(s compose.Service) bool { return s.Name == c.Service }) {
-		words += " --remove-orphans" // the file has another name for it by now
+		command += " --remove-orphans" // the plan has no service with that name
 	}
 	if c.Dir != "" {
-		words = "cd '" + strings.ReplaceAll(c.Dir, "'", `'\''`) + "' && " + words
+		command = "cd '" + strings.ReplaceAll(c.Dir, "'", `'\''`) + "' && " + command
 	}
-	return words
+	return command
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A preparer brings to the cluster what the jobs of a plan need from this machine.
+// A preparer provides the cluster with the directories, volumes, images and secrets that the jobs of a plan need.
 type preparer struct {
 	plan   *plan
 	opts   *Options
@@ -27,7 +27,8 @@ type preparer struct {
 	values   *valueSender
 }
 
-// prepareDeploy is prepare, followed by what a one-off command must not change: the passwords of domains, and where shared volumes are.
+// prepareDeploy runs prepare, and then the steps that a deploy needs but a one-off command must skip: setting the passwords of domains and
+// creating shared volumes.
 func (pr *preparer) prepareDeploy(ctx context.Context, c console.Client) error {
 	if err := inOrder(ctx, c, pr.prepare, pr.values.setPasswords); err != nil {
 		return err
@@ -62,7 +63,8 @@ func (pr *preparer) prepare(ctx context.Context, c console.Client) error {
 	return pr.values.send(ctx, c)
 }
 
-// makeDirs makes the missing directories that services mount: plan.newDirs, or else those of this machine.
+// makeDirs creates the missing directories that services mount. If the project has a node directory, the node creates the directories in
+// plan.newDirs. Otherwise they are created on this machine.
 func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
 	for _, p := range pr.plan.newDirs {
 		if _, err := askPath(ctx, c, p, true); err != nil {
@@ -90,13 +92,14 @@ func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// rememberPlace leaves the node directory of the plan for later deploys. If that fails, these only look in fewer places.
+// rememberPlace saves the plan's node directory, so that later deploys can look for data there. Errors are ignored, because they only make
+// that search less thorough.
 func (pr *preparer) rememberPlace() {
 	_ = pr.notes.store(pr.plan.Project, placeNote{pr.plan.NodeDir})
 }
 
-// adopt registers with the cluster the volumes that the services have on this machine. If the node refuses, because it runs an
-// earlier release or the token lacks the right, the service is constrained to this machine instead.
+// adopt registers the services' existing volumes on the project's host with the cluster. If the node refuses, because it runs an older
+// version of orch or the token lacks permission, the service is pinned to the host instead.
 func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
 	for i := range pr.plan.Services {
 		s := &pr.plan.Services[i]
@@ -119,30 +122,30 @@ func (pr *preparer) adopt(ctx context.Context, c console.Client) error {
 // createVolumes creates plan.newVolumes. If the cluster refuses, because the token lacks the right or the node is unreachable, the
 // services are kept on one machine by the order in which they start, or by constraints.
 func (pr *preparer) createVolumes(ctx context.Context, c console.Client) {
-	for _, to := range pr.plan.newVolumes {
-		made := to.Node != ""
-		for _, v := range to.Volumes {
-			if made {
-				creation := api.VolumeCreation{Name: v.Source, Node: string(to.Node), Driver: v.Driver,
+	for _, group := range pr.plan.newVolumes {
+		ok := group.Node != ""
+		for _, v := range group.Volumes {
+			if ok {
+				creation := api.VolumeCreation{Name: v.Source, Node: string(group.Node), Driver: v.Driver,
 					Options: v.Options, Project: pr.plan.Project}
 				if v.External { // the project must not own it
 					creation.Project = ""
 				}
 				_, err := c.CreateVolume(ctx, creation)
-				made = err == nil
+				ok = err == nil
 			}
 		}
 
-		if !made {
-			pr.plan.placement().NotCreated(to)
+		if !ok {
+			pr.plan.placement().NotCreated(group)
 		}
 	}
 }
 
-// prepareImages builds the images of the plan, hands them to the nodes, and writes their names into the jobs.
+// prepareImages builds the plan's images, distributes them to the nodes, and updates the jobs to use the resulting image names.
 func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 	inCluster := pr.clusterHasBuilds(ctx, c)
-	built, err := pr.sendPrebuilt(ctx, c) // maps an image name of the Compose file to the name that the built image got
+	built, err := pr.sendPrebuilt(ctx, c) // maps image names in the Compose file to their final names
 	if err != nil {
 		return err
 	}
@@ -158,7 +161,8 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 		}
 	}
 
-	for i := range pr.plan.Services { // one service is built, and others run the same image
+	// A service without a build section may use an image that another service builds.
+	for i := range pr.plan.Services {
 		if job := &pr.plan.Services[i].Job; built[job.Image] != "" {
 			job.Image, job.Pull = built[job.Image], "never"
 		}
@@ -166,7 +170,8 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// sendPrebuilt hands plan.prebuilt to the nodes, and returns the names that they have there, by those of the files.
+// sendPrebuilt tags the images from earlier standalone builds and distributes them to the nodes. It returns a map from each image's name in
+// the Compose files to its name on the nodes.
 func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[string]string, error) {
 	names := map[string]string{}
 	for _, p := range pr.plan.prebuilt {
@@ -182,23 +187,25 @@ func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[str
 	return names, nil
 }
 
-// clusterHasBuilds reports whether this machine is not a node, and the node that answers has the image of every service with a build
-// section, built from the same inputs. Then a machine that never built them, as in CI, need not build: a new build could differ, and
-// would replace the tasks. It is all or none, since one image can be built from another.
+// clusterHasBuilds reports whether a remote deploy can skip building, because the connected node already has every image, built from the
+// same inputs. This matters on fresh machines such as CI runners, where a rebuild could produce a different image and replace the tasks.
+// The result covers all images together, because one image may be based on another.
 func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client) bool {
 	return pr.site.remote && !pr.opts.buildsAgain() && !slices.ContainsFunc(pr.plan.Builds(), func(s *compose.Service) bool {
 		old := pr.plan.stored[s.Job.Name]
 		hash := hashOf(s)
+
+		// Pushing an image to the connected node itself tests whether the node has it.
 		return hash == "" || hash != old.Labels[api.LabelBuild] ||
 			c.PushImage(ctx, api.ImagePush{Image: old.Image, Nodes: []string{"self"}}, func(api.ImageCopy) error { return nil }) != nil
 	})
 }
 
-// noteFewerTasks names the services that have more tasks than the files give them, as after orch scale.
+// noteFewerTasks tells the user which services the deploy scales down to match the Compose files, for example after orch scale.
 func (pr *preparer) noteFewerTasks() {
 	for _, s := range pr.plan.Services {
-		_, asked := pr.opts.Scale[s.Name]
-		if old := pr.plan.stored[s.Job.Name]; s.Job.Type == api.ServiceJob && old.Replicas > s.Job.Replicas && !asked {
+		_, hasScaleFlag := pr.opts.Scale[s.Name]
+		if old := pr.plan.stored[s.Job.Name]; s.Job.Type == api.ServiceJob && old.Replicas > s.Job.Replicas && !hasScaleFlag {
 			pr.report.Notef("Scaling %s down from %d to %d to match the Compose file. To keep the previous scale, "+
 				"set deploy.replicas: %[2]d",
 				s.Job.Name, old.Replicas, s.Job.Replicas)

@@ -22,11 +22,12 @@ type builder struct {
 	report output.Reporter
 }
 
-// image returns the name of the image for a service with a build section, and builds the image if necessary. One that a separate build has
-// made of the same files comes first. If the build inputs are those of the stored job, and the local engine or (with inCluster) the
-// cluster still has its image, that image is kept: a new build could differ, and would replace the tasks.
+// image returns the image name for a service that has a build section, building the image only if necessary. It also labels the job with
+// the hash of the build inputs. The inCluster flag indicates that the cluster still has the deployed image.
 func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool) (string, error) {
 	hash := hashOf(s)
+
+	// Prefer an image that a standalone build produced from the same inputs.
 	if note, ok := b.builtBefore(ctx, s, hash); ok {
 		s.Job.Labels[api.LabelBuild] = note.Hash
 		return b.tag(ctx, s, note.ID)
@@ -37,6 +38,7 @@ func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool)
 		s.Job.Labels[api.LabelBuild] = hash
 	}
 
+	// Reuse the deployed image if its inputs are unchanged. A rebuild could produce a different image and replace the tasks.
 	if hash != "" && old.Labels[api.LabelBuild] == hash && !b.opts.buildsAgain() {
 		if inCluster || b.engine.hasName(ctx, old.Image) {
 			return old.Image, nil
@@ -50,9 +52,11 @@ func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool)
 	return b.tag(ctx, s, id)
 }
 
-// buildAhead builds the image of s for a later deploy, and leaves the note by which that finds it. See [builtNote] for ofFiles.
-func (b *builder) buildAhead(ctx context.Context, s *compose.Service, ofFiles string, push bool) (note builtNote, err error) {
-	note = builtNote{OfFiles: ofFiles, Hash: hashOf(s), Platform: b.site.platformOf(s)}
+// buildAhead builds the service's image and saves a note from which a later deploy can find it. The filesHash is the hash of the build
+// inputs without the command line's build arguments. If push is set and the Compose file names the image, it is also pushed to its
+// registry.
+func (b *builder) buildAhead(ctx context.Context, s *compose.Service, filesHash string, push bool) (note builtNote, err error) {
+	note = builtNote{OfFiles: filesHash, Hash: hashOf(s), Platform: b.site.platformOf(s)}
 	note.ID, err = b.build(ctx, s)
 	if err == nil && push && s.Job.Image != s.Job.Name {
 		err = b.engine.run(ctx, nil, nil, b.engine.env.RawStderr(), "push", s.Job.Image)
@@ -65,8 +69,8 @@ func (b *builder) buildAhead(ctx context.Context, s *compose.Service, ofFiles st
 	return note, nil
 }
 
-// builtBefore returns the note of a separate build that has made the image of s from inputs with that hash, if the image still has its
-// name.
+// builtBefore looks up an earlier standalone build of the service's image and reports whether it can be reused. The input hash and the
+// platform must match, the image must still be tagged locally, and the user must not have forced a rebuild.
 func (b *builder) builtBefore(ctx context.Context, s *compose.Service, hash string) (note builtNote, ok bool) {
 	if hash == "" || b.opts.Build.Force || b.opts.Build.NoCache || !b.notes.read(s.Job.Name, &note) {
 		return note, false
@@ -93,7 +97,7 @@ func (b *builder) build(ctx context.Context, s *compose.Service) (string, error)
 	}
 
 	printed, err := b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), args...)
-	if err == nil && printed == "" { // a builder in a container keeps the image, unless it is told to hand it over
+	if err == nil && printed == "" { // a containerized builder exports the image only with --load
 		printed, err = b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), slices.Insert(args, 1, "--load")...)
 	}
 	if err == nil && printed == "" {
@@ -102,12 +106,13 @@ func (b *builder) build(ctx context.Context, s *compose.Service) (string, error)
 	if err != nil {
 		return "", err
 	}
-	return b.engine.imageID(ctx, s.Job.Image) // what build prints can be another hash
+	return b.engine.imageID(ctx, s.Job.Image) // the hash that docker build prints is not always the image ID
 }
 
-// tag gives the image of s a name that ends with a prefix of its ID, and returns that. So the job changes exactly when the image does.
-// With the containerd store each build has a new ID, because of its attestation. So an image with the content of the deployed one keeps
-// that one's name.
+// tag tags the service's image with a prefix of the image ID and returns the new name, so that the job changes exactly when the image does.
+//
+// With the containerd image store, every build gets a new ID because of its attestation. If the content is identical to the deployed image,
+// tag therefore returns the deployed name instead.
 func (b *builder) tag(ctx context.Context, s *compose.Service, id string) (string, error) {
 	repository := compose.Repository(s.Job.Image)
 	hash := strings.TrimPrefix(id, "sha256:")
@@ -123,11 +128,11 @@ func (b *builder) tag(ctx context.Context, s *compose.Service, id string) (strin
 	return name, err
 }
 
-// buildTag matches the names that [builder.tag] gives.
+// buildTag matches the image names generated by [builder.tag].
 var buildTag = regexp.MustCompile(`:[0-9a-f]{12}$`)
 
-// hashOf returns the hash of what the image of s is built from, or "" if it has to be built each time. That is so too if a file cannot
-// be read: the build may not need it, or else reports it.
+// hashOf returns the hash of the service's build inputs, or "" if the image must be rebuilt every time. An unreadable file also yields "",
+// because the build either does not need the file or will report the error itself.
 func hashOf(s *compose.Service) string {
 	hash, _ := s.BuildHash()
 	return hash

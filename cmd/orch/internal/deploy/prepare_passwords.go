@@ -10,16 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// The secrets that only the option auth of domains reads are no part of a release, so that neither a rollback nor a deploy that fails
-// lets a removed user in again. A deploy sets them last before it writes its jobs, when nothing else can refuse it.
+// Secrets that are used only by the auth option of domains are not part of a release, so neither a rollback nor a failed deploy restores a
+// removed user's access. A deploy sets them just before it writes the jobs, after all checks have passed.
 
-// takePasswords moves those of values that only the option auth of domains reads to vs.passwords, and returns the others.
+// takePasswords sets aside, in vs.passwords, the values that are used by a domain's auth option and are not mounted by any job. It returns
+// the remaining values.
 func (vs *valueSender) takePasswords(values []compose.Value) (others []compose.Value) {
 	jobs := vs.plan.Jobs()
 	for _, v := range values {
-		guards := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.HasPasswords(v.Name) })
+		usedForAuth := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.HasPasswords(v.Name) })
 		mounted := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.UsesSecret(v.Name) })
-		if guards && !mounted {
+		if usedForAuth && !mounted {
 			vs.passwords = append(vs.passwords, v)
 		} else {
 			others = append(others, v)
@@ -28,7 +29,7 @@ func (vs *valueSender) takePasswords(values []compose.Value) (others []compose.V
 	return others
 }
 
-// setPasswords stores vs.passwords.
+// setPasswords stores the domain passwords that takePasswords set aside.
 func (vs *valueSender) setPasswords(ctx context.Context, c console.Client) error {
 	for _, v := range vs.passwords {
 		if err := vs.storePasswords(ctx, c, v); err != nil {
@@ -38,7 +39,7 @@ func (vs *valueSender) setPasswords(ctx context.Context, c console.Client) error
 	return nil
 }
 
-// warnOfNewPasswords says, after a failure, which passwords the deploy has replaced all the same.
+// warnOfNewPasswords warns that changed domain passwords remain in effect although the deploy failed.
 func (vs *valueSender) warnOfNewPasswords() {
 	for _, name := range vs.activeSecrets {
 		vs.report.Warnf("the new passwords in %s remain active, so that removed users stay locked out; to undo, "+
@@ -46,7 +47,8 @@ func (vs *valueSender) warnOfNewPasswords() {
 	}
 }
 
-// storePasswords sets the secret of v, and says so if that has changed its value.
+// storePasswords stores one secret with domain passwords. If the value changed and the secret is already in use, it tells the user that the
+// new passwords are active.
 func (vs *valueSender) storePasswords(ctx context.Context, c console.Client, v compose.Value) error {
 	before, err := c.Secret(ctx, v.Name)
 	if err != nil && api.CodeOf(err) != api.SecretNotFound {

@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/oci"
 )
 
-// An uploader brings images and directories from this machine to all nodes.
+// An uploader distributes images and directories from this machine to all nodes.
 type uploader struct {
 	site     *site
 	engine   engine
@@ -52,11 +52,11 @@ func (u *uploader) distributeImage(ctx context.Context, c console.Client, image,
 	})
 }
 
-// uploadNewLayers uploads an image without the layers that the node has, and reports whether that has worked. It does not if the node has
-// none of them, runs an earlier release, or needs them after all. The whole image has to be sent then, which also reports any lasting
-// error.
+// uploadNewLayers tries to upload only the image layers that the connected node lacks, and reports whether it succeeded. It fails if the
+// node has none of the layers, runs an older version of orch, or cannot reuse its layers. Errors are dropped, because the caller then
+// uploads the whole image, which reports any persistent problem.
 func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load api.ImageLoad) bool {
-	present, all, err := u.presentLayers(ctx, c, load.ID)
+	present, total, err := u.presentLayers(ctx, c, load.ID)
 	if err != nil || present == 0 {
 		return false
 	}
@@ -76,8 +76,9 @@ func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load a
 		return true
 	}
 
-	// After a change was reverted, the node has all layers. But it may have got the top one from another node, in another compression.
-	if present == all && all > 1 && uploadWithout(ctx, c, load, archive, all-1) == nil {
+	// After a reverted change, the node has every layer. It may have received the top layer from another node with different compression,
+	// though, so retry with that layer included.
+	if present == total && total > 1 && uploadWithout(ctx, c, load, archive, total-1) == nil {
 		return true
 	}
 
@@ -85,8 +86,9 @@ func (u *uploader) uploadNewLayers(ctx context.Context, c console.Client, load a
 	return false
 }
 
-// presentLayers returns how many of the lowest layers of the local image id the node has, and how many the image has.
-func (u *uploader) presentLayers(ctx context.Context, c console.Client, id string) (present, all int, err error) {
+// presentLayers returns how many of a local image's layers the connected node already has, counting from the base layer, and the total
+// number of layers.
+func (u *uploader) presentLayers(ctx context.Context, c console.Client, id string) (present, total int, err error) {
 	counter, err := console.As[api.ImageLayerCounter](c)
 	if err != nil {
 		return 0, 0, err
@@ -100,7 +102,7 @@ func (u *uploader) presentLayers(ctx context.Context, c console.Client, id strin
 	return layers.Present, len(content.Layers), err
 }
 
-// uploadWithout uploads an archive without its lowest count layers.
+// uploadWithout uploads an image archive, omitting the given number of base layers.
 func uploadWithout(ctx context.Context, c console.Client, load api.ImageLoad, archive *oci.Archive, count int) error {
 	partial, _, err := archive.WithoutLayers(count)
 	if err != nil {
@@ -112,29 +114,29 @@ func uploadWithout(ctx context.Context, c console.Client, load api.ImageLoad, ar
 	})
 }
 
-// distribute has the node that answers transfer an image to all other nodes. If that node lacks the image, as when deploy runs on a
-// laptop, it calls upload first. Only a failed upload is an error, since the other nodes can fetch the image later. What describes
-// the image in messages.
-func (u *uploader) distribute(ctx context.Context, c console.Client, image, what string, upload func() error) error {
+// distribute asks the connected node to send an image to all other nodes. If that node lacks the image, as when deploying from a laptop,
+// distribute calls upload first. Only a failed upload is an error, because the other nodes can fetch the image later. The description
+// identifies the image in messages.
+func (u *uploader) distribute(ctx context.Context, c console.Client, image, description string, upload func() error) error {
 	push := api.ImagePush{Image: image, Temporary: true}
-	err := u.observer.Waiter(c, 0).PushImage(ctx, push, what)
+	err := u.observer.Waiter(c, 0).PushImage(ctx, push, description)
 	if api.CodeOf(err) == api.ImageNotFound || u.site.remote && err != nil && !errors.As(err, new(exit.Status)) {
-		u.report.Notef("sending %s to %s", what, u.site.self.Name)
+		u.report.Notef("sending %s to %s", description, u.site.self.Name)
 		if err := upload(); api.CodeOf(err) == api.NotFound {
 			return api.Errorf(api.NotSupported, "%s runs an older version of orch that does not accept uploads", u.site.self.Name).
 				WithHint("upgrade the node, or deploy from a node")
 		} else if err != nil {
 			return err
 		}
-		err = u.observer.Waiter(c, 0).PushImage(ctx, push, what)
+		err = u.observer.Waiter(c, 0).PushImage(ctx, push, description)
 	}
 	if err != nil {
-		u.report.Notef("Some nodes do not have %s yet; they will download on demand", what)
+		u.report.Notef("Some nodes do not have %s yet; they will download on demand", description)
 	}
 	return nil
 }
 
-// upload streams the archive that write produces to the node that answers, which loads it as an image.
+// upload streams the archive produced by the write function to the connected node, which loads it as an image.
 func upload(ctx context.Context, c console.Client, load api.ImageLoad, write func(io.Writer) error) error {
 	r, w := io.Pipe()
 	defer r.Close()
@@ -145,6 +147,7 @@ func upload(ctx context.Context, c console.Client, load api.ImageLoad, write fun
 		w.CloseWithError(err)
 	}()
 
+	// Wait for the first byte before sending the request.
 	archive := bufio.NewReader(r)
 	if _, err := archive.Peek(1); err != nil { // docker save can take longer to begin than the node would wait
 		return fmt.Errorf("cannot create the archive: %w", err)
@@ -156,10 +159,12 @@ func upload(ctx context.Context, c console.Client, load api.ImageLoad, write fun
 	}
 
 	err = loader.LoadImage(ctx, load, archive)
+
+	// If producing the archive failed, report that as the cause.
 	select {
-	case fault := <-written:
-		if fault != nil {
-			return fmt.Errorf("cannot create the archive: %w", fault)
+	case writeErr := <-written:
+		if writeErr != nil {
+			return fmt.Errorf("cannot create the archive: %w", writeErr)
 		}
 	default:
 	}

@@ -23,12 +23,12 @@ type valueSender struct {
 	observer Observer
 	report   output.Reporter
 
-	passwords     []compose.Value // what send has left for setPasswords
-	activeSecrets []string        // the secrets among these that have replaced the passwords of a domain
+	passwords     []compose.Value // domain passwords, which send sets aside for setPasswords
+	activeSecrets []string        // names of the password secrets that changed while in use
 }
 
-// send sends the files, configs and secrets of the project to the cluster, and writes their versions into the jobs of the plan. No
-// task gets a value before its job is written. A dry run stores nothing.
+// send uploads the project's files, configs and secrets to the cluster, and records their versions in the planned jobs. Tasks do not see a
+// new value until their job is written. A dry run stores nothing. If a node is too old to support this, send falls back to setSecrets.
 func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 	values, err := readValues(vs.plan.Values)
 	if err != nil {
@@ -45,7 +45,7 @@ func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 		case code == api.NewerRelease:
 			return vs.setSecrets(ctx, c, values, err.Error())
 		case code == api.NotFound, code == api.NotSupported:
-			view, _ := c.View() // without it, only the name is missing
+			view, _ := c.View() // on error, the message only lacks the node name
 			return vs.setSecrets(ctx, c, values, "node "+view.Name+" runs an older version of orch")
 		default:
 			return fmt.Errorf("cannot store %s: %w", v.Name, err)
@@ -66,7 +66,7 @@ func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// readValues returns a copy of values in which those that come from files have their content.
+// readValues returns a copy of the values with the content of each file-based value loaded from disk.
 func readValues(values []compose.Value) ([]compose.Value, error) {
 	values = slices.Clone(values)
 	for i, v := range values {
@@ -87,6 +87,7 @@ func readValues(values []compose.Value) ([]compose.Value, error) {
 	return values, nil
 }
 
+// sendValue uploads one file, config or secret and returns the version that the cluster assigned to it.
 func (vs *valueSender) sendValue(ctx context.Context, c console.Client, v compose.Value) (api.DeployedValue, error) {
 	sender, err := console.As[api.ValueSender](c)
 	if err != nil {
@@ -95,30 +96,32 @@ func (vs *valueSender) sendValue(ctx context.Context, c console.Client, v compos
 	return sender.SendValue(ctx, v.Name, v.Content, api.ValueOptions{Project: vs.plan.Project, DryRun: vs.opts.DryRun})
 }
 
-// noteOldValues names the jobs of the project that this deploy leaves with another version of a secret than those in sent.
-func (vs *valueSender) noteOldValues(sent map[string]string) {
+// noteOldValues tells the user about jobs that keep an older version of a secret because they are not part of this deploy. The map holds
+// the uploaded version of each secret.
+func (vs *valueSender) noteOldValues(newVersions map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(vs.plan.stored)) {
 		job := vs.plan.stored[name]
 		if vs.plan.Has(name) || job.Type == api.BatchJob && job.Schedule == "" {
 			continue
 		}
 		for _, f := range job.Secrets {
-			if version, ok := sent[f.Secret]; ok && version != f.Version {
+			if version, ok := newVersions[f.Secret]; ok && version != f.Version {
 				vs.report.Notef("%s is not part of this deploy and keeps its current version of %s", name, f.Path)
 			}
 		}
 	}
 }
 
-// setSecrets is send for a cluster with a node of an earlier release, which why names. It sets the secrets themselves, so that
-// their jobs change at once.
-func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values []compose.Value, why string) error {
+// setSecrets is the fallback for send when a node runs an older version of orch. It overwrites the secrets directly, which immediately
+// updates the jobs that use them. The reason identifies the old node in the warning.
+func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values []compose.Value, reason string) error {
 	if vs.opts.DryRun {
 		return nil
 	}
 
 	for _, v := range values {
-		if vs.plan.isOneOff { // it must change no other job
+		// A one-off command must not change other jobs, so it skips secrets that are in use.
+		if vs.plan.isOneOff {
 			s, err := c.Secret(ctx, v.Name)
 			if err != nil && api.CodeOf(err) != api.SecretNotFound {
 				return fmt.Errorf("cannot determine who uses %s: %w", v.Name, err)
@@ -135,12 +138,13 @@ func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values 
 
 	err := vs.awaitFollowers(ctx, c)
 	if len(vs.plan.followed) > 0 {
-		vs.report.Warnf("%s. Until it is upgraded, changed files reach all services at once, and cannot be rolled back", why)
+		vs.report.Warnf("%s. Until it is upgraded, changed files reach all services at once, and cannot be rolled back", reason)
 	}
 	return err
 }
 
-// awaitFollowers reads the jobs again once they have followed their secrets, and notes in plan.followed which have.
+// awaitFollowers waits up to followWait for the cluster to update the jobs whose secrets were just changed. It reloads the stored jobs and
+// records the updated ones in plan.followed.
 func (vs *valueSender) awaitFollowers(ctx context.Context, c console.Client) error {
 	secrets, err := c.Secrets(ctx)
 	if err != nil {
@@ -150,30 +154,34 @@ func (vs *valueSender) awaitFollowers(ctx context.Context, c console.Client) err
 	outdated := func(f api.SecretFile) bool {
 		return slices.ContainsFunc(secrets, func(s api.Secret) bool { return s.Name == f.Secret && s.Version != f.Version })
 	}
-	before := vs.plan.stored
+	oldJobs := vs.plan.stored
 	vs.plan.followed = map[string]bool{}
-	err = vs.observer.Waiter(c, followWait).Poll(ctx, func(ctx context.Context) (all bool, err error) {
+	err = vs.observer.Waiter(c, followWait).Poll(ctx, func(ctx context.Context) (done bool, err error) {
 		if err := vs.plan.readJobs(ctx, c); err != nil {
 			return false, err
 		}
 
-		all = true
-		for name, was := range before {
+		done = true
+		for name, oldJob := range oldJobs {
 			switch {
-			case was.Type == api.BatchJob || !slices.ContainsFunc(was.Secrets, outdated):
-			case vs.plan.stored[name].ETag == was.ETag:
-				all = false
+			case oldJob.Type == api.BatchJob || !slices.ContainsFunc(oldJob.Secrets, outdated):
+				// No update is expected for this job.
+			case vs.plan.stored[name].ETag == oldJob.ETag:
+				done = false
 			default:
 				vs.plan.followed[name] = true
 			}
 		}
-		return all, nil
+		return done, nil
 	})
-	if errors.Is(err, progress.ErrTimeout) { // a job does not follow to a value with which it has failed before
+
+	// A timeout is not an error, because the cluster does not update a job to a value that has made it fail before.
+	if errors.Is(err, progress.ErrTimeout) {
 		return nil
 	}
 	return err
 }
 
-// followWait is how long deploy waits for jobs to follow their secrets. If one did so later, the write of that job would be stale.
+// followWait is how long a deploy waits for jobs to pick up changed secrets. If a job is updated later, the deploy's own write of that job
+// is rejected as stale.
 const followWait = 3 * time.Second

@@ -14,19 +14,20 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// Promote lets the named services of a project, or all that have canaries, continue their updates in the order of depends_on. It finishes
-// the release that is paused, and makes no new one.
+// Promote resumes the updates of services that are paused at their canaries, in depends_on order. If no services are named, it promotes all
+// that have canaries. It completes the paused release instead of creating a new one.
 func (d Deployer) Promote(ctx context.Context, project string, services []string, options Options) error {
 	op := d.newOperation(toPromote, compose.Source{Project: project}, options)
 	return d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
-		// The user has judged the canaries that run now, and not those of a deploy that gets the lock first.
-		judged, err := op.planner.findCanaries(ctx, c, services)
+		// Record the canaries before waiting for the lock. The user approved the ones running now, and another deploy may replace them in
+		// the meantime.
+		approved, err := op.planner.findCanaries(ctx, c, services)
 		if err != nil {
 			return err
 		}
 
 		return op.locked(ctx, c, func(ctx context.Context, c console.Client) error {
-			if err := op.planner.planPromotion(ctx, c, services, judged); err != nil {
+			if err := op.planner.planPromotion(ctx, c, services, approved); err != nil {
 				return err
 			}
 			defer op.releases.read(ctx, c)
@@ -41,7 +42,8 @@ func (d Deployer) Promote(ctx context.Context, project string, services []string
 	})
 }
 
-// findCanaries reads plan.stored, and returns by job the template hashes of the canaries of these services or, if none is named, of all.
+// findCanaries reloads the project's jobs and returns the template hash of each job that has canaries, by job name. If services are named,
+// only they are considered, and each must have canaries. It fails if no canaries are found.
 func (pl *planner) findCanaries(ctx context.Context, c console.Client, services []string) (map[string]string, error) {
 	project := pl.plan.Project
 	names, err := console.InProject(ctx, c, project, services)
@@ -52,49 +54,50 @@ func (pl *planner) findCanaries(ctx context.Context, c console.Client, services 
 		return nil, err
 	}
 
-	none := func(in string) error {
-		return api.Errorf(api.Stale, "%s has no canaries", in).WithHint("to list the tasks, run: orch ps -o wide -p %s", project)
+	noCanariesError := func(subject string) error {
+		return api.Errorf(api.Stale, "%s has no canaries", subject).WithHint("to list the tasks, run: orch ps -o wide -p %s", project)
 	}
 	templates := map[string]string{}
 	for _, name := range names {
 		if job := pl.plan.stored[name]; job.Update.Canary > 0 {
 			templates[name] = job.Template
 		} else if len(services) > 0 {
-			return nil, none(name)
+			return nil, noCanariesError(name)
 		}
 	}
 
 	if len(templates) == 0 {
-		return nil, none("the project " + project)
+		return nil, noCanariesError("the project " + project)
 	}
 	return templates, nil
 }
 
-// planPromotion makes the plan of the services with canaries. It fails unless these are the judged ones, which ran before the command had
-// the lock.
-func (pl *planner) planPromotion(ctx context.Context, c console.Client, services []string, judged map[string]string) error {
+// planPromotion fills the plan with the services whose canaries will be promoted. The approved map holds the canaries' template hashes from
+// before the project was locked. It fails if the canaries have changed since.
+func (pl *planner) planPromotion(ctx context.Context, c console.Client, services []string, approved map[string]string) error {
 	project := pl.plan.Project
-	now, err := pl.findCanaries(ctx, c, services)
+	canaries, err := pl.findCanaries(ctx, c, services)
 	if err != nil {
 		return err
 	}
 
-	if !maps.Equal(now, judged) {
+	if !maps.Equal(canaries, approved) {
 		return api.Errorf(api.Stale, "the canaries of %s have changed in the meantime, so nothing was promoted", project).
 			WithHint("check the new canaries before you promote again: orch history -p %s", project)
 	}
 
-	all, err := Releases(ctx, c, project, api.ReleaseQuery{})
+	releases, err := Releases(ctx, c, project, api.ReleaseQuery{})
 	if err != nil {
 		return fmt.Errorf("cannot promote %s: %w", project, err)
 	}
 
+	// The newest release provides the service names and their dependencies.
 	var released []api.ReleasedService
-	if len(all) > 0 {
-		released = all[0].Services
+	if len(releases) > 0 {
+		released = releases[0].Services
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(now)) {
+	for _, name := range slices.Sorted(maps.Keys(canaries)) {
 		s := compose.Service{Name: name, Job: pl.plan.stored[name].Spec()}
 		if i := indexOfJob(released, name); i >= 0 {
 			s.Name = released[i].Service.Name
@@ -102,69 +105,72 @@ func (pl *planner) planPromotion(ctx context.Context, c console.Client, services
 		pl.plan.Services = append(pl.plan.Services, s)
 	}
 
+	// Mark all other jobs as disabled, so that they are not treated as removed from the project.
 	pl.plan.Disabled = slices.DeleteFunc(slices.Collect(maps.Keys(pl.plan.stored)), pl.plan.Has)
 	orderServices(pl.plan.Services, released)
 	return nil
 }
 
-// promote is [applier.write] for a promotion. It starts no job that is stopped.
-func (a *applier) promote(ctx context.Context, c console.Client, s *rollout, j *progress.Job) (map[string]bool, error) {
+// promote resumes one service's update past its canaries, and returns the template hashes of the tasks to replace. It is used instead of
+// [applier.write] during a promotion, and never starts a stopped job.
+func (a *applier) promote(ctx context.Context, c console.Client, s *rollout, watch *progress.Job) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	before, err := progress.StatusOf(ctx, c, j.Name)
+	before, err := progress.StatusOf(ctx, c, watch.Name)
 	if err != nil {
-		return nil, fmt.Errorf("cannot promote %s: %w", j.Name, err)
+		return nil, fmt.Errorf("cannot promote %s: %w", watch.Name, err)
 	}
 
-	j.After(before)
-	asked := j.Now()
-	w, err := PromoteJob(ctx, c, a.plan.stored[j.Name])
+	watch.After(before)
+	startedAt := watch.Now()
+	written, err := PromoteJob(ctx, c, a.plan.stored[watch.Name])
 	if err != nil {
-		return nil, fmt.Errorf("cannot promote %s: %w", j.Name, err)
+		return nil, fmt.Errorf("cannot promote %s: %w", watch.Name, err)
 	}
 
 	s.changed = true
-	j.Stored(w, j.Now().Sub(asked))
-	j.Timeout = a.opts.Timeout.ForRollout(w.Job)
-	old := before.Templates()
-	delete(old, w.Job.Template)
-	return old, nil
+	watch.Stored(written, watch.Now().Sub(startedAt))
+	watch.Timeout = a.opts.Timeout.ForRollout(written.Job)
+	oldTemplates := before.Templates()
+	delete(oldTemplates, written.Job.Template)
+	return oldTemplates, nil
 }
 
-// PromoteJob lets the update of a stored job go on beyond its canaries, unless the job has changed since it was read.
+// PromoteJob resumes a stored job's update past its canaries. It fails if the job has changed since it was read.
 func PromoteJob(ctx context.Context, c console.Client, job api.Job) (api.Written, error) {
 	job.Update.Canary, job.Update.Paused = 0, false
 	return c.Put(ctx, job, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
 }
 
-// showCanaries says which jobs wait at their canaries and how these do, and which were updated whole although they asked for some.
+// showCanaries reports which jobs are paused at their canaries after a deploy, and how the canaries are performing. It warns about jobs
+// that requested canaries but were updated completely because they have too few working tasks.
 func (a *applier) showCanaries(ctx context.Context, c console.Client) error {
-	asking := slices.DeleteFunc(a.plan.Jobs(), func(j api.Job) bool { return j.Update.Canary == 0 })
-	var waiting []api.Job
-	for _, asked := range asking {
-		limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-		job, err := c.Job(limited, asked.Name)
+	withCanaries := slices.DeleteFunc(a.plan.Jobs(), func(j api.Job) bool { return j.Update.Canary == 0 })
+	var paused []api.Job
+	for _, planned := range withCanaries {
+		requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+		job, err := c.Job(requestCtx, planned.Name)
 		cancel()
-		old, existed := a.plan.stored[asked.Name]
+		old, existed := a.plan.stored[planned.Name]
 		switch {
 		case err != nil:
-			return fmt.Errorf("cannot show the canaries of %s: %w", asked.Name, err)
+			return fmt.Errorf("cannot show the canaries of %s: %w", planned.Name, err)
 		case job.Update.Canary > 0:
-			waiting = append(waiting, job)
+			paused = append(paused, job)
 		case existed && old.Update.Canary == 0 && old.Template != job.Template && job.Type != api.BatchJob:
 			a.report.Warnf("all tasks of %s get the new version, because it has no more than %s",
-				job.Name, output.Count(asked.Update.Canary, "working task"))
+				job.Name, output.Count(planned.Update.Canary, "working task"))
 		}
 	}
 
-	if len(waiting) == 0 {
+	if len(paused) == 0 {
 		return nil
 	}
 	if !a.opts.Detach {
-		jobview.WatchCanaries(ctx, a.report, c, waiting...)
+		jobview.WatchCanaries(ctx, a.report, c, paused...)
 	}
 
-	names := output.Texts(waiting, func(j api.Job) string { return j.Name })
+	names := output.Texts(paused, func(j api.Job) string { return j.Name })
 	a.observer.Observe(CanariesWaiting{Project: a.plan.Project, Jobs: names})
 	return nil
 }

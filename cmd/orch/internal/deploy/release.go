@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A releaseLog holds the lock of a project, and has the cluster record what is applied as a release.
+// A releaseLog holds a project's lock and records the operation as a release in the cluster.
 type releaseLog struct {
 	plan     *plan
 	opts     *Options
@@ -23,12 +23,13 @@ type releaseLog struct {
 	report   output.Reporter
 
 	lock    *projectLock         // nil if no release is recorded
-	history []api.ProjectRelease // of the project, once the operation has ended its own
-	kept    KeptImages           // by a rollback
+	history []api.ProjectRelease // the project's releases, newest first; set when the operation finishes
+	kept    KeptImages           // the services whose images a rollback did not change
 }
 
 func (rl *releaseLog) isRecording() bool { return rl.lock != nil }
 
+// begin records the start of a new release. A rollback reuses the commit of the release that it restores.
 func (rl *releaseLog) begin(ctx context.Context) error {
 	begin := api.ReleaseBegin{Deploy: rl.lock.deploy, Commit: rl.plan.commit, Subject: rl.plan.subject}
 	if rl.plan.purpose == toRollBack {
@@ -43,13 +44,14 @@ func (rl *releaseLog) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	_, err := rl.lock.BeginRelease(ctx, rl.plan.Project, begin)
-	if api.CodeOf(err) == api.UnknownField { // the node runs an earlier release
+	if api.CodeOf(err) == api.UnknownField { // older versions of orch do not know the Subject field
 		begin.Subject = ""
 		_, err = rl.lock.BeginRelease(ctx, rl.plan.Project, begin)
 	}
 	return err
 }
 
+// end records the outcome of the release and updates rl.history, even after Ctrl-C. It only warns if that fails.
 func (rl *releaseLog) end(ctx context.Context, outcome api.DeployOutcome) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
@@ -61,21 +63,24 @@ func (rl *releaseLog) end(ctx context.Context, outcome api.DeployOutcome) {
 	}
 }
 
-// outcome returns what the error of apply means for the release. One that the command only gave up waiting for may still become good.
+// outcome converts the error from applying the plan into the outcome of the release. If the command merely stopped waiting, the outcome is
+// DeployUnwatched, because the release may still succeed.
 func (rl *releaseLog) outcome(ctx context.Context, err error) api.DeployOutcome {
-	fails := func(err error) bool {
+	// A timeout or a lost connection counts as a failure only in an atomic deploy.
+	isFailure := func(err error) bool {
 		return rl.plan.undoesFailure() || exit.Code(err) != exit.Waiting && exit.Code(err) != exit.Unreachable
 	}
 	switch {
 	case err == nil && !rl.opts.Detach:
 		return api.DeploySucceeded
-	case ctx.Err() == nil && slices.ContainsFunc(console.ErrorsIn(err), fails):
+	case ctx.Err() == nil && slices.ContainsFunc(console.ErrorsIn(err), isFailure):
 		return api.DeployFailed
 	}
 	return api.DeployUnwatched
 }
 
-// describe notes what the files say of the services, before builds rename their images.
+// describe captures the git commit and each service's image and dependencies for the release record. It must run before builds rename the
+// images.
 func (p *plan) describe() {
 	p.commit = commitOf(p.dir)
 	p.subject = subjectOf(p.dir)
@@ -89,7 +94,8 @@ func (p *plan) describe() {
 	}
 }
 
-// commitOf returns the commit of the git checkout that has dir, with "-dirty" if tracked files differ from it, or "".
+// commitOf returns the current commit of the git checkout that contains the directory, with the suffix "-dirty" if tracked files are
+// modified. It returns "" if the commit cannot be determined.
 func commitOf(dir string) string {
 	root := checkoutOf(dir)
 	if root == "" {
@@ -105,7 +111,7 @@ func commitOf(dir string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// subjectOf returns the subject of the commit of the git checkout that has dir, or "".
+// subjectOf returns the subject line of the current commit in the git checkout that contains the directory, or "" if there is none.
 func subjectOf(dir string) string {
 	root := checkoutOf(dir)
 	if root == "" {
@@ -118,7 +124,7 @@ func subjectOf(dir string) string {
 	return fmt.Sprintf("%.100s", strings.TrimSpace(string(out))) // 100 characters fit the API's limit in any script
 }
 
-// Releases lists the releases of a project. It fails if there is no such project, or if the node keeps no releases.
+// Releases lists a project's releases, newest first. It fails if the project does not exist or the node does not support releases.
 func Releases(ctx context.Context, c console.Client, project string, q api.ReleaseQuery) ([]api.ProjectRelease, error) {
 	deployer, err := console.As[api.Deployer](c)
 	if err != nil {
@@ -127,13 +133,15 @@ func Releases(ctx context.Context, c console.Client, project string, q api.Relea
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, err := deployer.ProjectReleases(ctx, project, q)
+
+	// Distinguish a project without releases from one that does not exist.
 	if err == nil && len(all) == 0 {
 		_, err = console.InProject(ctx, c, project, nil)
 	}
 	return all, explainOldNode(c, err)
 }
 
-// read sets rl.history for the last lines, also after Ctrl-C.
+// read loads the project's releases into rl.history for the final summary, even after Ctrl-C. It only warns if that fails.
 func (rl *releaseLog) read(ctx context.Context, c console.Client) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()

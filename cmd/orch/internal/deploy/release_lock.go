@@ -19,26 +19,28 @@ import (
 
 const (
 	renewEvery   = api.ProjectLockTime / 5
-	askEvery     = time.Second            // while another deploy has the lock
-	spreadTime   = 200 * time.Millisecond // for a lock that another node has granted at the same instant to arrive
-	closeTimeout = 10 * time.Second       // for each request with which a deploy ends, also after Ctrl-C
+	askEvery     = time.Second            // the polling interval while another deploy holds the lock
+	spreadTime   = 200 * time.Millisecond // how long to wait for a competing grant from another node to arrive
+	closeTimeout = 10 * time.Second       // the timeout of each cleanup request, which is sent even after Ctrl-C
 )
 
-// A projectLock is the claim of one command to the lock of a project.
+// A projectLock is one command's handle for taking, renewing and releasing a project's lock.
 type projectLock struct {
 	api.Deployer
 	project string
 	deploy  string // identifies the command
-	by      string
+	by      string // the user and host, as shown to other deploys
 }
 
+// ask sends one lock request to the cluster and returns the resulting state of the lock.
 func (l *projectLock) ask(ctx context.Context, action api.LockAction, timeout time.Duration) (api.ProjectLock, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return l.LockProject(ctx, l.project, api.LockRequest{Deploy: l.deploy, Action: action, By: l.by})
 }
 
-// try takes the lock unless another deploy has it. Two nodes can grant it at once, so it asks again when one of them has won.
+// try attempts once to take the lock. Two nodes can grant the lock to different deploys at the same time, so try waits for any competing
+// grant to propagate and then confirms its own by renewing it.
 func (l *projectLock) try(ctx context.Context) (api.ProjectLock, error) {
 	lock, err := l.ask(ctx, api.LockTake, console.RequestTimeout)
 	if err != nil || !lock.Granted {
@@ -48,8 +50,8 @@ func (l *projectLock) try(ctx context.Context) (api.ProjectLock, error) {
 	return l.ask(ctx, api.LockRenew, console.RequestTimeout)
 }
 
-// keep renews the lock until ctx ends. It returns an error as soon as another deploy has had the lock. A node that does not answer is
-// no reason to give up, since the deploy itself waits for it.
+// keep renews the lock periodically until the context is canceled. It returns an error as soon as it finds that another deploy has taken
+// the lock. Failed requests are ignored, because the deploy itself also waits for an unreachable node.
 func (l *projectLock) keep(ctx context.Context) error {
 	for {
 		if !timing.Sleep(ctx, renewEvery) {
@@ -65,61 +67,66 @@ func (l *projectLock) keep(ctx context.Context) error {
 
 func holderOf(lock api.ProjectLock) string { return cmp.Or(lock.By, "an unknown user") }
 
-// withLock calls do once no other deploy of the project runs, and sets rl.lock for it. The context of do ends if the lock is lost. A dry
-// run takes no lock, and neither does a deploy through a node that cannot store one.
-func (rl *releaseLog) withLock(ctx context.Context, c console.Client, do func(context.Context) error) error {
+// withLock waits for the project's lock, sets rl.lock, and calls fn while holding the lock. The context passed to fn is canceled if the
+// lock is lost. In a dry run, or if the node cannot store locks and the operation does not require one, fn runs without the lock.
+func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(context.Context) error) error {
 	deployer, ok := c.(api.Deployer)
 	if !ok || rl.opts.DryRun {
-		return do(ctx)
+		return fn(ctx)
 	}
 
 	l := &projectLock{Deployer: deployer, project: rl.plan.Project, deploy: rand.Text(), by: whoAmI(rl.env)}
 	err := rl.awaitLock(ctx, l)
+
+	// An interrupted request may still have been granted, so release the lock in that case too.
 	if err == nil || ctx.Err() != nil {
-		defer func() { _, _ = l.ask(context.WithoutCancel(ctx), api.LockGiveUp, closeTimeout) }() // or else it runs out
+		defer func() { _, _ = l.ask(context.WithoutCancel(ctx), api.LockGiveUp, closeTimeout) }() // on error, the lock expires
 	}
 	if err != nil {
 		if err := rl.doWithoutReleases(c, err); err != nil {
 			return err
 		}
-		return do(ctx)
+		return fn(ctx)
 	}
 
+	// Renew the lock in the background while fn runs.
 	rl.lock = l
-	held, cancel := context.WithCancel(ctx)
-	var lost error
-	var keeping sync.WaitGroup
-	keeping.Go(func() {
-		lost = l.keep(held)
+	lockCtx, cancel := context.WithCancel(ctx)
+	var lostErr error
+	var renewer sync.WaitGroup
+	renewer.Go(func() {
+		lostErr = l.keep(lockCtx)
 		cancel()
 	})
 
-	err = do(held)
+	err = fn(lockCtx)
 	cancel()
-	keeping.Wait()
-	if lost != nil {
-		return lost
+	renewer.Wait()
+	if lostErr != nil {
+		return lostErr
 	}
 	return err
 }
 
-// awaitLock waits until it has the lock, and says for whom. Only a --timeout that the user has given limits that.
+// awaitLock polls until it acquires the project's lock, and tells the user who is holding it. It waits indefinitely unless the user set
+// --timeout explicitly.
 func (rl *releaseLog) awaitLock(ctx context.Context, l *projectLock) error {
 	began := rl.env.Now()
-	limited := rl.opts.Timeout.Explicit && rl.opts.Timeout.Limit > 0
-	var told time.Time
+	hasTimeout := rl.opts.Timeout.Explicit && rl.opts.Timeout.Limit > 0
+	var announcedSince time.Time
 	for {
 		lock, err := l.try(ctx)
 		if err != nil || lock.Granted {
 			return err
 		}
 
-		if !lock.Since.Equal(told) {
-			told = lock.Since
+		// Announce each holder only once.
+		if !lock.Since.Equal(announcedSince) {
+			announcedSince = lock.Since
 			rl.observer.Observe(LockAwaited{Project: l.project, Holder: holderOf(lock), Since: lock.Since})
 		}
 
-		if limited && rl.env.Now().Sub(began) >= rl.opts.Timeout.Limit {
+		if hasTimeout && rl.env.Now().Sub(began) >= rl.opts.Timeout.Limit {
 			rl.observer.Observe(LockTimedOut{Project: l.project, After: rl.opts.Timeout.Limit})
 			return exit.Status(exit.Waiting)
 		}
@@ -127,13 +134,14 @@ func (rl *releaseLog) awaitLock(ctx context.Context, l *projectLock) error {
 	}
 }
 
-// doWithoutReleases warns and returns nil if err says that the node cannot store locks and releases, and the command needs none: a
-// deploy may be what ends a full disk. Otherwise it returns the error with which the command ends.
+// doWithoutReleases decides whether the operation can continue after failing to store a lock or a release. If the node is unable to store
+// them, it warns and returns nil, because a deploy may be the way to fix a full disk. It returns an error for any other failure, and always
+// for atomic deploys and rollbacks, which depend on releases.
 func (rl *releaseLog) doWithoutReleases(c console.Client, err error) error {
 	err = explainOldNode(c, err)
-	refusal, answered := errors.AsType[*api.Error](err)
-	if answered && !rl.opts.Atomic && rl.plan.purpose != toRollBack {
-		switch refusal.Code {
+	apiErr, isAPIError := errors.AsType[*api.Error](err)
+	if isAPIError && !rl.opts.Atomic && rl.plan.purpose != toRollBack {
+		switch apiErr.Code {
 		case api.NotSupported, api.TableFull, api.TooLarge, api.Internal:
 			rl.report.Warnf("this deploy is not recorded, and may overlap with another: %v", err)
 			return nil
@@ -142,7 +150,8 @@ func (rl *releaseLog) doWithoutReleases(c console.Client, err error) error {
 	return fmt.Errorf("cannot %s %s (nothing was changed): %w", rl.plan.purpose, rl.plan.Project, err)
 }
 
-// explainOldNode returns err, or a better error if it says that the node has no routes for releases.
+// explainOldNode replaces a NotFound error from the release endpoints with an explanation that the node runs an older version of orch.
+// Other errors are returned unchanged.
 func explainOldNode(c console.Client, err error) error {
 	if api.CodeOf(err) != api.NotFound {
 		return err

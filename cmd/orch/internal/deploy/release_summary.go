@@ -9,20 +9,20 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// A Summary is the last event of an operation that has made or promoted a release, even if it has failed or was interrupted.
+// A Summary is the last event of an operation that created or promoted a release. It is sent even after a failure or an interruption.
 type Summary struct {
 	Project string
 	Newest  api.ProjectRelease
 	Current int // the number of the last good release, or 0
 	WayBack int // the number of the release to which a rollback would return, or 0
 
-	Unaffected bool           // the newest release has failed, and all its services still run as the current one has them
+	Unaffected bool           // the newest release failed, but all its services still run the last good release
 	Groups     []ServiceGroup // the services of the newest release, by the release that they run
 	KeptImages KeptImages
-	FilesStay  bool // a rollback would not bring back the earlier files, because of a node with an earlier orch
+	FilesStay  bool // a rollback would not restore the earlier files, because a node runs an older version of orch
 }
 
-// A ServiceGroup has the services that run one release.
+// A ServiceGroup lists the services that run the same release.
 type ServiceGroup struct {
 	Release  int // 0 for the services that run none
 	Services []ServiceState
@@ -34,7 +34,7 @@ type ServiceState struct {
 	Caveat Caveat
 }
 
-// A Caveat says why not all tasks of a service run its version. It is "" if they do.
+// A Caveat explains why a service is not fully running its release. It is empty if the service is.
 type Caveat string
 
 // The caveats.
@@ -44,13 +44,13 @@ const (
 	CaveatCanaries Caveat = "canaries only"
 )
 
-// KeptImages names the services that a rollback has left with their images, since an older image may not read their data.
+// KeptImages lists the services whose images a rollback did not change, because an older image may be unable to read their data.
 type KeptImages struct {
 	Services []string
-	Command  string // repeats the rollback with these images
+	Command  string // the command that rolls back these images too
 }
 
-// summarize reports the [Summary], if there is one.
+// summarize sends the [Summary] to the observer, even after Ctrl-C. It does nothing if the operation has not loaded the release history.
 func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	if len(rl.history) == 0 {
 		return
@@ -74,14 +74,16 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	rl.observer.Observe(summary)
 }
 
-// groupByRelease puts each service of the newest of all releases into the group of the newest release that it runs.
-func groupByRelease(all []api.ProjectRelease, jobs []api.Job) (groups []ServiceGroup) {
+// groupByRelease groups the services of the newest release by the release that they actually run. The releases must be ordered newest
+// first. A service whose version is part of several releases is listed under the newest, and services that match none form a final group
+// with the number 0.
+func groupByRelease(releases []api.ProjectRelease, jobs []api.Job) (groups []ServiceGroup) {
 	stateOf := func(s api.ReleasedService) ServiceState {
 		return ServiceState{Name: s.Service.Name, Caveat: caveatOf(s.Service.Job, jobs)}
 	}
 
-	remaining := slices.Clone(all[0].Services)
-	for _, r := range all {
+	remaining := slices.Clone(releases[0].Services)
+	for _, r := range releases {
 		group := ServiceGroup{Release: r.Number}
 		for _, s := range r.Services {
 			if i := indexOfJob(remaining, s.Service.Job); i >= 0 && s.Active {
@@ -101,10 +103,11 @@ func groupByRelease(all []api.ProjectRelease, jobs []api.Job) (groups []ServiceG
 	return slices.DeleteFunc(groups, func(g ServiceGroup) bool { return len(g.Services) == 0 })
 }
 
-// caveatOf returns the caveat of the named one of jobs.
+// caveatOf returns the reason why the named job is not fully running, or "" if there is none.
 func caveatOf(name string, jobs []api.Job) Caveat {
 	switch i := slices.IndexFunc(jobs, func(j api.Job) bool { return j.Name == name }); {
 	case i < 0:
+		// Nothing is known about the job.
 	case isStopped(jobs[i]):
 		return CaveatStopped
 	case jobs[i].Status != nil && jobs[i].Status.State == api.JobPending:
@@ -115,41 +118,47 @@ func caveatOf(name string, jobs []api.Job) Caveat {
 	return ""
 }
 
-// currentOf returns the last good release among all, or nil.
-func currentOf(all []api.ProjectRelease) *api.ProjectRelease {
-	if i := slices.IndexFunc(all, func(r api.ProjectRelease) bool { return r.State == api.ReleaseCurrent }); i >= 0 {
-		return &all[i]
+// currentOf returns the current release, which is the most recent successful one, or nil if there is none.
+func currentOf(releases []api.ProjectRelease) *api.ProjectRelease {
+	if i := slices.IndexFunc(releases, func(r api.ProjectRelease) bool { return r.State == api.ReleaseCurrent }); i >= 0 {
+		return &releases[i]
 	}
 	return nil
 }
 
-// wayBack returns the number of the last good release before the newest of all, or 0. A good rollback stands for the release that it
-// went back to, so that another one goes further back, and not to what the first has left.
-func wayBack(all []api.ProjectRelease) int {
-	if len(all) == 0 {
+// wayBack returns the number of the release that a rollback restores by default, or 0 if there is none. That is the last successful release
+// before the newest one. The releases must be ordered newest first.
+//
+// A successful rollback counts as the release that it restored, so repeated rollbacks go further back instead of undoing each other.
+func wayBack(releases []api.ProjectRelease) int {
+	if len(releases) == 0 {
 		return 0
 	}
-	if !all[0].State.Good() && all[0].BackTo != 0 {
-		return all[0].BackTo
+
+	// If the newest release is a rollback that has not succeeded, retry its target.
+	if !releases[0].State.Good() && releases[0].BackTo != 0 {
+		return releases[0].BackTo
 	}
 
-	at := all[0].Number
-	for _, r := range all {
+	position := releases[0].Number
+	for _, r := range releases {
 		switch {
 		case !r.State.Good():
-		case r.Number == at && r.BackTo != 0:
-			at = r.BackTo
-		case r.Number < at:
+			// An unsuccessful release is never a target.
+		case r.Number == position && r.BackTo != 0:
+			position = r.BackTo
+		case r.Number < position:
 			return r.Number
 		}
 	}
 	return 0
 }
 
-// stillRunning returns the last good release among all if the newest is a deploy that has failed, and each of its services runs as the good
-// one has it. Then there is nothing to take back. Otherwise it returns nil.
-func stillRunning(all []api.ProjectRelease, jobs []api.Job) *api.ProjectRelease {
-	newest, good := all[0], currentOf(all)
+// stillRunning detects a failed deploy that left nothing to roll back. If the newest release is a failed deploy and all of its services
+// still run the last successful release, it returns that successful release. Otherwise it returns nil. The releases must be ordered newest
+// first.
+func stillRunning(releases []api.ProjectRelease, jobs []api.Job) *api.ProjectRelease {
+	newest, good := releases[0], currentOf(releases)
 	if good == nil || newest.State != api.ReleaseFailed || newest.BackTo != 0 {
 		return nil
 	}

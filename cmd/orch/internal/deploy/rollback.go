@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
 
-// RollBack returns a project to one of its releases: that with the given number or, for 0, the last good one before the newest.
+// RollBack restores the project's release with the given number. The number 0 selects the last successful release before the newest.
 func (d Deployer) RollBack(ctx context.Context, project string, release int, options Options) error {
 	op := d.newRollback(project, release, options)
 	rollBack := func(ctx context.Context, c console.Client) error { return op.rollBack(ctx, c, options.Timeout.Limit) }
@@ -20,14 +20,17 @@ func (d Deployer) RollBack(ctx context.Context, project string, release int, opt
 	})
 }
 
+// newRollback creates the operation that restores the given release of a project.
 func (d Deployer) newRollback(project string, release int, options Options) *operation {
-	options.Prune = true // services of later releases give up their ports and data. They are only stopped, see [applier.endOrphans]
+	// Services added by later releases must give up their ports and data. A rollback only stops them; see [applier.endOrphans].
+	options.Prune = true
 	op := d.newOperation(toRollBack, compose.Source{Project: project}, options)
 	op.plan.target = &api.ProjectRelease{Number: release}
 	return op
 }
 
-// rollBack plans and applies the return to the target release.
+// rollBack restores the target release. It waits for running migrations, builds and checks the plan, and applies it as a new release. A dry
+// run shows a preview instead of applying the plan.
 func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTimeout time.Duration) error {
 	if err := op.plan.readJobs(ctx, c); err != nil {
 		return err
@@ -66,7 +69,8 @@ func (op *operation) rollBack(ctx context.Context, c console.Client, migrationTi
 	return err
 }
 
-// undo returns the project to its last good release after an atomic deploy has failed, without giving up the lock in between.
+// undo rolls the project back to its last successful release after a failed atomic deploy. It reuses the deploy's lock, so no other deploy
+// can run in between.
 func (op *operation) undo(ctx context.Context, c console.Client) error {
 	good := currentOf(op.releases.history)
 	op.deployer.Observer.Observe(AtomicDeployFailed{Project: op.plan.Project, CanUndo: good != nil})
@@ -78,8 +82,9 @@ func (op *operation) undo(ctx context.Context, c console.Client) error {
 	rollback := op.deployer.newRollback(op.plan.Project, good.Number, options)
 	rollback.releases.lock = op.releases.lock
 
+	// The deploy may have just timed out on a migration whose service is still stopped, so allow at least the default timeout.
 	migrationTimeout := op.opts.Timeout.Limit
-	if migrationTimeout > 0 { // a migration that has just outlasted it may keep its service stopped
+	if migrationTimeout > 0 { // 0 means no limit
 		migrationTimeout = max(migrationTimeout, DefaultTimeout)
 	}
 	err := rollback.rollBack(ctx, c, migrationTimeout)

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A rollbackPlanner makes a plan of an earlier release, which brings back its code and leaves the data alone.
+// A rollbackPlanner builds a plan that restores the code of an earlier release without changing any data.
 type rollbackPlanner struct {
 	plan     *plan
 	opts     *Options
@@ -21,19 +21,20 @@ type rollbackPlanner struct {
 	report   output.Reporter
 
 	migrations []string // the jobs that are not run again
-	keptValues []string // the jobs that stay as they are, since a write would give them a secret that has failed
-	keptImages []string // the services that stay as they are, since they have data
+	keptValues []string // jobs left unchanged, because a write would give them a secret value that made them fail
+	keptImages []string // services that keep their current image because they have data
 }
 
-// makePlan reads the target release, makes the plan of it, and fails if the cluster lacks something that it needs.
+// makePlan loads the target release and builds the rollback plan from it. It fails if the release was never fully deployed, or needs images
+// or files that are no longer available.
 func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error {
 	project := rp.plan.Project
-	all, err := Releases(ctx, c, project, api.ReleaseQuery{})
+	releases, err := Releases(ctx, c, project, api.ReleaseQuery{})
 	if err != nil {
 		return err
 	}
 
-	number := cmp.Or(rp.plan.target.Number, wayBack(all))
+	number := cmp.Or(rp.plan.target.Number, wayBack(releases))
 	if number == 0 {
 		return api.Errorf(api.JobNotFound, "no earlier successful release found").
 			WithHint("to list releases, run: orch history -p %s; to roll back a single job, run: orch rollback JOB", project)
@@ -56,7 +57,7 @@ func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error
 		return err
 	}
 
-	facts, err := rp.readFacts(ctx, c, all)
+	facts, err := rp.readFacts(ctx, c, releases)
 	if err != nil {
 		return err
 	}
@@ -66,55 +67,58 @@ func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error
 	return rp.checkContents(ctx, c)
 }
 
-// skipsRollback reports whether the target still runs after a failed deploy, so that there is nothing to roll back. If so, it tells the
-// user, who may have meant the release before.
+// skipsRollback reports whether the rollback is unnecessary because the target release is still running after a failed deploy. If so, it
+// tells the user, who may have meant the release before that. The automatic rollback of an atomic deploy is never skipped.
 func (rp *rollbackPlanner) skipsRollback(ctx context.Context, c console.Client) bool {
 	needsWrite := func(job api.Job) bool {
-		now := rp.plan.stored[job.Name]
-		isWell := now.Status != nil && now.Status.State == api.JobRunning || now.Schedule != ""
-		return !isWell || len(job.Differs(now)) > 0
+		stored := rp.plan.stored[job.Name]
+		isWorking := stored.Status != nil && stored.Status.State == api.JobRunning || stored.Schedule != ""
+		return !isWorking || len(job.Differs(stored)) > 0
 	}
 	if rp.opts.Atomic || len(rp.plan.orphans()) > 0 || slices.ContainsFunc(rp.plan.Jobs(), needsWrite) {
 		return false
 	}
 
-	all, err := Releases(ctx, c, rp.plan.Project, api.ReleaseQuery{})
-	if err != nil || len(all) == 0 {
+	releases, err := Releases(ctx, c, rp.plan.Project, api.ReleaseQuery{})
+	if err != nil || len(releases) == 0 {
 		return false
 	}
-	good := stillRunning(all, rp.plan.storedJobs())
+	good := stillRunning(releases, rp.plan.storedJobs())
 	if good == nil || good.Number != rp.plan.target.Number {
 		return false
 	}
 
-	at := slices.IndexFunc(all, func(r api.ProjectRelease) bool { return r.Number == good.Number })
-	rp.observer.Observe(RollbackSkipped{Project: rp.plan.Project, Release: good.Number, Earlier: wayBack(all[at:])})
+	i := slices.IndexFunc(releases, func(r api.ProjectRelease) bool { return r.Number == good.Number })
+	rp.observer.Observe(RollbackSkipped{Project: rp.plan.Project, Release: good.Number, Earlier: wayBack(releases[i:])})
 	return true
 }
 
-// checkFailedValues finds the jobs that have gone back by themselves from the current value of a secret, which the rollback would give them
-// again. It notes those in rp.keptValues that are as the target release has them, and fails for any other.
+// checkFailedValues handles jobs that were rolled back automatically because the current value of a secret made them fail. Writing such a
+// job would give it the bad value again. If the job already matches the target release and is not stopped, it is added to rp.keptValues and
+// left alone. Otherwise the rollback fails.
 func (rp *rollbackPlanner) checkFailedValues(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
 	for _, s := range rp.plan.target.Services {
-		now := rp.plan.stored[s.Service.Job]
-		if now.RolledBack == nil || s.Spec == nil {
+		stored := rp.plan.stored[s.Service.Job]
+		if stored.RolledBack == nil || s.Spec == nil {
 			continue
 		}
 
-		shared := now
-		shared.Secrets = slices.DeleteFunc(slices.Clone(now.Secrets), func(f api.SecretFile) bool {
+		// Check only the secrets that the target release also uses.
+		probe := stored
+		probe.Secrets = slices.DeleteFunc(slices.Clone(stored.Secrets), func(f api.SecretFile) bool {
 			return !slices.ContainsFunc(s.Spec.Secrets, func(o api.SecretFile) bool { return o.Secret == f.Secret })
 		})
-		notes, err := jobspec.CheckValues(ctx, c, shared)
+		notes, err := jobspec.CheckValues(ctx, c, probe)
 		switch {
 		case err != nil:
 			return err
 		case len(notes) == 0:
-		case len(now.Differs(*s.Spec)) == 0 && !isStopped(now):
-			rp.keptValues = append(rp.keptValues, now.Name)
+			// Writing the job would not change any of these values.
+		case len(stored.Differs(*s.Spec)) == 0 && !isStopped(stored):
+			rp.keptValues = append(rp.keptValues, stored.Name)
 			rp.report.Notef("%s was already rolled back automatically and is unchanged; %s", s.Service.Name, notes[0])
 		default:
 			return api.Errorf(api.Stale, "%s would get the same file or secret that made it fail", s.Service.Name).
@@ -124,7 +128,7 @@ func (rp *rollbackPlanner) checkFailedValues(ctx context.Context, c console.Clie
 	return nil
 }
 
-// checkContents fails if an image, a directory or a file of the planned jobs is gone.
+// checkContents fails if an image, directory or file that the planned jobs need is no longer available.
 func (rp *rollbackPlanner) checkContents(ctx context.Context, c console.Client) error {
 	for _, s := range rp.plan.Services {
 		for _, image := range s.Job.Images() {
@@ -143,14 +147,14 @@ func (rp *rollbackPlanner) checkContents(ctx context.Context, c console.Client) 
 	return err
 }
 
-// lacks returns the error for something of the target release that is gone.
-func (rp *rollbackPlanner) lacks(what string) error {
+// lacks returns the error for an item, such as an image, that the target release needs but that is no longer available.
+func (rp *rollbackPlanner) lacks(item string) error {
 	return api.Errorf(api.ImageNotFound,
-		"release %d requires %s, which is not available from any live node or registry", rp.plan.target.Number, what).
+		"release %d requires %s, which is not available from any live node or registry", rp.plan.target.Number, item).
 		WithHint("deploy the files of that release again, or choose another release: orch history -p %s", rp.plan.Project)
 }
 
-// withImageCommand returns the command that repeats this rollback, and also takes back the images of these services.
+// withImageCommand returns the command line that repeats this rollback and also rolls back the images of the given services.
 func (rp *rollbackPlanner) withImageCommand(services []string) string {
 	names := strings.Join(slices.Concat(rp.opts.WithImage, services), ",")
 	return fmt.Sprintf("orch rollback -p %s %d --with-image %s", rp.plan.Project, rp.plan.target.Number, names)

@@ -9,29 +9,31 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// A service with data keeps its image in a rollback, since an older image may not read newer data. Services that share an image run the
-// same code, and a rollback does not give them different versions of it.
+// A service with data keeps its image in a rollback, because an older image may be unable to read newer data. Services that share an image
+// run the same code, so a rollback does not leave them on different versions.
 
-// checkWithImage fails if --with-image names a service that no release of history has.
+// checkWithImage fails if --with-image names a service that does not appear in any release of the history.
 func (rp *rollbackPlanner) checkWithImage(history releaseHistory) error {
 	for _, name := range rp.opts.WithImage {
-		named := func(s api.ReleasedService) bool { return s.Service.Name == name || s.Service.Job == name }
-		has := func(r api.ProjectRelease) bool { return slices.ContainsFunc(r.Services, named) }
-		if !slices.ContainsFunc(history, has) {
+		matchesName := func(s api.ReleasedService) bool { return s.Service.Name == name || s.Service.Job == name }
+		containsService := func(r api.ProjectRelease) bool { return slices.ContainsFunc(r.Services, matchesName) }
+		if !slices.ContainsFunc(history, containsService) {
 			return exit.Usagef("--with-image: release %d has no service %.80q", rp.plan.target.Number, name)
 		}
 	}
 	return nil
 }
 
-// mayGetImage reports whether job, that of the named service, may run on the data that the job now has written.
-func (rp *rollbackPlanner) mayGetImage(service string, job, now api.Job) bool {
+// mayGetImage reports whether the job's image may run on data that was written by lastWriter. It may if both jobs use the same image, or if
+// the user listed the service in --with-image.
+func (rp *rollbackPlanner) mayGetImage(service string, job, lastWriter api.Job) bool {
 	isAccepted := slices.Contains(rp.opts.WithImage, service) || slices.Contains(rp.opts.WithImage, job.Name)
-	return isAccepted || job.PinnedImage() == now.PinnedImage()
+	return isAccepted || job.PinnedImage() == lastWriter.PinnedImage()
 }
 
-// keepImages marks the services that stay for the sake of their image. It fails if that would split services that share an image. After
-// a deploy with --atomic, nobody can be asked, so all of these stay.
+// keepImages marks the services that must keep their current image in a rollback because they have data. It fails if services that share an
+// image would end up on different versions. In the automatic rollback of an atomic deploy the user cannot be asked, so all services that
+// share the image keep it.
 func (rp *rollbackPlanner) keepImages(services []*rollbackService, history releaseHistory) error {
 	for _, s := range services {
 		hasData := s.current.Writes() || s.exists && s.next.Writes() || len(s.imageData) > 0
@@ -47,37 +49,39 @@ func (rp *rollbackPlanner) keepImages(services []*rollbackService, history relea
 		return nil
 	}
 
-	var staying, going []string
-	for stays, goes := range splits(services, history) {
-		staying, going = append(staying, stays.name), append(going, goes.name)
+	var keptNames, revertedNames []string
+	for kept, reverted := range splits(services, history) {
+		keptNames, revertedNames = append(keptNames, kept.name), append(revertedNames, reverted.name)
 	}
-	if len(staying) == 0 {
+	if len(keptNames) == 0 {
 		return nil
 	}
 
-	staying, going = slices.Compact(staying), slices.Compact(slices.Sorted(slices.Values(going)))
+	keptNames, revertedNames = slices.Compact(keptNames), slices.Compact(slices.Sorted(slices.Values(revertedNames)))
 	return api.Errorf(api.VolumeDiffers,
 		"services that share an image would run different versions: %s would roll back, but not %s, because of its data",
-		strings.Join(going, ", "), strings.Join(staying, ", ")).
-		WithHint("if the older image can read the newer data: %s", rp.withImageCommand(staying))
+		strings.Join(revertedNames, ", "), strings.Join(keptNames, ", ")).
+		WithHint("if the older image can read the newer data: %s", rp.withImageCommand(keptNames))
 }
 
-// keepGroups lets each service stay whose image would otherwise go back without that of a service which stays.
+// keepGroups excludes a service from the rollback if it shares an image with a service that is already excluded, so that both keep running
+// the same version. It repeats until no more services are affected.
 func keepGroups(services []*rollbackService, history releaseHistory) {
-	for grew := true; grew; {
-		grew = false
-		for stays, goes := range splits(services, history) {
-			if !sameImage(goes.current, goes.target) {
-				goes.stays, goes.staysWith = true, stays.name
-				grew = true
+	for changed := true; changed; {
+		changed = false
+		for kept, other := range splits(services, history) {
+			if !sameImage(other.current, other.target) {
+				other.stays, other.staysWith = true, kept.name
+				changed = true
 			}
 		}
 	}
 }
 
-// splits yields the pairs of services that share an image, and would have different ones after the rollback. The first of a pair stays.
+// splits yields each pair of services that share an image but would run different versions after the rollback. The first service of a pair
+// keeps its current image, and the second is rolled back.
 func splits(services []*rollbackService, history releaseHistory) iter.Seq2[*rollbackService, *rollbackService] {
-	return func(yield func(stays, goes *rollbackService) bool) {
+	return func(yield func(kept, reverted *rollbackService) bool) {
 		for _, a := range services {
 			for _, b := range services {
 				isSplit := a.stays && !b.stays && !sameImage(a.current, b.target) && shareImage(a, b, history)
@@ -89,35 +93,38 @@ func splits(services []*rollbackService, history releaseHistory) iter.Seq2[*roll
 	}
 }
 
-// shareImage reports whether the service that stays and the one that goes back share an image, now or in the target release. They do
-// not if a good release has given only the first another image, since the rollback then leaves them as the user has deployed them.
-func shareImage(stays, goes *rollbackService, history releaseHistory) bool {
-	if sameImage(stays.current, goes.current) {
+// shareImage reports whether two services are meant to run the same image, where the first keeps its image in a rollback and the second is
+// reverted. They are if they share an image now or shared one in the target release. The exception is when a successful release changed
+// only the first service's image, because the rollback then leaves both as the user deployed them.
+func shareImage(kept, reverted *rollbackService, history releaseHistory) bool {
+	if sameImage(kept.current, reverted.current) {
 		return true
 	}
-	if !sameImage(stays.target, goes.target) {
+	if !sameImage(kept.target, reverted.target) {
 		return false
 	}
-	if !goes.exists || !sameImage(goes.current, goes.target) {
+	if !reverted.exists || !sameImage(reverted.current, reverted.target) {
 		return true
 	}
 
-	// A failed deploy may have reached only one of them.
+	// Only the kept service has changed its image. That was unintended if a failed deploy specified one image for both.
 	newest := history[0]
-	a, b := indexOfJob(newest.Services, stays.target.Name), indexOfJob(newest.Services, goes.target.Name)
+	a, b := indexOfJob(newest.Services, kept.target.Name), indexOfJob(newest.Services, reverted.target.Name)
 	return !newest.State.Good() && a >= 0 && b >= 0 && newest.Services[a].Service.Image == newest.Services[b].Service.Image
 }
 
-// sameImage reports whether two jobs run the same image. Services that build it from the same files each have a name of their own for it.
+// sameImage reports whether two jobs run the same image. It also compares build IDs, because services that build an image from the same
+// files each give it a different name.
 func sameImage(a, b api.Job) bool {
 	return a.PinnedImage() == b.PinnedImage() || a.BuildID() != "" && a.BuildID() == b.BuildID()
 }
 
-// noteImage says why s does not get the image of the target release, if that is so.
+// noteImage tells the user why a service is not rolled back to the image of the target release.
 func (rp *rollbackPlanner) noteImage(s *rollbackService) {
 	image := s.current.Image
 	switch {
 	case !s.stays:
+		// The image is rolled back, so there is nothing to explain.
 	case s.staysWith != "":
 		rp.report.Warnf("%s is not rolled back and keeps %s, because it shares that image with %s", s.name, image, s.staysWith)
 	case s.exists && rp.plan.stored[s.target.Name].Image == image:
@@ -127,29 +134,29 @@ func (rp *rollbackPlanner) noteImage(s *rollbackService) {
 	}
 }
 
-// checkImagesOfData fails if the rollback cannot do without --with-image: a service would take over the data of an orphan that has
-// another image, or nothing else would go back.
+// checkImagesOfData fails if the rollback needs confirmation with --with-image. That happens in two cases: a service would take over the
+// data of a job that the rollback stops and that runs a different image, or keeping the current images leaves nothing to roll back.
 func (rp *rollbackPlanner) checkImagesOfData() error {
 	orphans := rp.plan.orphans()
-	changes, takesOver := len(orphans) > 0, false
+	hasChanges, takesOverData := len(orphans) > 0, false
 	for _, s := range rp.plan.Services {
-		now, exists := rp.plan.stored[s.Job.Name]
-		starts := !exists || isStopped(now)
-		changes = changes || starts || len(s.Job.Differs(now)) > 0
+		stored, exists := rp.plan.stored[s.Job.Name]
+		starts := !exists || isStopped(stored)
+		hasChanges = hasChanges || starts || len(s.Job.Differs(stored)) > 0
 
-		bars := func(name string) bool {
+		wroteWithOtherImage := func(name string) bool {
 			return s.Job.BothWrite(rp.plan.stored[name]) != "" && !rp.mayGetImage(s.Name, s.Job, rp.plan.stored[name])
 		}
 		// The service would open data that another image has written last.
-		if starts && slices.ContainsFunc(orphans, bars) {
-			takesOver = true
+		if starts && slices.ContainsFunc(orphans, wroteWithOtherImage) {
+			takesOverData = true
 			if !slices.Contains(rp.keptImages, s.Name) {
 				rp.keptImages = append(rp.keptImages, s.Name)
 			}
 		}
 	}
 
-	if takesOver || len(rp.keptImages) > 0 && !changes {
+	if takesOverData || len(rp.keptImages) > 0 && !hasChanges {
 		return api.Errorf(api.VolumeDiffers,
 			"an older image may be unable to read the newer data of %s", strings.Join(rp.keptImages, ", ")).
 			WithHint("to roll back anyway, run: %s", rp.withImageCommand(rp.keptImages))

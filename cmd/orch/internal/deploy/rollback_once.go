@@ -7,16 +7,17 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 )
 
-// A serviceKind says whether a rollback may start a service.
+// A serviceKind classifies a service to determine whether a rollback may start it.
 type serviceKind int
 
 const (
-	longRunning  serviceKind = iota // it is meant to keep running, or runs by a schedule
-	oneTime                         // it runs once for a release, as a migration or an import does
-	maybeOneTime                    // its job is gone, and its releases do not say how it has ended
+	longRunning  serviceKind = iota // runs continuously or on a schedule
+	oneTime                         // runs once per release, like a migration or an import
+	maybeOneTime                    // unknown: the job was removed, and no release records whether it completed
 )
 
-// skipOneTime reports whether the rollback leaves s alone because it may have run once, and then says so.
+// skipOneTime reports whether the rollback must skip the service because it is, or may be, a one-time task such as a migration. It tells
+// the user about a skipped service, and records known one-time tasks in rp.migrations.
 func (rp *rollbackPlanner) skipOneTime(s api.ReleasedService, facts rollbackFacts) bool {
 	switch facts.kindOf(s) {
 	case oneTime:
@@ -31,7 +32,8 @@ func (rp *rollbackPlanner) skipOneTime(s api.ReleasedService, facts rollbackFact
 	return true
 }
 
-// kindOf returns the kind of s, a service of the target release.
+// kindOf classifies a service of the target release as long-running or one-time. It returns maybeOneTime if there is no evidence either
+// way.
 func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 	spec, target := s.Spec, f.history.target()
 	isBatch := spec.Type == api.BatchJob
@@ -42,6 +44,7 @@ func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 		return longRunning
 	}
 
+	// The specification is inconclusive, so check whether the service has run to completion.
 	end := f.lastEnd(spec.Name)
 	_, exists := f.jobs[spec.Name]
 	switch {
@@ -53,15 +56,16 @@ func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 	return maybeOneTime
 }
 
-// lastEnd returns how the named job has ended last, or "" if it runs or that is not known. The tasks of a removed job tell for as long
-// as the cluster remembers it, also on nodes that note no ends in releases.
+// lastEnd returns whether the named job last completed or was stopped, or "" if it is still running or the answer is unknown. It checks the
+// job, then its tasks, and then the release history. The cluster remembers the tasks of a removed job for a while, which helps on nodes
+// that do not record this information in releases.
 func (f rollbackFacts) lastEnd(job string) api.ServiceEnd {
-	now, exists := f.jobs[job]
+	stored, exists := f.jobs[job]
 	tasks := f.tasks[job]
 	switch {
-	case exists && now.Status != nil && now.Status.State == api.JobComplete:
+	case exists && stored.Status != nil && stored.Status.State == api.JobComplete:
 		return api.ServiceCompleted
-	case exists && !isStopped(now):
+	case exists && !isStopped(stored):
 		return ""
 	case slices.ContainsFunc(tasks, func(t api.Task) bool { return t.State == api.Complete }):
 		return api.ServiceCompleted
@@ -77,7 +81,8 @@ func (f rollbackFacts) lastEnd(job string) api.ServiceEnd {
 	return ""
 }
 
-// looksLongRunning reports whether the release r has settings for its service s that a one-time service would not have.
+// looksLongRunning reports whether the service has settings that a one-time task would not have: the restart policy "always", several
+// replicas, a health check, or another service in the release that waits for it to become healthy.
 func looksLongRunning(r api.ProjectRelease, s api.ReleasedService) bool {
 	spec := s.Spec
 	hasHealthCheck := !spec.Healthcheck.IsZero() && !spec.Healthcheck.Disable

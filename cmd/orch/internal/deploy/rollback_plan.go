@@ -15,13 +15,13 @@ type rollbackService struct {
 	exists  bool    // the cluster has its job
 	target  api.Job // its version in the target release
 	current api.Job // its present version, or its last one, with the storage of the last good release
-	next    api.Job // target with the storage of current
+	next    api.Job // the target version combined with the current storage
 
-	left []api.VolumeCopy // if its job was removed: the anonymous volumes of that job, which a new one does not get
+	left []api.VolumeCopy // anonymous volumes left by the service's removed job, which a new job does not reuse
 
 	imageData []string // see [api.Job.ImageData]
-	stays     bool     // it keeps the version current, for the sake of its image
-	staysWith string   // the service with data whose image it shares, if that is why it stays
+	stays     bool     // the service keeps its current version, because its image must not change
+	staysWith string   // the service whose image this one shares, if that is the reason for keeping it
 }
 
 // result returns the version that the service has after the rollback.
@@ -32,7 +32,8 @@ func (s *rollbackService) result() api.Job {
 	return s.next
 }
 
-// planServices makes the plan of the target release. The jobs that later releases have added become orphans.
+// planServices fills the plan with the services of the target release. Active jobs that were added by later releases are left out of the
+// plan, so the rollback stops them.
 func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
 	if err := rp.checkWithImage(facts.history); err != nil {
 		return err
@@ -48,6 +49,8 @@ func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
 	for _, s := range services {
 		rp.planService(s, facts.history)
 	}
+
+	// Protect all other jobs from being stopped by listing them as disabled.
 	for name, job := range rp.plan.stored {
 		_, released := rp.plan.described[name]
 		added := !released && hasService(facts.history.later(), name, func(s api.ReleasedService) bool { return s.Added })
@@ -60,7 +63,8 @@ func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
 	return rp.checkImagesOfData()
 }
 
-// servicesToRollBack returns the services of the target release, except those that run once and those in rp.keptValues.
+// servicesToRollBack returns the services of the target release, each combined with its current storage. It omits one-time services such as
+// migrations, and jobs that would get a bad secret value if they were written (rp.keptValues).
 func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) (services []*rollbackService, _ error) {
 	rp.plan.described = map[string]api.DeployedService{}
 	for _, released := range rp.plan.target.Services {
@@ -73,7 +77,7 @@ func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) (services []*
 		}
 	}
 
-	writers := rp.plan.storedJobs() // a service that the rollback stops has left data too
+	writers := rp.plan.storedJobs() // includes jobs that the rollback stops, because they have written data too
 	for _, s := range services {
 		writers = append(writers, s.current)
 	}
@@ -83,105 +87,114 @@ func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) (services []*
 	return services, nil
 }
 
-// planService adds s to the plan, unless it stays exactly as it is, and says what does not go back.
+// planService adds a service to the rollback plan, and tells the user which of its settings are not rolled back. A service that keeps its
+// current image and needs no other change is left out of the plan.
 func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistory) {
 	job := s.result()
-	now := rp.plan.stored[job.Name]
+	stored := rp.plan.stored[job.Name]
 	rp.noteImage(s)
-	rp.noteStorage(s, now)
+	rp.noteStorage(s, stored)
 	rp.warnOfLeftVolumes(s)
 
 	if s.stays {
-		if s.exists && len(job.Differs(now)) == 0 {
+		if s.exists && len(job.Differs(stored)) == 0 {
 			return
 		}
+
+		// The new release must record the image that the service actually keeps.
 		described := rp.plan.described[job.Name]
 		described.Image = history.imageAsWritten(job)
 		rp.plan.described[job.Name] = described
 	}
 
-	if jobspec.KeepCopies(&job, now) || job.Copies > s.target.Copies {
+	// A rollback must not delete volume copies or remove access protection from domains.
+	if jobspec.KeepCopies(&job, stored) || job.Copies > s.target.Copies {
 		rp.report.Notef("%s keeps the copies of its data. To delete the extra copies: orch update %s --copies %d",
 			s.name, job.Name, s.target.Copies)
 	}
-	restored := jobspec.RestoreGuards(&job, rp.laterJobs(now, history))
-	if jobspec.KeepGuards(&job, now, rp.plan.storedJobs()...) || restored {
+	restored := jobspec.RestoreGuards(&job, rp.laterJobs(stored, history))
+	if jobspec.KeepGuards(&job, stored, rp.plan.storedJobs()...) || restored {
 		rp.report.Notef(jobspec.KeptGuards, job.Name)
 	}
-	if warning := jobspec.UnpinnedWarning(job, now); warning != "" {
+	if warning := jobspec.UnpinnedWarning(job, stored); warning != "" {
 		rp.report.Warnf("%s", warning)
 	}
 	job.Replicas = rp.planScale(s, job, history)
 	rp.plan.Services = append(rp.plan.Services, compose.Service{Name: s.name, Job: job})
 }
 
-// planScale returns how many tasks job, the next version of s, gets.
+// planScale returns the number of replicas that the job gets in a rollback, and explains the choice to the user. The earlier count is
+// restored only if a later release set the current count. The current count is kept if it was set outside a release, or if scaling up would
+// add writers to data that the target release did not have.
 func (rp *rollbackPlanner) planScale(s *rollbackService, job api.Job, history releaseHistory) int {
-	now := rp.plan.stored[job.Name]
-	if now.Type != job.Type || now.Replicas == job.Replicas {
+	stored := rp.plan.stored[job.Name]
+	if stored.Type != job.Type || stored.Replicas == job.Replicas {
 		return job.Replicas
 	}
 
-	rescaled := hasService(history.later(), job.Name, func(r api.ReleasedService) bool {
-		return slices.Contains(r.Changed, "replicas") && r.Spec != nil && r.Spec.Replicas == now.Replicas
+	scaledByRelease := hasService(history.later(), job.Name, func(r api.ReleasedService) bool {
+		return slices.Contains(r.Changed, "replicas") && r.Spec != nil && r.Spec.Replicas == stored.Replicas
 	})
 	// The scale of the target release was chosen for tasks without data.
-	addsWriters := job.Replicas > now.Replicas && job.Writes() && !s.target.Writes()
+	addsWriters := job.Replicas > stored.Replicas && job.Writes() && !s.target.Writes()
 	switch {
 	case addsWriters:
-		rp.report.Notef("%s stays scaled to %d, because more tasks would write to the same data", s.name, now.Replicas)
-	case rescaled:
-		rp.report.Notef("Scaling %s from %d back to %d", s.name, now.Replicas, job.Replicas)
+		rp.report.Notef("%s stays scaled to %d, because more tasks would write to the same data", s.name, stored.Replicas)
+	case scaledByRelease:
+		rp.report.Notef("Scaling %s from %d back to %d", s.name, stored.Replicas, job.Replicas)
 		return job.Replicas
 	default:
 		rp.report.Notef("%s stays scaled to %d, as set outside a release. To change: orch scale %s=%d",
-			s.name, now.Replicas, job.Name, job.Replicas)
+			s.name, stored.Replicas, job.Name, job.Replicas)
 	}
-	return now.Replicas
+	return stored.Replicas
 }
 
-// hasService reports whether one of the releases has the named job, such that is holds.
-func hasService(releases []api.ProjectRelease, job string, is func(api.ReleasedService) bool) bool {
+// hasService reports whether any of the releases contains a version of the named job that satisfies the predicate.
+func hasService(releases []api.ProjectRelease, job string, predicate func(api.ReleasedService) bool) bool {
 	return slices.ContainsFunc(releases, func(r api.ProjectRelease) bool {
 		i := indexOfJob(r.Services, job)
-		return i >= 0 && is(r.Services[i])
+		return i >= 0 && predicate(r.Services[i])
 	})
 }
 
-// orderServices has each planned service wait for those that it depends on in a release, also by way of services that are not planned.
-// It breaks cycles, which deploys of single services from different files can leave.
+// orderServices sets the start order of the planned services from the dependencies recorded in a release. A dependency that is not in the
+// plan is replaced by its own dependencies. Cycles, which can result from deploying single services from different files, are broken.
 func orderServices(planned []compose.Service, released []api.ReleasedService) {
 	dependsOn := map[string]map[string]string{}
 	for _, s := range released {
 		dependsOn[s.Service.Name] = s.Service.DependsOn
 	}
 
-	after := map[string]map[string]string{} // by service, the planned ones to wait for; nil while it is being visited
+	// waitsFor maps each service to the planned services that it waits for, with their conditions. An entry is nil while its service is
+	// being visited, so reaching a nil entry indicates a cycle.
+	waitsFor := map[string]map[string]string{}
 	var visit func(name string)
 	visit = func(name string) {
-		if _, seen := after[name]; seen {
+		if _, seen := waitsFor[name]; seen {
 			return
 		}
 
-		after[name] = nil
+		waitsFor[name] = nil
 		direct, all := map[string]string{}, map[string]string{}
-		for _, other := range slices.Sorted(maps.Keys(dependsOn[name])) {
-			visit(other)
-			if after[other] != nil && slices.ContainsFunc(planned, func(s compose.Service) bool { return s.Name == other }) {
-				direct[other] = dependsOn[name][other]
+		for _, dependency := range slices.Sorted(maps.Keys(dependsOn[name])) {
+			visit(dependency)
+			if waitsFor[dependency] != nil && slices.ContainsFunc(planned, func(s compose.Service) bool { return s.Name == dependency }) {
+				direct[dependency] = dependsOn[name][dependency]
 			} else {
-				maps.Copy(all, after[other])
+				maps.Copy(all, waitsFor[dependency])
 			}
 		}
 
+		// The condition of a direct dependency overrides an inherited one.
 		maps.Copy(all, direct)
-		after[name] = all
+		waitsFor[name] = all
 	}
 	for i := range planned {
 		s := &planned[i]
 		visit(s.Name)
-		for _, other := range slices.Sorted(maps.Keys(after[s.Name])) {
-			s.After = append(s.After, compose.Condition{Service: other, Condition: after[s.Name][other]})
+		for _, dependency := range slices.Sorted(maps.Keys(waitsFor[s.Name])) {
+			s.After = append(s.After, compose.Condition{Service: dependency, Condition: waitsFor[s.Name][dependency]})
 		}
 	}
 }

@@ -10,36 +10,43 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// A rollback of a project changes code, never data. So a service keeps its storage: the mounts that show data, and the settings that
-// belong to them, which are scratch paths, constraints, the node directory and copies.
+// A project rollback changes code, never data. A service therefore keeps its storage, which consists of its data mounts and the related
+// settings: scratch paths, constraints, the node directory and volume copies.
 
-// withStorageOf returns the version old with the storage of current. ImageData has the VOLUME paths at which current has data, and
-// writers are the services of the project.
+// withStorageOf returns an old version of a job combined with the storage of its current version, so that a rollback runs the old code on
+// the newest data.
+//
+// The imageData argument lists the image's VOLUME paths at which the current version has data. The writers are the project's jobs, and are
+// used to recognize read-only mounts of data that another service writes.
 func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) api.Job {
 	movedDir := current.Labels[labelNodeDir] != old.Labels[labelNodeDir]
-	showsData := func(v api.Volume) bool { return isWrittenBy(v, writers) || movedDir && isHostPath(v) }
+	holdsData := func(v api.Volume) bool { return isWrittenBy(v, writers) || movedDir && isHostPath(v) }
 
+	// For each mount of the old version, choose between it and the current mount at the same path. An empty Target means no mount.
 	var mounts []api.Volume
-	for _, was := range old.Volumes {
-		has := mountAt(current, was.Target)
+	for _, oldMount := range old.Volumes {
+		currentMount := mountAt(current, oldMount.Target)
 		switch {
-		case isWritable(has): // it has the newest data
-			mounts = append(mounts, has)
-		case sameSource(has, was): // it was made read-only, and the old code may need to write
-			has.ReadOnly = was.ReadOnly
-			mounts = append(mounts, has)
-		case has.Target != "" && !has.OfImage() && (isWritable(was) || showsData(has)): // the old source would show outdated data
-			mounts = append(mounts, has)
-		case !isWritable(was) || mayReturn(was, current, imageData):
-			mounts = append(mounts, was)
+		case isWritable(currentMount):
+			// The current mount has the newest data.
+			mounts = append(mounts, currentMount)
+		case sameSource(currentMount, oldMount):
+			// The source is unchanged. Restore the old access mode, because the old code may need to write.
+			currentMount.ReadOnly = oldMount.ReadOnly
+			mounts = append(mounts, currentMount)
+		case currentMount.Target != "" && !currentMount.OfImage() && (isWritable(oldMount) || holdsData(currentMount)):
+			// The source has changed, and the old source would have outdated data.
+			mounts = append(mounts, currentMount)
+		case !isWritable(oldMount) || mayReturn(oldMount, current, imageData):
+			mounts = append(mounts, oldMount)
 		}
 	}
 
-	for _, has := range current.Volumes {
-		wasFile := slices.ContainsFunc(old.Secrets, func(f api.SecretFile) bool { return f.Path == has.Target })
+	for _, currentMount := range current.Volumes {
+		wasFile := slices.ContainsFunc(old.Secrets, func(f api.SecretFile) bool { return f.Path == currentMount.Target })
 		// A mount that a later release has added stays, or the service would lose what it has written there.
-		if mountAt(old, has.Target).Target == "" && (isWritable(has) || wasFile && showsData(has)) {
-			mounts = append(mounts, has)
+		if mountAt(old, currentMount.Target).Target == "" && (isWritable(currentMount) || wasFile && holdsData(currentMount)) {
+			mounts = append(mounts, currentMount)
 		}
 	}
 
@@ -51,19 +58,21 @@ func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) 
 	return job
 }
 
-// mayReturn reports whether a writable mount that current no longer has may come back. It may unless it would hide data of current, or
-// is a directory, with which current could not keep its copies.
-func mayReturn(was api.Volume, current api.Job, imageData []string) bool {
+// mayReturn reports whether a rollback may restore a writable mount that the current job no longer has. It must not if the mount would hide
+// current data, either in another mount or in one of the image's VOLUME paths (imageData). A bind mount is also not restored if the job has
+// volume copies, because the job could not keep them.
+func mayReturn(oldMount api.Volume, current api.Job, imageData []string) bool {
 	hidesMount := slices.ContainsFunc(current.Volumes, func(v api.Volume) bool {
-		return isWritable(v) && !isScratch(current, v) && isBelow(was.Target, v.Target)
+		return isWritable(v) && !isScratch(current, v) && isBelow(oldMount.Target, v.Target)
 	})
-	hidesVolume := slices.ContainsFunc(imageData, func(dir string) bool { return isBelow(was.Target, dir) })
-	endsCopies := was.OfNode() && current.Copies > 0
-	return !hidesMount && !hidesVolume && !endsCopies
+	hidesVolume := slices.ContainsFunc(imageData, func(dir string) bool { return isBelow(oldMount.Target, dir) })
+	preventsCopies := oldMount.OfNode() && current.Copies > 0
+	return !hidesMount && !hidesVolume && !preventsCopies
 }
 
-// keepPlacement gives job the constraints and the node directory of current if it keeps mounts that tie it to a node. The constraints
-// of old would move the data, or show the directories of another node.
+// keepPlacement keeps a rolled-back job on the node with its data. If the job retains mounts that tie it to a node, it gets the current
+// version's constraints and, for host paths, the current node directory. The old version's constraints could move the data or mount another
+// node's directories.
 func keepPlacement(job *api.Job, current, old api.Job) {
 	paths := hostPaths(*job)
 	isKept := func(v api.Volume) bool { return sameSource(v, mountAt(current, v.Target)) }
@@ -76,60 +85,66 @@ func keepPlacement(job *api.Job, current, old api.Job) {
 	}
 
 	job.Constraints = current.Constraints
-	pathReturns := slices.ContainsFunc(paths, func(v api.Volume) bool { return v.OfNode() && !isKept(v) })
-	if node := placement.NodeOf(old.Constraints); pathReturns && node != "" && placement.NodeOf(job.Constraints) == "" {
+
+	// A restored bind mount refers to the old version's node, so restore that pin unless the job already has one.
+	restoresPath := slices.ContainsFunc(paths, func(v api.Volume) bool { return v.OfNode() && !isKept(v) })
+	if node := placement.NodeOf(old.Constraints); restoresPath && node != "" && placement.NodeOf(job.Constraints) == "" {
 		job.Constraints = append(slices.Clip(job.Constraints), placement.OnNode(node))
 	}
 }
 
-// setNodeDir gives job the label of the node directory that from has.
-func setNodeDir(job *api.Job, from api.Job) {
+// setNodeDir copies the node directory label from the source to the job, or removes the label if the source has none.
+func setNodeDir(job *api.Job, source api.Job) {
 	job.Labels = maps.Clone(job.Labels)
 	delete(job.Labels, labelNodeDir)
-	if dir := from.Labels[labelNodeDir]; dir != "" {
+	if dir := source.Labels[labelNodeDir]; dir != "" {
 		job.Labels[labelNodeDir] = dir
 	}
 }
 
-// keepReplication gives job the settings with which from guards its data.
-func keepReplication(job *api.Job, from api.Job) {
-	job.Copies, job.CopyEvery, job.MaxPause = from.Copies, from.CopyEvery, from.MaxPause
-	job.FailoverAfter, job.OnPartition = from.FailoverAfter, from.OnPartition
+// keepReplication copies the volume replication and failover settings from the source to the job.
+func keepReplication(job *api.Job, source api.Job) {
+	job.Copies, job.CopyEvery, job.MaxPause = source.Copies, source.CopyEvery, source.MaxPause
+	job.FailoverAfter, job.OnPartition = source.FailoverAfter, source.OnPartition
 }
 
-// withoutStorageOf returns job with the storage of the version good wherever it still has what a failed release gave it. What a user
-// has changed since stays.
-func withoutStorageOf(failed api.ReleasedService, job, good api.Job) api.Job {
-	changed := func(field string) bool { return failed.Added || slices.Contains(failed.Changed, field) }
-	if changed("constraints") && slices.Equal(job.Constraints, failed.Spec.Constraints) {
-		job.Constraints = good.Constraints
+// withoutStorageOf undoes the storage changes that a failed release made to the job. Constraints and mounts that still match the failed
+// release are reset to the last good version. Anything that a user has changed since is kept.
+func withoutStorageOf(failed api.ReleasedService, job, lastGood api.Job) api.Job {
+	releaseChanged := func(field string) bool { return failed.Added || slices.Contains(failed.Changed, field) }
+	if releaseChanged("constraints") && slices.Equal(job.Constraints, failed.Spec.Constraints) {
+		job.Constraints = lastGood.Constraints
 	}
-	if !changed("volumes") && !changed("scratch") {
+	if !releaseChanged("volumes") && !releaseChanged("scratch") {
 		return job
 	}
 
 	var mounts []api.Volume
-	for _, path := range mountPaths(job, good) {
-		has, was := mountAt(job, path), mountAt(good, path)
-		isCode := (has.OfImage() || has.Target == "") && (was.OfImage() || was.Target == "")
-		if !isCode && reflect.DeepEqual(has, mountAt(*failed.Spec, path)) {
-			has = was
+	for _, path := range mountPaths(job, lastGood) {
+		mount, goodMount := mountAt(job, path), mountAt(lastGood, path)
+
+		// Image mounts contain code, not data, so they are left alone. An empty Target means that there is no mount at the path.
+		isCode := (mount.OfImage() || mount.Target == "") && (goodMount.OfImage() || goodMount.Target == "")
+		if !isCode && reflect.DeepEqual(mount, mountAt(*failed.Spec, path)) {
+			mount = goodMount
 		}
-		if has.Target != "" {
-			mounts = append(mounts, has)
+		if mount.Target != "" {
+			mounts = append(mounts, mount)
 		}
 	}
 
-	back := withMounts(job, mounts, good, job)
-	if !reflect.DeepEqual(back.Volumes, job.Volumes) {
-		setNodeDir(&back, good)
-		keepReplication(&back, good)
+	restored := withMounts(job, mounts, lastGood, job)
+	if !reflect.DeepEqual(restored.Volumes, job.Volumes) {
+		setNodeDir(&restored, lastGood)
+		keepReplication(&restored, lastGood)
 	}
-	return back
+	return restored
 }
 
-// withMounts returns job with these mounts, each of which one of the versions has. The first version that has a mount says whether it
-// is scratch.
+// withMounts returns the job with its mounts replaced. It rebuilds the list of scratch (disposable) paths, and drops secrets and tmpfs
+// mounts that would collide with the new mounts.
+//
+// Every mount must come from one of the given job versions. The first version that contains a mount determines whether it is scratch.
 func withMounts(job api.Job, mounts []api.Volume, versions ...api.Job) api.Job {
 	job.Volumes, job.Scratch = mounts, nil
 	staysScratch := func(v api.Volume) bool {
@@ -138,15 +153,17 @@ func withMounts(job api.Job, mounts []api.Volume, versions ...api.Job) api.Job {
 	}
 
 	for _, version := range slices.Backward(versions) {
-		lacks := func(v api.Volume) bool { return !reflect.DeepEqual(v, mountAt(version, v.Target)) }
-		if len(mounts) == len(version.Volumes) && !slices.ContainsFunc(mounts, lacks) {
-			job.Volumes = version.Volumes // another order would replace the tasks
+		// If a version has exactly these mounts, reuse its order.
+		isMissing := func(v api.Volume) bool { return !reflect.DeepEqual(v, mountAt(version, v.Target)) }
+		if len(mounts) == len(version.Volumes) && !slices.ContainsFunc(mounts, isMissing) {
+			job.Volumes = version.Volumes // a different order would replace the tasks
 		}
 
+		// Keep a scratch path only if it still covers a mount, and none of the covered mounts holds data.
 		for _, dir := range version.Scratch {
-			below := slices.DeleteFunc(slices.Clone(mounts), func(v api.Volume) bool { return !isBelow(v.Target, dir) })
-			coversData := slices.ContainsFunc(below, func(v api.Volume) bool { return !staysScratch(v) })
-			if len(below) > 0 && !coversData && !slices.Contains(job.Scratch, dir) {
+			covered := slices.DeleteFunc(slices.Clone(mounts), func(v api.Volume) bool { return !isBelow(v.Target, dir) })
+			coversData := slices.ContainsFunc(covered, func(v api.Volume) bool { return !staysScratch(v) })
+			if len(covered) > 0 && !coversData && !slices.Contains(job.Scratch, dir) {
 				job.Scratch = append(job.Scratch, dir)
 			}
 		}
@@ -162,22 +179,24 @@ func withMounts(job api.Job, mounts []api.Volume, versions ...api.Job) api.Job {
 	return job.Spec()
 }
 
-// noteStorage says where the storage of s differs after the rollback from that of the target release, or of its stored job now.
-func (rp *rollbackPlanner) noteStorage(s *rollbackService, now api.Job) {
+// noteStorage tells the user where the service's mounts and constraints after the rollback will differ from the target release or from the
+// stored job.
+func (rp *rollbackPlanner) noteStorage(s *rollbackService, stored api.Job) {
 	job := s.result()
-	for _, path := range mountPaths(job, s.target, now) {
-		gets, target, has := mountAt(job, path), mountAt(s.target, path), mountAt(now, path)
-		asTarget := sameSource(gets, target) && gets.ReadOnly == target.ReadOnly
+	for _, path := range mountPaths(job, s.target, stored) {
+		// Compare the three mounts at this path. An empty Target means that there is no mount.
+		planned, target, existing := mountAt(job, path), mountAt(s.target, path), mountAt(stored, path)
+		matchesTarget := sameSource(planned, target) && planned.ReadOnly == target.ReadOnly
 		switch {
-		case isWritable(has) && !sameSource(gets, has):
+		case isWritable(existing) && !sameSource(planned, existing):
 			rp.report.Warnf("%s no longer mounts %s at %s, because only an unsuccessful release added that mount; the data is kept",
-				s.name, pathOf(has), path)
-		case isWritable(gets) && mountAt(s.current, path).Target == "":
-			rp.report.Notef("%s mounts %s at %s again; a later release had removed that mount", s.name, pathOf(gets), path)
-		case gets.Target == "" && isWritable(target) && !s.stays:
+				s.name, pathOf(existing), path)
+		case isWritable(planned) && mountAt(s.current, path).Target == "":
+			rp.report.Notef("%s mounts %s at %s again; a later release had removed that mount", s.name, pathOf(planned), path)
+		case planned.Target == "" && isWritable(target) && !s.stays:
 			rp.report.Notef("%s does not mount %s at %s again, because a rollback does not change its data", s.name, pathOf(target), path)
-		case gets.Target != "" && !asTarget && (isWritable(gets) || !s.stays):
-			rp.report.Notef("%s keeps %s at %s, because a rollback does not change its data", s.name, pathOf(gets), path)
+		case planned.Target != "" && !matchesTarget && (isWritable(planned) || !s.stays):
+			rp.report.Notef("%s keeps %s at %s, because a rollback does not change its data", s.name, pathOf(planned), path)
 		}
 	}
 
@@ -186,7 +205,7 @@ func (rp *rollbackPlanner) noteStorage(s *rollbackService, now api.Job) {
 	}
 }
 
-// warnOfLeftVolumes warns of the anonymous volumes that s had before it was removed.
+// warnOfLeftVolumes warns that a service that was removed and is now restored will not reuse its previous anonymous volumes.
 func (rp *rollbackPlanner) warnOfLeftVolumes(s *rollbackService) {
 	for _, v := range s.left {
 		rp.report.Warnf("%s starts with a new volume at %s. Its previous data is in volume %s on %s",
@@ -194,7 +213,7 @@ func (rp *rollbackPlanner) warnOfLeftVolumes(s *rollbackService) {
 	}
 }
 
-// mountAt returns the mount of job at that path in the task, or the zero value.
+// mountAt returns the job's mount at the given container path, or the zero value if there is none.
 func mountAt(job api.Job, path string) api.Volume {
 	if i := slices.IndexFunc(job.Volumes, func(v api.Volume) bool { return v.Target == path }); i >= 0 {
 		return job.Volumes[i]
@@ -214,13 +233,15 @@ func mountPaths(jobs ...api.Job) (paths []string) {
 	return paths
 }
 
-// isWritable reports whether tasks can keep files in v, also as scratch. That is not so for a socket, a device or the zero value.
+// isWritable reports whether tasks can store files in the mount, including scratch files. It is false for a socket, a device or the zero
+// value.
 func isWritable(v api.Volume) bool {
 	return v.Target != "" && api.Job{Volumes: []api.Volume{v}}.Writes()
 }
 
-// isWrittenBy reports whether one of the jobs writes data that the mount v shows, directly or as a copy.
+// isWrittenBy reports whether any of the jobs writes to the data behind the mount. A mount of a volume's copy counts as the volume itself.
 func isWrittenBy(v api.Volume, jobs []api.Job) bool {
+	// BothWrite compares only writable mounts, so treat this one as a writable mount of the original data.
 	v.ReadOnly = false
 	if v.OfCopy() {
 		v.Type = "volume"
@@ -230,6 +251,7 @@ func isWrittenBy(v api.Volume, jobs []api.Job) bool {
 
 func isHostPath(v api.Volume) bool { return len(hostPaths(api.Job{Volumes: []api.Volume{v}})) > 0 }
 
+// isScratch reports whether the mount is at or below one of the job's scratch paths, whose contents are disposable.
 func isScratch(job api.Job, v api.Volume) bool {
 	return slices.ContainsFunc(job.Scratch, func(dir string) bool { return isBelow(v.Target, dir) })
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// A site says how this machine relates to the cluster. Its nodes are zero until a stage needs them.
+// A site describes how this machine relates to the cluster. Its nodes are zero values until a stage looks them up.
 type site struct {
-	self   api.Node // the node that answers the requests
-	host   api.Node // the node whose paths the services mount: that of the plan's NodeDir, or else self
+	self   api.Node // the connected node, which serves the API requests
+	host   api.Node // the node whose paths the services mount: the node in the plan's NodeDir, or else self
 	remote bool     // self is not this machine, as on a laptop or in CI
 }
 
-// findSelf sets st.self and st.remote.
+// findSelf looks up the connected node and determines whether it is a different host than this machine.
 func (st *site) findSelf(ctx context.Context, c console.Client) error {
 	self, err := c.Node(ctx, "self")
 	if err != nil {
@@ -45,14 +45,15 @@ func isLocal(node api.Node) bool {
 		return false
 	}
 
-	own, _ := net.InterfaceAddrs() // without them, only loopback is known
-	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
+	localAddrs, _ := net.InterfaceAddrs() // on error, only loopback addresses match
+	return ip.IsLoopback() || slices.ContainsFunc(localAddrs, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)
 		return ok && n.IP.Equal(ip)
 	})
 }
 
-// platformOf returns the platform for which the image of s is built. A laptop often has another processor than the nodes.
+// platformOf returns the platform to build the service's image for. A remote deploy defaults to the connected node's architecture, because
+// a laptop often has a different one.
 func (st *site) platformOf(s *compose.Service) string {
 	if st.remote {
 		return cmp.Or(s.Platform, "linux/"+st.self.Arch)
