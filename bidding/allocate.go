@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Curve is what one node offers for a job: falling scores for one more instance, two more, and so on.
+// Curve is one node's offer for a job: the scores for one more instance, two more instances, and so on.
 type Curve struct {
 	Node      api.NodeID
 	Zone      string      // as in [Call]
@@ -30,11 +30,11 @@ type SlotScore struct {
 type Rules struct {
 	Seed   uint64               // orders nodes with equal scores; each auction has its own
 	Barred map[int][]api.NodeID // by slot: nodes that must not get it
-	// Instances is nil, or counts the job's instances by zone. Then each slot goes to the zone that has the fewest
-	// at that point and can take it, and scores decide only within a zone.
+	// Instances counts the job's instances by zone, and may be nil. If it is set, each slot goes to the zone with the fewest instances
+	// that can take it, before scores are compared.
 	Instances map[string]int
 	Size      api.Bytes // as in [Call]
-	// NearTie is by how much a score may be lower and yet win by the seed. So auctions that overlap do not all turn to the same runner-up.
+	// NearTie is the largest random bonus added to a score. It keeps concurrent auctions from all falling back to the same runner-up.
 	NearTie float64
 }
 
@@ -44,22 +44,22 @@ type Placement struct {
 	Node          api.NodeID
 	Score         float64
 	StopFirst     bool
-	Overfills     bool       // the task does not fit beside the memory in use
-	RunnerUp      api.NodeID // who would have got the slot otherwise; "" if nobody
+	Overfills     bool       // the task needs more than the node's spare memory
+	RunnerUp      api.NodeID // the node with the next best offer, or ""
 	RunnerUpScore float64
 	Preemption    *Preemption // the node's offer, if it stops other tasks
 	Outranked     string      // as in [api.SheetRow]
 }
 
-// Allocate gives each slot to the node with the best offer for its next instance: by existing volumes,
-// then by [Rules.Instances], then by how much of the task fits beside the memory in use, then by score. It goes
-// through the slots in the order given, and returns the placements in the order in which it
-// made them. Slots that no node can take are left out.
+// Allocate assigns each slot to the node with the best offer for one more instance. Offers are ranked by the job's volumes that the
+// node already has, then by zone (see [Rules.Instances]), then by how much of the task fits into spare memory, and finally by score.
+// Slots are processed in the given order, and placements are returned in the order in which they were decided. Slots that no node can
+// take are omitted.
 //
-// A node that would have to stop its old instance of a slot ([Curve.StopFirst]) gets that slot
-// only if no other node can take it. If it has offered instances beside what runs, it uses one
-// of those before it stops the old instance. This takes O((slots + nodes) log nodes), times the number
-// of zones if [Rules.Instances] is set.
+// A node that would have to stop its old instance of a slot ([Curve.StopFirst]) gets the slot only if no other node can take it. Even
+// then, its offers for additional instances are used first.
+//
+// The running time is O((slots + nodes) log nodes), multiplied by the number of zones if [Rules.Instances] is set.
 func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 	a := newAllocation(curves, rules)
 	placed := make([]Placement, 0, len(slots))
@@ -100,11 +100,11 @@ type allocation struct {
 	stopFirstOffers map[int][]offer // by slot, from nodes that would stop their old instance first
 }
 
-// zoneOffers is what the nodes of one zone offer. Without [Rules.Instances], all nodes are in one.
+// zoneOffers holds the offers of the nodes in one zone. If [Rules.Instances] is nil, all nodes form a single zone.
 type zoneOffers struct {
 	instances int // instances of the job in the zone
 	curves    curveHeap
-	passed    []*curveHead // curves taken off the heap while one slot is placed
+	passed    []*curveHead // curves removed from the heap while one slot is placed; see restore
 }
 
 // offer is a node's score for the next instance.
@@ -112,22 +112,23 @@ type offer struct {
 	node      api.NodeID
 	score     float64
 	tie       uint64    // orders nodes with equal scores
-	luck      float64   // see [Rules.NearTie]
+	luck      float64   // random bonus; see [Rules.NearTie]
 	volumes   float64   // as in [Curve]
 	shortfall api.Bytes // see [Shortfall]
 }
 
-// compare is negative if o wins against p, and positive if it loses.
-func (o offer) compare(p offer) int {
+// compare returns a negative number if this offer is better than the other, and a positive number if it is worse. More existing volumes
+// win, then a smaller memory shortfall, then a higher score.
+func (o offer) compare(other offer) int {
 	switch {
-	case o.volumes != p.volumes:
-		return cmp.Compare(p.volumes, o.volumes)
-	case o.shortfall != p.shortfall:
-		return cmp.Compare(o.shortfall, p.shortfall)
-	case o.score+o.luck != p.score+p.luck:
-		return cmp.Compare(p.score+p.luck, o.score+o.luck)
+	case o.volumes != other.volumes:
+		return cmp.Compare(other.volumes, o.volumes)
+	case o.shortfall != other.shortfall:
+		return cmp.Compare(o.shortfall, other.shortfall)
+	case o.score+o.luck != other.score+other.luck:
+		return cmp.Compare(other.score+other.luck, o.score+o.luck)
 	}
-	return cmp.Or(cmp.Compare(o.tie, p.tie), cmp.Compare(o.node, p.node))
+	return cmp.Or(cmp.Compare(o.tie, other.tie), cmp.Compare(o.node, other.node))
 }
 
 // Clauses for [api.SheetRow.Outranked].
@@ -136,19 +137,21 @@ const (
 	shortOfMemory = "which is low on memory"
 )
 
-// outranks returns a clause that says why p loses against o whatever their scores, or "".
-func (o offer) outranks(p offer) string {
+// outranks explains to users why this offer beat the loser for a reason other than its score. The result is a clause to follow the
+// losing node's name, or "" if the score decided.
+func (o offer) outranks(loser offer) string {
 	switch {
-	case o.volumes > p.volumes:
+	case o.volumes > loser.volumes:
 		return lacksVolumes
-	case o.shortfall < p.shortfall:
+	case o.shortfall < loser.shortfall:
 		return shortOfMemory
-	case o.score < p.score && o.compare(p) < 0:
+	case o.score < loser.score && o.compare(loser) < 0:
 		return "which scored about the same"
 	}
 	return ""
 }
 
+// newAllocation groups the offers by zone, and builds a heap for each zone with the best offer on top.
 func newAllocation(curves []Curve, rules Rules) *allocation {
 	a := &allocation{rules: rules, stopFirstOffers: map[int][]offer{}}
 
@@ -181,23 +184,25 @@ func newAllocation(curves []Curve, rules Rules) *allocation {
 	return a
 }
 
-// before reports whether zone z should get the next slot rather than o. Existing volumes decide first, then fewer instances, then the
-// better offer. Both zones must have an offer.
-func (z *zoneOffers) before(o *zoneOffers) bool {
-	if z.instances != o.instances && z.curves[0].volumes == o.curves[0].volumes {
-		return z.instances < o.instances
+// before reports whether this zone should get the next slot in preference to the other zone. Existing volumes decide first, then the
+// lower instance count, then the better offer. Both zones must have an offer left.
+func (z *zoneOffers) before(other *zoneOffers) bool {
+	if z.instances != other.instances && z.curves[0].volumes == other.curves[0].volumes {
+		return z.instances < other.instances
 	}
-	return z.curves[0].compare(o.curves[0].offer) < 0
+	return z.curves[0].compare(other.curves[0].offer) < 0
 }
 
-// placeBeside gives slot to the node with the best next score in the zone with fewest instances. It
-// passes over barred nodes, and those whose offers are in avoid.
-func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
+// placeBeside assigns the slot to the best node that can run one more instance without stopping anything. It skips the nodes that the
+// rules exclude for the slot, and the nodes of the avoided offers. It returns false if no node remains.
+func (a *allocation) placeBeside(slot int, avoided []offer) (Placement, bool) {
 	barred := a.rules.Barred[slot]
 	isExcluded := func(node api.NodeID) bool {
-		return slices.Contains(barred, node) || slices.ContainsFunc(avoid, func(o offer) bool { return o.node == node })
+		return slices.Contains(barred, node) || slices.ContainsFunc(avoided, func(o offer) bool { return o.node == node })
 	}
-	next := func() (best *zoneOffers) {
+
+	// bestZone sets excluded nodes aside, and returns the zone that should get the slot.
+	bestZone := func() (best *zoneOffers) {
 		for _, z := range a.zones {
 			for len(z.curves) > 0 && isExcluded(z.curves[0].node) {
 				z.passed = append(z.passed, heap.Pop(&z.curves).(*curveHead))
@@ -210,19 +215,21 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 	}
 
 	defer a.restore()
-	zone := next()
+	zone := bestZone()
 	if zone == nil {
 		return Placement{}, false
 	}
 
 	winner := heap.Pop(&zone.curves).(*curveHead)
 	p := Placement{Slot: slot, Node: winner.node, Score: winner.score, Overfills: winner.shortfall > 0}
-	if second := next(); second != nil {
+	if second := bestZone(); second != nil {
 		p.RunnerUp, p.RunnerUpScore = second.curves[0].node, second.curves[0].score
 		p.Outranked = winner.outranks(second.curves[0].offer)
 	}
 
 	zone.instances++
+
+	// The winner competes for the next slot with its next score.
 	if len(winner.rest) > 0 {
 		winner.score, winner.rest = winner.rest[0], winner.rest[1:]
 		winner.spare -= a.rules.Size
@@ -232,7 +239,7 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 	return p, true
 }
 
-// restore puts back what was taken off the heaps for one slot.
+// restore pushes the curves that placeBeside set aside back onto their heaps.
 func (a *allocation) restore() {
 	for _, z := range a.zones {
 		for _, h := range z.passed {
@@ -242,12 +249,14 @@ func (a *allocation) restore() {
 	}
 }
 
-// placeStopFirst gives slot to the best node that would stop its own old instance for it.
+// placeStopFirst assigns the slot to the best node that can take it after stopping its own old instance. It returns false if there is
+// no such node.
 func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
 	p := Placement{Slot: slot, StopFirst: true}
 	for _, o := range slices.SortedFunc(slices.Values(a.stopFirstOffers[slot]), offer.compare) {
 		switch {
 		case slices.Contains(a.rules.Barred[slot], o.node):
+			// The node must not get this slot.
 		case p.Node == "":
 			p.Node, p.Score = o.node, o.score
 		case p.RunnerUp == "":
@@ -257,11 +266,11 @@ func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
 	return p, p.Node != ""
 }
 
-// curveHead is what is left of a node's curve.
+// curveHead is a node's next offer, together with its remaining scores.
 type curveHead struct {
 	offer
 	rest  []float64 // scores of the instances after the next one
-	spare api.Bytes // before the next instance
+	spare api.Bytes // the node's spare memory before the next instance is placed
 }
 
 // curveHeap has the best next score on top.
@@ -284,7 +293,7 @@ func (h *curveHeap) Pop() any {
 	return x
 }
 
-// tieBreak returns a number by which nodes are ordered. Each seed gives another order.
+// tieBreak returns a pseudorandom number that orders nodes with equal scores. Each seed produces a different order.
 func tieBreak(seed uint64, node api.NodeID) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(node)) // never fails

@@ -11,24 +11,21 @@ import (
 
 // Timeouts of an auction.
 const (
-	// MaxDeadline is how long an auction waits for missing bids if those that it has do not cover all slots.
+	// MaxDeadline is how long an auction waits for missing bids if the received bids do not cover all slots.
 	MaxDeadline = time.Second
 	// OverloadDeadline replaces MaxDeadline while most of a full shortlist has not answered.
 	OverloadDeadline = 10 * time.Second
-	// BidDeadline is how long an auction waits for missing bids if those that it has cover all slots, unless
-	// [Lot.Deadline] is set.
+	// BidDeadline is how long an auction waits for missing bids if the received bids cover all slots. [Lot.Deadline] overrides it.
 	BidDeadline = 250 * time.Millisecond
 	// AwardTimeout is how long an auction waits for the response to an award while the node is alive.
 	AwardTimeout = 20 * time.Second
-	// AwardResend is how long an auction waits before it repeats an award of a slot that must not run twice. The
-	// time doubles with each repeat up to maxResend, so that a slow response can arrive before the next repeat
-	// makes it void.
+	// AwardResend is how long an auction waits before resending the award of a task that must not run twice. The interval doubles up to
+	// maxResend, so that a slow response can arrive before the next resend invalidates it.
 	AwardResend = time.Second
 	maxResend   = 8 * time.Second
 )
 
-// maxEpochRaises bounds how often an auction raises the epoch of a slot because a bidder knew a
-// later one.
+// maxEpochRaises limits how often an auction retries a slot with a higher epoch because a bidder knew a later epoch.
 const maxEpochRaises = 3
 
 // Auction is one auction, as the auctioneer sees it. It is a state machine that does no I/O
@@ -57,24 +54,24 @@ type Auction struct {
 type bidder struct {
 	Candidate
 	answered      bool
-	late          bool // it has answered after bidding had closed
+	late          bool // the bid arrived after bidding had closed
 	bid           Bid
 	took          time.Duration // time from the call to the bid
 	usedBeside    int           // how many of its scores for additional instances were awarded
 	usedStopFirst map[int]bool  // slots of Bid.StopFirst that it was awarded
-	withdrawn     *api.Refusal  // why it is awarded nothing more; nil if it may be
+	withdrawn     *api.Refusal  // why the node gets no more awards; nil while it is eligible
 
 	usedPreemptions int // how many of Bid.Preemptions were awarded
 
-	spareLeft    *api.Bytes // nil, or its spare memory when it answered with CodeOverfills, which is less than a task needs
-	headroomLost float64    // since its bid, by its answers with CodeOutbid
+	spareLeft    *api.Bytes // the spare memory reported with CodeOverfills (less than one task needs), or nil
+	headroomLost float64    // the headroom lost since the bid, as reported with CodeOutbid
 }
 
 // slotState is the progress of one slot in an auction.
 type slotState struct {
 	LotSlot
 	placed      *Placed // nil until a node has accepted it
-	done        bool    // it is not offered again in this auction
+	done        bool    // the slot is not offered again in this auction
 	epochRaises int     // how often a bidder knew a later epoch
 	unanswered  uint64  // the highest epoch that was awarded without a response
 	refusals    []NodeRefusal
@@ -97,7 +94,7 @@ type sentSlot struct {
 	ifHeadroom float64 // as in [AwardSlot]
 }
 
-// NewAuction prepares an auction of lot. Start begins it. seq numbers its awards.
+// NewAuction returns an auction for the lot, which takes its award numbers from the given sequence. Call Start to begin it.
 func NewAuction(lot Lot, seq *Sequence) *Auction {
 	if lot.Deadline <= 0 {
 		lot.Deadline = BidDeadline
@@ -126,7 +123,7 @@ func NewAuction(lot Lot, seq *Sequence) *Auction {
 	return a
 }
 
-// admit makes a node a bidder, unless it is one.
+// admit adds the candidate to the bidders, unless it is already among them.
 func (a *Auction) admit(c Candidate) {
 	if a.bidders[c.ID] == nil {
 		b := &bidder{Candidate: c, usedStopFirst: map[int]bool{}}
@@ -134,8 +131,8 @@ func (a *Auction) admit(c Candidate) {
 	}
 }
 
-// askMore starts another round of bidding if slots are still open. It returns calls to as many nodes of [Lot.More]
-// as were asked before.
+// askMore starts another round of bidding if slots are still open, and returns the calls to send. Each round at most doubles the number
+// of bidders, using nodes from [Lot.More].
 func (a *Auction) askMore(now time.Time) []Effect {
 	if len(a.open) == 0 || len(a.lot.More) == 0 {
 		return nil
@@ -155,7 +152,7 @@ func (a *Auction) askMore(now time.Time) []Effect {
 	return effects
 }
 
-// Start returns the calls for bids.
+// Start begins the auction and returns the calls for bids to send.
 func (a *Auction) Start(now time.Time) []Effect {
 	a.started, a.called = now, now
 	a.dropOversized()
@@ -169,10 +166,10 @@ func (a *Auction) Start(now time.Time) []Effect {
 	return append(effects, a.advance(now)...)
 }
 
-// Bid records a node's response to the call, or err if there was none, and returns the messages to send. A late
-// bid still counts for slots that need another node.
-func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effect {
-	b := a.bidders[from]
+// Bid records a node's bid, or the error if the call failed, and returns the messages to send next. A bid that arrives after bidding
+// has closed is still used for slots that need another node.
+func (a *Auction) Bid(node api.NodeID, bid Bid, err error, now time.Time) []Effect {
+	b := a.bidders[node]
 	if b == nil || b.answered || a.Done() {
 		return nil
 	}
@@ -185,6 +182,7 @@ func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effe
 	case err != nil:
 		b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "no bid: %v", err)
 	case CheckWire(bid.Wire) != nil:
+		// The protocol versions are incompatible. Prefer the bidder's own explanation.
 		b.withdrawn = bid.Refusal
 		if b.withdrawn == nil {
 			b.withdrawn = CheckWire(bid.Wire)
@@ -195,29 +193,29 @@ func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effe
 			break
 		}
 		b.bid = bid
-		a.dropTaken(from, bid.Taken)
+		a.dropTaken(node, bid.Taken)
 	}
 	return a.advance(now)
 }
 
-// dropTaken gives up the slots that a bidder reports as owned by another node, under an epoch that the auctioneer
-// has not seen yet.
-func (a *Auction) dropTaken(from api.NodeID, taken map[int]uint64) {
+// dropTaken removes slots from the auction that a bidder reports as already assigned, under an epoch that the auctioneer had not seen.
+// The map holds the bidder's epoch for each assigned slot.
+func (a *Auction) dropTaken(reporter api.NodeID, taken map[int]uint64) {
 	a.open = slices.DeleteFunc(a.open, func(slot int) bool {
-		o := a.slots[slot]
-		if epoch, ok := taken[slot]; ok && epoch >= o.Epoch {
-			o.refuse(from, refuseFor(time.Second, CodeStaleEpoch, "the task is already assigned to another node (epoch %d)", epoch))
-			o.done = true
+		state := a.slots[slot]
+		if epoch, ok := taken[slot]; ok && epoch >= state.Epoch {
+			state.refuse(reporter, refuseFor(time.Second, CodeStaleEpoch, "the task is already assigned to another node (epoch %d)", epoch))
+			state.done = true
 		}
-		return o.done
+		return state.done
 	})
 }
 
-// Settled records the response to the award with the number seq, and returns the messages to send. Only the
-// response to the latest repeat of an award counts, since the node may have decided differently each time.
-func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now time.Time) []Effect {
-	s := a.unsettled[seq]
-	if s == nil || s.to != from {
+// Settled records a node's response to the award with the given sequence number, and returns the messages to send next. If the award
+// was resent, only the response to the latest message counts, because the node may have decided differently each time.
+func (a *Auction) Settled(node api.NodeID, seq uint64, outcomes []Outcome, now time.Time) []Effect {
+	award := a.unsettled[seq]
+	if award == nil || award.to != node {
 		return nil
 	}
 
@@ -226,37 +224,37 @@ func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now t
 		bySlot[o.Slot] = o
 	}
 
-	var rest []sentSlot
-	for _, p := range s.slots {
-		if o, ok := bySlot[p.Slot]; ok {
-			a.settleSlot(p, o, now.Sub(s.at))
+	var omitted []sentSlot
+	for _, sent := range award.slots {
+		if o, ok := bySlot[sent.Slot]; ok {
+			a.settleSlot(sent, o, now.Sub(award.at))
 		} else {
-			rest = append(rest, p)
+			omitted = append(omitted, sent)
 		}
 	}
 
-	s.slots = rest
-	if len(rest) == 0 {
+	award.slots = omitted
+	if len(omitted) == 0 {
 		delete(a.unsettled, seq)
-	} else if !a.lot.StopFirst { // otherwise Tick repeats it
+	} else if !a.lot.StopFirst { // if the task must not run twice, Tick resends the award instead
 		a.giveUp(seq, "the response omits the task", now)
 	}
 	return a.advance(now)
 }
 
-// Unanswered records that the award with the number seq, or its response, was lost, and returns the messages to
-// send. The node may have received and accepted the award.
-func (a *Auction) Unanswered(from api.NodeID, seq uint64, err error, now time.Time) []Effect {
-	s := a.unsettled[seq]
-	if s == nil || s.to != from || a.lot.StopFirst {
-		return nil // Tick repeats what must not run twice
+// Unanswered records that an award or its response was lost, and returns the messages to send next. The node may still have received
+// and accepted the award.
+func (a *Auction) Unanswered(node api.NodeID, seq uint64, err error, now time.Time) []Effect {
+	award := a.unsettled[seq]
+	if award == nil || award.to != node || a.lot.StopFirst {
+		return nil // if the task must not run twice, Tick resends the award
 	}
 	a.giveUp(seq, err.Error(), now)
 	return a.advance(now)
 }
 
-// NotAlive records that a node is dead. It gets no more messages, and what it was awarded
-// without a response goes to other nodes under a higher epoch.
+// NotAlive records that a node is dead, and returns the messages to send next. The node gets no more awards. The slots of its
+// unanswered awards are offered to other nodes under a higher epoch, unless the lot is frozen.
 func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 	b := a.bidders[node]
 	if b == nil || a.Done() {
@@ -276,8 +274,7 @@ func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 	return a.advance(now)
 }
 
-// Tick handles the deadlines that have passed at now, and returns the messages to send. Call it at the time that
-// Next returns, or more often.
+// Tick handles expired deadlines and returns the messages to send. Call it no later than the time that Next returns.
 func (a *Auction) Tick(now time.Time) []Effect {
 	var effects []Effect
 	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
@@ -288,7 +285,7 @@ func (a *Auction) Tick(now time.Time) []Effect {
 	return append(effects, a.advance(now)...)
 }
 
-// Cancel ends the auction early. The result lists the awards without a response.
+// Cancel ends the auction early. Awards that are still unanswered are listed in [Result.Unanswered].
 func (a *Auction) Cancel(now time.Time) {
 	if a.Done() {
 		return
@@ -326,7 +323,7 @@ func (a *Auction) Next() time.Time {
 // Done reports whether every slot is placed or given up.
 func (a *Auction) Done() bool { return !a.ended.IsZero() }
 
-// Waiting lists the nodes whose answers the auction waits for, in the order of the lot.
+// Waiting returns the nodes that still owe a bid or a response to an award, in the order of the lot.
 func (a *Auction) Waiting() []api.NodeID {
 	var ids []api.NodeID
 	for _, b := range a.order {

@@ -11,8 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// advance closes bidding when it is time, sends the awards that can be sent, and ends the
-// auction when no award is without a response.
+// advance moves the auction forward after an event, and returns the messages to send. Once bidding has closed, it awards the open
+// slots. If slots remain after all awards are answered, it asks more nodes and finally tries preemption. The auction ends when there is
+// no response left to wait for.
 func (a *Auction) advance(now time.Time) []Effect {
 	if a.Done() {
 		return nil
@@ -35,16 +36,17 @@ func (a *Auction) advance(now time.Time) []Effect {
 		return calls
 	}
 
-	effects = a.award(a.allocatePreempting(), now) // only now is it known that no node has room
+	// Preemption comes last: only now is it known that no node has free capacity.
+	effects = a.award(a.allocatePreempting(), now)
 	if len(a.unsettled) == 0 {
 		a.ended = now
 	}
 	return effects
 }
 
-// shouldCloseBidding reports whether the auction has waited long enough for bids: everybody
-// has answered, or the lot's deadline has passed and the bids cover all slots well, or
-// the last deadline has passed.
+// shouldCloseBidding reports whether the auction has waited long enough for bids. Bidding closes when all nodes have responded, or at
+// the lot's deadline if the bids cover all slots well. Otherwise the auction is marked as extended, and bidding stays open until
+// lastDeadline at most.
 func (a *Auction) shouldCloseBidding(now time.Time) bool {
 	waiting := slices.ContainsFunc(a.order, func(b *bidder) bool { return !b.answered })
 	elapsed := now.Sub(a.called)
@@ -60,8 +62,9 @@ func (a *Auction) shouldCloseBidding(now time.Time) bool {
 	return !a.extended
 }
 
-// lastDeadline returns how long the auction waits for missing bids at most. If most of many bidders are late, the cluster is overloaded.
-// Calling further nodes, or repeating the auction, would then discard the bids that are under way and add to the load.
+// lastDeadline returns the longest time that the auction waits for missing bids. It waits longer if most nodes of a full shortlist are
+// late, which indicates an overloaded cluster. Asking more nodes or repeating the auction would then waste the bids in flight and add
+// to the load.
 func (a *Auction) lastDeadline() time.Duration {
 	missing := 0
 	for _, b := range a.order {
@@ -76,7 +79,7 @@ func (a *Auction) lastDeadline() time.Duration {
 	return MaxDeadline
 }
 
-// allocate places the open slots with the offers that remain.
+// allocate chooses nodes for the open slots from the unused offers. It does not award anything.
 func (a *Auction) allocate() []Placement {
 	if len(a.open) == 0 {
 		return nil
@@ -99,6 +102,8 @@ func (a *Auction) allocate() []Placement {
 	curves = slices.DeleteFunc(curves, func(c Curve) bool { return c.Volumes < minVolumes })
 
 	rules := Rules{Seed: a.lot.Seed, Barred: barred, Instances: a.instancesByZone(), Size: a.lot.Call.Size, NearTie: a.nearTie}
+
+	// First try without the nodes whose capacity another service also needs.
 	if slices.ContainsFunc(curves, a.isLastResort) {
 		others := slices.DeleteFunc(slices.Clone(curves), a.isLastResort)
 		if placed := Allocate(a.open, others, rules); len(placed) > 0 {
@@ -108,8 +113,8 @@ func (a *Auction) allocate() []Placement {
 	return Allocate(a.open, curves, rules)
 }
 
-// instancesByZone counts the instances of the job by zone if they are to be spread evenly, with those that were
-// awarded in this auction. Otherwise it returns nil.
+// instancesByZone counts the job's instances in each zone, including the ones awarded in this auction. It returns nil unless the job is
+// spread over a node label.
 func (a *Auction) instancesByZone() map[string]int {
 	if a.lot.Call.Job.SpreadOver == "" {
 		return nil
@@ -125,16 +130,17 @@ func (a *Auction) instancesByZone() map[string]int {
 	return instances
 }
 
-// awarded counts the slots that b was awarded and has not refused.
+// awarded returns the number of slots that the bidder was awarded and has not refused.
 func (b *bidder) awarded() int { return b.usedBeside + len(b.usedStopFirst) + b.usedPreemptions }
 
-// remaining returns the offers in b's bid that have not been awarded yet. Size is that of the call.
+// remaining returns the bidder's offers that have not been used for an award yet. The size is the expected memory use of one task.
 func (b *bidder) remaining(size api.Bytes) Curve {
 	c := Curve{Node: b.ID, Zone: b.Zone, Volumes: b.bid.volumes(), Spare: b.remainingSpare(size)}
 	if b.withdrawn != nil || !b.answered {
 		return c
 	}
 
+	// The scores for additional instances come first, followed by one score for each stop-first slot.
 	beside := len(b.bid.Scores) - len(b.bid.StopFirst)
 	c.Scores = b.lowered(b.bid.Scores[min(b.usedBeside, beside):beside])
 	for i, slot := range b.bid.StopFirst {
@@ -145,7 +151,7 @@ func (b *bidder) remaining(size api.Bytes) Curve {
 	return c
 }
 
-// use takes the offer behind p out of what remains of b's bid. release puts it back.
+// use marks the offer behind the placement as used.
 func (b *bidder) use(p Placement) {
 	switch {
 	case p.StopFirst:
@@ -157,6 +163,7 @@ func (b *bidder) use(p Placement) {
 	}
 }
 
+// release undoes use, so that the offer is available again.
 func (b *bidder) release(p Placement) {
 	switch {
 	case p.StopFirst:
@@ -168,8 +175,8 @@ func (b *bidder) release(p Placement) {
 	}
 }
 
-// award makes the placements and returns the awards to send. A node can get several, since
-// each must fit into a frame.
+// award commits the placements and returns the award messages to send. A node gets several messages if its slots do not fit into one
+// frame. A dry run marks the slots as placed and sends nothing.
 func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 	if len(placements) == 0 {
 		return nil
@@ -183,6 +190,7 @@ func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 		awardedBefore += b.awarded()
 	}
 
+	// Consume the winning offers, and group the slots by node.
 	for i, p := range placements {
 		placed[p.Slot] = true
 		sent := sentSlot{Placement: p, row: len(a.rows), after: awardedBefore + i, ifHeadroom: a.reliesOnHeadroom(p)}
@@ -216,11 +224,11 @@ func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 	return effects
 }
 
-// send returns the award message for s under a new sequence number, and restarts its timeout.
-func (a *Auction) send(s *sentAward, now time.Time) Effect {
-	s.due = now.Add(s.timeout)
+// send builds the message for an award under a new sequence number, registers the award as unanswered, and restarts its timeout.
+func (a *Auction) send(pending *sentAward, now time.Time) Effect {
+	pending.due = now.Add(pending.timeout)
 	aw := &Award{Wire: wire.MaxVersion, Auction: a.lot.ID, Boot: a.lot.Boot, Seq: a.seq.Next(), Job: a.lot.JobRecord}
-	for _, p := range s.slots {
+	for _, p := range pending.slots {
 		slot := a.slots[p.Slot]
 		aw.Slots = append(aw.Slots, AwardSlot{
 			Slot: p.Slot, Epoch: slot.Epoch, Failures: slot.Failures, Record: slot.Record,
@@ -230,11 +238,11 @@ func (a *Auction) send(s *sentAward, now time.Time) Effect {
 		})
 	}
 
-	a.unsettled[aw.Seq] = s
-	return Effect{To: s.to, Award: aw}
+	a.unsettled[aw.Seq] = pending
+	return Effect{To: pending.to, Award: aw}
 }
 
-// explainWin says why a node gets a slot: "0.871 before vps1 0.693".
+// explainWin describes for users why a node won a slot, such as "0.871 before vps1 0.693".
 func explainWin(row api.SheetRow) string {
 	if row.RunnerUp == "" {
 		return row.Win() + ", the only available node"
@@ -242,17 +250,17 @@ func explainWin(row api.SheetRow) string {
 	return row.Win()
 }
 
-// settleSlot records a node's decision for one slot of an award. A refused slot is offered to others again, unless
-// another node would not help.
-func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
-	slot := a.slots[p.Slot]
-	node := a.bidders[p.Node]
-	row := &a.rows[p.row]
+// settleSlot records whether a node accepted or refused one slot of an award. A refused slot is offered again, unless the reason for
+// the refusal shows that trying another node would not help.
+func (a *Auction) settleSlot(sent sentSlot, outcome Outcome, took time.Duration) {
+	slot := a.slots[sent.Slot]
+	node := a.bidders[sent.Node]
+	row := &a.rows[sent.row]
 	row.TookMS = milliseconds(took)
 
 	if outcome.Accepted {
 		row.Outcome = "accepted"
-		slot.place(p.Placement)
+		slot.place(sent.Placement)
 		return
 	}
 
@@ -261,26 +269,28 @@ func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
 		refusal = refuseFor(time.Second, CodeStaleEpoch, "has a conflicting record of the task")
 	}
 	row.Outcome, row.Reason = "refused", refusal.Reason
-	slot.refuse(p.Node, refusal)
-	node.release(p.Placement)
+	slot.refuse(sent.Node, refusal)
+	node.release(sent.Placement)
 
 	epochTaken := outcome.Epoch >= slot.Epoch
 	switch {
 	case epochTaken && (!outcome.Unserved || outcome.Epoch >= MaxEpoch-1 || slot.epochRaises == maxEpochRaises):
-		slot.done = true // another node has it, or the epochs rise faster than this auction can follow
+		slot.done = true // another node has the slot, or its epoch rises faster than this auction can follow
 	case slices.Contains([]string{CodeStaleAward, CodeNotWanted, CodeRival, CodeMayHaveRun, CodeTooFewDisks}, refusal.Code):
 		slot.done = true // another auction has the slot, or every other node would refuse as well
 	case refusal.Code == CodeAfterStop, refusal.Code == CodePreparing:
-		slot.done = true // this node will take it later, so no other one need fetch the image
+		slot.done = true // the bidder will take the slot later, so no other node needs to pull the image
 	case epochTaken:
+		// The epoch has been used, but no task runs under it. Retry with the next epoch.
 		slot.Epoch, slot.epochRaises = outcome.Epoch+1, slot.epochRaises+1
-	case refusal.Code == CodeOverfills && a.reliesOnSpare(p.Placement) > 0:
-		spare := min(outcome.Spare, a.lot.Call.Size-1) // so no later award to the node relies on it, and the auction ends
+	case refusal.Code == CodeOverfills && a.reliesOnSpare(sent.Placement) > 0:
+		// Record less memory than one task needs. Later awards to the node then skip this check, so the auction terminates.
+		spare := min(outcome.Spare, a.lot.Call.Size-1)
 		node.spareLeft = &spare
-	case refusal.Code == CodeOutbid && p.ifHeadroom > 0:
-		a.noteOutbid(node, min(outcome.Headroom, p.ifHeadroom))
+	case refusal.Code == CodeOutbid && sent.ifHeadroom > 0:
+		a.noteOutbid(node, min(outcome.Headroom, sent.ifHeadroom))
 	default:
-		slot.Barred = append(slot.Barred, p.Node)
+		slot.Barred = append(slot.Barred, sent.Node)
 	}
 
 	if !isAboutSlot(refusal.Code) {
@@ -289,38 +299,38 @@ func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
 	a.reopen(slot)
 }
 
-// timedOut handles an award that got no response in time. Its slots go to other nodes, unless the task must not run twice: then the
-// award is sent to the same node again.
+// timedOut handles an award that got no response in time. Its slots normally go to other nodes. If the task must not run twice, the
+// award is resent to the same node with a longer timeout instead.
 func (a *Auction) timedOut(seq uint64, why string, now time.Time) []Effect {
 	if !a.lot.StopFirst {
 		a.giveUp(seq, why, now)
 		return nil
 	}
 
-	s := a.unsettled[seq]
+	award := a.unsettled[seq]
 	delete(a.unsettled, seq)
-	s.timeout = min(2*s.timeout, maxResend)
-	return []Effect{a.send(s, now)}
+	award.timeout = min(2*award.timeout, maxResend)
+	return []Effect{a.send(award, now)}
 }
 
-// giveUp stops waiting for the response to an award. The node may have accepted it, so its
-// slots are offered to others under a higher epoch, and the node is awarded nothing more.
+// giveUp stops waiting for the response to an award, and excludes the node from further awards. The node may have accepted the slots,
+// so they are offered to other nodes under a higher epoch. The slots of a frozen lot are not offered again.
 func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
-	s := a.unsettled[seq]
+	award := a.unsettled[seq]
 	delete(a.unsettled, seq)
 
 	refusal := refuseFor(time.Second, CodeNoAnswer, "no response to the award: %s", why)
-	if b := a.bidders[s.to]; b.withdrawn == nil {
+	if b := a.bidders[award.to]; b.withdrawn == nil {
 		b.withdrawn = refusal
 	}
 
-	for _, p := range s.slots {
-		row, slot := &a.rows[p.row], a.slots[p.Slot]
+	for _, sent := range award.slots {
+		row, slot := &a.rows[sent.row], a.slots[sent.Slot]
 		row.Outcome = "silent"
 		row.Reason = why
-		row.TookMS = milliseconds(now.Sub(s.at))
+		row.TookMS = milliseconds(now.Sub(award.at))
 
-		slot.refuse(s.to, refusal)
+		slot.refuse(award.to, refusal)
 		slot.unanswered = slot.Epoch
 		slot.Epoch++
 		slot.done = slot.done || a.lot.Frozen || slot.Epoch >= MaxEpoch
@@ -337,12 +347,12 @@ func (a *Auction) reopen(s *slotState) {
 	a.open = slices.Insert(a.open, at, s.Slot)
 }
 
-// place notes that the slot goes where p says.
+// place records the slot's final placement.
 func (s *slotState) place(p Placement) {
 	s.placed = &Placed{Slot: p.Slot, Epoch: s.Epoch, Node: p.Node, Score: p.Score, StopFirst: p.StopFirst, Preemption: p.Preemption}
 }
 
-// refuse notes why a node does not take the slot.
+// refuse records why a node did not take the slot.
 func (s *slotState) refuse(node api.NodeID, refusal *api.Refusal) {
 	s.refusals = append(s.refusals, NodeRefusal{Node: node, Refusal: *refusal})
 }

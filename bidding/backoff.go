@@ -12,14 +12,13 @@ const (
 	BackoffMax = 5 * time.Minute
 )
 
-// Backoff returns how long to wait after the n-th failure in a row. The wait is one second for the first, doubles
-// with each further one, and is capped at five minutes. u, a random number in [0,1), adds jitter: it scales the
-// wait to between half and all of it, so that slots that failed together are not retried together. The wait is 0
-// if n is not positive.
-func Backoff(n int, u float64) time.Duration {
-	if n <= 0 {
+// Backoff returns how long to wait after the given number of consecutive failures, or 0 if there were none. The wait starts at one
+// second and doubles up to five minutes. The jitter, a random number in [0,1), scales it to between 50% and 100%, so that slots that
+// failed together are not retried together.
+func Backoff(failures int, jitter float64) time.Duration {
+	if failures <= 0 {
 		return 0
 	}
-	d := timing.Backoff{Min: BackoffMin, Max: BackoffMax}.At(n - 1)
-	return time.Duration(float64(d) * (0.5 + max(0, min(1, u))/2))
+	wait := timing.Backoff{Min: BackoffMin, Max: BackoffMax}.At(failures - 1)
+	return time.Duration(float64(wait) * (0.5 + max(0, min(1, jitter))/2))
 }

@@ -9,34 +9,33 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// driverRetry is how long to wait before asking a node again whose driver does not work. An engine that hangs can
-// recover without any sign that other nodes would see.
+// driverRetry is the retry delay for a node whose driver is not working. A hung engine can recover without other nodes noticing.
 const driverRetry = 10 * time.Second
 
-// addressRetry is how long to wait before asking a node again that lacks the IP address on which a job publishes a
-// port. Machines gain and lose addresses while they run.
+// addressRetry is the retry delay for a node that lacks the IP address on which a job publishes a port. A host's addresses can change
+// at any time.
 const addressRetry = 10 * time.Second
 
-// Bidder is the state of a node at one moment, as far as a bid for one job depends on it.
+// Bidder is a snapshot of the node state that determines a bid for one job.
 type Bidder struct {
 	ID             api.NodeID
 	Name           string
 	Drivers        map[string]string // driver -> "" if it works, or else why not
-	Allow          []string          // the special rights that its owner allows tasks
-	Addresses      []netip.Addr      // of its machine, to publish ports on; nil if they are not known
+	Allow          []string          // the privileges that the node's owner grants to tasks
+	Addresses      []netip.Addr      // the host's addresses for publishing ports; nil if unknown
 	Zone           string            // as in [Call]; "" if it has no such label
 	HasImage       bool              // the job's image is here
 	HasVolumes     int               // how many of NewVolumes are here
 	NewVolumes     int               // the job's named volumes that the cluster does not know yet
 	Starting       int               // tasks being pulled or started
 	MaxStarts      int               // how many the node starts at once
-	GPUs           int               // that its containers can use
-	UsingGPUs      int               // tasks that use some of them
-	RecentFailures int               // of the job's current template on this node
+	GPUs           int               // the number of GPUs available to containers
+	UsingGPUs      int               // the number of tasks that use a GPU
+	RecentFailures int               // how often the job's current template recently failed on this node
 	NotAccepting   *api.Refusal      // why the node accepts no tasks at all, or nil
-	Excluded       *api.Refusal      // why the node refuses this job for now, since its tasks have failed here; nil if it does not
-	// Misfit says why the job does not fit the node: it does not meet a constraint, the image does not exist for
-	// its platform, or another job has the port on every node. It is nil if the job fits.
+	Excluded       *api.Refusal      // set while the node refuses the job because its tasks failed here
+	// Misfit is why the node is unsuitable for the job, or nil. The node may fail a constraint, the image may not exist for its
+	// platform, or another job may publish the same port on every node.
 	Misfit       *api.Refusal
 	MaxPerNode   int            // how many tasks of the job the node may have; 0 is no limit
 	OldInstances map[int]uint64 // by slot: the epoch of the instance that the node runs already
@@ -44,19 +43,17 @@ type Bidder struct {
 	Found        []Found        // as in [Bid]
 	Ledger       Ledger
 	Kept         KeptRoom
-	Victims      func() []Victim // what the node may stop for the job, which is asked only if room lacks; it may be nil
+	Victims      func() []Victim // lists the preemptible tasks; called only when capacity is short; may be nil
 	Use          Use
 }
 
-// MakeBid returns b's answer to call. It reserves nothing.
+// MakeBid computes a node's bid in response to a call. It does not reserve any capacity.
 //
-// Each score is for one more instance, assuming that those before it are in place. Scores never rise. Where a
-// later instance would fit better than the first, as when a job packs, it gets the score of the first, since it
-// cannot be placed without that one.
+// Each score is for one more instance, assuming that the preceding instances have been placed. Scores never increase. If a later
+// instance would score higher, as in a job that packs its tasks, it gets the preceding score, because it cannot be placed alone.
 //
-// b may run old instances of some slots. Those that fit only if the old instance is gone, or that
-// must not run twice, have their scores at the end of the list, each as if its old instance
-// were gone.
+// The node may already run old instances of some slots. If an old instance has to stop first, to free capacity or because the task must
+// not run twice, the slot is scored as if that instance were gone. These scores come last.
 func MakeBid(call Call, b Bidder) Bid {
 	bid := Bid{
 		Wire:      wire.MaxVersion,
@@ -78,21 +75,22 @@ func MakeBid(call Call, b Bidder) Bid {
 		return bid
 	}
 
+	// A call without a task size is scored by reservations alone.
 	if call.Size > 0 {
 		bid.Spare = b.spareFor(&call)
 	} else {
 		b.Use = Use{}
 	}
 
-	c := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
-	c.addBeside()
-	c.bid.Contested = c.instances > 0 && b.Kept.refusal(call.Job.Resources, bid.Free, 1) != nil
-	c.bid.Preemptions = c.preemptions()
-	c.addStopFirst()
-	return c.bid
+	builder := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
+	builder.addBeside()
+	builder.bid.Contested = builder.instances > 0 && b.Kept.refusal(call.Job.Resources, bid.Free, 1) != nil
+	builder.bid.Preemptions = builder.preemptions()
+	builder.addStopFirst()
+	return builder.bid
 }
 
-// whyNot says why b takes no task of job, even if there is room; nil if it does.
+// whyNot returns why the node refuses the job regardless of free capacity, or nil if the node is eligible.
 func (b Bidder) whyNot(job api.Job) *api.Refusal {
 	if b.NotAccepting != nil {
 		return b.NotAccepting
@@ -118,19 +116,19 @@ func (b Bidder) whyNot(job api.Job) *api.Refusal {
 	return b.Excluded
 }
 
-// missingAddress returns the first port that is to be published on an address which b's
-// machine does not have, or nil.
+// missingAddress returns the first port that would be published on an IP address that the node does not have. It returns nil if there
+// is no such port, or if the node's addresses are unknown.
 func (b Bidder) missingAddress(ports []api.Port) *api.Port {
 	for _, p := range ports {
-		if ip, some := machineAddress(p); some && b.Addresses != nil && !slices.Contains(b.Addresses, ip) {
+		if ip, specific := machineAddress(p); specific && b.Addresses != nil && !slices.Contains(b.Addresses, ip) {
 			return &p
 		}
 	}
 	return nil
 }
 
-// machineAddress returns the address on which p is to be published. ok is false if every
-// machine has such an address, as with 127.0.0.1, or if p names none.
+// machineAddress returns the host IP on which the port is published. It reports false if the port has no host IP, or an address that
+// every host has, such as 127.0.0.1.
 func machineAddress(p api.Port) (ip netip.Addr, ok bool) {
 	ip, err := netip.ParseAddr(p.HostIP)
 	return ip.Unmap(), err == nil && !ip.IsLoopback() && !ip.IsUnspecified()
@@ -145,11 +143,13 @@ type bidBuilder struct {
 	instances int           // how many the bid has scores for so far
 }
 
-// addBeside adds scores for the instances that fit in addition to all that runs on the node. They are all alike,
-// so a running total is enough; there is no need for a ledger with each of them in it.
+// addBeside adds a score for each new instance that fits on the node without stopping anything. If fewer instances fit than the call
+// asks for, it records the reason in the bid. All instances are the same size, so it keeps a running total instead of adding them to a
+// ledger.
 func (c *bidBuilder) addBeside() {
 	wanted := len(c.call.Slots)
 	if c.call.Job.StopFirst() {
+		// These slots cannot run next to their old instances. addStopFirst scores them.
 		wanted -= len(c.ownOldSlots())
 	}
 	if wanted == 0 {
@@ -168,6 +168,7 @@ func (c *bidBuilder) addBeside() {
 		c.used = c.used.Add(claim.Resources)
 		c.addScore()
 
+		// Check whether one more instance would fit.
 		rest := Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}
 		switch {
 		case c.instances == wanted:
@@ -183,15 +184,17 @@ func (c *bidBuilder) addBeside() {
 	}
 }
 
-// addStopFirst adds the slots whose old instance here would have to stop first.
+// addStopFirst adds a score for each slot that the node could take after stopping its own old instance of that slot. It does nothing if
+// the bid already covers all slots.
 func (c *bidBuilder) addStopFirst() {
 	job := c.call.Job
 	if c.instances == len(c.call.Slots) {
 		return
 	}
 
+	// Account for the instances that addBeside offered. Negative slot numbers cannot collide with real claims.
 	ledger := c.bidder.Ledger
-	added := make([]Claim, c.instances) // by addBeside
+	added := make([]Claim, c.instances) // placeholders
 	for i := range added {
 		added[i] = c.claim(-1 - i)
 	}
@@ -211,8 +214,8 @@ func (c *bidBuilder) addStopFirst() {
 		c.used = without.used.Add(claim.Resources)
 		c.addScore()
 
-		// If the old instance is larger than the new one, the next slot does not get the
-		// difference: it may be the only one that is awarded.
+		// If the old instance is larger than the new one, do not offer the difference to the next slot. The node may win only the next
+		// slot, in which case this old instance keeps running.
 		claim.Resources = claim.Resources.Max(ledger.used.Sub(without.used))
 		ledger = without.With(claim)
 	}
@@ -221,7 +224,7 @@ func (c *bidBuilder) addStopFirst() {
 	}
 }
 
-// ownOldSlots lists the slots of the call of which the bidder runs an old instance, ascending.
+// ownOldSlots returns the slots in the call for which the node already runs an instance, in ascending order.
 func (c *bidBuilder) ownOldSlots() []int {
 	var slots []int
 	for _, slot := range c.call.Slots {
@@ -233,8 +236,8 @@ func (c *bidBuilder) ownOldSlots() []int {
 	return slots
 }
 
-// claim is what an instance of slot would take. Its epoch is 0, which no claim in the ledger
-// has.
+// claim returns the resources and ports that a new instance of the slot would need. Its epoch is 0, so it never matches a claim in the
+// ledger.
 func (c *bidBuilder) claim(slot int) Claim {
 	return Claim{
 		Job: c.call.Job.Name, Incarnation: c.call.Incarnation, Slot: slot, Resources: c.call.Job.Resources, Ports: c.call.Job.Ports,
@@ -242,10 +245,13 @@ func (c *bidBuilder) claim(slot int) Claim {
 	}
 }
 
-// addScore adds the score of one more instance. c.used includes that instance. It returns the terms of the score.
+// addScore appends the score for one more instance to the bid, and returns the terms of that score. The caller must already have added
+// the instance's resources to c.used.
 func (c *bidBuilder) addScore() []api.Term {
 	b, call := &c.bidder, &c.call
-	added := c.instances + 1 - len(c.bid.StopFirst) // the others use what their old instances do now
+
+	// Stop-first instances add no memory use, because they replace instances that are already counted.
+	added := c.instances + 1 - len(c.bid.StopFirst)
 	in := fitnessInput{
 		job:        &call.Job,
 		weights:    call.Weights,
@@ -271,6 +277,7 @@ func (c *bidBuilder) addScore() []api.Term {
 		terms[0].Note = b.describeUse(call)
 		c.bid.Terms = terms
 	} else {
+		// Scores must never increase.
 		s = min(s, c.bid.Scores[c.instances-1])
 	}
 	if c.instances > 0 && c.instances < maxRecordScores {

@@ -15,7 +15,7 @@
 // libp2p streams and decides nothing. The records in awards and answers are entries of the replicated table. Here
 // they are opaque bytes; package peer reads and merges them.
 //
-// # A node never accepts more than it has room for
+// # A node never exceeds its capacity
 //
 // Each node keeps a [Ledger] of what its tasks take. It checks the ledger twice: when it
 // bids, and again when it is awarded a slot. The second check and the acceptance happen
@@ -25,14 +25,14 @@
 // is lost, and timeouts on them are always too short or too long. The price is that a node
 // may refuse an award because it has filled up since its bid. That costs one more message.
 //
-// What gossip says of a node is seconds old. It is used to choose whom to ask, and never to
-// decide. If it decided, all auctioneers would send their tasks to the same node.
+// Gossiped data about a node is seconds old. It is used to choose which nodes to ask, but never to choose the winner. Otherwise all
+// auctioneers would send their tasks to the same node.
 //
 // # One round places thousands of slots
 //
 // A bid is a list of falling scores: how good the first instance would be, then the second, and so on. The auctioneer
 // merges the lists of all bidders, so it needs no second round of bids to spread many tasks. Nothing in a bid says
-// that the bidder is a single machine.
+// that the bidder is a single host.
 //
 // # The best node wins
 //
@@ -42,21 +42,18 @@
 // has won. A node on which the task has just failed refuses for a while, too. A lower score
 // would not be enough: a broken node runs nothing, so it always looks like the best one.
 //
-// # Room goes to the task that needs it most
+// # Capacity goes to the task that needs it most
 //
-// A node without room may offer to stop tasks of a lower priority ([Preemption], [ChooseVictims]). Such
-// offers count only when no round of bids has found room. The winner accepts the slot at once, and starts
-// its task when the victims are gone. A node also withholds free room that a waiting task of another job
-// needs more ([KeptRoom]).
+// A full node may offer to stop lower-priority tasks ([Preemption], [ChooseVictims]). These offers are used only if no round of bidding
+// has found free capacity. The winner accepts the slot immediately, and starts the task once the victims have exited. A node also
+// withholds free capacity that a waiting task of another job needs more urgently ([KeptRoom]).
 //
 // # A job can say where its tasks run
 //
-// A node that does not meet a constraint of the job is not asked, or refuses ([Bidder.Misfit]).
-// A maximum of tasks on a node is part of the ledger ([Claim.MaxPerNode]): the node counts all its
-// instances, old ones too, so the maximum holds however many slots are awarded at once. If tasks
-// are to be spread over the values of a label, no score could do that, since a node does not
-// know what others in its zone will get. So the auctioneer gives each slot to the zone that has
-// fewest ([Rules.Instances]).
+// A node that fails one of the job's constraints is not asked, or refuses ([Bidder.Misfit]). The ledger enforces the per-node task
+// limit ([Claim.MaxPerNode]). It counts old instances too, so the limit holds no matter how many slots are awarded at once. Scores
+// cannot spread tasks over the values of a label, because a node does not know what the other nodes in its zone will win. The
+// auctioneer therefore gives each slot to the zone with the fewest instances ([Rules.Instances]).
 //
 // # Epochs tell the awards of a slot apart
 //
@@ -88,7 +85,7 @@
 // one silent node does not delay the others. If most bidders of a large cluster are late, it stays open until
 // the bids cover all slots, for up to [OverloadDeadline]. An award is different: the node has bid a moment
 // ago, so it is probably busy. Placing its slots elsewhere would start them twice when the
-// cluster has the least room for it. So the auctioneer waits up to [AwardTimeout] while the
+// cluster has the least capacity for it. So the auctioneer waits up to [AwardTimeout] while the
 // node is alive.
 //
 // # Some tasks must not run twice at once
@@ -100,21 +97,19 @@
 //   - A node refuses such a slot while another live node runs it (after_stop). Package peer
 //     then asks the owner to stop its instance, and the slot is auctioned again.
 //   - Two nodes that lose sight of each other may both auction a job. Bidders remember who has
-//     called for bids lately, and refuse awards from all but the caller that ranks highest
+//     called for bids recently, and refuse awards from all but the caller that ranks highest
 //     ([SlotView.Rival]). If a slot was awarded before that, bidders that know of it say so in
 //     their bids ([Bid.Taken]). The auctioneer therefore waits [MaxDeadline] for missing bids.
 //
-// For jobs that freeze in a partition, and for tasks that run at most once, nobody else gets
-// the slot after an award without a response ([Lot.Frozen]). An award of a task that runs at
-// most once is first noted on the disks of enough nodes, which BeforeSend of an auctioneer does.
-// An auctioneer that forgot its award in a crash could start the task a second time. A bidder
-// that knows of an earlier attempt refuses the task ([SlotView.MayHaveRun]).
+// If a job freezes during a partition or runs its tasks at most once, no other node gets a slot whose award went unanswered
+// ([Lot.Frozen]). Before an at-most-once task is awarded, the auctioneer's BeforeSend hook records the award on the disks of enough
+// nodes. Otherwise an auctioneer could forget the award in a crash and start the task again. A bidder that knows of an earlier attempt
+// refuses the task ([SlotView.MayHaveRun]).
 //
 // # A running instance stops only for one that can start
 //
-// When the old instance of a slot has to stop before the new one starts, the winning node fetches the image first, and
-// refuses the award until it has it ([SlotView.NotPrepared]). Otherwise a typing error in the name of an image
-// would end a task that runs well.
+// If a slot's old instance must stop before the new one starts, the winner refuses the award until it has pulled the image
+// ([SlotView.NotPrepared]). Otherwise a typo in an image name would stop a healthy task.
 //
 // # Every slot ends with an explanation
 //

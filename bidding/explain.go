@@ -9,15 +9,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// fullNode is a node that has too little room for the task.
+// fullNode is a node that has too little capacity for the task.
 type fullNode struct {
 	name           string
 	free, capacity api.Resources
 }
 
-// explainUnplaced says why nobody took a slot. All nodes that lack room share one sentence
-// about the best of them, since each has other figures: "needs 64GiB; the closest match is home with
-// 28GiB free of 31.2GiB".
+// explainUnplaced describes for users why no node took a slot. Nodes that lack capacity all report different numbers, so they are
+// summarized by the closest one: "needs 64GiB; the closest match is home with 28GiB free of 31.2GiB".
 func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	need := a.lot.Call.Job.Resources
 	var full []fullNode
@@ -32,6 +31,7 @@ func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 			continue
 		}
 
+		// Subtract the instances that the node did bid for.
 		free := b.bid.Free
 		for range b.bid.Scores {
 			free = free.Sub(need)
@@ -62,10 +62,10 @@ func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	return shortage + "; " + a.groupReasons(others, notAsked)
 }
 
-// describeShortage says what is needed, and which node comes closest. It returns "" if
-// nodes is empty, or if one of them has room: then the figures are out of date.
+// describeShortage describes the resources that a task needs, and the node that comes closest to having them. It returns "" if there
+// are no nodes, or if one node appears to have enough, which means that the numbers are out of date.
 func describeShortage(need api.Resources, nodes []fullNode) string {
-	memory, cpus := true, true // what all nodes lack
+	memory, cpus := true, true // whether every node lacks this resource
 	for _, n := range nodes {
 		memory = memory && need.Memory > n.free.Memory
 		cpus = cpus && need.CPUs > n.free.CPUs
@@ -98,7 +98,8 @@ func describeShortage(need api.Resources, nodes []fullNode) string {
 	return fmt.Sprintf("needs %s; the closest match is %s with %s", strings.Join(what, " and "), best.name, strings.Join(has, " and "))
 }
 
-// coverage is the part of the needed resources that the node has free, by the scarcer one.
+// coverage returns the fraction of the needed resources that is free on the node, measured by the scarcer resource. The flags select
+// which resources to consider.
 func (n fullNode) coverage(need api.Resources, memory, cpus bool) float64 {
 	part := 1.0
 	if memory && need.Memory > 0 {
@@ -110,8 +111,8 @@ func (n fullNode) coverage(need api.Resources, memory, cpus bool) float64 {
 	return part
 }
 
-// groupReasons lists reasons, each with the nodes that gave it: "vps1, home: port 80/tcp is
-// in use by web.0; old: draining".
+// groupReasons formats the reasons why nodes refused or were not asked, grouping nodes with the same reason: "vps1, home: port 80/tcp
+// is in use by web.0; old: draining". Long lists are truncated.
 func (a *Auction) groupReasons(refusals []NodeRefusal, notAsked []api.NotAsked) string {
 	var reasons []string
 	names := map[string][]string{}
@@ -136,23 +137,23 @@ func (a *Auction) groupReasons(refusals []NodeRefusal, notAsked []api.NotAsked) 
 		return "no node has the driver " + driver + " (orch start --drivers)"
 	}
 
-	const few = 4
+	const maxListed = 4
 	var parts []string
-	for _, reason := range reasons[:min(few, len(reasons))] {
-		who := names[reason]
+	for _, reason := range reasons[:min(maxListed, len(reasons))] {
+		nodes := names[reason]
 		more := ""
-		if len(who) > few {
-			who, more = who[:few], fmt.Sprintf(" and %d more", len(who)-few)
+		if len(nodes) > maxListed {
+			nodes, more = nodes[:maxListed], fmt.Sprintf(" and %d more", len(nodes)-maxListed)
 		}
-		parts = append(parts, strings.Join(who, ", ")+more+": "+reason)
+		parts = append(parts, strings.Join(nodes, ", ")+more+": "+reason)
 	}
-	if len(reasons) > few {
-		parts = append(parts, fmt.Sprintf("%d more reasons", len(reasons)-few))
+	if len(reasons) > maxListed {
+		parts = append(parts, fmt.Sprintf("%d more reasons", len(reasons)-maxListed))
 	}
 	return strings.Join(parts, "; ")
 }
 
-// nameOf returns a node's name for people.
+// nameOf returns a node's display name. An empty ID stands for the auctioneer.
 func (a *Auction) nameOf(node api.NodeID) string {
 	b := a.bidders[node]
 	switch {
@@ -164,5 +165,5 @@ func (a *Auction) nameOf(node api.NodeID) string {
 	return node.Short()
 }
 
-// displayName returns name, or a short form of the id if there is none.
+// displayName returns name, or a short form of the ID if there is none.
 func displayName(node api.NodeID, name string) string { return cmp.Or(name, node.Short()) }

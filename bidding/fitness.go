@@ -7,19 +7,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// volumesTerm names the term for existing volumes, which also ranks offers before all else.
+// volumesTerm names the score term for existing volumes. This term also takes precedence over all others when offers are ranked.
 const volumesTerm = "volumes"
 
 // fitTerm names the term for how full a node is.
 const fitTerm = "fit"
 
-// fitnessInput is what the fitness of a node for one more instance of a task depends on.
+// fitnessInput holds the inputs for scoring one more instance of a job on a node.
 type fitnessInput struct {
 	job        *api.Job
 	weights    Weights
 	capacity   api.Resources
-	used       api.Resources // including the instance
-	unreserved api.Bytes     // the memory in use beyond that, including the instance's
+	used       api.Resources // reserved resources, including the new instance
+	unreserved api.Bytes     // memory used beyond reservations, including by the new instance
 	busy       api.CPUs      // as Use.CPUs
 	siblings   int           // other instances of the job on the node, including those before this one in the bid
 	zone       string
@@ -30,7 +30,7 @@ type fitnessInput struct {
 	gpus       [2]int         // tasks that use GPUs, including the instances before this one in the bid, and Bidder.GPUs
 	starting   int
 	maxStarts  int
-	failures   int // how often the task has failed on the node lately
+	failures   int // how often the task has failed on the node recently
 }
 
 // terms returns the parts of the score. Each is in [0,1], and greater is better. c and m
@@ -45,7 +45,7 @@ type fitnessInput struct {
 //	zone      ×1  (1 + instances in the zone that has fewest) / (1 + instances in this zone);
 //	              1 if no zones are known. Not for a job that packs.
 //	image     ×1  1 if the image need not be pulled, else 0.
-//	start     ×1  1 - starts under way / starts at once: a busy node would start this
+//	start     ×1  1 - starts in progress / starts at once: a busy node would start this
 //	              task later.
 //	failures  ×1  1 / (1 + recent failures of the task here).
 //
@@ -92,7 +92,7 @@ func (s *fitnessInput) terms() []api.Term {
 	return terms
 }
 
-// shares returns which shares of the node are reserved once the instance is in place.
+// shares returns the fractions of the node's CPU and memory that are reserved once the instance is placed.
 func (s *fitnessInput) shares() (cpu, memory float64) {
 	return fraction(float64(s.used.CPUs), float64(s.capacity.CPUs)), fraction(float64(s.used.Memory), float64(s.capacity.Memory))
 }
@@ -106,8 +106,8 @@ func (s *fitnessInput) fit() float64 {
 	return s.headroom()
 }
 
-// busyWeight is the part of its headroom that a node loses if its CPUs are saturated. With more, a busy node would push two tasks of a
-// service onto one node, and memory would no longer order nodes that are all saturated.
+// busyWeight is the fraction of its headroom that a node loses when its CPUs are saturated. A higher value would push two tasks of a
+// service onto one node to avoid a busy one, and memory would no longer rank nodes that are all saturated.
 const busyWeight = 0.5
 
 // headroom returns the free share of the scarcer resource, reduced for the CPUs that are busy without a reservation.
@@ -153,26 +153,27 @@ func (s *fitnessInput) addNotes(terms []api.Term) {
 	}
 }
 
-// zoneTerm returns the score term "zone", which is 1 for the zone with the fewest instances of the job and less
-// for the others. Once some nodes have a zone label, those without one form a zone together.
+// zoneTerm returns the score term "zone", which is 1 for the zone with the fewest instances of the job and lower for other zones. Nodes
+// without a zone label count as one zone. If no node has the label, the term is always 1.
 func (s *fitnessInput) zoneTerm() float64 {
-	known := s.zone != ""
-	mine := max(0, s.zones[s.zone]) + s.inZone
-	fewest := mine
+	hasZones := s.zone != ""
+	inOwnZone := max(0, s.zones[s.zone]) + s.inZone
+	fewest := inOwnZone
 	for zone, n := range s.zones {
-		known = known || zone != ""
+		hasZones = hasZones || zone != ""
 		if zone != s.zone {
 			fewest = min(fewest, max(0, n))
 		}
 	}
 
-	if !known {
+	if !hasZones {
 		return 1
 	}
-	return float64(1+fewest) / float64(1+mine)
+	return float64(1+fewest) / float64(1+inOwnZone)
 }
 
-// volumes returns the share of the job's new volumes that the bidder has.
+// volumes returns the fraction of the job's new volumes that already exist on the bidder. A volume is new if the cluster has no record
+// of it.
 func (b *Bid) volumes() float64 {
 	for _, t := range b.Terms {
 		if t.Name == volumesTerm {

@@ -7,14 +7,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A Found is a named volume with data that an earlier cluster has left on a bidder's engine, and of which the table has no record.
+// Found describes a named volume that a previous cluster left on a bidder's engine. The volume has data, but no record in the table.
 //
-// A move leaves old data behind, so several engines can have such a volume, and only a person knows which is the right one. A slot that
-// needs it goes to the engine with its data only if no other one has data or a replica. Otherwise it waits.
+// Moving a volume leaves the old data behind, so several engines can have the same volume, and only a user knows which is the right
+// one. A slot that needs the volume is placed only if exactly one engine has the data and none has a copy. Otherwise the slot waits.
 type Found struct {
 	Volume  string `json:"volume"`
 	Engine  string `json:"engine"`
-	Replica bool   `json:"copy,omitempty"` // the engine has only a replica, whose history would end if a task started with it
+	Replica bool   `json:"copy,omitempty"` // the engine has only a copy; starting a task on it would discard its snapshots
 	// Changed is when the data last changed, or zero if that is not known.
 	Changed time.Time `json:"changed,omitzero"`
 }
@@ -27,8 +27,8 @@ func (f Found) Age() string {
 	return " (as of " + f.Changed.UTC().Format(time.RFC3339) + ")"
 }
 
-// NewestFirst orders the findings of one volume from newest to oldest. Replicas always come last: their time is the snapshot time, which
-// is later than the last write to the data that they were copied from.
+// NewestFirst orders the leftovers of one volume from newest to oldest. Copies always come last: their timestamp is the snapshot time,
+// which is later than the last write to the original data.
 func NewestFirst(a, b Found) int {
 	switch {
 	case a.Replica == b.Replica:
@@ -39,10 +39,10 @@ func NewestFirst(a, b Found) int {
 	return -1
 }
 
-// foundRetry is the pause before a slot that waits for a person's choice is offered again.
+// foundRetry is the retry delay for a slot that waits for a user to choose among leftover volumes.
 const foundRetry = 5 * time.Second
 
-// The reasons for which a found volume keeps a slot from a node. The facts are its name and, but for the last, its age.
+// Formats of the refusals caused by a leftover volume. All take the volume's name, and the first two also take its age.
 const (
 	foundAmongOthers = "is one of several nodes with data in volume %s from a previous cluster%s; " +
 		"to choose a node, run: orch volume create %[1]s --node NODE"
@@ -52,19 +52,21 @@ const (
 		"to start here without that data, run: orch volume create %[1]s --node NODE"
 )
 
-// barByFound bars each open slot that needs a found volume from the nodes that are not known to have the right data.
+// barByFound keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster. If a single engine has
+// the volumes of an open slot, all nodes on other engines are excluded from the slot. If several engines have them, or one has a copy,
+// every node is excluded until a user chooses.
 func (a *Auction) barByFound() {
-	finders := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool { return len(b.bid.Found) == 0 })
-	if len(finders) == 0 {
+	withVolumes := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool { return len(b.bid.Found) == 0 })
+	if len(withVolumes) == 0 {
 		return
 	}
 
-	slices.SortStableFunc(finders, func(x, y *bidder) int { return NewestFirst(x.bid.Found[0], y.bid.Found[0]) })
+	slices.SortStableFunc(withVolumes, func(x, y *bidder) int { return NewestFirst(x.bid.Found[0], y.bid.Found[0]) })
 	for _, slot := range a.open {
-		s := a.slots[slot]
+		state := a.slots[slot]
 		names := a.lot.Call.Job.BindingVolumes(slot)
 		var found []Found
-		for _, b := range finders {
+		for _, b := range withVolumes {
 			found = append(found, b.foundOf(names)...)
 		}
 		if len(found) == 0 {
@@ -72,22 +74,24 @@ func (a *Auction) barByFound() {
 		}
 
 		engine := onlyEngine(found)
-		for _, b := range slices.Concat(finders, a.order) { // users read the first reasons
-			if why := b.refuseByFound(names, found[0].Volume, engine); why != nil && !slices.Contains(s.Barred, b.ID) {
-				s.Barred = append(s.Barred, b.ID)
-				s.refuse(b.ID, why)
+
+		// Visit the nodes with data first, so that their refusals come first in the message for users.
+		for _, b := range slices.Concat(withVolumes, a.order) {
+			if why := b.refuseByFound(names, found[0].Volume, engine); why != nil && !slices.Contains(state.Barred, b.ID) {
+				state.Barred = append(state.Barred, b.ID)
+				state.refuse(b.ID, why)
 			}
 		}
 	}
 }
 
-// foundOf returns those of the named volumes that b has found.
+// foundOf returns the bidder's leftover volumes that have one of the given names.
 func (b *bidder) foundOf(names []string) []Found {
 	return slices.DeleteFunc(slices.Clone(b.bid.Found), func(f Found) bool { return !slices.Contains(names, f.Volume) })
 }
 
-// onlyEngine returns the single engine that has all the found volumes. It returns "" if there are several engines or any replica, since
-// only a person can then choose the right data.
+// onlyEngine returns the single engine that has all the leftover volumes. It returns "" if they are on several engines or include a
+// copy, because only a user can then choose the right data.
 func onlyEngine(found []Found) string {
 	if slices.ContainsFunc(found, func(f Found) bool { return f.Replica || f.Engine != found[0].Engine }) {
 		return ""
@@ -95,18 +99,19 @@ func onlyEngine(found []Found) string {
 	return found[0].Engine
 }
 
-// refuseByFound returns why b must not get a slot that needs the named volumes, or nil. First names a volume that some bidder has found,
-// and engine is the result of onlyEngine.
-func (b *bidder) refuseByFound(names []string, first, engine string) *api.Refusal {
+// refuseByFound returns why the bidder must not get a slot that needs the named volumes, some of which a previous cluster left behind.
+// It returns nil if the bidder has the data on the chosen engine, which is "" if a user must choose. The example volume is named in the
+// refusal of a bidder that has no data.
+func (b *bidder) refuseByFound(names []string, exampleVolume, chosenEngine string) *api.Refusal {
 	own := b.foundOf(names)
-	at := slices.IndexFunc(own, func(f Found) bool { return f.Replica })
+	copyIndex := slices.IndexFunc(own, func(f Found) bool { return f.Replica })
 	switch {
 	case len(own) == 0:
-		return refuseFor(foundRetry, CodeDataFound, foundElsewhere, first)
-	case own[0].Engine == engine:
+		return refuseFor(foundRetry, CodeDataFound, foundElsewhere, exampleVolume)
+	case own[0].Engine == chosenEngine:
 		return nil
-	case at >= 0:
-		return refuseFor(foundRetry, CodeDataFound, foundReplica, own[at].Volume, own[at].Age())
+	case copyIndex >= 0:
+		return refuseFor(foundRetry, CodeDataFound, foundReplica, own[copyIndex].Volume, own[copyIndex].Age())
 	}
 	return refuseFor(foundRetry, CodeDataFound, foundAmongOthers, own[0].Volume, own[0].Age())
 }

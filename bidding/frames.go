@@ -9,9 +9,8 @@ import (
 // MaxAwardSlots is how many slots one award can have.
 const MaxAwardSlots = 256
 
-// Estimates of how many bytes of a frame an award takes. They err on the high side, since an
-// award that does not fit is lost. The response must fit as well: it has a record for each
-// slot, even if the award has none.
+// Size estimates for an award, in bytes. They err on the high side, because an award that exceeds a frame is lost. The response must
+// fit too, and it carries a record for each slot even if the award did not.
 const (
 	awardOverhead = 1 << 10
 	slotOverhead  = 512
@@ -33,7 +32,7 @@ func (a *Auction) splitByFrame(slots []sentSlot) [][]sentSlot {
 	return out
 }
 
-// dropOversized gives up slots whose award would not fit into a frame even alone.
+// dropOversized removes a slot from the auction if an award of that slot alone would exceed the frame size.
 func (a *Auction) dropOversized() {
 	a.open = slices.DeleteFunc(a.open, func(slot int) bool {
 		s := a.slots[slot]

@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// Auctions that overlap get the same bids, so the node that uses a little less memory than the others would win them all. An award
-// therefore says how full its winner may have become. A node that is fuller answers with [CodeOutbid], and the auctioneer lowers its scores
-// and ranks the offers again.
+// Concurrent auctions receive the same bids, so a node that uses slightly less memory than the others would win them all. To prevent
+// this, an award states the minimum headroom that the winner must still have. A node with less responds with [CodeOutbid], and the
+// auctioneer lowers that node's scores and ranks the offers again.
 
-// headroomTolerance is the difference in headroom that is not worth another award. A node loses at least that much with each
-// [CodeOutbid], so an auction ends.
+// headroomTolerance is the loss of headroom that is too small to justify another award. Each [CodeOutbid] lowers a node's headroom by
+// at least this much, which guarantees that the auction terminates.
 const headroomTolerance = 1.0 / 32
 
-// Headroom returns the free share of the scarcer resource of b, as the term "fit" counts it before any new task.
+// Headroom returns the free fraction of the node's scarcer resource, as the score term "fit" measures it before any new task is added.
 func (b *Bidder) Headroom() float64 {
 	in := fitnessInput{capacity: b.Ledger.capacity, used: b.Ledger.used, unreserved: b.Use.total() + b.presumed(), busy: b.Use.CPUs}
 	return round4(in.headroom())
 }
 
-// fitShare returns the share of the term "fit" in the scores of b, or 0 if b has no such term.
+// fitShare returns the weight of the score term "fit" as a fraction of all weights in the bid, or 0 if the bid has no such term.
 func (b *Bid) fitShare() float64 {
 	var fit, all float64
 	for _, t := range b.Terms {
@@ -34,8 +34,9 @@ func (b *Bid) fitShare() float64 {
 	return fraction(fit, all)
 }
 
-// reliesOnHeadroom returns [AwardSlot.IfHeadroom] for p, which is not awarded yet. Only the first slot of a node has one, since that slot
-// itself takes from the headroom.
+// reliesOnHeadroom returns the minimum headroom (free fraction of capacity) that the winner of a placement needs to keep its lead over
+// the runner-up, or 0 if no check is needed. See [AwardSlot.IfHeadroom]. Call it before the placement is awarded. Only a node's first
+// slot is checked, because that slot itself reduces the headroom.
 func (a *Auction) reliesOnHeadroom(p Placement) float64 {
 	b := a.bidders[p.Node]
 	share := b.bid.fitShare()
@@ -43,20 +44,22 @@ func (a *Auction) reliesOnHeadroom(p Placement) float64 {
 		return 0
 	}
 
+	// Convert the lead in score to a lead in headroom.
 	lead := max(0, p.Score-p.RunnerUpScore) / share
 	return max(0, round4(b.headroom()-lead-headroomTolerance))
 }
 
-// headroom returns the latest headroom that b has reported.
+// headroom returns the bidder's most recently reported headroom.
 func (b *bidder) headroom() float64 { return min(1, b.bid.Headroom) - b.headroomLost }
 
-// noteOutbid records the reduced headroom that b reported with [CodeOutbid].
-func (a *Auction) noteOutbid(b *bidder, left float64) {
-	b.headroomLost += b.headroom() - max(0, left)
+// noteOutbid records the reduced headroom that a bidder reported with [CodeOutbid]. Such a refusal suggests concurrent auctions, so
+// near ties are broken at random from now on.
+func (a *Auction) noteOutbid(b *bidder, remaining float64) {
+	b.headroomLost += b.headroom() - max(0, remaining)
 	a.nearTie = headroomTolerance * b.bid.fitShare()
 }
 
-// lowered returns the scores reduced by the headroom that b has lost since its bid.
+// lowered returns the scores, reduced to reflect the headroom that the bidder has lost since its bid. It does not modify its argument.
 func (b *bidder) lowered(scores []float64) []float64 {
 	if b.headroomLost == 0 {
 		return scores
@@ -70,5 +73,5 @@ func (b *bidder) lowered(scores []float64) []float64 {
 	return scores
 }
 
-// luck returns what is added to the scores of the node with that [tieBreak] when offers are ranked.
+// luck scales a node's [tieBreak] value to a score bonus between 0 and NearTie.
 func (r Rules) luck(tie uint64) float64 { return r.NearTie * float64(tie) / math.MaxUint64 }

@@ -30,7 +30,7 @@ func (h *LatestSeq) Highest(key SeqKey) uint64 {
 	return max(h.recent[key], h.older[key])
 }
 
-// Note records a number and returns the highest one received before it.
+// Note records the sequence number of a received award, and returns the highest number previously received for the key.
 func (h *LatestSeq) Note(key SeqKey, seq uint64) (before uint64) {
 	before = h.Highest(key)
 	if _, ok := h.recent[key]; !ok && len(h.recent) >= h.limit {

@@ -33,15 +33,14 @@ func (c Claim) key() []byte {
 	return strconv.AppendUint(slotPrefix(c.Job, c.Incarnation, c.Slot), c.Epoch, 10)
 }
 
-// slotPrefix begins the keys of all claims of a slot. It is unique, since job names have no
-// slash.
+// slotPrefix returns the key prefix of all claims of a slot. It is unambiguous because job names contain no slash.
 func slotPrefix(job string, incarnation int64, slot int) []byte {
 	return append(strconv.AppendInt(jobPrefix(job, incarnation), int64(slot), 10), '/')
 }
 
-// jobPrefix begins the keys of all claims of a job.
+// jobPrefix returns the key prefix of all claims of one incarnation of a job.
 func jobPrefix(job string, incarnation int64) []byte {
-	key := make([]byte, 0, len(job)+64) // with room for what follows: a node makes thousands of keys each time it counts
+	key := make([]byte, 0, len(job)+64) // leave space for the suffix: each recount builds thousands of keys
 	return append(strconv.AppendInt(append(append(key, job...), '/'), incarnation, 10), '/')
 }
 
@@ -52,7 +51,7 @@ type portClaim struct {
 	claimKey string // of the claim, in Ledger.claims
 }
 
-// portPrefix begins the keys of all claims on a port, whatever the address.
+// portPrefix returns the key prefix of all claims on a port, regardless of the address.
 func portPrefix(p api.Port) []byte { return fmt.Appendf(nil, "%d/%s/", p.Published, transport(p)) }
 
 // portKey is the key of one claim on a port at one address.
@@ -60,16 +59,14 @@ func portKey(p api.Port, claim []byte) []byte {
 	return fmt.Appendf(portPrefix(p), "%s/%s", claim, p.HostIP)
 }
 
-// transport returns the protocol of p, which records may leave out.
+// transport returns the port's protocol, which defaults to TCP.
 func transport(p api.Port) string { return cmp.Or(p.Protocol, "tcp") }
 
-// Ledger is what a node has committed of its resources. It is a value: With and Without
-// return changed ledgers. These share most memory with the original, so a bid can try out
-// thousands of additions.
+// Ledger tracks the resources and ports that a node has committed to tasks. It is immutable: With and Without return new ledgers that
+// share most of their memory with the original, so a bid can try thousands of additions.
 //
-// An old instance counts beside its successor until the engine says that it is gone. So the
-// claims can add up to more than the capacity for a time. Free is then zero, and nothing
-// fits.
+// An old instance counts in addition to its successor until the engine reports it gone, so claims can temporarily exceed the capacity.
+// Free then returns zero, and nothing fits.
 type Ledger struct {
 	capacity api.Resources
 	used     api.Resources
@@ -77,13 +74,13 @@ type Ledger struct {
 	ports    *iradix.Tree // portClaims, by portKey
 }
 
-// NewLedger returns the ledger of a node with that capacity and those claims. Claims of the
-// same attempt count once, as the larger of each resource.
+// NewLedger returns a ledger with the given capacity and claims. Claims for the same attempt are merged, taking the larger value of
+// each resource.
 func NewLedger(capacity api.Resources, claims []Claim) Ledger {
 	return Ledger{capacity: capacity}.With(claims...)
 }
 
-// Capacity returns all that the node offers.
+// Capacity returns the node's total capacity.
 func (l Ledger) Capacity() api.Resources { return l.capacity }
 
 // Used returns the sum of the claims.
@@ -94,7 +91,7 @@ func (l Ledger) Free() api.Resources {
 	return l.capacity.Sub(l.used).Max(api.Resources{})
 }
 
-// With returns l with more claims, whether or not they fit.
+// With returns a copy of the ledger with the claims added, whether or not they fit.
 func (l Ledger) With(claims ...Claim) Ledger {
 	l = l.initialized()
 	all, ports := l.claims.Txn(), l.ports.Txn()
@@ -102,6 +99,7 @@ func (l Ledger) With(claims ...Claim) Ledger {
 		c.Resources = c.Resources.Max(api.Resources{})
 		key := c.key()
 		if v, ok := all.Get(key); ok {
+			// Merge with the existing claim for the same attempt.
 			old := v.(Claim)
 			l.used = l.used.Sub(old.Resources)
 			c.Resources = c.Resources.Max(old.Resources)
@@ -119,7 +117,7 @@ func (l Ledger) With(claims ...Claim) Ledger {
 	return l
 }
 
-// Without returns l without the claims of a slot, whatever their epoch.
+// Without returns a copy of the ledger with all claims of the slot removed, regardless of their epoch.
 func (l Ledger) Without(job string, incarnation int64, slot int) Ledger {
 	l = l.initialized()
 	prefix := slotPrefix(job, incarnation, slot)
@@ -135,12 +133,12 @@ func (l Ledger) Without(job string, incarnation int64, slot int) Ledger {
 	return l
 }
 
-// Fits returns nil if c can be added to l, or says why not. If l has a claim of the same
-// attempt, only the difference has to fit.
-func (l Ledger) Fits(c Claim) *api.Refusal {
+// Fits returns nil if the claim can be added to the ledger, and a refusal otherwise. It checks resources, the per-node task limit and
+// host ports. If the ledger already has a claim for the same attempt, only the difference has to fit.
+func (l Ledger) Fits(claim Claim) *api.Refusal {
 	l = l.initialized()
-	key := c.key()
-	need := c.Resources
+	key := claim.key()
+	need := claim.Resources
 	if v, ok := l.claims.Get(key); ok {
 		need = need.Sub(v.(Claim).Resources).Max(api.Resources{})
 	}
@@ -148,10 +146,10 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 	if refusal := l.fitsFree(need); refusal != nil {
 		return refusal
 	}
-	if c.MaxPerNode > 0 && l.count(c) >= c.MaxPerNode {
-		return refuseMaxPerNode(c)
+	if claim.MaxPerNode > 0 && l.count(claim) >= claim.MaxPerNode {
+		return refuseMaxPerNode(claim)
 	}
-	for _, p := range c.Ports {
+	for _, p := range claim.Ports {
 		if holder, taken := l.portHolder(p, key); taken {
 			return refuse(CodePortTaken, RetryCapacity, "port %s/%s is in use by %s", p.HostPort(), transport(p),
 				api.TaskID{Job: holder.Job, Index: holder.Slot})
@@ -160,8 +158,8 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 	return nil
 }
 
-// count returns how many other attempts of c's job have a claim in l. It returns 0 without counting if c has no
-// maximum for each node.
+// count returns the number of other claims in the ledger that belong to the same job as the given claim. If the job has no per-node
+// limit, it returns 0 without counting.
 func (l Ledger) count(c Claim) (n int) {
 	if c.MaxPerNode == 0 {
 		return 0
@@ -176,12 +174,13 @@ func (l Ledger) count(c Claim) (n int) {
 	return n
 }
 
-// refuseMaxPerNode returns the refusal for c on a node that has the maximum number of tasks of c's job.
+// refuseMaxPerNode returns the refusal for a claim that would exceed its job's per-node task limit.
 func refuseMaxPerNode(c Claim) *api.Refusal {
 	return refuse(CodeMaxPerNode, RetryCapacity, "has reached the per-node limit of %d for %s", c.MaxPerNode, c.Job)
 }
 
-// fitsFree returns nil if need fits into what is free.
+// fitsFree returns nil if the needed resources are free, or else a refusal that names the shortage. The refusal is permanent if they
+// exceed the node's total capacity.
 func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	free := l.Free()
 	if need.Fits(free) {
@@ -203,7 +202,7 @@ func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	return refuse(CodeNoRoom, RetryCapacity, "%s", reason)
 }
 
-// portHolder returns a claim whose host port collides with p. It ignores the claim with the given key.
+// portHolder returns a claim whose host port collides with the given port. It ignores the claim with the given key.
 func (l Ledger) portHolder(p api.Port, key []byte) (found Claim, taken bool) {
 	l.ports.Root().WalkPrefix(portPrefix(p), func(_ []byte, v any) bool {
 		h := v.(portClaim)
@@ -214,7 +213,7 @@ func (l Ledger) portHolder(p api.Port, key []byte) (found Claim, taken bool) {
 	return found, taken
 }
 
-// initialized makes the zero Ledger usable, which is a node without any capacity.
+// initialized returns the ledger with its trees allocated. This makes the zero Ledger usable as a node without capacity.
 func (l Ledger) initialized() Ledger {
 	if l.claims == nil {
 		l.claims, l.ports = iradix.New(), iradix.New()

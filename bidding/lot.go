@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Lot is what an auction is about: slots of one job, and all that the auctioneer knows of them.
+// Lot is the input of an auction: the slots of one job that are on offer, and everything that the auctioneer knows about them.
 type Lot struct {
 	ID             string
 	Call           Call
@@ -17,13 +17,13 @@ type Lot struct {
 	NotAsked       []api.NotAsked // the other nodes, for the auction record
 	More           []Candidate    // nodes of NotAsked to ask in later rounds if the candidates do not take all slots
 	Known          int            // how many nodes there are in all
-	Reason         string         // why the slots are to be placed, for people
+	Reason         string         // why the slots are to be placed, for display
 	Auctioneer     api.NodeID
 	AuctioneerName string
-	Boot           string        // of the auctioneer
+	Boot           string        // the auctioneer's boot ID
 	StopFirst      bool          // two instances of a slot must not run at once; see [api.Job.StopFirst]
 	Frozen         bool          // after an award without a response nobody else gets the slot
-	Deadline       time.Duration // for bids; 0 means [BidDeadline], and [MaxDeadline] is the cap
+	Deadline       time.Duration // how long to wait for bids; defaults to [BidDeadline], capped at [MaxDeadline]
 	Seed           uint64        // breaks ties between equal scores
 	Dry            bool          // award nothing, and report as placed what would have been awarded
 }
@@ -31,7 +31,7 @@ type Lot struct {
 // LotSlot is one slot of a Lot.
 type LotSlot struct {
 	Slot       int
-	Epoch      uint64 // to award; above that of the record and of all awards without a response
+	Epoch      uint64 // the epoch to award; higher than the record's epoch and any unanswered award
 	Failures   int    // failed attempts in a row before this one
 	Record     []byte // the slot's encoded record as the auctioneer knows it; nil if there is none
 	Pin        []byte // the slot's encoded pin, as in [AwardSlot]
@@ -41,15 +41,14 @@ type LotSlot struct {
 	MayPreempt bool         // tasks of a lower priority may be stopped for it
 }
 
-// Outcome is what came of one awarded slot, by the records in the response.
+// Outcome is the result of awarding one slot, as shown by the records in the response.
 type Outcome struct {
 	Slot     int
 	Accepted bool         // the slot's record has the awarded epoch, and the node as its owner
 	Refusal  *api.Refusal // why it was not accepted
-	Epoch    uint64       // of the slot's record, as it is known now; 0 if there is none
-	// Unserved matters if Epoch is not below the awarded one. It reports that no task runs under Epoch either, so
-	// the auction retries with a higher epoch. If it is false, another node has the slot, and the auction leaves
-	// it alone.
+	Epoch    uint64       // the current epoch of the slot's record; 0 if there is no record
+	// Unserved reports that no task runs under Epoch. It matters only if Epoch is at least the awarded epoch. If it is true, the
+	// auction retries with a higher epoch. Otherwise another node has the slot, and the auction drops it.
 	Unserved bool
 	Spare    api.Bytes // as in [AnswerSlot]
 	Headroom float64   // as in [AnswerSlot]

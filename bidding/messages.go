@@ -18,9 +18,9 @@ type Call struct {
 	// label "zone", or of the label in [api.Job.SpreadOver].
 	Zones map[string]int `json:"zones"`
 	Dry   bool           `json:"dry,omitempty"` // only asks: nothing will be awarded
-	// MayPreempt asks a node without room which tasks of a lower priority it would stop.
+	// MayPreempt asks a node without capacity which tasks of a lower priority it would stop.
 	MayPreempt bool `json:"may_preempt,omitempty"`
-	// Size is the memory that each task counts as in scores: at least its reservation. If it is 0, bids go by reservations alone.
+	// Size is the expected memory use of one task, and is at least its reservation. If it is 0, bids are scored by reservations alone.
 	Size api.Bytes `json:"size,omitempty"`
 	// Weights is nil except in simulations. It is neither sent nor received.
 	Weights Weights `json:"-"`
@@ -29,26 +29,26 @@ type Call struct {
 // Bid is the response to a Call. It reserves nothing.
 type Bid struct {
 	Wire int `json:"wire"`
-	// Scores are those of the 1st, 2nd … instance in addition to all that runs on the node, followed by one for
-	// each slot of StopFirst. They never rise.
+	// Scores has one score for each additional instance that fits on the node, followed by one for each slot in StopFirst. Scores never
+	// increase.
 	Scores    []float64     `json:"scores"`
 	Terms     []api.Term    `json:"terms"`      // Scores[0] is their weighted mean
 	Free      api.Resources `json:"free"`       // on the node at this moment
 	HasImage  bool          `json:"has_image"`  // it need not be pulled
 	StopFirst []int         `json:"stop_first"` // slots that the node can take only if it stops its own old instance first
 	Refusal   *api.Refusal  `json:"refusal"`    // why there are no more scores; nil if there is one for each slot
-	// LaterTerms has the values of Terms for the 2nd, 3rd … score, as far as auction records keep the scores.
+	// LaterTerms holds the term values for the second and later scores, up to the number of scores that an auction record keeps.
 	LaterTerms [][]float64 `json:"later_terms,omitempty"`
 	// Taken lists slots that another node has, with their epochs. The auctioneer may not
 	// know of them yet. It is filled only for jobs whose tasks must not run twice.
 	Taken map[int]uint64 `json:"taken,omitempty"`
 	// Found lists the volumes of the slots that an earlier cluster has left on the node. A node that refuses lists them too.
 	Found []Found `json:"found,omitempty"`
-	// Preemptions offer further instances, after those that have room, in place of other tasks.
+	// Preemptions are offers to run more instances than fit, by stopping other tasks.
 	Preemptions []Preemption `json:"preemptions,omitempty"`
 	// Spare is the memory of the node that is neither reserved nor in use. It is set only if the call has a size.
 	Spare api.Bytes `json:"spare,omitempty"`
-	// Contested says that the first instance would take room that another service needs as much, see [Kept.ExceptFirst].
+	// Contested reports that the first instance would use capacity that another service needs just as urgently. See [Kept.ExceptFirst].
 	Contested bool `json:"contested,omitempty"`
 	// Headroom is [Bidder.Headroom]. It is set only if the memory in use has a part in the scores of some node.
 	Headroom float64 `json:"headroom,omitempty"`
@@ -84,21 +84,21 @@ type AwardSlot struct {
 	Failures int    `json:"failures"`       // failed attempts in a row before this one
 	Record   []byte `json:"record"`         // the slot's record as the auctioneer knows it; nil if there is none
 	Pin      []byte `json:"home,omitempty"` // the slot's pin, the record that ties it to the node with its data; nil if there is none
-	Reason   string `json:"reason"`         // why the slot is placed, for people
+	Reason   string `json:"reason"`         // why the slot is placed, for display
 	Won      string `json:"won"`            // why this node has won: "0.871 before vps1 0.693"
 	// StopFirst allows the node to stop its own old instance of the slot before it starts the
 	// new one. It is set when no node can take the slot beside the old instance.
 	StopFirst bool `json:"stop_first"`
-	// ReasonCode says for the receiver what Reason means. Most reasons have none, and releases up to 0.3.0 send none.
+	// ReasonCode is the host-readable form of Reason. Most reasons have no code, and releases up to 0.3.0 never send one.
 	ReasonCode string `json:"reason_code,omitempty"`
-	// After is how many other slots of the auction were accepted or on offer to some node when this one was awarded. So only one node takes
-	// its slot for the first task of a service, see [Kept].
+	// After is the number of other slots in the auction that had been awarded and not refused when this slot was awarded. It ensures
+	// that only one node treats its slot as the first task of a service. See [Kept].
 	After int `json:"after,omitempty"`
-	// MayPreempt allows the node to stop tasks of a lower priority. It is set when no node has room for the slot.
+	// MayPreempt allows the node to stop tasks of a lower priority. It is set when no node has capacity for the slot.
 	MayPreempt bool `json:"may_preempt,omitempty"`
-	// IfSpare is the spare memory that the award relies on, or 0. A node that has less by now answers with [CodeOverfills].
+	// IfSpare is the minimum spare memory that the node must still have, or 0. A node with less responds with [CodeOverfills].
 	IfSpare api.Bytes `json:"if_spare,omitempty"`
-	// IfHeadroom is the [Bidder.Headroom] that the award relies on, or 0. A node that has less by now answers with [CodeOutbid].
+	// IfHeadroom is the minimum [Bidder.Headroom] that the node must still have, or 0. A node with less responds with [CodeOutbid].
 	IfHeadroom float64 `json:"if_headroom,omitempty"`
 }
 

@@ -9,18 +9,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxPreemptions is for how many instances one bid offers to stop tasks. Further slots wait for the next auction.
+// maxPreemptions limits the preemption offers in one bid. Any further slots wait for the next auction.
 const maxPreemptions = 64
 
-// A Preemption is a node's offer to take one more instance in the room of other tasks. The node chooses them anew when it gets the award.
+// Preemption is a node's offer to run one more instance by stopping other tasks, the victims. The node chooses the victims again when
+// it receives the award.
 type Preemption struct {
 	Score    float64 `json:"score"`
-	Stops    int     `json:"stops"`              // how many tasks it would stop; 0 if those that stop anyway leave enough room
-	Names    string  `json:"names,omitempty"`    // of these tasks, for people
-	Priority int     `json:"priority,omitempty"` // the highest of these tasks
-	HasData  bool    `json:"has_data,omitempty"` // one of them has data on the node
-	IsLast   bool    `json:"is_last,omitempty"`  // one of them is the last task of its service
-	Repeats  int     `json:"repeats,omitempty"`  // how often one of them has been preempted lately, at most
+	Stops    int     `json:"stops"`              // the number of victims; 0 if tasks that are already stopping free enough
+	Names    string  `json:"names,omitempty"`    // the victims' names, for display
+	Priority int     `json:"priority,omitempty"` // the highest priority among the victims
+	HasData  bool    `json:"has_data,omitempty"` // a victim has data on the node
+	IsLast   bool    `json:"is_last,omitempty"`  // a victim is the last task of its service
+	Repeats  int     `json:"repeats,omitempty"`  // the highest count of recent preemptions among the victims
 
 	Terms []api.Term `json:"terms,omitempty"` // of the score; only the first maxRecordPreemptions offers have them
 
@@ -28,7 +29,7 @@ type Preemption struct {
 	Shortfall api.Bytes `json:"shortfall,omitempty"` // see [Shortfall]; what the tasks use beyond their reservations still counts
 }
 
-// PreemptionOf sums up what it costs to stop the victims. The result has no score.
+// PreemptionOf summarizes the cost of stopping the victims. Victims that are already stopping cost nothing. The score is left unset.
 func PreemptionOf(victims []Victim) Preemption {
 	p := Preemption{Priority: -api.MaxPriority}
 	var names []string
@@ -45,28 +46,30 @@ func PreemptionOf(victims []Victim) Preemption {
 		}
 	}
 
-	const few = 3
+	const maxListed = 3
 	slices.Sort(names)
 	p.Stops = len(names)
-	p.Names = strings.Join(names[:min(few, len(names))], ", ")
-	if len(names) > few {
-		p.Names += fmt.Sprintf(" and %d more", len(names)-few)
+	p.Names = strings.Join(names[:min(maxListed, len(names))], ", ")
+	if len(names) > maxListed {
+		p.Names += fmt.Sprintf(" and %d more", len(names)-maxListed)
 	}
 	return p
 }
 
-// String says whose room the instance gets: "in place of worker.1, worker.4".
+// String names the victims for users: "in place of worker.1, worker.4".
 func (p Preemption) String() string {
 	return "in place of " + cmp.Or(p.Names, "tasks that are stopping")
 }
 
-// Compare is negative if p is the better offer: by what is lost, then by the memory in use, then by score.
-func (p Preemption) Compare(q Preemption) int {
-	order, _ := p.compareLoss(q)
-	return cmp.Or(order, cmp.Compare(q.Score, p.Score))
+// Compare returns a negative number if this offer is better than the other. It compares the harm to the victims, then the memory
+// shortfall, then the score.
+func (p Preemption) Compare(other Preemption) int {
+	order, _ := p.compareLoss(other)
+	return cmp.Or(order, cmp.Compare(other.Score, p.Score))
 }
 
-// compareLoss compares the offers without their scores. It also returns a clause that says why the worse one is worse, or "".
+// compareLoss compares two offers like Compare, but ignores their scores. It also returns a clause that tells users why the worse offer
+// lost, or "" for a tie.
 func (p Preemption) compareLoss(q Preemption) (order int, why string) {
 	for _, rule := range []struct {
 		order int
@@ -86,16 +89,19 @@ func (p Preemption) compareLoss(q Preemption) (order int, why string) {
 	return 0, ""
 }
 
-// lacksOnlyRoom reports whether capacity is all that keeps b from taking the claim, so that preemption would help. After is the number
-// of new instances before this one. A node never preempts for a port, or while it reserves capacity for a task that comes first.
-func (b Bidder) lacksOnlyRoom(c Claim, after int) bool {
-	portTaken := after > 0 && len(c.Ports) > 0
-	tooMany := c.MaxPerNode > 0 && b.Ledger.count(c)+after >= c.MaxPerNode
-	c.Resources = api.Resources{}
-	return !portTaken && !tooMany && len(b.Kept.against(after)) == 0 && b.Ledger.Fits(c) == nil
+// lacksOnlyRoom reports whether nothing but CPU or memory could keep the node from taking the claim, so that preemption would help. The
+// last argument is the number of new instances that precede this one. A node never preempts to free a port, or while it withholds
+// capacity for a more urgent task.
+func (b Bidder) lacksOnlyRoom(claim Claim, preceding int) bool {
+	portTaken := preceding > 0 && len(claim.Ports) > 0
+	tooMany := claim.MaxPerNode > 0 && b.Ledger.count(claim)+preceding >= claim.MaxPerNode
+
+	// With the resources cleared, Fits checks only ports and the per-node limit.
+	claim.Resources = api.Resources{}
+	return !portTaken && !tooMany && len(b.Kept.against(preceding)) == 0 && b.Ledger.Fits(claim) == nil
 }
 
-// victims returns what b may stop for the job.
+// victims returns the tasks that the node may preempt for the job.
 func (b Bidder) victims() []Victim {
 	if b.Victims == nil {
 		return nil
@@ -103,12 +109,14 @@ func (b Bidder) victims() []Victim {
 	return b.Victims()
 }
 
-// preemptions returns the offers for instances beyond those that addBeside has found room for. It scores them on a copy of the builder.
+// preemptions returns offers to run the instances that do not fit into free capacity, by stopping lower-priority tasks. It returns nil
+// unless the call allows preemption and capacity is what limited the bid.
 func (c bidBuilder) preemptions() (offers []Preemption) {
 	if !c.call.MayPreempt || c.bid.Refusal == nil || c.bid.Refusal.Code != CodeNoRoom {
 		return nil
 	}
 
+	// The receiver is a copy. Clone its slices too, so that scoring leaves the real bid unchanged.
 	c.bid.Scores = slices.Clone(c.bid.Scores)
 	c.bid.LaterTerms = slices.Clone(c.bid.LaterTerms)
 
@@ -138,19 +146,20 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 	return offers
 }
 
-// decideByVictims accepts a claim for which b has no room if b can stop enough tasks. Otherwise it returns refused.
-func decideByVictims(claim Claim, b Bidder, refused Verdict) Verdict {
+// decideByVictims accepts a claim that does not fit, provided that the node can preempt enough tasks for it. Otherwise it returns the
+// given refusal.
+func decideByVictims(claim Claim, b Bidder, refusal Verdict) Verdict {
 	if !b.lacksOnlyRoom(claim, 0) {
-		return refused
+		return refusal
 	}
 	chosen, _, ok := ChooseVictims(b.Ledger.used.Add(claim.Resources).Sub(b.Ledger.capacity), b.victims())
 	if !ok {
-		return refused
+		return refusal
 	}
 	return Verdict{Accept: true, Victims: chosen}
 }
 
-// mayPreemptFor reports whether b has an offer left to stop tasks, which counts for the slot.
+// mayPreemptFor reports whether the bidder has an unused preemption offer that may be used for the slot.
 func (b *bidder) mayPreemptFor(s *slotState) bool {
 	return s.MayPreempt && b.withdrawn == nil && b.usedPreemptions < len(b.bid.Preemptions) && !slices.Contains(s.Barred, b.ID)
 }
@@ -166,34 +175,34 @@ func (a *Auction) volumesByPreempting() (most float64) {
 	return most
 }
 
-// allocatePreempting places the open slots that may preempt: by existing volumes, then in the zone with the fewest instances if the job is
-// spread over a label, and then by the better offer.
+// allocatePreempting matches the open slots that may preempt with the bidders' preemption offers. It prefers nodes that already have
+// the job's volumes, then the zone with the fewest instances (if the job is spread over a label), and then the better offer.
 func (a *Auction) allocatePreempting() (placed []Placement) {
 	zones := a.instancesByZone()
 	taken := map[*bidder]int{}
-	offers := func(b *bidder) []Preemption { return b.bid.Preemptions[b.usedPreemptions+taken[b]:] }
+	unusedOffers := func(b *bidder) []Preemption { return b.bid.Preemptions[b.usedPreemptions+taken[b]:] }
 	for _, slot := range a.open {
 		s := a.slots[slot]
-		able := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool {
-			return !b.mayPreemptFor(s) || len(offers(b)) == 0
+		eligible := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool {
+			return !b.mayPreemptFor(s) || len(unusedOffers(b)) == 0
 		})
-		if len(able) == 0 {
+		if len(eligible) == 0 {
 			continue
 		}
 
-		slices.SortFunc(able, func(x, y *bidder) int {
-			p, q := offers(x)[0], offers(y)[0]
+		slices.SortFunc(eligible, func(x, y *bidder) int {
+			p, q := unusedOffers(x)[0], unusedOffers(y)[0]
 			return cmp.Or(cmp.Compare(q.Volumes, p.Volumes), zones[x.Zone]-zones[y.Zone], p.Compare(q),
 				cmp.Compare(tieBreak(a.lot.Seed, x.ID), tieBreak(a.lot.Seed, y.ID)))
 		})
 
-		best := able[0]
-		p := Placement{Slot: slot, Node: best.ID, Score: offers(best)[0].Score, Preemption: &offers(best)[0]}
-		if len(able) > 1 {
-			second := offers(able[1])[0]
-			p.RunnerUp = able[1].ID
+		best := eligible[0]
+		p := Placement{Slot: slot, Node: best.ID, Score: unusedOffers(best)[0].Score, Preemption: &unusedOffers(best)[0]}
+		if len(eligible) > 1 {
+			second := unusedOffers(eligible[1])[0]
+			p.RunnerUp = eligible[1].ID
 			p.RunnerUpScore = second.Score
-			p.Outranked = p.Preemption.outranks(second, zones[best.Zone] != zones[able[1].Zone])
+			p.Outranked = p.Preemption.outranks(second, zones[best.Zone] != zones[eligible[1].Zone])
 		}
 		placed = append(placed, p)
 
@@ -205,15 +214,15 @@ func (a *Auction) allocatePreempting() (placed []Placement) {
 	return placed
 }
 
-// outranks returns a clause that says why q has lost against p whatever their scores, or "". ByZone says that the zones of their nodes
-// have different numbers of instances.
-func (p Preemption) outranks(q Preemption, byZone bool) string {
+// outranks explains to users why this offer beat the loser for a reason other than its score. The result is a clause to follow the
+// losing node's name, or "". The flag tells whether the two nodes' zones have different instance counts.
+func (p Preemption) outranks(loser Preemption, zonesDiffer bool) string {
 	switch {
-	case p.Volumes != q.Volumes:
+	case p.Volumes != loser.Volumes:
 		return lacksVolumes
-	case byZone:
+	case zonesDiffer:
 		return "whose zone has more tasks of the job"
 	}
-	_, why := p.compareLoss(q)
+	_, why := p.compareLoss(loser)
 	return why
 }

@@ -7,22 +7,21 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxRecordScores is how many scores of a bid an auction record keeps. The first few show how they fall, and all
-// of them could be thousands.
+// maxRecordScores is the number of scores per bid that an auction record keeps. A bid can have thousands, and the first few show the
+// trend.
 const maxRecordScores = 16
 
-// maxRecordPreemptions is how many offers to preempt an auction record keeps of a bid.
+// maxRecordPreemptions is the number of preemption offers per bid that an auction record keeps.
 const maxRecordPreemptions = 4
 
-// Record returns the auction record as of now: whom the auction asked, what they bid, and what it awarded. The
-// best bid comes first.
+// Record returns the auction's record so far: the nodes that were asked, their bids, and the awards. Bids are sorted best first.
 func (a *Auction) Record(now time.Time) api.Sheet {
 	if a.Done() {
 		now = a.ended
 	}
-	called := a.biddingClosed
-	if called.IsZero() {
-		called = now
+	closed := a.biddingClosed
+	if closed.IsZero() {
+		closed = now
 	}
 
 	s := api.Sheet{
@@ -38,8 +37,8 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		Bids:           make([]api.SheetBid, 0, len(a.order)),
 		NotAsked:       a.notAsked(),
 		Awards:         append([]api.SheetRow{}, a.rows...),
-		CallMS:         milliseconds(called.Sub(a.started)),
-		AwardMS:        milliseconds(now.Sub(called)),
+		CallMS:         milliseconds(closed.Sub(a.started)),
+		AwardMS:        milliseconds(now.Sub(closed)),
 		TotalMS:        milliseconds(now.Sub(a.started)),
 	}
 
@@ -47,7 +46,8 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		s.Bids = append(s.Bids, b.recordBid(a.lot.Call.Size))
 	}
 
-	first := func(b api.SheetBid) offer {
+	// Rank each bid by its first offer. The value -1 puts bids without a score last.
+	firstOffer := func(b api.SheetBid) offer {
 		o := offer{node: b.Node, score: -1, volumes: -1, tie: tieBreak(a.lot.Seed, b.Node)}
 		if len(b.Scores) > 0 {
 			bid := &a.bidders[b.Node].bid
@@ -57,7 +57,7 @@ func (a *Auction) Record(now time.Time) api.Sheet {
 		}
 		return o
 	}
-	slices.SortFunc(s.Bids, func(x, y api.SheetBid) int { return first(x).compare(first(y)) })
+	slices.SortFunc(s.Bids, func(x, y api.SheetBid) int { return firstOffer(x).compare(firstOffer(y)) })
 	return s
 }
 
@@ -66,9 +66,10 @@ func (a *Auction) notAsked() []api.NotAsked {
 	return slices.DeleteFunc(append([]api.NotAsked{}, a.lot.NotAsked...), func(n api.NotAsked) bool { return a.bidders[n.Node] != nil })
 }
 
-// recordBid returns b's entry in the auction record. Size is that of the call.
+// recordBid returns the bidder's entry in the auction record, with long lists truncated. The size is the expected memory use of one
+// task.
 func (b *bidder) recordBid(size api.Bytes) api.SheetBid {
-	line := api.SheetBid{
+	entry := api.SheetBid{
 		Node:      b.ID,
 		NodeName:  b.Name,
 		Scores:    append([]float64{}, b.bid.Scores[:min(maxRecordScores, len(b.bid.Scores))]...),
@@ -82,24 +83,26 @@ func (b *bidder) recordBid(size api.Bytes) api.SheetBid {
 	}
 
 	for _, values := range b.bid.LaterTerms[:min(maxRecordScores-1, len(b.bid.LaterTerms))] {
-		line.LaterTerms = append(line.LaterTerms, values[:min(len(values), len(line.Terms))])
+		entry.LaterTerms = append(entry.LaterTerms, values[:min(len(values), len(entry.Terms))])
 	}
 	for _, p := range b.bid.Preemptions[:min(maxRecordPreemptions, len(b.bid.Preemptions))] {
-		line.Preemptions = append(line.Preemptions, api.SheetPreemption{Score: p.Score, Terms: p.Terms, Stops: p.Names, Priority: p.Priority})
+		entry.Preemptions = append(entry.Preemptions, api.SheetPreemption{
+			Score: p.Score, Terms: p.Terms, Stops: p.Names, Priority: p.Priority,
+		})
 	}
 
-	if line.Refusal == nil {
-		line.Refusal = b.refusal()
+	if entry.Refusal == nil {
+		entry.Refusal = b.refusal()
 	}
-	if len(b.bid.Preemptions) > 0 && line.Refusal != nil {
-		refusal := *line.Refusal
+	if len(b.bid.Preemptions) > 0 && entry.Refusal != nil {
+		refusal := *entry.Refusal
 		refusal.Reason += "; would run the task " + b.bid.Preemptions[0].String()
-		line.Refusal = &refusal
+		entry.Refusal = &refusal
 	}
-	if b.late && line.Refusal == nil {
-		line.Refusal = refuseFor(time.Second, CodeNoAnswer, "bid after the deadline")
+	if b.late && entry.Refusal == nil {
+		entry.Refusal = refuseFor(time.Second, CodeNoAnswer, "bid after the deadline")
 	}
-	return line
+	return entry
 }
 
 // recordRow returns the row of the auction record for a slot that is about to be awarded.

@@ -17,7 +17,7 @@ const (
 // AuctionRecords keeps the records of the latest auctions in memory. It is safe for concurrent use.
 type AuctionRecords struct {
 	mu    sync.RWMutex // guards the fields below
-	order []string     // ids, oldest first
+	order []string     // IDs, oldest first
 	byID  map[string]api.Sheet
 	rows  int
 }
@@ -27,7 +27,8 @@ func NewAuctionRecords() *AuctionRecords {
 	return &AuctionRecords{byID: map[string]api.Sheet{}}
 }
 
-// Add stores s. It drops the oldest records if there are too many, but never s itself.
+// Add stores an auction record, and evicts the oldest records if the store is over its limits. The new record is never evicted by this
+// call.
 func (k *AuctionRecords) Add(s api.Sheet) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -71,7 +72,7 @@ func (k *AuctionRecords) Of(job string, incarnation int64, slot int) []api.Sheet
 	return out
 }
 
-// RecordForSlot returns the auction record s with only what concerns one slot, so that it fits into a message.
+// RecordForSlot trims an auction record to the parts about one slot, so that it fits into a message.
 func RecordForSlot(s api.Sheet, slot int) api.Sheet {
 	s.Slots = []int{slot}
 	rows := []api.SheetRow{}

@@ -9,20 +9,20 @@ import (
 )
 
 // Codes of refusals, for programs to compare. Bidders may use others. The reason beside a
-// code is for people.
+// code is for display.
 const (
-	CodeWire          = "wire"         // the node does not speak the message's protocol version
+	CodeWire          = "wire"         // the node does not support the message's protocol version
 	CodeNoDriver      = "no_driver"    // the driver is missing, or does not work now
 	CodeNotAllowed    = "not_allowed"  // the node's owner does not allow what the job asks for
 	CodeConstraint    = "constraint"   // the node does not meet a constraint of the job
 	CodeMaxPerNode    = "max_per_node" // the node has as many tasks of the job as it may have
 	CodeNoPlatform    = "no_platform"  // the image does not exist for the platform of the node
 	CodeNoRoom        = "no_room"      // too little CPU or memory is free
-	CodeRoomKept      = "room_kept"    // what is free is kept for a task that needs it more
-	CodeOverfills     = "overfills"    // the task no longer fits beside the memory in use; the node takes it if it is awarded again
+	CodeRoomKept      = "room_kept"    // the free capacity is withheld for a more urgent task
+	CodeOverfills     = "overfills"    // the task no longer fits into spare memory; the node accepts a second award
 	CodeOutbid        = "outbid"       // the node has filled up since its bid, so that the runner-up seems better
 	CodePortTaken     = "port_taken"   // another task has the host port
-	CodeNoAddress     = "no_address"   // a port is to be published on an address that the machine does not have
+	CodeNoAddress     = "no_address"   // a port is to be published on an address that the host does not have
 	CodeExcluded      = "excluded"     // the task has failed here, and the node refuses it for a while
 	CodeStaleAward    = "stale_award"  // a later award of the slot has arrived before
 	CodeStaleJob      = "stale_job"    // the bidder has another version of the job
@@ -34,8 +34,8 @@ const (
 	CodePreparing     = "preparing"    // an old instance must stop first, and the image for the new one is being fetched
 	CodeDataElsewhere = "elsewhere"    // another node has the data of the slot
 	CodeDataLost      = "data_lost"    // the node should have the data of the slot, and does not
-	CodeDataFound     = "data_found"   // an earlier cluster has left data of the slot, and a person has to decide about them
-	CodeFrozen        = "frozen"       // a node that is out of reach may run it, and the job forbids a replacement
+	CodeDataFound     = "data_found"   // a previous cluster left data for the slot, and a user must decide about it
+	CodeFrozen        = "frozen"       // a node that is unreachable may run it, and the job forbids a replacement
 	CodeMayHaveRun    = "spent"        // the task runs at most once, and may have run
 	CodeTooFewDisks   = "disks"        // by the auctioneer: too few nodes can store a note of an award that must not be repeated
 	CodeRival         = "rival"        // a node that ranks above the auctioneer auctions the slot too, and it must not run twice
@@ -57,15 +57,14 @@ func refuse(code, retry, format string, args ...any) *api.Refusal {
 	return &api.Refusal{Code: code, Retry: retry, Reason: fmt.Sprintf(format, args...)}
 }
 
-// refuseFor returns a refusal that holds for d.
-func refuseFor(d time.Duration, code, format string, args ...any) *api.Refusal {
+// refuseFor returns a temporary refusal, which asks the auctioneer to retry after the delay.
+func refuseFor(delay time.Duration, code, format string, args ...any) *api.Refusal {
 	r := refuse(code, RetryAfter, format, args...)
-	r.After = api.Duration(d)
+	r.After = api.Duration(delay)
 	return r
 }
 
-// isAboutSlot reports whether a refusal with this code is about one slot. After any other,
-// the auction awards nothing more to the node.
+// isAboutSlot reports whether a refusal code applies only to one slot. Any other code excludes the node from the rest of the auction.
 func isAboutSlot(code string) bool {
 	switch code {
 	case CodeStaleAward, CodeNotWanted, CodeStaleEpoch, CodeComplete, CodeAfterStop, CodePreparing,
@@ -75,7 +74,7 @@ func isAboutSlot(code string) bool {
 	return false
 }
 
-// CheckWire refuses a message of a protocol version that this node does not speak.
+// CheckWire returns a refusal if this node does not support the protocol version, and nil otherwise.
 func CheckWire(version int) *api.Refusal {
 	if version >= wire.MinVersion && version <= wire.MaxVersion {
 		return nil

@@ -80,7 +80,7 @@ func (a *Auction) Result() Result {
 	return r
 }
 
-// generalRefusals lists the refusals that apply to every slot: why each node that was asked takes no more.
+// generalRefusals returns the refusals that apply to every slot: for each bidder, the reason why it accepts no more tasks.
 func (a *Auction) generalRefusals() []NodeRefusal {
 	var out []NodeRefusal
 	for _, b := range a.order {
@@ -91,7 +91,7 @@ func (a *Auction) generalRefusals() []NodeRefusal {
 	return out
 }
 
-// refusal is why b takes no more slots, or nil.
+// refusal returns why the bidder accepts no more slots, or nil.
 func (b *bidder) refusal() *api.Refusal {
 	switch {
 	case b.withdrawn != nil:
@@ -102,10 +102,11 @@ func (b *bidder) refusal() *api.Refusal {
 	return b.bid.Refusal
 }
 
-// overrideRefusals merges the refusals of one slot into a copy of general. A node's refusal of the slot replaces its general refusal.
-func overrideRefusals(general, own []NodeRefusal) []NodeRefusal {
+// overrideRefusals merges the general refusals with the refusals of one slot, and returns a new list. If a node appears in both, its
+// refusal of the slot wins.
+func overrideRefusals(general, ofSlot []NodeRefusal) []NodeRefusal {
 	out := slices.Clone(general)
-	for _, r := range own {
+	for _, r := range ofSlot {
 		at := slices.IndexFunc(out, func(g NodeRefusal) bool { return g.Node == r.Node })
 		if at >= 0 {
 			out[at] = r
@@ -116,21 +117,22 @@ func overrideRefusals(general, own []NodeRefusal) []NodeRefusal {
 	return out
 }
 
-// unplacedSlot returns the result for a slot with these refusals: why it is unplaced, and when to retry.
+// unplacedSlot builds the result for a slot that no node accepted, with an explanation and advice on when to retry. The shortest timed
+// refusal sets the delay. The advice is never to retry only if all nodes were asked and every refusal is permanent.
 func (a *Auction) unplacedSlot(slot int, refusals []NodeRefusal) UnplacedSlot {
-	l := UnplacedSlot{Slot: slot, Refusals: refusals, Retry: RetryCapacity, Why: a.explainUnplaced(refusals)}
+	result := UnplacedSlot{Slot: slot, Refusals: refusals, Retry: RetryCapacity, Why: a.explainUnplaced(refusals)}
 	permanent := len(refusals) > 0 && len(a.notAsked()) == 0
 	for _, r := range refusals {
 		permanent = permanent && r.Refusal.Retry == RetryNever
 
 		after := time.Duration(r.Refusal.After)
-		isSoonest := l.Retry != RetryAfter || after < l.After
+		isSoonest := result.Retry != RetryAfter || after < result.After
 		if r.Refusal.Retry == RetryAfter && isSoonest {
-			l.Retry, l.After = RetryAfter, after
+			result.Retry, result.After = RetryAfter, after
 		}
 	}
 	if permanent {
-		l.Retry = RetryNever
+		result.Retry = RetryNever
 	}
-	return l
+	return result
 }

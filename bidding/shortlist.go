@@ -24,33 +24,28 @@ type Candidate struct {
 	State         string // as in [api.NodeStatus]; only a node that is "ready" is asked
 	Cordoned      bool   // it takes no new tasks
 	Drivers       []string
-	Allow         []string // the special rights that its owner allows tasks
+	Allow         []string // the privileges that the node's owner grants to tasks
 	Capacity      api.Resources
 	Free          api.Resources // may be seconds old
-	Preemptible   api.Resources // what the tasks have that it may stop for the job
-	Use           Use           // by the table
+	Preemptible   api.Resources // the resources of the tasks that the job may preempt
+	Use           Use           // as recorded in the table
 	Tasks         int
 	VersionTooOld string // why its version of orch cannot run the job; "" if it can
 	Misfit        string // which constraint of the job it does not meet; "" if it meets all
 	Zone          string // as in [Bidder]
 }
 
-// Shortlist chooses the nodes to ask for bids, and says of the others why they are not
-// asked.
+// Shortlist chooses the nodes to ask for bids, and gives a reason for each node that is not asked.
 //
-// It leaves out nodes that cannot take a task whatever they would bid: those that are dead,
-// not ready, cordoned, without the driver or the rights that the job needs, smaller than one
-// task, or excluded by a constraint. It asks all others while they are few. Otherwise it asks
-// those that look best by gossip, until they seem to have twice the room that the slots need,
-// and some others at random. If the job publishes a port on the address of one machine, it
-// asks all, since gossip does not say who has the address. It also does so if the job is
-// spread over a label, since the best may all have one value.
+// It skips nodes that cannot run the task: nodes that are dead, not ready, cordoned, too small, excluded by a constraint, or missing a
+// required driver or privilege. If few nodes remain, it asks them all. Otherwise it picks the best nodes according to gossip until they
+// appear to have twice the needed capacity, and adds a few at random.
 //
-// rnd returns random numbers in [0,1). They choose the order of nodes that look equally
-// good.
+// All eligible nodes are asked if the job publishes a port on a specific host address, because gossip does not show which node has it.
+// The same applies if the job is spread over a label, because the best nodes may all share one value.
 //
-// more lists the nodes that are not asked but seem to have room or tasks to stop, the best first. An auction asks them if the
-// others do not take all slots, since the gossiped figures of those may be out of date.
+// The function rnd returns random numbers in [0,1), which break ties. The third result lists, best first, the remaining nodes that
+// appear to have free or preemptible capacity. Gossip can be out of date, so the auction falls back to these nodes if slots stay open.
 func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate, notAsked []api.NotAsked, more []Candidate) {
 	needs := call.Job.Access().Needs()
 	ask, notAsked = make([]Candidate, 0, len(all)), make([]api.NotAsked, 0, len(all))
@@ -89,6 +84,8 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	why := fmt.Sprintf("not among the %d best candidates", n)
 	for _, at := range order[n:] {
 		notAsked = append(notAsked, ask[at].notAsked(why))
+
+		// Estimate the node's capacity as if all preemptible tasks were stopped.
 		emptied := ask[at]
 		emptied.Free = emptied.Free.Add(emptied.Preemptible)
 		if len(more) < shortlistMore && emptied.estimateInstances(&call) > 0 {
@@ -98,24 +95,25 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	return chosen, notAsked, more
 }
 
-// howManyToAsk returns how many candidates, taken in order, appear to have twice the capacity that the slots need. It counts by
-// reservations, and also by memory in use as long as the next candidate has memory to spare.
+// howManyToAsk returns how many of the best candidates to ask, so that together they appear to have twice the capacity that the slots
+// need. The order holds the candidates' indexes, best first. The target must be met by reservations, and also by actual memory use as
+// long as the next candidate has spare memory.
 func howManyToAsk(call *Call, all []Candidate, order []int) int {
 	wanted := 2 * len(call.Slots)
-	room, fitting := 0, 0
+	byReservation, byUse := 0, 0
 	for n, at := range order {
 		fits := all[at].estimateFitting(call)
-		if n >= ShortlistBest && room >= wanted && (fitting >= wanted || fits == 0) {
+		if n >= ShortlistBest && byReservation >= wanted && (byUse >= wanted || fits == 0) {
 			return n
 		}
-		room += all[at].estimateInstances(call)
-		fitting += fits
+		byReservation += all[at].estimateInstances(call)
+		byUse += fits
 	}
 	return len(order)
 }
 
-// rankByGossip returns the indexes of candidates, first those that look best. Of those that look equally good,
-// nodes with fewer tasks come first, and then rnd decides.
+// rankByGossip returns the candidates' indexes, sorted best first by their estimated scores. Ties go to the node with fewer tasks, and
+// are then broken at random.
 func rankByGossip(call *Call, all []Candidate, rnd func() float64) []int {
 	type standing struct {
 		at, tie int
@@ -146,19 +144,17 @@ func rankByGossip(call *Call, all []Candidate, rnd func() float64) []int {
 	return order
 }
 
-// needsAddress reports whether job publishes a port on an address that only some machines
-// have.
+// needsAddress reports whether the job publishes a port on an IP address that only some hosts have.
 func needsAddress(job api.Job) bool {
 	return slices.ContainsFunc(job.Ports, func(p api.Port) bool {
-		_, some := machineAddress(p)
-		return some
+		_, specific := machineAddress(p)
+		return specific
 	})
 }
 
-// whyNot says why c cannot take a task of job now, or "" if it can. needs are the rights
-// that the job needs.
-func (c *Candidate) whyNot(job *api.Job, needs []string) string {
-	lacks := api.Lacks(needs, c.Allow)
+// whyNot returns why the candidate cannot take a task of the job, or "" if it can. The privileges are the ones that the job requires.
+func (c *Candidate) whyNot(job *api.Job, privileges []string) string {
+	lacks := api.Lacks(privileges, c.Allow)
 	switch {
 	case !c.Alive:
 		return string(api.NodeFailed)
@@ -180,7 +176,7 @@ func (c *Candidate) whyNot(job *api.Job, needs []string) string {
 	return ""
 }
 
-// tooSmall says why a task of job could never run on c, or "" if it could.
+// tooSmall returns a reason if one task of the job exceeds the candidate's total capacity, and "" otherwise.
 func (c *Candidate) tooSmall(job *api.Job) string {
 	switch {
 	case job.Resources.Memory > c.Capacity.Memory:
@@ -195,8 +191,8 @@ func (c *Candidate) notAsked(why string) api.NotAsked {
 	return api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: why, Free: c.Free, Capacity: c.Capacity}
 }
 
-// estimateScore guesses what c would bid. It uses the terms "fit" and "siblings" only, and
-// figures from gossip. Nodes that seem full come last, after those that the task would overfill.
+// estimateScore predicts the candidate's bid from gossiped data, using only the score terms "fit" and "siblings". A node that appears
+// full gets -1. A node where the reservation fits but spare memory is short gets between -0.5 and 0.
 func (c *Candidate) estimateScore(call *Call) float64 {
 	used := c.Capacity.Sub(c.Free).Add(call.Job.Resources)
 	if !used.Fits(c.Capacity) || c.maxNewInstances(call) == 0 {
@@ -220,7 +216,7 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 	return (fitWeight*s.fit() + siblingsWeight*s.siblingsTerm()) / (fitWeight + siblingsWeight)
 }
 
-// estimateInstances guesses how many of the slots c has room for.
+// estimateInstances estimates how many of the call's slots fit into the candidate's unreserved capacity.
 func (c *Candidate) estimateInstances(call *Call) int {
 	need := call.Job.Resources
 	n := int64(c.maxNewInstances(call))
@@ -231,15 +227,16 @@ func (c *Candidate) estimateInstances(call *Call) int {
 		n = min(n, int64(c.Free.Memory/need.Memory))
 	}
 	if len(call.Job.Ports) > 0 {
+		// Only one task per node can bind the host ports.
 		n = min(n, 1)
 	}
 	return int(max(0, n))
 }
 
-// maxNewInstances returns how many slots of the call c may get without exceeding the job's maximum for each node.
+// maxNewInstances returns how many of the call's slots the candidate may get without exceeding the job's per-node limit.
 func (c *Candidate) maxNewInstances(call *Call) int {
-	if most := call.Job.MaxPerNode; most > 0 {
-		return min(len(call.Slots), max(0, most-call.Siblings[c.ID]))
+	if limit := call.Job.MaxPerNode; limit > 0 {
+		return min(len(call.Slots), max(0, limit-call.Siblings[c.ID]))
 	}
 	return len(call.Slots)
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// This file has what auctions make of the memory and CPU in use. It orders offers and refuses none, since only reservations are promised.
+// This file covers how measured memory and CPU use affects auctions. It changes the ranking of offers but never rules one out, because
+// only reservations are guaranteed.
 
-// Use is what is in use on a node beyond what its tasks have reserved.
+// Use is a node's resource usage beyond what its tasks have reserved.
 type Use struct {
-	Excess api.Bytes // of tasks
-	Other  api.Bytes // of programs outside orch, as far as they take from the node's capacity
+	Excess api.Bytes // memory that tasks use above their reservations
+	Other  api.Bytes // memory that programs outside orch take from the node's capacity
 	// Unsized counts the new tasks whose size is neither stated nor measured yet.
 	Unsized int
 	// CPUs is what tasks and other programs have kept busy for a while.
@@ -24,29 +25,31 @@ type Use struct {
 // never adds up to a full node.
 const presumedShare = 1.0 / 8
 
-// Spare returns the memory that is neither reserved nor in use on a node that has free left to reserve.
+// Spare returns the memory that is neither reserved nor in use, given the node's unreserved resources.
 func (u Use) Spare(free api.Resources) api.Bytes { return max(0, free.Memory-u.total()) }
 
 func (u Use) total() api.Bytes { return u.Excess + u.Other }
 
-// Shortfall returns how much of a task of that size does not fit into the spare memory of a node, which may be negative.
+// Shortfall returns the amount by which a task's size exceeds a node's spare memory, or 0 if the task fits. Negative spare memory
+// counts as none.
 func Shortfall(size, spare api.Bytes) api.Bytes { return max(0, size-max(0, spare)) }
 
 // excess returns by how much a task of the call is expected to exceed its reservation.
 func (c *Call) excess() api.Bytes { return max(0, c.Size-c.Job.Resources.Memory) }
 
-// spare returns the memory of b that is neither reserved nor in use.
+// spare returns the node's memory that is neither reserved nor in use.
 func (b *Bidder) spare() api.Bytes { return b.Use.Spare(b.Ledger.Free()) }
 
-// presumed returns what the unsized tasks of b count as, in the score only. Without it, all jobs of a new project would go to the node
-// that uses least.
+// presumed estimates the memory that the node's new tasks of unknown size will use. The estimate affects only the score. Without it,
+// all jobs of a new project would go to the least loaded node.
 func (b *Bidder) presumed() api.Bytes {
 	left := math.Pow(1-presumedShare, float64(b.Use.Unsized))
 	return api.Bytes(float64(b.spare()) * (1 - left))
 }
 
-// spareFor returns [Bid.Spare]. A task that replaces an instance on b overfills the node only until the old instance stops. So b reports
-// at most one byte too little: it ranks below nodes with enough memory, but above nodes that would stay overfilled.
+// spareFor returns the spare memory to report in a bid. If the task replaces an instance on this node, any shortage lasts only until
+// the old instance stops. The node then reports a shortage of at most one byte, which ranks it below nodes with enough memory but above
+// nodes with a lasting shortage.
 func (b *Bidder) spareFor(call *Call) api.Bytes {
 	spare := b.spare()
 	if spare > 0 && len(b.OldInstances) > 0 {
@@ -55,10 +58,10 @@ func (b *Bidder) spareFor(call *Call) api.Bytes {
 	return spare
 }
 
-// spare returns the memory of c that seems to be neither reserved nor in use.
+// spare estimates the candidate's memory that is neither reserved nor in use.
 func (c *Candidate) spare() api.Bytes { return c.Use.Spare(c.Free) }
 
-// estimateFitting guesses how many of the slots fit on c both by reservations and by use.
+// estimateFitting estimates how many of the call's slots fit on the candidate, considering both reservations and actual memory use.
 func (c *Candidate) estimateFitting(call *Call) int {
 	n := c.estimateInstances(call)
 	if call.Size == 0 {
@@ -67,7 +70,8 @@ func (c *Candidate) estimateFitting(call *Call) int {
 	return int(min(api.Bytes(n), c.spare()/call.Size))
 }
 
-// describeUse returns the figures behind the term "fit" of b's bid, or "" if they are just the reservations.
+// describeUse describes for users the measured memory and CPU use behind the score term "fit". It returns "" if only reservations
+// contributed.
 func (b *Bidder) describeUse(call *Call) string {
 	memory := b.describeMemory(call)
 	if b.Use.CPUs == 0 || call.Job.Pack {
@@ -104,15 +108,17 @@ func (b *Bidder) describeMemory(call *Call) string {
 	return note
 }
 
-// awaitsBetterFit reports whether one of the placements overfills its node, while a node that seems to have the memory has yet to bid.
+// awaitsBetterFit reports whether missing bids are worth waiting for: a placement exceeds its node's spare memory, and a node that
+// appears to have enough has not bid yet.
 func (a *Auction) awaitsBetterFit(placements []Placement) bool {
 	overfills := func(p Placement) bool { return p.Overfills }
 	mayFit := func(b *bidder) bool { return !b.answered && b.estimateFitting(&a.lot.Call) > 0 }
 	return slices.ContainsFunc(placements, overfills) && slices.ContainsFunc(a.order, mayFit)
 }
 
-// reliesOnSpare returns [AwardSlot.IfSpare] for p. Concurrent auctions are all offered the same spare memory, so the winner must check
-// it again. The check is skipped if there is no runner-up, or if losing a second award would freeze the slot.
+// reliesOnSpare returns the spare memory that the winner of a placement must still have when the award arrives, or 0 for no check.
+// Concurrent auctions are all offered the same spare memory, so the winner has to check it again. The check is skipped if there is no
+// runner-up, or if losing a second award would freeze the slot.
 func (a *Auction) reliesOnSpare(p Placement) api.Bytes {
 	fitsBeside := !p.Overfills && !p.StopFirst && p.Preemption == nil
 	if !fitsBeside || p.RunnerUp == "" || a.lot.Frozen {
@@ -121,7 +127,7 @@ func (a *Auction) reliesOnSpare(p Placement) api.Bytes {
 	return a.lot.Call.Size
 }
 
-// remainingSpare returns [Curve.Spare] after the awards to b so far. Size is that of the call.
+// remainingSpare returns the bidder's spare memory after the awards so far. The size is the expected memory use of one task.
 func (b *bidder) remainingSpare(size api.Bytes) api.Bytes {
 	if b.spareLeft != nil {
 		return *b.spareLeft

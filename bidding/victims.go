@@ -7,17 +7,17 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A Victim is what a node could stop to make room: one task, with the sidecars that use its network.
+// Victim is a task that a node could stop to free capacity, together with the sidecars that share its network.
 type Victim struct {
 	Tasks    []Claim
-	Priority int  // the highest of the tasks
+	Priority int  // the highest priority among the tasks
 	HasData  bool // one of the tasks has data on the node, so it cannot run elsewhere
-	Leaving  bool // the tasks are being stopped already, so their room costs nothing
+	Leaving  bool // the tasks are being stopped already, so their capacity costs nothing
 	IsLast   bool // a service would be left without a task
-	Repeats  int  // how often one of the tasks has been preempted lately
+	Repeats  int  // how often one of the tasks has been preempted recently
 }
 
-// RoomOf returns what the victims have reserved.
+// RoomOf returns the total resources that the victims have reserved.
 func RoomOf(victims ...Victim) (sum api.Resources) {
 	for _, v := range victims {
 		for _, t := range v.Tasks {
@@ -27,7 +27,7 @@ func RoomOf(victims ...Victim) (sum api.Resources) {
 	return sum
 }
 
-// compareLoss is negative if a node would rather stop v than w.
+// compareLoss orders victims by the harm of stopping them, least harmful first.
 func compareLoss(v, w Victim) int {
 	return cmp.Or(
 		FalseFirst(w.Leaving, v.Leaving),
@@ -49,48 +49,53 @@ func FalseFirst(a, b bool) int {
 	return 1
 }
 
-// ChooseVictims splits the candidates into the victims to stop in order to free lack, and the rest. It returns false if stopping all
-// candidates would not be enough.
+// ChooseVictims selects the candidates to stop in order to cover a resource shortage, and also returns the remaining candidates. It
+// returns false if stopping all of them would not be enough.
 //
-// A task with data is chosen only for what those without cannot free. Likewise, a higher priority comes after the lower ones, a service's
-// last task after the others, and a task that was preempted lately after those that were not. Among equals it takes those that free most
-// of what lacks, then the smallest, then the first. None of the chosen could be spared.
-func ChooseVictims(lack api.Resources, candidates []Victim) (chosen, rest []Victim, ok bool) {
-	if !lack.Fits(RoomOf(candidates...)) {
+// Tasks with data is chosen only if tasks without data cannot cover the shortage. In the same way it avoids higher priorities, then
+// the last task of a service, and then recently preempted tasks. Among equals it prefers the victim that covers most of the shortage,
+// then the smallest, then the first. Every chosen victim is necessary.
+func ChooseVictims(shortage api.Resources, candidates []Victim) (chosen, rest []Victim, ok bool) {
+	if !shortage.Fits(RoomOf(candidates...)) {
 		return nil, candidates, false
 	}
 
-	left := slices.SortedStableFunc(slices.Values(candidates), compareLoss)
-	for len(left) > 0 {
-		at, _ := slices.BinarySearchFunc(left, left[len(left)-1], compareLoss)
-		cheaper, equals := left[:at], left[at:]
-		some, spared := fewest(lack.Sub(RoomOf(cheaper...)), equals)
-		chosen = append(chosen, some...)
+	// Go through groups of equal cost, costliest first. Take from each group only what all cheaper candidates together cannot free.
+	remaining := slices.SortedStableFunc(slices.Values(candidates), compareLoss)
+	for len(remaining) > 0 {
+		at, _ := slices.BinarySearchFunc(remaining, remaining[len(remaining)-1], compareLoss)
+		cheaper, costliest := remaining[:at], remaining[at:]
+		needed, spared := fewest(shortage.Sub(RoomOf(cheaper...)), costliest)
+		chosen = append(chosen, needed...)
 		rest = append(rest, spared...)
-		lack = lack.Sub(RoomOf(some...))
-		left = cheaper
+		shortage = shortage.Sub(RoomOf(needed...))
+		remaining = cheaper
 	}
 	return chosen, rest, true
 }
 
-// fewest greedily picks a small set of victims that frees lack, and also returns the rest. All victims together must free lack.
-func fewest(lack api.Resources, victims []Victim) (chosen, rest []Victim) {
+// fewest greedily picks a small set of victims that covers the shortage, and also returns the rest. The caller must ensure that all
+// victims together cover it.
+func fewest(shortage api.Resources, victims []Victim) (chosen, rest []Victim) {
 	rest = slices.Clone(victims)
-	for !lack.Fits(api.Resources{}) {
+
+	// Pick until neither resource is short.
+	for !shortage.Fits(api.Resources{}) {
 		best := 0
 		for i := range rest {
-			if compareYield(lack, RoomOf(rest[i]), RoomOf(rest[best])) < 0 {
+			if compareYield(shortage, RoomOf(rest[i]), RoomOf(rest[best])) < 0 {
 				best = i
 			}
 		}
 		chosen = append(chosen, rest[best])
-		lack = lack.Sub(RoomOf(rest[best]))
+		shortage = shortage.Sub(RoomOf(rest[best]))
 		rest = slices.Delete(rest, best, best+1)
 	}
 
-	for i := len(chosen) - 1; i >= 0; i-- { // with two resources, later choices can make an earlier one needless
-		if without := lack.Add(RoomOf(chosen[i])); without.Fits(api.Resources{}) {
-			lack = without
+	// With two resources, later picks can make an earlier pick unnecessary.
+	for i := len(chosen) - 1; i >= 0; i-- {
+		if without := shortage.Add(RoomOf(chosen[i])); without.Fits(api.Resources{}) {
+			shortage = without
 			rest = append(rest, chosen[i])
 			chosen = slices.Delete(chosen, i, i+1)
 		}
@@ -98,18 +103,20 @@ func fewest(lack api.Resources, victims []Victim) (chosen, rest []Victim) {
 	return chosen, rest
 }
 
-// compareYield is negative if a frees more of lack than b, or as much and is smaller.
-func compareYield(lack, a, b api.Resources) int {
-	return cmp.Or(cmp.Compare(Covered(lack, b), Covered(lack, a)), cmp.Compare(a.Memory, b.Memory), cmp.Compare(a.CPUs, b.CPUs))
+// compareYield orders two amounts of freed resources. The one that covers more of the shortage comes first, and the smaller one wins a
+// tie.
+func compareYield(shortage, a, b api.Resources) int {
+	return cmp.Or(cmp.Compare(Covered(shortage, b), Covered(shortage, a)), cmp.Compare(a.Memory, b.Memory), cmp.Compare(a.CPUs, b.CPUs))
 }
 
-// Covered returns which part of need is in room: the mean for CPUs and memory, each at most 1.
-func Covered(need, room api.Resources) float64 {
+// Covered returns the fraction of the needed resources that is available. It is the mean of the fractions for CPU and memory, each
+// capped at 1.
+func Covered(need, available api.Resources) float64 {
 	part := func(need, has float64) float64 {
 		if need <= 0 {
 			return 1
 		}
 		return min(1, has/need)
 	}
-	return (part(float64(need.CPUs), float64(room.CPUs)) + part(float64(need.Memory), float64(room.Memory))) / 2
+	return (part(float64(need.CPUs), float64(available.CPUs)) + part(float64(need.Memory), float64(available.Memory))) / 2
 }

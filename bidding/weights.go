@@ -12,10 +12,10 @@ func DefaultTerms() []api.Term {
 	return in.terms()
 }
 
-// of returns the weight of a term that has the weight usual on real nodes.
-func (w Weights) of(term string, usual float64) float64 {
+// of returns the overridden weight of a term, or the fallback if there is no override.
+func (w Weights) of(term string, fallback float64) float64 {
 	if weight, ok := w[term]; ok {
 		return weight
 	}
-	return usual
+	return fallback
 }

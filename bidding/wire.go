@@ -8,8 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Limits on parts of a message. They keep small what a faulty peer can make this node
-// store.
+// Limits on the parts of a message. They bound how much a faulty peer can make this node store.
 const (
 	maxID    = 256
 	maxTerms = 64
@@ -27,8 +26,8 @@ type Message interface {
 	version() int // of the protocol
 }
 
-// Check returns what [Message.Check] says of m. It passes messages of other protocol
-// versions, since they are answered with a refusal that names the versions.
+// Check validates a message, and wraps any error in [ErrMalformed]. Messages of unsupported protocol versions pass unchecked, so that
+// they can be answered with a refusal that names the versions.
 func Check[M Message](m M) error {
 	if CheckWire(m.version()) != nil {
 		return nil
@@ -148,8 +147,8 @@ func (a Answer) Check() error {
 	return nil
 }
 
-// Matches returns an error unless the response has the slots of the award, in their order, and a protocol version
-// that this node can read.
+// Matches checks that the response lists the same slots as the award in the same order, and that this node can read its protocol
+// version.
 func (a Answer) Matches(aw Award) error {
 	if len(a.Slots) != len(aw.Slots) {
 		return fmt.Errorf("the response has %d slots, expected %d", len(a.Slots), len(aw.Slots))
@@ -165,8 +164,8 @@ func (a Answer) Matches(aw Award) error {
 	return nil
 }
 
-// refusesWire reports whether the response refuses the award for its protocol version. That much
-// can be read from a response of any version.
+// refusesWire reports whether the response refuses every slot because of the award's protocol version. This kind of refusal is readable
+// in all versions.
 func refusesWire(answer Answer) bool {
 	for _, s := range answer.Slots {
 		if s.Refusal == nil || s.Refusal.Code != CodeWire || s.Record != nil {

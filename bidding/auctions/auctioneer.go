@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// callTimeout limits one call for a bid. It is longer than bidding is open, since a late bid is still of use
-	// for a slot that another node refuses.
+	// callTimeout limits one call for a bid. It outlasts the bidding period, because a late bid is still useful for a slot that another
+	// node refuses.
 	callTimeout = bidding.OverloadDeadline + 2*time.Second
 	// awardTimeout limits the RPC of one award. It is longer than bidding.AwardTimeout, so that the auction
 	// decides when to give up, and not the stream.
@@ -36,11 +36,10 @@ type Config struct {
 	Boot  string // random ID of this run of the agent
 	Name  string
 	Local Handlers // this node as a bidder, which is asked without a stream
-	// Settle merges the records of a response and returns what came of each slot of the award.
+	// Settle merges the records in a response, and returns the outcome for each slot of the award.
 	Settle func(ctx context.Context, from api.NodeID, award bidding.Award, answer bidding.Answer) []bidding.Outcome
-	// BeforeSend is called just before an award is sent, and returns the award to send instead. If
-	// it returns a refusal, nothing is sent, and the refusal counts as the response. The time that
-	// it takes is part of the time for the response. nil sends every award as it is.
+	// BeforeSend is an optional hook that runs just before an award is sent, and returns the award to send instead. If it returns a
+	// refusal, nothing is sent and the refusal is treated as the response. Its running time counts toward the award's timeout.
 	BeforeSend func(ctx context.Context, to api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal)
 	// Alive reports whether a node is alive and can answer. The auction stops waiting for a node
 	// that is not.
@@ -67,9 +66,8 @@ func New(cfg Config) *Auctioneer {
 // Records returns the records of the latest auctions.
 func (a *Auctioneer) Records() *bidding.AuctionRecords { return a.records }
 
-// Hold runs one auction and returns its result and its auction record. It returns when every slot is placed or
-// given up, or soon after ctx ends. It can take long: the auctioneer waits for nodes that are slow to answer an
-// award. When Hold returns, all goroutines of the auction have ended.
+// Hold runs one auction, and returns its result and its record. It blocks until every slot is placed or given up, or until the context
+// is canceled. This can take a long time if a node is slow to respond to an award. No goroutine of the auction outlives the call.
 func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result, api.Sheet) {
 	lot.Auctioneer = a.cfg.Self
 	lot.AuctioneerName = a.cfg.Name
@@ -94,12 +92,12 @@ func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result,
 // An event applies the result of one RPC to an auction, and returns the messages that the auction wants sent.
 type event func(auction *bidding.Auction, now time.Time) []bidding.Effect
 
-// run sends the messages of an auction, each in a goroutine of its own, and feeds it the
-// answers until it is done.
+// run drives the auction's state machine until it is done. It sends each message in a separate goroutine, and passes responses,
+// timeouts and node failures back to the auction.
 func (a *Auctioneer) run(ctx context.Context, auction *bidding.Auction) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
-	inner, cancel := context.WithCancelCause(ctx)
+	sendCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(errEnded)
 
 	events := make(chan event)
@@ -107,8 +105,8 @@ func (a *Auctioneer) run(ctx context.Context, auction *bidding.Auction) {
 		for _, e := range effects {
 			senders.Go(func() {
 				select {
-				case events <- a.send(inner, e):
-				case <-inner.Done():
+				case events <- a.send(sendCtx, e):
+				case <-sendCtx.Done():
 				}
 			})
 		}
@@ -123,8 +121,8 @@ func (a *Auctioneer) run(ctx context.Context, auction *bidding.Auction) {
 		select {
 		case <-ctx.Done():
 			auction.Cancel(time.Now())
-		case happened := <-events:
-			send(happened(auction, time.Now()))
+		case apply := <-events:
+			send(apply(auction, time.Now()))
 		case <-timer.C:
 			for _, node := range auction.Waiting() {
 				if node != a.cfg.Self && !a.cfg.Alive(node) {
@@ -159,6 +157,7 @@ func (a *Auctioneer) send(ctx context.Context, e bidding.Effect) event {
 	}
 }
 
+// call requests a bid from a node. The local node is called directly, without a stream.
 func (a *Auctioneer) call(ctx context.Context, to api.NodeID, call bidding.Call) (bidding.Bid, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -169,6 +168,7 @@ func (a *Auctioneer) call(ctx context.Context, to api.NodeID, call bidding.Call)
 	return exchange[bidding.Call, bidding.Bid](ctx, a.calls.Request, to, call)
 }
 
+// award sends an award to a node, merges the records in the response, and returns the outcome for each slot.
 func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Award) ([]bidding.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, awardTimeout)
 	defer cancel()
@@ -199,16 +199,16 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 	return a.cfg.Settle(ctx, to, award, answer), nil
 }
 
-// sendAward sends an award on a new stream. A bidder limits the lifetime of a stream, and an award may need all of
-// it.
+// sendAward sends an award on a new stream. Streams are not reused here, because the bidder limits their lifetime and one award may
+// need all of that time.
 func (a *Auctioneer) sendAward(ctx context.Context, to peer.ID, award, answer any) error {
 	return p2p.Request(ctx, a.cfg.Host, to, AwardProtocol, frameLimits, award, answer)
 }
 
-// wireFor is the protocol version for messages to a node.
-func (a *Auctioneer) wireFor(to api.NodeID) int {
-	if to == a.cfg.Self || a.cfg.VersionsOf == nil {
+// wireFor returns the newest protocol version that both this node and the recipient support.
+func (a *Auctioneer) wireFor(recipient api.NodeID) int {
+	if recipient == a.cfg.Self || a.cfg.VersionsOf == nil {
 		return wire.MaxVersion
 	}
-	return wire.SupportedVersions().NewestCommon(a.cfg.VersionsOf(to))
+	return wire.SupportedVersions().NewestCommon(a.cfg.VersionsOf(recipient))
 }

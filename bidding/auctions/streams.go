@@ -36,22 +36,21 @@ const (
 // frameLimits allow one JSON element for each slot that a job can have.
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 17}
 
-// exchange sends request to a node by means of ask, and returns the response after checking it.
+// exchange sends a request to a node through the given function, and returns the validated response.
 func exchange[Q, A bidding.Message](
-	ctx context.Context, ask func(context.Context, peer.ID, any, any) error, to api.NodeID, request Q,
+	ctx context.Context, send func(context.Context, peer.ID, any, any) error, to api.NodeID, request Q,
 ) (answer A, err error) {
 	id, err := peer.Decode(string(to))
 	if err != nil {
 		return answer, fmt.Errorf("invalid node id %.80q: %w", string(to), err)
 	}
-	if err := ask(ctx, id, request, &answer); err != nil {
+	if err := send(ctx, id, request, &answer); err != nil {
 		return answer, err
 	}
 	return answer, bidding.Check(answer)
 }
 
-// Serve answers the calls and awards that other nodes send to h. The caller closes the
-// server.
+// Serve registers the handlers for other nodes' calls and awards on the host. The caller must close the returned server.
 func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
 	s := p2p.NewServer(h, log)
 	limit := p2p.NewStreamLimit(maxServed, maxServedPerPeer)
@@ -63,8 +62,8 @@ func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
 	return s
 }
 
-// respondWith returns a stream handler that checks each request on the stream and responds with the result of
-// decide.
+// respondWith returns a stream handler that validates each request, passes it to the given function, and sends back the result. The
+// handler runs until the stream is closed or an error occurs.
 func respondWith[Q, A bidding.Message](
 	decide func(ctx context.Context, from api.NodeID, request Q) A,
 ) func(context.Context, *p2p.Stream) error {
@@ -86,16 +85,15 @@ func respondWith[Q, A bidding.Message](
 	}
 }
 
-// Handlers are the functions by which a node answers as a bidder. They are called
-// concurrently. Messages have been checked and have a known protocol version. from is the
-// peer at the other end of the authenticated stream, so it cannot be forged.
+// Handlers are the functions that respond to auctions on behalf of this node. They are called concurrently, and only with valid
+// messages of a supported protocol version. The sender's ID comes from the authenticated stream, so it cannot be forged.
 type Handlers struct {
 	Bid   func(ctx context.Context, from api.NodeID, call bidding.Call) bidding.Bid
 	Award func(ctx context.Context, from api.NodeID, award bidding.Award) bidding.Answer
 }
 
 // handleCall answers in the protocol version of the call, or refuses a version that this
-// node does not speak.
+// node does not support.
 func (h Handlers) handleCall(ctx context.Context, from api.NodeID, call bidding.Call) bidding.Bid {
 	if refusal := bidding.CheckWire(call.Wire); refusal != nil {
 		return bidding.Bid{Wire: wire.MaxVersion, Scores: []float64{}, Terms: []api.Term{}, StopFirst: []int{}, Refusal: refusal}
@@ -105,7 +103,7 @@ func (h Handlers) handleCall(ctx context.Context, from api.NodeID, call bidding.
 	return bid
 }
 
-// handleAward responds in the protocol version of the award, or refuses all its slots if this node does not speak
+// handleAward responds in the protocol version of the award, or refuses all its slots if this node does not support
 // that version.
 func (h Handlers) handleAward(ctx context.Context, from api.NodeID, award bidding.Award) bidding.Answer {
 	refusal := bidding.CheckWire(award.Wire)
