@@ -13,12 +13,11 @@ import (
 // progressPause is the least time between two calls of Flow.OnProgress, each of which may write a record.
 const progressPause = 10 * time.Second
 
-// A Flow is work that takes several steps, such as to start a task. It is written once, as straight code that asks for one
-// [effect.Effect] after the other. It runs as a coroutine: a node resumes it under its lock, and the simulator does so in virtual
-// time. Only the effects run outside the lock, so what a flow reads of the core is never older than its last effect.
+// Flow is a multi-step operation, such as starting a task. Its body is sequential code that requests one [effect.Effect] at a time, and
+// runs as a coroutine. A node resumes it under the core's lock, and the simulator resumes it in virtual time. Only effects run outside
+// the lock, so the core's state cannot change between two effects.
 type Flow struct {
-	// Cancel makes the current effect, and those that follow, end soon. Whoever executes the flow sets it before the first
-	// Resume.
+	// Cancel aborts the current effect and all later effects. The executor must set it before the first Resume.
 	Cancel func()
 
 	Now   time.Time // when the flow was last resumed, or told of progress
@@ -27,20 +26,21 @@ type Flow struct {
 	next  func() (effect.Effect, bool)
 	stop  func()
 
-	OnProgress func(api.TaskState, string) // is told how far the current effect is; may be nil
+	OnProgress func(api.TaskState, string) // receives the progress of the current effect; may be nil
 	ProgressAt time.Time                   // the earliest time for the next call of OnProgress
 	Timeout    time.Duration               // how long an effect may go without progress
 	Deadline   time.Time                   // when the current effect times out unless it makes progress; zero is never
-	TimedOut   bool                        // the core has cancelled the flow because Deadline passed
+	TimedOut   bool                        // the core has canceled the flow because Deadline passed
 }
 
 // stopped is the panic value that unwinds the body of a flow after [Flow.Stop].
 type stopped struct{}
 
-// New returns a flow that runs body. Nothing of body runs before the first Resume.
+// New returns a flow for the given body, which does not start running until the first Resume.
 func New(body func(*Flow)) *Flow {
 	f := &Flow{}
 	f.next, f.stop = iter.Pull(func(yield func(effect.Effect) bool) {
+		// Stop unwinds the body with a panic. Recover from that panic only.
 		defer func() {
 			if r := recover(); r != nil && r != any(stopped{}) {
 				panic(r)
@@ -52,10 +52,10 @@ func New(body func(*Flow)) *Flow {
 	return f
 }
 
-// Stop ends the flow where it is, as when its node shuts down. It must not be resumed afterwards.
+// Stop abandons the flow at its current step, for example at shutdown. The flow must not be resumed afterward.
 func (f *Flow) Stop() { f.stop() }
 
-// Do suspends the flow until the effect e has been executed, and returns the effect's error. Only the flow's body may call it.
+// Do suspends the flow until the effect has been executed, and returns the effect's error. Only the flow's body may call it.
 func (f *Flow) Do(e effect.Effect) error {
 	if !f.yield(e) {
 		panic(stopped{})
@@ -63,16 +63,16 @@ func (f *Flow) Do(e effect.Effect) error {
 	return f.err
 }
 
-// Resume continues a flow whose last effect has ended with err. It returns the next effect to execute, or nil if the flow is
-// over.
+// Resume passes the result of the last effect to the flow, and runs the flow until it requests another effect. It returns that effect,
+// or nil if the flow has finished.
 func (f *Flow) Resume(err error, now time.Time) effect.Effect {
 	f.err, f.Now = err, now
 	e, _ := f.next()
 	return e
 }
 
-// Progress tells the flow that its current effect has got further. That postpones the deadline, if there is one, and calls
-// OnProgress unless that was called a short time ago.
+// Progress reports that the current effect has made progress. It extends the deadline, if there is one, and calls OnProgress at a
+// limited rate.
 func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
 	if !f.Deadline.IsZero() {
 		f.Deadline = now.Add(f.Timeout)
@@ -83,9 +83,9 @@ func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
 	}
 }
 
-// Store writes records durably, with an [effect.Store]. Greater reports that another node has written one of the keys with a
-// greater stamp, so that the caller has to read the table again.
-func (f *Flow) Store(recs ...gossip.Record) (greater bool, err error) {
+// Store writes the records durably. The boolean result is true if another node has written one of the keys with a greater stamp, in
+// which case the caller must read the table again.
+func (f *Flow) Store(recs ...gossip.Record) (superseded bool, err error) {
 	s := &effect.Store{Records: recs}
 	err = f.Do(s)
 	return len(s.Greater) > 0, err
