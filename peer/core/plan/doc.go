@@ -1,10 +1,9 @@
 // Package plan is the scheduler. It decides which slots of which jobs this node should put up for auction.
 //
-// [Plan] takes a [world.World] and returns actions. It does no I/O and keeps no state, and it looks at how things are, not
-// at what happened before. So there is no code for the death of a node, for a drain or for an update: in each case a slot
-// is not as its job wants it, and the same auction puts that right. Which node gets a slot is decided by the bids in the
-// auction, not here. What has to last from one tick to the next is in [world.Memory], which the caller keeps with the help
-// of [Observe].
+// [Plan] takes a [world.World] and returns actions. It does no I/O, keeps no state, and looks only at the current state of the cluster.
+// Node failures, drains and updates therefore need no separate code: in each case a slot differs from what its job wants, and an
+// auction corrects it. The bids in that auction decide which node gets the slot. State that must survive between ticks is in
+// [world.Memory], which the caller maintains using [Observe].
 //
 // # Who auctions a job
 //
@@ -12,11 +11,11 @@
 // Nodes that see different members may compute different coordinators, and both may act. The epochs of their awards then
 // decide which instance of a task stays.
 //
-// Every node plans for every job. If a slot stays unserved, the lower ranks ask the higher ones whether any of them takes
-// care of it, and step in if none does. Moves and updates are in no hurry, so they are left to the coordinator, unless only
-// gossip reaches it.
+// Every node plans for every job. If a slot stays unserved, lower-ranked nodes ask the higher-ranked nodes whether they are handling
+// it, and step in if none is. Moves and updates are not urgent, so they are left to the coordinator unless it is reachable only by
+// gossip.
 //
-// A node whose view is not current leaves alone what others may have done already, see [world.World.WhySlotStale].
+// A node with a stale view postpones work that other nodes may already have done. See [world.World.WhySlotStale].
 //
 // A batch job that forbids restarts runs each task at most once. Nodes that do not see each other cannot agree on who
 // starts a task, so one node alone awards the tasks of such a job, see [record.Awarder], and nobody steps in. The oldest
@@ -41,7 +40,7 @@
 // If the tasks of a new version fail, the coordinator gives the job the last version that worked, see [action.RollBack]. If
 // a user changes the job at the same time, the user's change wins.
 //
-// An update with canaries pauses after these: the other slots want the previous version, see [record.Job.Holds].
+// An update with canaries pauses once the canaries run. The other slots stay on the previous version. See [record.Job.Holds].
 //
 // When a secret gets a new value, the coordinator writes the new version of the secret into the jobs that use it, see
 // [FollowSecrets]. Their tasks are then replaced as after any other change, so there is only one way to update tasks.

@@ -12,11 +12,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Plan returns what this node should do about the slots of all jobs. As the coordinator of a job it auctions the slots that
-// are unserved, have to move or are out of date. As a lower rank it asks the higher ranks about slots that have been
-// unserved for too long, and steps in if they are silent.
+// Plan returns this node's scheduling actions for all jobs. If the node coordinates a job, it auctions the slots that are unserved,
+// must move or are out of date. Otherwise it asks the higher-ranked nodes about slots that have been unserved for too long, and steps
+// in if none of them is handling the job.
 //
-// Plan changes nothing: called again with the same world, it returns the same actions.
+// Plan has no side effects: the same world always yields the same actions.
 func Plan(w *world.World) []action.Action {
 	var out []action.Action
 	for _, j := range w.Jobs {
@@ -36,20 +36,20 @@ func Plan(w *world.World) []action.Action {
 	return out
 }
 
-// planJob returns the actions for the job j, for which this node has the rank r: a rollback, or else at most one auction
-// and one request to the higher ranks.
+// planJob returns the scheduling actions for one job, given this node's rank among the job's possible coordinators. The result is
+// either a rollback, or at most one auction and one query to the higher-ranked nodes.
 func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	t := tallyOf(w, j, r)
 	if w.WhyJobStale(j) != nil {
-		t = tally{open: t.open, ask: t.ask} // moves, updates and rollbacks wait
+		t = tally{open: t.open, ask: t.ask} // moves, updates and rollbacks wait for a current view
 	}
 
-	if back := rollBack(w, j, t); back != nil && len(r.higher()) == 0 {
-		return []action.Action{*back}
+	if rollback := rollBack(w, j, t); rollback != nil && len(r.higher()) == 0 {
+		return []action.Action{*rollback}
 	}
 
 	var out []action.Action
-	auction := func(slots []int, why string, move bool) {
+	addAuction := func(slots []int, why string, move bool) {
 		slots = ofOneVersion(j, slots)
 		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
@@ -57,17 +57,21 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	open := auctionedTogether(w, j, t.open)
 	move := auctionedTogether(w, j, t.move)
 	update := auctionedTogether(w, j, t.update)
+
+	// MaxParallel limits how many slots change at once. Updates are further held back by new tasks that are still being monitored, and
+	// by failures beyond the job's tolerance.
 	budget := j.Spec.MaxParallel - t.inMotion
 	updateBudget := budget - max(0, t.broken-j.Spec.MayFail(t.wanted)) - t.unproven
 
+	// A job has one auction at a time, so pick the most urgent kind.
 	if len(open) > 0 {
-		auction(open, whyUnserved(w, j, open), false)
+		addAuction(open, whyUnserved(w, j, open), false)
 	} else if len(t.spare) > 0 {
 		out = append(out, spareAuction(w, j, t.spare))
 	} else if due := dueMoves(w, j, move, budget); len(due) > 0 {
-		auction(due, t.whyMove.String(), true)
+		addAuction(due, t.whyMove.String(), true)
 	} else if due := dueMoves(w, j, update, updateBudget); len(due) > 0 && !j.Spec.Update.Paused && w.WhyNoSecret(j) == nil {
-		auction(due, "the job has changed", true)
+		addAuction(due, "the job has changed", true)
 	} else if a := rebalanced(w, j, dueMoves(w, j, t.rebalance, len(t.rebalance))); a != nil {
 		out = append(out, *a)
 	}
@@ -78,7 +82,8 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	return out
 }
 
-// spareAuction returns the auction of spares for those of the slots that are on the same silent node as the first.
+// spareAuction returns an auction that starts spare instances for tasks on an unresponsive node. It includes only the slots that have
+// the same owner and job version as the first slot.
 func spareAuction(w *world.World, j *record.Job, slots []int) action.Auction {
 	owner := w.Slots(j.Slot(slots[0])).Owner()
 	slots = slices.DeleteFunc(ofOneVersion(j, slots), func(i int) bool { return w.Slots(j.Slot(i)).Owner() != owner })
@@ -88,13 +93,15 @@ func spareAuction(w *world.World, j *record.Job, slots []int) action.Auction {
 	}
 }
 
-// ofOneVersion returns those of the slots that want the same version of j as the first, since nodes bid for one specification.
+// ofOneVersion returns the slots that should run the same job version as the first slot. Canaries and stable slots cannot share an
+// auction, because nodes bid on a single specification.
 func ofOneVersion(j *record.Job, slots []int) []int {
 	held := j.Holds(slots[0])
 	return slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return j.Holds(i) != held })
 }
 
-// dueMoves picks at most limit of the slots to move. It passes over those that no node took a short while ago.
+// dueMoves returns the slots that may move now, up to the limit. It skips slots that are backing off after an auction found no node for
+// them.
 func dueMoves(w *world.World, j *record.Job, slots []int, limit int) []int {
 	var out []int
 	for _, i := range slots {
@@ -108,24 +115,25 @@ func dueMoves(w *world.World, j *record.Job, slots []int, limit int) []int {
 	return out
 }
 
-// whyUnserved sums up why these slots of j are unserved, for the record of their auction.
+// whyUnserved joins the distinct reasons why the slots are unserved, for the auction record.
 func whyUnserved(w *world.World, j *record.Job, slots []int) string {
-	words := make([]string, len(slots))
+	reasons := make([]string, len(slots))
 	for n, i := range slots {
-		words[n] = w.WhyUnserved(j, w.Slots(j.Slot(i))).String()
+		reasons[n] = w.WhyUnserved(j, w.Slots(j.Slot(i))).String()
 	}
-	slices.Sort(words)
-	return strings.Join(slices.Compact(words), "; ")
+	slices.Sort(reasons)
+	return strings.Join(slices.Compact(reasons), "; ")
 }
 
-// maxBoundSlots is how many slots that are tied to nodes go into one auction. Each of them lists the nodes of all the
-// others as barred, so the auction grows with the square of their number.
+// maxBoundSlots limits how many slots that are tied to specific nodes go into one auction. Each such slot lists the other slots' nodes
+// as excluded, so the auction's size grows quadratically.
 const maxBoundSlots = 64
 
-// auctionedTogether picks those of the slots of j that can go into one auction. Slots that are tied to nodes come first and
-// without others, since only those nodes are asked. Slots with volumes that have no record yet go one at a time: they may
-// share a volume, which only one node should create, or some engine may have it already. While a node is about to create
-// such a volume, they wait.
+// auctionedTogether returns the subset of a job's slots that can share the next auction.
+//
+// Slots that are tied to specific nodes go first and separately, because only those nodes are asked. Slots whose volumes have no record
+// yet go one at a time: they may share a volume that only one node should create, or an engine may already have it. Slots are skipped
+// while a node is about to create one of their volumes.
 func auctionedTogether(w *world.World, j *record.Job, slots []int) []int {
 	// If two nodes created the same volume, each would end up with different data.
 	if len(slots) > 0 && len(j.Spec.BindingVolumes(slots[0])) > 0 {
@@ -148,12 +156,14 @@ func auctionedTogether(w *world.World, j *record.Job, slots []int) []int {
 	return slots
 }
 
-// pendingVolumes returns the names of the volumes that no task has used yet, and that nodes are about to use for tasks of
-// j. If such a task cannot start, its node gives the volume up.
+// pendingVolumes returns the names of the volumes that the job's starting tasks are about to use for the first time. The location of
+// such a volume is not final, because the node gives it up if the task cannot start.
 func pendingVolumes(w *world.World, j *record.Job) map[string]bool {
 	out := map[string]bool{}
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))
+
+		// Consider only up-to-date tasks that are still starting.
 		if a == nil || a.State == api.Running || !a.IsCurrent(j) || w.Condition(j, a.Key) != world.Served {
 			continue
 		}
@@ -170,9 +180,10 @@ func pendingVolumes(w *world.World, j *record.Job) map[string]bool {
 	return out
 }
 
-// rebalanced returns the auction for the first of the slots that may be rebalanced now, or nil. The node that took the request has made
-// the same checks, but its table may be older.
+// rebalanced returns an auction for the first of the given slots that may be rebalanced now, or nil. The node that received the user's
+// request ran the same checks, but its table may have been out of date.
 func rebalanced(w *world.World, j *record.Job, slots []int) *action.Auction {
+	// Wait until the job's tasks have settled. Only the simulator sets the planted bug.
 	if len(slots) == 0 || w.WhyUnsettled(j) != nil && w.Bug != planted.RebalancesAtOnce {
 		return nil
 	}

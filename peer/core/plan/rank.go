@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A rank says where this node stands among the nodes that may coordinate one job. It is computed on first use, since each
-// job has its own order of all nodes and most jobs need nothing.
+// rank is this node's position among the nodes that may coordinate one job. It is computed lazily, because each job orders the nodes
+// differently and most jobs need no action.
 type rank struct {
 	w     *world.World
 	j     *record.Job
@@ -19,7 +19,7 @@ type rank struct {
 	above int          // how many nodes rank above this one; -1 if it has no rank itself
 }
 
-// compute fills in r.all and r.above, unless that is done.
+// compute calculates the ranking on first use.
 func (r *rank) compute() {
 	if r.all == nil {
 		r.all = r.w.Ranks(r.j)
@@ -27,16 +27,16 @@ func (r *rank) compute() {
 	}
 }
 
-// mayAct reports whether this node may do anything about the job. It may not while it starts or leaves. Nor may a node
-// that has only just started and ranks first, unless it is the only rank.
+// mayAct reports whether this node may schedule the job. A node that is starting or leaving may not. A node that has just become ready
+// and ranks first must also wait, unless no other node can coordinate.
 func (r *rank) mayAct() bool {
 	r.compute()
 	switch {
 	case r.above < 0:
-		return false // it is starting or leaving
+		return false // this node is starting or leaving
 	case r.above == 0 && len(r.all) > 1 && r.w.Node(r.w.Self).New:
-		// The last coordinator may not have heard of this node yet, or may still hold an
-		// auction, and no epoch tells their awards apart.
+		// The previous coordinator may not know about this node yet, or may still be running an auction. Both nodes would award the
+		// same epoch.
 		return false
 	}
 	return true
@@ -48,14 +48,14 @@ func (r *rank) higher() []api.NodeID {
 	return r.all[:max(r.above, 0)]
 }
 
-// The first ranks of a job ask about an unserved slot together. Each further one waits patiencePerRank longer than the one before.
+// The top firstRanks nodes ask about an unserved slot without extra delay. Each further rank waits patiencePerRank longer.
 const (
 	firstRanks      = 8
 	patiencePerRank = 2 * time.Second
 )
 
-// queueTime returns how much longer than its patience a node leaves an unserved slot to that many higher ranks. If an overloaded
-// coordinator were asked by hundreds of nodes, it would answer none in time, and all of them would step in.
+// queueTime returns the extra delay before a node asks about an unserved slot, given the number of nodes that rank above it. Without
+// this staggering, hundreds of nodes could query an overloaded coordinator, time out, and all step in.
 func queueTime(higher int) time.Duration {
 	return time.Duration(max(0, higher+1-firstRanks)) * patiencePerRank
 }
@@ -63,37 +63,39 @@ func queueTime(higher int) time.Duration {
 // stepInAfter is how long a node keeps asking higher ranks that are connected but silent, before it steps in.
 const stepInAfter = 2 * PatienceMin
 
-// stepsIn reports whether this node places the slot with the vacancy v although other nodes rank higher, since none of them
-// says that it takes care of the slot. A higher rank that is connected may only be slow, and about to place the slot. If
-// both did, a node that is late already would get twice the work, so such a rank is asked for a while longer.
-func stepsIn(w *world.World, v *world.Vacancy, higher []api.NodeID) bool {
+// stepsIn reports whether this node should place a vacant slot itself because no higher-ranked node has confirmed that it will. If a
+// higher-ranked node is still connected, this node waits for stepInAfter first. That node may just be slow, and placing the slot twice
+// would add work to nodes that are already behind.
+func stepsIn(w *world.World, vacancy *world.Vacancy, higher []api.NodeID) bool {
 	connected := func(id api.NodeID) bool { return !w.Node(id).Unsynced }
-	return v.StepIn && (w.Now.Sub(v.StepInSince) >= stepInAfter || !slices.ContainsFunc(higher, connected))
+	return vacancy.StepIn && (w.Now.Sub(vacancy.StepInSince) >= stepInAfter || !slices.ContainsFunc(higher, connected))
 }
 
-// higherRanksAreNew reports whether all nodes that rank higher have only just started and do not act yet, while this node does. Then this
-// node repairs at once what a death has left unserved. That is worth the risk that a new node does so too, and that a task runs
-// twice for a moment. Slots that never ran wait for the new nodes, since many may join while a job is placed.
+// higherRanksAreNew reports whether this node is active while all higher-ranked nodes have just started and are not scheduling yet. If
+// so, this node immediately replaces the tasks of failed nodes, at the risk that a new node does the same and a task briefly runs
+// twice. Slots that never ran wait for the new nodes, because many nodes may join while a job is being placed.
 func higherRanksAreNew(w *world.World, higher []api.NodeID) bool {
 	return len(higher) > 0 && !w.Node(w.Self).New && !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).New })
 }
 
-// mayMove reports whether this node moves and updates served slots, given the nodes that rank higher. That is up to the
-// coordinator, and since there is no hurry, nobody asks whether it does. But a higher rank that only gossip reaches is
-// passed over, since its other links may be broken for good. If two nodes move a slot, it has two instances for a moment.
+// mayMove reports whether this node is responsible for moving and updating a job's running tasks, given the higher-ranked nodes. This
+// work is not urgent, so it is left to the coordinator without checking on it. Nodes that are reachable only by gossip are skipped,
+// because their other connections may be permanently broken. If two nodes move the same slot, it briefly has two instances.
 func mayMove(w *world.World, higher []api.NodeID) bool {
 	return !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).GossipOnly })
 }
 
-// startsSpares reports whether this node starts the spares of a job, given the nodes that rank higher. The coordinator may be silent itself.
+// startsSpares reports whether this node is responsible for starting spare instances for a job's tasks on unresponsive nodes. The duty
+// falls to the highest-ranked node that is itself responsive.
 func startsSpares(w *world.World, higher []api.NodeID) bool {
 	return !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).IsSilent() })
 }
 
-// becomesAwarder reports whether this node should become the one that awards the tasks of j, a job that runs at most once.
-// It should if the job has tasks to award, its awarder is no longer a member, and this node is the oldest member. Any
-// member may have the record of an earlier award, so this node must have compared tables with all of them.
+// becomesAwarder reports whether this node should become the awarder of an at-most-once job, the only node allowed to assign its tasks.
+// The oldest member takes over if the job has tasks to assign and its awarder is no longer a member. It must first have synced with
+// every member, because any of them may hold the record of an earlier award.
 func becomesAwarder(w *world.World, j *record.Job) bool {
+	// Skip jobs that need no awarder, or that still have one.
 	if once := j.Lifecycle().AtMostOnce; !once && !j.Spec.Once() || once && w.AwarderRemains(j) {
 		return false
 	}
@@ -101,8 +103,10 @@ func becomesAwarder(w *world.World, j *record.Job) bool {
 	self := w.Node(w.Self)
 	for id, n := range w.Nodes {
 		older := cmp.Or(cmp.Compare(n.Joined, self.Joined), cmp.Compare(id, w.Self)) < 0
-		knowsMore := id != w.Self && (!n.Alive || n.Unsynced)
-		if n.IsMember() && (n.Joined == 0 || knowsMore || older) {
+		mayKnowMore := id != w.Self && (!n.Alive || n.Unsynced)
+
+		// A member whose join time is unknown could be the oldest.
+		if n.IsMember() && (n.Joined == 0 || mayKnowMore || older) {
 			return false
 		}
 	}

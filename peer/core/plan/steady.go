@@ -14,10 +14,10 @@ import (
 // rule to [Plan] and forgets isSteady.
 const steadyFor = 10 * time.Second
 
-// Steady remembers the jobs about which no node has anything to do, so that a tick examines only those that have changed. A job is steady
-// if it is a replicated service without data and sidecars, and all its tasks run as they should on ready nodes, or if it is a batch job
-// without data whose tasks are all complete. It stays so until its record, one of its slots or one of these nodes changes. The zero
-// value is ready to use.
+// Steady caches which jobs need no scheduling, so that a tick examines only the others. Two kinds of job are steady: a replicated
+// service without data or sidecars whose tasks all run as desired on ready nodes, and a batch job without data whose tasks have all
+// completed. An entry is invalidated when the job, one of its slots, or a node that runs one of its tasks changes. The zero value is
+// ready to use.
 type Steady struct {
 	jobs  map[string]steadyJob
 	nodes map[api.NodeID]ownerState // as of the last call of Unsteady
@@ -29,7 +29,7 @@ type steadyJob struct {
 	until  time.Time
 }
 
-// ownerState is all that isSteady reads of a node.
+// ownerState holds the properties of a node that isSteady depends on.
 type ownerState struct {
 	fit    bool
 	boot   string
@@ -41,10 +41,11 @@ func ownerStateOf(n *world.Node) ownerState {
 	return ownerState{isWell, n.Boot, n.Record}
 }
 
-// Forget has a job examined again. The caller must call it when the record of one of the job's slots, or its [world.Memory], changes.
+// Forget removes a job from the cache. It must be called whenever the record or the [world.Memory] of one of the job's slots changes.
 func (s *Steady) Forget(job string) { delete(s.jobs, job) }
 
-// Unsteady returns those of w.Jobs that are not steady, in their order. [Observe] and [Plan] have the same results with these as with all.
+// Unsteady returns the jobs that may need scheduling, in their original order, and caches the others as steady. [Observe] and [Plan]
+// give the same results for the returned jobs as for all jobs.
 func (s *Steady) Unsteady(w *world.World) (out []*record.Job) {
 	s.forgetChangedOwners(w)
 	for _, j := range w.Jobs {
@@ -52,6 +53,7 @@ func (s *Steady) Unsteady(w *world.World) (out []*record.Job) {
 		if len(w.Sidecars(name)) > 0 {
 			out = append(out, j)
 		} else if known := s.jobs[name]; known.job == j && (w.Now.Before(known.until) || w.Bug == planted.StaysSteady) {
+			// The cache entry is still valid. Only the simulator sets the planted bug.
 			continue
 		} else if owners, ok := isSteady(w, j); ok {
 			s.jobs[name] = steadyJob{j, owners, w.Now.Add(steadyFor)}
@@ -62,9 +64,10 @@ func (s *Steady) Unsteady(w *world.World) (out []*record.Job) {
 	return out
 }
 
-// forgetChangedOwners forgets the jobs that have a task on a node that has changed since the last call.
+// forgetChangedOwners invalidates the cached jobs that have a task on a node whose state has changed since the last call.
 func (s *Steady) forgetChangedOwners(w *world.World) {
-	if s.jobs == nil || len(s.jobs) > 2*len(w.Jobs) { // most have been removed
+	// Start with an empty cache on first use, or when most cached jobs have been removed.
+	if s.jobs == nil || len(s.jobs) > 2*len(w.Jobs) {
 		s.jobs, s.nodes = map[string]steadyJob{}, map[api.NodeID]ownerState{}
 	}
 
@@ -76,6 +79,7 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 		}
 	}
 
+	// Record the state of new and changed nodes.
 	if len(s.nodes) < len(w.Nodes) {
 		for id, n := range w.Nodes {
 			s.nodes[id] = ownerStateOf(n)
@@ -92,7 +96,8 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 	}
 }
 
-// isSteady reports whether j, which has no sidecars, is steady, and if so returns the nodes with its tasks.
+// isSteady reports whether a job needs no scheduling. If so, it also returns the nodes that run its tasks. Global jobs, and jobs that
+// volumes or a shared network may tie to a node, are never steady. The job must not have sidecars.
 func isSteady(w *world.World, j *record.Job) (owners []api.NodeID, ok bool) {
 	kind := j.Lifecycle()
 	mayBeTied := len(j.Spec.Volumes) > 0 || j.Spec.NetworkOf() != "" || world.SharesAnonymous(&j.Spec)
@@ -114,7 +119,7 @@ func isSteady(w *world.World, j *record.Job) (owners []api.NodeID, ok bool) {
 	return owners, true
 }
 
-// isFinished reports whether all tasks of the batch job j are complete, and no schedule runs them again.
+// isFinished reports whether all tasks of a batch job have completed and no schedule will run them again.
 func isFinished(w *world.World, j *record.Job) bool {
 	if j.Lifecycle().Scheduled || becomesAwarder(w, j) {
 		return false

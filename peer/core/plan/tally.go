@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A tally sorts the wanted slots of one job by what this node should do about them.
+// tally groups the desired slots of one job by the action that they need from this node.
 type tally struct {
 	open      []int // unserved slots that this node should place now
 	ask       []int // unserved slots to ask the higher ranks about
@@ -29,7 +29,7 @@ type tally struct {
 	failed   []*record.Assignment // the failed attempts of the current version that were to replace a good task
 }
 
-// tallyOf examines the wanted slots of j, for which this node has the rank r.
+// tallyOf groups the job's desired slots by the action that they need from this node, and counts the tasks that hold back an update.
 func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 	t := tally{}
 	var failed []*record.Assignment
@@ -45,7 +45,7 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 			tallyUnserved(w, &t, j.ForSlot(i), k, r)
 		case world.Undecided:
 			if a.State == api.Stopping {
-				t.inMotion++ // it makes room for the next attempt
+				t.inMotion++ // the task is stopping so that the next attempt can start
 			}
 		case world.Served:
 			tallyServed(w, &t, j, a, r)
@@ -56,34 +56,40 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 		failed = withoutLoneNode(failed)
 	}
 	t.broken += len(failed)
+
+	// Only failed updates count toward a rollback. First attempts and rebalancing moves do not.
 	t.failed = slices.DeleteFunc(failed, func(a *record.Assignment) bool { return a.Replaces == "" || a.OnRebalanceTrial() })
 	return t
 }
 
-// tallyUnserved adds the unserved slot k to the tally t, if it is time to auction it or to ask the higher ranks about it.
+// tallyUnserved adds a slot without a live task to the tally, either to be auctioned by this node or to be raised with the
+// higher-ranked nodes. It skips the slot while it is backing off or cannot be placed.
 func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r *rank) {
-	a, v := w.Slots(k), w.VacancyOf(k)
-	if v == nil || w.Now.Before(auctionAt(w, j, a, v)) {
+	a, vacancy := w.Slots(k), w.VacancyOf(k)
+	if vacancy == nil || w.Now.Before(auctionAt(w, j, a, vacancy)) {
 		return
 	}
 	if w.WhyNoSecret(j) != nil || policy.Replicas(w).WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
 		return // no node could start the task
 	}
+
+	// Wait if this node's view may be stale, or if the slot's anonymous volumes have to move first.
 	if w.WhySlotStale(j, k) != nil || policy.Anonymous(w).AwaitsMove(j, k) {
 		return
 	}
 
 	higher := r.higher()
-	lost := a != nil && a.State.Live()
+	ownerLost := a != nil && a.State.Live()
 	switch {
-	case len(higher) == 0, stepsIn(w, v, higher), lost && higherRanksAreNew(w, higher):
+	case len(higher) == 0, stepsIn(w, vacancy, higher), ownerLost && higherRanksAreNew(w, higher):
 		t.open = append(t.open, k.Slot)
-	case w.Now.Sub(v.Since) >= v.Patience+queueTime(len(higher)) && !w.Now.Before(v.AskAt):
+	case w.Now.Sub(vacancy.Since) >= vacancy.Patience+queueTime(len(higher)) && !w.Now.Before(vacancy.AskAt):
 		t.ask = append(t.ask, k.Slot)
 	}
 }
 
-// tallyServed adds the served slot whose record is a to the tally t.
+// tallyServed adds a slot with a starting or running task to the tally. It counts the task against the job's update limits, and lists
+// the slot if it needs a spare instance, an update, a move or rebalancing.
 func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, r *rank) {
 	if isSpareDue(w, j, a, r) {
 		t.spare = append(t.spare, a.Key.Slot)
@@ -99,6 +105,7 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	if isInMotion(w, j, a) {
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce || policy.Anonymous(w).AwaitsMove(j.ForSlot(a.Key.Slot), a.Key) {
+		// The task must never be replaced, or not until its anonymous volumes have moved.
 		return
 	} else if !a.IsCurrent(j) && !a.Unreadable {
 		if mayMove(w, r.higher()) {
@@ -111,21 +118,22 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	}
 }
 
-// isInMotion reports whether the task of the attempt a is starting, or its owner has been asked to release it.
+// isInMotion reports whether the assignment's task is starting, or its node has been asked to stop it for a move. Such tasks count
+// against the job's MaxParallel.
 func isInMotion(w *world.World, j *record.Job, a *record.Assignment) bool {
-	asked := w.MemoryOf(a.Key).Release
+	request := w.MemoryOf(a.Key).Release
 	starting := a.State != api.Running && !a.RestartPending() && w.WhyDriverLost(j, a) == nil
-	releasing := asked.Epoch == a.Epoch() && w.Now.Before(asked.Until)
+	releasing := request.Epoch == a.Epoch() && w.Now.Before(request.Until)
 	return starting || releasing
 }
 
-// isSpareDue reports whether this node should now auction a spare for the attempt a.
+// isSpareDue reports whether this node should now auction a spare instance because the assignment's node is unresponsive.
 func isSpareDue(w *world.World, j *record.Job, a *record.Assignment, r *rank) bool {
 	return w.NeedsSpare(j, a) && startsSpares(w, r.higher()) && !w.Now.Before(w.MemoryOf(a.Key).SpareAt)
 }
 
-// withoutLoneNode filters the failed attempts of a global job: if exactly one of them never started, it is left out. Its
-// node may be broken and no other node can take the slot, so it must not hold up the update of the others.
+// withoutLoneNode filters the failed attempts of a global job. If exactly one attempt never started, it is dropped. Its node may be
+// broken, and no other node can take the slot, so the failure must not block the update on the other nodes.
 func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
 	started := slices.DeleteFunc(slices.Clone(failed), func(a *record.Assignment) bool { return a.StartedAt.IsZero() })
 	if len(failed)-len(started) == 1 {
@@ -134,25 +142,24 @@ func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
 	return failed
 }
 
-// auctionAt returns the earliest time at which the unserved slot with the record a, which may be nil, and the vacancy v may
-// be auctioned. The pause grows with the attempts that failed in a row, and with the auctions in which no node took the
-// slot.
-func auctionAt(w *world.World, j *record.Job, a *record.Assignment, v *world.Vacancy) time.Time {
-	at := v.RetryAt
-	if v.HeardAt.After(at) {
-		at = v.HeardAt
+// auctionAt returns the earliest time at which an unserved slot may be auctioned. The backoff grows with consecutive task failures, and
+// with auctions that found no node. The assignment may be nil.
+func auctionAt(w *world.World, j *record.Job, a *record.Assignment, vacancy *world.Vacancy) time.Time {
+	earliest := vacancy.RetryAt
+	if vacancy.HeardAt.After(earliest) {
+		// Another node may have the slot. Give its record time to arrive.
+		earliest = vacancy.HeardAt
 	}
 	if a != nil && a.State == api.Failed && a.Failures > 0 && !changedSince(w, j, a) {
-		if t := w.Changed(a.Key).Add(bidding.Backoff(a.Failures, 0.5)); t.After(at) {
-			at = t
+		if backoffEnd := w.Changed(a.Key).Add(bidding.Backoff(a.Failures, 0.5)); backoffEnd.After(earliest) {
+			earliest = backoffEnd
 		}
 	}
-	return at
+	return earliest
 }
 
-// changedSince reports whether j was written after the attempt a ended. Whoever did that may have removed the cause of
-// a failure, and should not have to wait for minutes to learn whether that helped. A write in the future does not
-// count, or a wrong clock would end all pauses.
+// changedSince reports whether the job was modified after the attempt ended. The change may have fixed the failure, so the user should
+// not have to wait out the backoff. Modification times in the future are ignored, or a wrong clock would disable backoff.
 func changedSince(w *world.World, j *record.Job, a *record.Assignment) bool {
 	return !a.IsCurrent(j) || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
 }

@@ -9,8 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// rollBack returns the action that restores the previous version of j, or nil. A job is rolled back when more new tasks have failed than
-// it tolerates, provided that the previous version is known to work: it was good in a failed slot, or is good in another slot.
+// rollBack returns the action that restores the job's previous version, or nil if no rollback is due. A job is rolled back when more
+// new tasks have failed than it tolerates. The previous version must be known to work: it either ran well in one of the failed slots,
+// or still does in another slot.
 func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
 	withinTolerance := len(t.failed) <= j.Spec.MayFail(t.wanted)
 	if withinTolerance || !j.MayRollBack() {
@@ -22,10 +23,10 @@ func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
 		return nil
 	}
 
-	works := previousStillWorks(w, j)
+	previousWorks := previousStillWorks(w, j)
 	i := slices.IndexFunc(t.failed, func(a *record.Assignment) bool {
 		tried := !a.StartedAt.IsZero() || a.Failures >= 2 // one failed start may be the fault of one node
-		return tried && (works || a.Replaces == j.Previous.Template)
+		return tried && (previousWorks || a.Replaces == j.Previous.Template)
 	})
 	if i < 0 {
 		return nil
@@ -35,8 +36,8 @@ func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
 	return &action.RollBack{Job: j.Spec.Name, ETag: j.ETag, Why: fmt.Sprintf("%s: %s", failed.Key, failed.Reason)}
 }
 
-// previousStillWorks reports whether the previous version of j has another template, and a good task. The tasks that have failed need not
-// have replaced that version: they may have followed canaries.
+// previousStillWorks reports whether a healthy task still runs the job's previous template, and that template differs from the current
+// one. The failed slots alone cannot always show this, because their tasks may have replaced canaries rather than the previous version.
 func previousStillWorks(w *world.World, j *record.Job) bool {
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a != nil && a.Good() && a.Hash == j.Previous.Template {
@@ -46,8 +47,8 @@ func previousStillWorks(w *world.World, j *record.Job) bool {
 	return false
 }
 
-// FollowSecrets returns an action for each job that this node coordinates and that does not use the current values of its
-// secrets. The action writes their versions into the job.
+// FollowSecrets finds the jobs that this node coordinates and that use outdated secret values. For each, it returns an action that
+// writes the current secret versions into the job.
 func FollowSecrets(w *world.World) (out []action.Action) {
 	if w.Secrets == nil {
 		return nil
@@ -63,9 +64,7 @@ func FollowSecrets(w *world.World) (out []action.Action) {
 	return out
 }
 
-// hasStaleSecrets reports whether j should get newer values of its secrets. A batch job never does. Nor does a job that was
-// rolled back from exactly these values: it keeps the old ones until a secret changes again. If the failed version differed
-// in more than the values, they may not be to blame, and the job gets them.
+// hasStaleSecrets reports whether the job should be updated to the current values of its secrets. Batch jobs are never updated.
 func hasStaleSecrets(w *world.World, j *record.Job) bool {
 	if j.Lifecycle().Batch {
 		return false
@@ -76,6 +75,8 @@ func hasStaleSecrets(w *world.World, j *record.Job) bool {
 		return false
 	}
 
+	// Do not recreate the exact version that was rolled back: the job keeps its old values until a secret changes again. If the failed
+	// version had other changes too, the secrets may not be at fault, so the job gets them.
 	next := j.Spec
 	next.Secrets = current
 	return j.Rollback == nil || j.Previous == nil || next.TemplateHash(0) != j.Previous.TemplateHash(0)

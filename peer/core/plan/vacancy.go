@@ -7,16 +7,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A lower rank leaves an unserved slot to the higher ranks for PatienceMin and a random part of PatienceJitter, before it asks
-// them about it. The random part keeps all nodes from asking at once.
+// A node waits PatienceMin plus a random part of PatienceJitter before asking higher-ranked nodes about an unserved slot. The jitter
+// keeps the nodes from all asking at once.
 const (
 	PatienceMin    = 5 * time.Second
 	PatienceJitter = 5 * time.Second
 )
 
-// Observe returns the changes that the caller has to make to the vacancies in w.Memory before it calls [Plan]: a new or
-// updated vacancy for a wanted slot that is unserved, and nil for a slot that no longer is. The function random returns
-// numbers in [0,1).
+// Observe returns the updates that the caller must apply to the vacancies in w.Memory before calling [Plan]. A vacancy tracks a desired
+// slot that has no live task. A nil value means that the slot is no longer vacant. The random function must return numbers in [0,1).
 func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Vacancy {
 	vacant, changed := map[record.SlotKey]bool{}, map[record.SlotKey]*world.Vacancy{}
 	for _, j := range w.Jobs {
@@ -31,6 +30,7 @@ func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Va
 			if before == nil {
 				changed[k] = &world.Vacancy{Since: w.Now, Patience: PatienceMin + time.Duration(random()*float64(PatienceJitter))}
 			} else if before.StepIn == before.StepInSince.IsZero() {
+				// StepIn has changed since the last tick. Set or clear its timestamp to match.
 				next := *before
 				next.StepInSince = time.Time{}
 				if next.StepIn {
