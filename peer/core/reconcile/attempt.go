@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// ownAttempt returns the actions for a, this node's attempt at slot k, given all containers that the node has of the slot.
+// ownAttempt returns the actions for a slot that is assigned to this node, given all of the slot's local containers.
 func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	c := action.ContainerOf(a, containers)
 	switch {
@@ -27,7 +27,7 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 	case s.isPastTimeLimit(a, c):
 		return []action.Action{s.stopAtTimeLimit(a)}
 	case c != nil && c.State != runtime.Exited && !s.mayWrite(k, true):
-		// Without the lease, another node may promote its replica while this task still writes.
+		// Without the lease, another node may promote its copy while this task still writes.
 		return s.awaitQuorum(k, a, c)
 	case c != nil && c.State != runtime.Exited:
 		return append(s.containerRuns(k, a, c), s.recordData(k, a)...)
@@ -35,9 +35,10 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 	return s.idleAttempt(k, a, c, containers)
 }
 
-// idleAttempt returns the actions for an attempt whose container c has exited or is nil. It holds back a start for
-// which something is missing.
+// idleAttempt returns the actions for an attempt whose container has exited or does not exist (nil). This usually starts the task or
+// applies its restart policy. A start is postponed while capacity, a volume lease, a shared network or a disk is unavailable.
 func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Container, containers []action.Container) []action.Action {
+	// Wait for the preempted tasks to exit. Only the simulator sets the planted bug.
 	if a.AwaitsRoom() && s.Overcommitted && s.Bug != planted.StartsBesideVictims {
 		return s.awaitRoom(k, a, containers)
 	}
@@ -47,32 +48,32 @@ func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Co
 		out = s.containerExited(k, a, c)
 	}
 	if a.AwaitsQuorum() {
+		// The task was held for lack of a volume lease, so the restart policy does not apply.
 		out = []action.Action{startAfterQuorum(k, a, c)}
 	}
 
-	start := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok })
-	needsDisk := start || c == nil && a.State != api.Running
+	wantsStart := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok })
+	needsDisk := wantsStart || c == nil && a.State != api.Running
 	switch {
-	case start && s.mustWait(k, a, containers):
+	case wantsStart && s.mustWait(k, a, containers):
 		// An old container may still be writing to the same data.
 		return nil
-	case start && !s.mayWrite(k, false):
+	case wantsStart && !s.mayWrite(k, false):
 		return s.awaitQuorum(k, a, c)
-	case start && s.lacksNetwork(k, a):
+	case wantsStart && s.lacksNetwork(k, a):
 		return s.awaitNetwork(k, a, containers)
 	case needsDisk && s.MissingDisk != nil && s.MissingDisk(k) != "":
 		// On the bare mount point, the task would start with empty data.
 		return s.awaitDisk(k, a, s.MissingDisk(k))
-	case start && s.Jobs[k.Job].SpecOf(a.Hash) == nil:
+	case wantsStart && s.Jobs[k.Job].SpecOf(a.Hash) == nil:
 		const why = "the job has changed, and this node no longer has the task's original specification"
 		return []action.Action{giveBack(k, a, containers, why)}
 	}
 	return out
 }
 
-// giveBack returns the report that ends the attempt a, which cannot start on this node. If an old instance still runs among
-// the slot's containers, the attempt counts as failed and not as stopped, so that the instance stays until the next attempt
-// runs.
+// giveBack returns a report that ends an attempt that cannot start on this node. If an old instance of the slot is still running, the
+// attempt is reported as failed rather than stopped, which keeps that instance alive until the next attempt runs.
 func giveBack(k record.SlotKey, a *record.Assignment, containers []action.Container, why string) action.Report {
 	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why}
 	if slices.ContainsFunc(containers, func(c action.Container) bool { return c.State != runtime.Exited }) {
@@ -81,9 +82,8 @@ func giveBack(k record.SlotKey, a *record.Assignment, containers []action.Contai
 	return r
 }
 
-// finalAttempt returns the actions for an attempt that has ended and whose container is c, or nil. The attempt is never
-// started again: a container that still runs is stopped, and an exited one is removed when its logs have been kept long
-// enough.
+// finalAttempt cleans up after an attempt that has reached a final state and is never started again. A running container is stopped. An
+// exited container is removed once its logs expire or its job is removed. The container may be nil.
 func (s *State) finalAttempt(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
 	switch {
 	case c == nil:
@@ -96,8 +96,8 @@ func (s *State) finalAttempt(k record.SlotKey, a *record.Assignment, c *action.C
 	return nil
 }
 
-// isEnding reports whether this node has to end a, its attempt at slot k: it was told to stop, the slot is not wanted, or
-// the deadline of a drain has passed. Then all containers of the slot are stopped.
+// isEnding reports whether the assignment is an unfinished attempt on this node that must be stopped. This is the case if it is marked
+// as stopping, the job no longer wants the slot, or the node's drain deadline has passed.
 func (s *State) isEnding(k record.SlotKey, a *record.Assignment) bool {
 	if a == nil || a.Owner() != s.Self || !s.isCurrent(k) || a.State.Final() {
 		return false
@@ -105,9 +105,10 @@ func (s *State) isEnding(k record.SlotKey, a *record.Assignment) bool {
 	return a.State == api.Stopping || s.DrainExpired || !s.Wanted(k)
 }
 
-// endAttempt returns the actions that stop all containers of slot k and end the attempt a. The record says stopped only
-// once none of them runs.
+// endAttempt returns the actions that stop all containers of a slot and end its attempt. The attempt is reported as stopping while any
+// container runs, and as stopped only after all have exited.
 func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
+	// A batch task that finished on its own counts as complete, not as stopped.
 	if c := action.ContainerOf(a, containers); c != nil && s.completedBeforeStop(k, a, c) {
 		return s.containerExited(k, a, c)
 	}
@@ -118,8 +119,9 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 	case a.Preempted():
 		why = reason.Stored(a.Reason, a.ReasonKind)
 	case !s.Wanted(k):
+		// Keep the default reason.
 	case a.State == api.Stopping:
-		why = reason.FromText(a.Reason) // why it was told to end, whatever is wanted by now
+		why = reason.FromText(a.Reason) // keep the original reason for the stop
 	default:
 		why = reason.New(reason.DrainOver)
 	}
@@ -132,8 +134,9 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 
 	switch {
 	case len(out) > 0:
+		// Containers are still running, so the attempt cannot end yet.
 	case s.Unlisted[s.Jobs[k.Job].Spec.Driver]:
-		return nil // the engine may have started it since the last list
+		return nil // the driver did not respond, so a container may have started unnoticed
 	case a.ReasonKind == reason.KindTimeLimit:
 		return []action.Action{failAtTimeLimit(a, containers)}
 	default:
@@ -146,8 +149,8 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 	return out
 }
 
-// completedBeforeStop reports whether the container c of a batch task exited with code 0 before this node told it to stop.
-// The code alone does not show that the work is done: a task that obeys the stop may exit with 0 too.
+// completedBeforeStop reports whether a batch task's container exited with code 0 before this node asked it to stop. The exit code
+// alone does not prove that the work is done, because a task may also exit with 0 when it is stopped.
 func (s *State) completedBeforeStop(k record.SlotKey, a *record.Assignment, c *action.Container) bool {
 	if !s.Wanted(k) || !s.Jobs[k.Job].Lifecycle().Batch {
 		return false
@@ -159,48 +162,50 @@ func (s *State) completedBeforeStop(k record.SlotKey, a *record.Assignment, c *a
 		return false
 	}
 
-	at, asked := s.StopRequested[c.ID]
-	return !asked || c.FinishedAt.Before(at)
+	requestedAt, stopRequested := s.StopRequested[c.ID]
+	return !stopRequested || c.FinishedAt.Before(requestedAt)
 }
 
-// containerRuns returns the actions for an attempt whose container c has not exited. Mostly it reports what has changed. A
-// paused container serves its slot, since a user paused it on purpose. One that has turned unhealthy is stopped once the
-// record says so.
+// containerRuns returns the actions for an attempt whose container has not exited. Usually it only reports changes to the slot's
+// record. It stops a container that has lost its shared network, or that the record shows to have turned unhealthy. It fails an updated
+// task that is not ready within its start timeout. A paused container counts as running, because a user paused it on purpose.
 func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
 	if stop := s.stopHalfStarted(a, c); stop != nil {
 		return stop
 	}
 
-	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &c.Container}
+	report := action.Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &c.Container}
 	if c.Reason == runtime.Paused {
-		r = r.Because(reason.New(reason.Paused))
+		report = report.Because(reason.New(reason.Paused))
 	}
-	r.Proven = s.hasProved(a, c, s.ListAge)
+	report.Proven = s.hasProved(a, c, s.ListAge)
 
-	lost := s.whyNetworkLost(k, a, c)
+	networkLost := s.whyNetworkLost(k, a, c)
 	switch {
-	case r.Proven, s.isRecordOutdated(k, a, c):
-		return []action.Action{r}
-	case lost != nil:
-		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: lost}}
+	case report.Proven, s.isRecordOutdated(k, a, c):
+		return []action.Action{report}
+	case networkLost != nil:
+		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: networkLost}}
 	case c.Health == runtime.Unhealthy && a.TurnedUnhealthy() && c.Reason != runtime.Paused && !s.neverRestarts(k):
 		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
 	}
 
 	if why := s.whyNotInTime(a, c); why != nil {
-		r.State = api.Failed
-		r.Failed = true
-		r.Reason = why.String()
-		return []action.Action{r}
+		report.State = api.Failed
+		report.Failed = true
+		report.Reason = why.String()
+		return []action.Action{report}
 	}
 
-	if s.hasProved(a, c, 0) { // good by now, unless it has exited since the last list: so list again
+	// The monitoring period has ended since the last listing. List again to confirm that the container is still running.
+	if s.hasProved(a, c, 0) {
 		return []action.Action{action.Relist{Key: k}}
 	}
 	return nil
 }
 
-// isRecordOutdated reports whether the record a of slot k differs from what its running container c shows.
+// isRecordOutdated reports whether the assignment no longer matches the running container's process, pause state, health, open ports or
+// anonymous volumes.
 func (s *State) isRecordOutdated(k record.SlotKey, a *record.Assignment, c *action.Container) bool {
 	sameProcess := a.State == api.Running && a.ContainerID == c.ID && a.PID == c.PID
 	paused := c.Reason == runtime.Paused
@@ -211,15 +216,15 @@ func (s *State) isRecordOutdated(k record.SlotKey, a *record.Assignment, c *acti
 	return a.Listens != a.ListensOn(s.Jobs[k.Job], &c.Container) || a.AnonymousVolumes != a.AnonymousVolumesOf(&c.Container)
 }
 
-// neverRestarts reports whether slot k belongs to a service with the restart policy "no". Such a task is not stopped for
+// neverRestarts reports whether the slot belongs to a service with the restart policy "no". Such a task is not stopped for
 // being unhealthy.
 func (s *State) neverRestarts(k record.SlotKey) bool {
 	spec := s.Jobs[k.Job].Spec
 	return !record.LifecycleOf(&spec).Batch && spec.Restart.Policy == "no"
 }
 
-// noContainer returns the actions for an attempt that has no container: start it, fail it if its start takes too long, or
-// apply the restart policy if its container has vanished.
+// noContainer returns the actions for an attempt that has no container. It starts the task, fails the attempt if the start has timed
+// out, or applies the restart policy if the container has disappeared. A container that has disappeared is given the exit code -1.
 func (s *State) noContainer(k record.SlotKey, a *record.Assignment) []action.Action {
 	if s.Jobs[k.Job].Lifecycle().AtMostOnce && a.State != api.Accepted {
 		return s.vanished(k, a)
@@ -234,26 +239,28 @@ func (s *State) noContainer(k record.SlotKey, a *record.Assignment) []action.Act
 	if a.State == api.Running {
 		return s.applyRestartPolicy(k, a, -1, s.Now, "its container is gone")
 	}
+
+	// Wait while the task being replaced may still be running.
 	if s.DoubtsReplacement != nil && s.DoubtsReplacement(a) {
 		return nil
 	}
 	return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
 }
 
-// startOverdue reports whether the attempt a has not come to run within its start timeout. The time counts from the last
-// change of the record, so the progress of a pull extends it.
+// startOverdue reports whether the attempt has exceeded its start timeout without running. The timeout counts from the last change to
+// the record, so pull progress extends it. It does not apply while the attempt waits for a shared network or for capacity.
 func (s *State) startOverdue(k record.SlotKey, a *record.Assignment) bool {
 	waits := a.AwaitsNetwork() || a.AwaitsRoom()
 	return a.State != api.Running && !waits && s.Now.Sub(s.Changed(k)) > time.Duration(s.Jobs[k.Job].Spec.StartTimeout)
 }
 
-// awardWait is how long a node waits for the award, or the container, of a task that runs at most once. Then it gives the
-// attempt up, and refuses the award if that still arrives.
+// awardWait is how long a node waits for the award or the container of an at-most-once task. After that, it abandons the attempt and
+// refuses a late award.
 const awardWait = 15 * time.Second
 
-// awaitAward returns the actions for a slot that runs at most once and whose record names this node, although the award
-// itself has not arrived. The awarder writes that record first. After awardWait the node declines, so that the slot can be
-// awarded again.
+// awaitAward handles an at-most-once slot whose record names this node although the award message has not arrived. This is normal for a
+// short time, because the record is written first. After awardWait, or if the slot is no longer wanted, the node declines the attempt
+// so that the slot can be awarded again.
 func (s *State) awaitAward(k record.SlotKey, a *record.Assignment) []action.Action {
 	if s.Wanted(k) && s.Now.Sub(s.Changed(k)) < awardWait {
 		return nil
@@ -263,9 +270,9 @@ func (s *State) awaitAward(k record.SlotKey, a *record.Assignment) []action.Acti
 	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why, Declined: true}}
 }
 
-// vanished returns the actions for a task that runs at most once, was about to start or ran, and has no container. It may
-// have run, so it fails and is not started again. That waits for awardWait, since the engine may be about to start it for
-// an earlier run of the agent.
+// vanished handles an at-most-once task that was starting or running but has no container. The task may have run, so it is reported as
+// failed instead of being started again. The report is delayed by awardWait, because the engine may still be starting the container for
+// a previous agent process.
 func (s *State) vanished(k record.SlotKey, a *record.Assignment) []action.Action {
 	if s.Now.Sub(s.Changed(k)) < awardWait {
 		return nil
@@ -275,18 +282,20 @@ func (s *State) vanished(k record.SlotKey, a *record.Assignment) []action.Action
 	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: why}}
 }
 
-// stopHalfStarted returns the action that stops c, the container of attempt a, if its start was not finished, as when the agent ended
-// meanwhile: it was only created, or nobody knows whether its post_start hooks have succeeded. Otherwise it returns nil.
+// stopHalfStarted returns an action that stops the container if its start was interrupted, for example by an agent restart, and nil
+// otherwise. A start is incomplete if the container was only created, or if the result of its post_start hooks is unknown.
 func (s *State) stopHalfStarted(a *record.Assignment, c *action.Container) []action.Action {
 	j := s.Jobs[a.Key.Job]
-	starts := a.State == api.Starting || a.State == api.Pulling
-	lacksHooks := starts && len(j.SpecFor(a).PostStart) > 0
-	if c.State != runtime.Created && !lacksHooks {
+	starting := a.State == api.Starting || a.State == api.Pulling
+	hooksUnconfirmed := starting && len(j.SpecFor(a).PostStart) > 0
+	if c.State != runtime.Created && !hooksUnconfirmed {
 		return nil
 	}
 
 	stop := action.Stop{Container: *c, Why: reason.New(reason.HalfStarted)}
-	if c.State == runtime.Running && !j.Lifecycle().Batch { // a batch task that obeyed with exit code 0 would count as complete
+
+	// A batch task gets no grace period: if it exited cleanly with code 0, it would count as complete.
+	if c.State == runtime.Running && !j.Lifecycle().Batch {
 		stop.Grace = s.grace(c)
 	}
 	return []action.Action{stop}

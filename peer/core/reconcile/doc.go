@@ -11,7 +11,7 @@
 //
 // # Rules
 //
-// Each of these prevents something that went wrong without it:
+// Each rule prevents a failure that occurred without it:
 //
 //   - Failed, stopped and complete are final for their epoch. If the owner started the task again while the coordinator
 //     already places the next attempt, there would be two.
@@ -23,13 +23,13 @@
 //   - A task is stopped only a moment after its record says that it gets no more connections. Until then, nodes that have
 //     not heard of that still send it some.
 //   - A task that turns unhealthy ends like one that has crashed. Its record says why before it is stopped, since its exit
-//     code does not. A task that has not been healthy since its start goes on: it may be loading its data, and stopping it
+//     code does not. A task that has not been healthy since its start keeps running: it may be loading its data, and stopping it
 //     could ruin that.
 //   - A container whose labels are newer than the record of its slot is adopted: the record is written again from the
 //     labels. The table may have lost it.
-//   - A container of an unknown job is stopped only after this node has compared tables with every live node. Its own disk
+//   - A container of an unknown job is stopped only after this node has synced with every live node. Its own disk
 //     may be older than the job.
 //   - When a partition heals, a node whose healthy task was replaced meanwhile reclaims the slot with a higher epoch, and
-//     the replacement stops, see [State.Outlasts]. Otherwise a machine that loses its link for a moment would come back
+//     the replacement stops, see [State.Outlasts]. Otherwise a host that loses its link for a moment would come back
 //     with all tasks of the cluster. That never undoes a failover, a move or a complete run.
 package reconcile

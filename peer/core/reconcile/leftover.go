@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A Leftover is a container of a dead node that shares this machine, with what this node knows about it. The engine keeps
-// such a container running while its slot is placed elsewhere, so another agent on the machine has to end it.
+// Leftover is a container that belongs to a dead node on the same host, together with the related records. The engine keeps the
+// container running after its slot is placed elsewhere, so another agent on the host has to stop it.
 type Leftover struct {
 	runtime.Container
 	Job               *record.Job        // the job that the container's labels name, or nil
@@ -20,14 +20,15 @@ type Leftover struct {
 	Now               time.Time
 }
 
-// WhyEnd says why the container should be ended and removed, or returns nil if it may stay. An exited container is kept for
-// its logs, as its node would keep it, while that node may come back.
+// WhyEnd returns why a dead node's container should be stopped and removed, or nil if it may stay. As long as the node may return, an
+// exited container is kept for the usual log retention period.
 func (o Leftover) WhyEnd() *reason.Reason {
 	labels := o.Labels
 	j := o.Job
 	a := o.Slot
 	switch {
 	case j == nil || j.Incarnation() < labels.Incarnation:
+		// The job was removed, or its record has not arrived yet.
 		if o.IncarnationsKnown {
 			return reason.New(reason.UnknownJob)
 		}
@@ -43,6 +44,7 @@ func (o Leftover) WhyEnd() *reason.Reason {
 	case !j.Wants(labels.Slot), j.Lifecycle().Global: // the node is dead, and a global job wants no task there
 		return reason.New(reason.SlotUnwanted)
 	case a == nil || a.Owner() == labels.Node:
+		// No other node has taken the slot.
 		return nil
 	case a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst():
 		return reason.New(reason.SlotTaken) // until the slot runs on its new owner, this instance may be the only one

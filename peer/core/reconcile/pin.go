@@ -8,11 +8,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A node records where a task's data is before it starts the task. The code here also catches up on that for a task that
-// runs already, as after all nodes were upgraded from a release that recorded less.
+// A node normally records the location of a task's data before starting the task. This file also fills in missing records for running
+// tasks, for example after an upgrade from a release that recorded less.
 
-// recordData returns the action which records that this node has the data of the running attempt a, if the table lacks
-// something of that: the pin, the record of a volume, or the file systems that the data is on.
+// recordData returns an action that records the location of a running task's data, or nil if it is fully recorded. Three things can be
+// missing: the pin that ties the slot to this node, a volume's record, or the mount points of the data.
 func (s *State) recordData(k record.SlotKey, a *record.Assignment) []action.Action {
 	if s.Pins == nil || s.Volumes == nil {
 		return nil
@@ -33,15 +33,14 @@ func (s *State) recordData(k record.SlotKey, a *record.Assignment) []action.Acti
 	return []action.Action{action.RecordPin{Key: k, Epoch: a.Epoch()}}
 }
 
-// lacksDriver reports whether this node wrote the volume record v under an earlier release, which did not record the
-// volume's driver.
+// lacksDriver reports whether this node wrote the volume record under an older release, which did not record the volume driver.
 func (s *State) lacksDriver(v *record.Volume) bool {
 	return v.Node == s.Self && v.Driver == "" && v.IsSettled()
 }
 
-// PathsToPin returns what the pin of a slot has to list for a, an attempt of the node self: the directories that the task
-// writes to, and the volumes that no second instance may write to. It returns nil if pin, the present record or nil, lists
-// them all, and an [action.ElsewhereError] if another node has the data.
+// PathsToPin returns the paths that must be listed in the slot's pin, the record that ties the slot to the node with its data. These
+// are the host directories that the task writes to, and the volumes that allow only one writer. The current pin may be nil. The result
+// is nil if the pin needs no update. If another node has the data, the error is an [action.ElsewhereError].
 func PathsToPin(j *record.Job, a *record.Assignment, pin *record.Pin, self api.NodeID) ([]string, error) {
 	spec := j.SpecFor(a)
 	paths := slices.Concat(spec.Data(), record.FencedVolumes(spec, a.Key.Slot), pin.MovedAway(spec, a.Key.Slot, self))
@@ -54,9 +53,11 @@ func PathsToPin(j *record.Job, a *record.Assignment, pin *record.Pin, self api.N
 		// Taking over the pin would start the task without its data.
 		return nil, action.ElsewhereError{Why: pin.Describe(spec)}
 	case pin.Node != self:
+		// The other node has no data that this task uses, so the pin can be taken over.
 		return paths, nil
 	}
 
+	// The slot is already pinned here. Rewrite the pin if it lacks a path, or guards volumes for another incarnation of the job.
 	fencedByOtherIncarnation := len(paths) > len(spec.Data()) && !pin.OfIncarnation(a.Key)
 	isUnlisted := func(path string) bool {
 		return !slices.Contains(pin.Sources, path) && !slices.Contains(pin.Shared, path)

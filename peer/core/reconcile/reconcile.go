@@ -12,11 +12,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// State is all that a node knows when it decides about its own tasks.
+// State is the input of [Reconcile]: everything that a node knows about its own tasks.
 type State struct {
-	Self    api.NodeID // the id of this node
+	Self    api.NodeID // the ID of this node
 	Name    string     // the name of this node
-	Boot    string     // the id of this run of the agent
+	Boot    string     // the ID of this run of the agent
 	Started time.Time  // when this run of the agent began
 	Now     time.Time
 
@@ -27,25 +27,24 @@ type State struct {
 	Pins    func(record.PinKey) *record.Pin       // the pin of a slot, or nil; the function may be nil
 	Volumes func(string) []*record.Volume         // the records of a named volume, the primary first; may be nil
 
-	// Displaced has this node's records of running tasks that have just lost to the records of other nodes, as when a
+	// Displaced holds this node's assignments of running tasks that other nodes' records have just overwritten, for example when a
 	// partition heals. The node may reclaim these slots.
 	Displaced map[record.SlotKey]*record.Assignment
-	// Unreadable reports whether this release cannot read the latest record of a job, and of which incarnation that is. It
-	// may be nil.
+	// Unreadable reports whether this release cannot read a job's latest record, and returns that record's incarnation. It may be nil.
 	Unreadable func(job string) (incarnation int64, ok bool)
 	// EarlierRun reports whether an ended incarnation is a past run of a batch job that still exists, so that its containers are
 	// kept for their logs. It may be nil.
 	EarlierRun func(job string, incarnation int64) bool
-	// IncarnationsKnown says that the table is complete enough to conclude that a job which it lacks was removed.
+	// IncarnationsKnown indicates that the table is complete enough to conclude that a job which it lacks was removed.
 	IncarnationsKnown bool
 
 	// The containers of this node.
 	Containers      []action.Container          // the containers as the drivers last listed them
 	ListAge         time.Duration               // how long ago the drivers were asked for that list
 	Unlisted        map[string]bool             // the drivers that did not answer: their containers are from an older list
-	Busy            map[record.SlotKey]bool     // the slots for whose containers an action is under way
+	Busy            map[record.SlotKey]bool     // the slots for whose containers an action is in progress
 	EarlierRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
-	StopRequested   map[string]time.Time        // when this run of the agent first told a container to stop, by its id
+	StopRequested   map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
 
 	// MissingDisk returns the mount point of a slot's data if nothing is mounted there, or "". It may be nil.
 	MissingDisk func(record.SlotKey) string
@@ -53,8 +52,8 @@ type State struct {
 	DoubtsReplacement func(*record.Assignment) bool
 	// DisksUnrecorded reports whether the node has yet to record on which file systems the data of a slot is. It may be nil.
 	DisksUnrecorded func(record.SlotKey) bool
-	// MayWrite reports whether this node holds the leases that the volumes of slot k need, for a task that runs already or for
-	// one that is to start. It may be nil.
+	// MayWrite reports whether this node holds the volume leases that a slot needs. The flag is true for a running task, and false for
+	// a task that is about to start. It may be nil.
 	MayWrite func(k record.SlotKey, runs bool) bool
 
 	Trusted       func(api.NodeID) bool // whether to believe a node that says it runs a task
@@ -67,9 +66,9 @@ type State struct {
 	Bug planted.Bug // the bug that a test has planted in this node, if any
 }
 
-// Reconcile returns what a node should do about its own tasks: start what it has accepted, report what it sees, and stop
-// what is not wanted or has been replaced. It leaves busy slots alone. The actions are sorted, so the same state gives the
-// same list.
+// Reconcile compares this node's assignments with its containers, and returns the actions that bring them in line. It starts accepted
+// tasks, reports state changes, and stops tasks that are unwanted or replaced. Slots with an operation in progress are skipped. The
+// actions are sorted, so the result is deterministic.
 func Reconcile(s *State) []action.Action {
 	var out []action.Action
 	bySlot := action.BySlot(s.Containers)
@@ -88,7 +87,9 @@ func Reconcile(s *State) []action.Action {
 		if a.Owner() == s.Self {
 			own = s.ownAttempt(k, a, bySlot[k])
 		}
-		if len(own) == 0 || a.State.Final() { // one start at a time
+
+		// Handle the old instance only if the latest attempt needs nothing or has ended, so that a slot never has two starts at once.
+		if len(own) == 0 || a.State.Final() {
 			own = append(own, s.tendEarlierInstance(k, a, bySlot[k])...)
 		}
 		out = append(out, own...)
@@ -99,18 +100,18 @@ func Reconcile(s *State) []action.Action {
 	return out
 }
 
-// Wanted reports whether slot k belongs to the current incarnation of its job, and that job wants it to run.
+// Wanted reports whether the slot belongs to the current incarnation of its job, and the job wants it to run.
 func (s *State) Wanted(k record.SlotKey) bool {
 	return s.isCurrent(k) && s.Jobs[k.Job].Wants(k.Slot) && !s.Unwanted[k.Job]
 }
 
-// isCurrent reports whether slot k belongs to the incarnation of its job that the table has.
+// isCurrent reports whether the slot belongs to the incarnation of its job that the table has.
 func (s *State) isCurrent(k record.SlotKey) bool {
 	j := s.Jobs[k.Job]
 	return j != nil && j.Incarnation() == k.Incarnation
 }
 
-// isUnreadable reports whether slot k belongs to a job whose record this release cannot read. The containers of such a slot
+// isUnreadable reports whether the slot belongs to a job whose record this release cannot read. The containers of such a slot
 // are left alone.
 func (s *State) isUnreadable(k record.SlotKey) bool {
 	if s.Unreadable == nil || s.isCurrent(k) {
@@ -120,8 +121,8 @@ func (s *State) isUnreadable(k record.SlotKey) bool {
 	return ok && k.Incarnation >= incarnation
 }
 
-// grace returns how long a container may take to exit before it is killed: its own stop timeout, that of the stop or restart
-// which ends it, or no time if its job was removed by force.
+// grace returns how long a container may take to exit before it is killed. The default is the container's own stop timeout. A timeout
+// given with the job's stop or restart overrides it, and a forced removal allows no time at all.
 func (s *State) grace(c *action.Container) time.Duration {
 	j := s.Jobs[c.Labels.Job]
 	if j == nil {
@@ -133,22 +134,22 @@ func (s *State) grace(c *action.Container) time.Duration {
 		return 0
 	}
 
-	isEnded := j.Stopped || !sameRun || j.Hash != c.Labels.TemplateHash
-	if j.StopTimeout != nil && isEnded {
+	stoppedOrReplaced := j.Stopped || !sameRun || j.Hash != c.Labels.TemplateHash
+	if j.StopTimeout != nil && stoppedOrReplaced {
 		return time.Duration(*j.StopTimeout)
 	}
 	return time.Duration(c.Labels.StopTimeout)
 }
 
-// sawStart reports whether this run of the agent has started or restarted the container c. Then it knows whether anybody
-// has told the container to stop. The labels name only the run that started it first.
+// sawStart reports whether the current agent process started or restarted the container. Only then does the agent know about every
+// request to stop it. The labels identify only the first start, so a restart is recognized by its time.
 func (s *State) sawStart(c *action.Container) bool {
 	return c.Labels.Boot == s.Boot || !s.Started.IsZero() && c.StartedAt.After(s.Started)
 }
 
-// tooSoonToStop reports whether act stops a task to which other nodes may still send connections that another task could
-// serve. Such a stop is put off until the slot's record has had HeadStart to spread. The wait does not count towards the
-// task's grace period, and is never longer than that.
+// tooSoonToStop reports whether the action is a stop that should be delayed, because other nodes may still route connections to the
+// task that another task could serve. The stop waits until the slot's record has had HeadStart to spread. This wait is in addition to
+// the task's grace period, and never longer than that period.
 func (s *State) tooSoonToStop(act action.Action) bool {
 	stop, ok := act.(action.Stop)
 	if !ok || stop.Container.State != runtime.Running ||
@@ -171,11 +172,10 @@ func (s *State) tooSoonToStop(act action.Action) bool {
 		return true // the record does not say yet that the task stops
 	}
 	since := s.Now.Sub(s.Changed(k))
-	return since >= 0 && since < wait // a clock that was set back must not keep the task
+	return since >= 0 && since < wait // a clock that was set back must not delay the stop
 }
 
-// othersCouldServe reports whether the container c of job j takes connections that another task could serve. The
-// record of its slot is a.
+// othersCouldServe reports whether the container accepts connections, and the job has another task that could serve them instead.
 func othersCouldServe(j *record.Job, a *record.Assignment, c *action.Container) bool {
 	if j.Removed || j.Stopped || j.Lifecycle().Batch {
 		return false
@@ -186,10 +186,10 @@ func othersCouldServe(j *record.Job, a *record.Assignment, c *action.Container) 
 
 	others := j.Spec.Replicas
 	if j.Lifecycle().Global {
-		others = 2 // the tasks of other nodes
+		others = 2 // assume at least one more task on another node
 	}
 	if j.Wants(c.Key().Slot) && (!a.Good() || a.ContainerID == c.ID) {
-		others-- // nobody serves this slot in its place
+		others-- // the container's own slot has no replacement ready
 	}
 	return others != 0
 }

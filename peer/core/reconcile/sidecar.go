@@ -12,20 +12,20 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A sidecar is a task that joins the network of a task of another job, its network owner. Package world puts both on one
-// node. The code here has the sidecar start in the network that its owner has now.
+// A sidecar joins the network namespace of another job's task, called its network owner. Package world places both on the same node.
+// This file ensures that the sidecar runs in the owner's current namespace.
 
-// NetworkOwners returns the slot whose network slot i of a job with that spec joins, and those of the given containers that
-// run for that slot, the newest last.
+// NetworkOwners finds the task whose network namespace a sidecar joins, given the sidecar's spec and slot number. It returns that
+// task's slot and its running containers, oldest first.
 func NetworkOwners(
-	spec *api.Job, i int, jobs map[string]*record.Job, containers []action.Container,
+	spec *api.Job, sidecarSlot int, jobs map[string]*record.Job, containers []action.Container,
 ) (slot record.SlotKey, running []action.Container) {
 	owner := jobs[spec.NetworkOf()]
 	if owner == nil {
 		return record.SlotKey{Job: spec.NetworkOf()}, nil
 	}
 
-	slot = owner.NetworkSlot(i)
+	slot = owner.NetworkSlot(sidecarSlot)
 	for _, c := range containers {
 		if c.Key() == slot && c.State == runtime.Running {
 			running = append(running, c)
@@ -35,8 +35,8 @@ func NetworkOwners(
 	return slot, running
 }
 
-// lacksNetwork reports whether the attempt a is a sidecar that cannot start, since its network owner does not run on this
-// node.
+// lacksNetwork reports whether the attempt is a sidecar that cannot start, because the task whose network it shares is not running on
+// this node.
 func (s *State) lacksNetwork(k record.SlotKey, a *record.Assignment) bool {
 	spec := s.Jobs[k.Job].SpecFor(a)
 	if spec.NetworkOf() == "" {
@@ -46,8 +46,8 @@ func (s *State) lacksNetwork(k record.SlotKey, a *record.Assignment) bool {
 	return len(running) == 0
 }
 
-// awaitNetwork returns the report that the sidecar a waits for its network owner, or ends the attempt if that owner is no
-// longer to run on this node.
+// awaitNetwork handles a sidecar that cannot start because the task whose network it shares is not running. If that task is still
+// assigned to this node, the sidecar is reported as waiting. Otherwise the sidecar's attempt ends.
 func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	slot, _ := NetworkOwners(s.Jobs[k.Job].SpecFor(a), k.Slot, s.Jobs, nil)
 	owner := s.Slots[slot]
@@ -55,7 +55,7 @@ func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers 
 	earlierHere := owner != nil && owner.Earlier != nil && owner.Earlier.Node == s.Self
 	if !latestHere && !earlierHere {
 		r := giveBack(k, a, containers, fmt.Sprintf("%s, whose network this task shares, no longer runs on this node", slot))
-		r.Declined = a.State == api.Accepted && s.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
+		r.Declined = a.State == api.Accepted && s.Jobs[k.Job].Lifecycle().AtMostOnce // the task never ran, so it may be awarded again
 		return []action.Action{r}
 	}
 
@@ -69,8 +69,8 @@ func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers 
 	return []action.Action{r}
 }
 
-// whyNetworkLost says that the sidecar in the container c is in a network that is gone, while its network owner runs with a
-// new one. It returns nil otherwise.
+// whyNetworkLost returns a reason to stop a sidecar whose network namespace is obsolete, because the task that owned it now runs in a
+// new one. It returns nil otherwise, and always for at-most-once tasks, which cannot be restarted.
 func (s *State) whyNetworkLost(k record.SlotKey, a *record.Assignment, c *action.Container) *reason.Reason {
 	j := s.Jobs[k.Job]
 	if j.SpecFor(a).NetworkOf() == "" || j.Lifecycle().AtMostOnce {

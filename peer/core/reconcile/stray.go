@@ -14,11 +14,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A stray container is one of this node that does not belong to the node's current attempt at a slot: it is of an earlier
-// attempt, of a removed job, or of an attempt whose record the table has lost.
+// A stray is a local container that does not belong to this node's current attempt at a slot. It comes from an earlier attempt, a
+// removed job, or an attempt whose record was lost.
 
-// strays returns the actions for the containers of slot k other than that of this node's current attempt. Each is removed,
-// adopted, stopped or left alone.
+// strays returns the actions for a slot's containers that do not belong to this node's current attempt. Each container is removed,
+// stopped, left alone, or adopted, which means that the slot's record is rebuilt from its labels.
 func (s *State) strays(k record.SlotKey, containers []action.Container) []action.Action {
 	a := s.Slots[k]
 	var own *action.Container
@@ -41,7 +41,7 @@ func (s *State) strays(k record.SlotKey, containers []action.Container) []action
 		case s.isEnding(k, a):
 			// endAttempt stops all that is left of the slot.
 		case s.Wanted(k) && s.outranks(c, a):
-			out = append(out, action.Adopt{Container: *c}) // an exited one too: how it ended is all there is to know
+			out = append(out, action.Adopt{Container: *c}) // even if it has exited, so that its result is recorded
 		case why != nil && c.State != runtime.Exited:
 			out = append(out, action.Stop{Container: *c, Grace: s.grace(c), Why: why})
 		}
@@ -49,8 +49,8 @@ func (s *State) strays(k record.SlotKey, containers []action.Container) []action
 	return out
 }
 
-// whyStop says why the container c of slot k, which is not that of this node's current attempt, should stop. It returns nil
-// if the container may go on. The record of the slot is a, or nil.
+// whyStop returns why a container that does not belong to this node's current attempt should stop, or nil if it may keep running. The
+// slot's assignment may be nil.
 func (s *State) whyStop(k record.SlotKey, a *record.Assignment, c *action.Container) *reason.Reason {
 	j := s.Jobs[k.Job]
 	switch {
@@ -65,6 +65,7 @@ func (s *State) whyStop(k record.SlotKey, a *record.Assignment, c *action.Contai
 	case j.Incarnation() < k.Incarnation && s.IncarnationsKnown:
 		return reason.New(reason.UnknownJob)
 	case j.Incarnation() < k.Incarnation:
+		// The container is newer than the job's record. The newer record may still arrive.
 		return nil
 	case !s.Wanted(k):
 		return reason.New(reason.NotWanted)
@@ -74,38 +75,39 @@ func (s *State) whyStop(k record.SlotKey, a *record.Assignment, c *action.Contai
 	return s.whyGiveWay(j, a, c)
 }
 
-// whyGiveWay says why the container c should stop in favour of a, the latest attempt at its slot of job j, or
-// returns nil.
+// whyGiveWay returns why an old container should stop in favor of the slot's latest assignment, or nil if it should keep serving for
+// now.
 func (s *State) whyGiveWay(j *record.Job, a *record.Assignment, c *action.Container) *reason.Reason {
 	switch {
 	case a.State == api.Complete:
 		return reason.New(reason.TaskComplete)
 	case j.Spec.StopFirst():
+		// The job never allows two instances of a slot at once.
 		return reason.New(reason.Superseded)
 	case a.Owner() == s.Self && (a.StopFirst || len(c.Kept) > 0):
 		// The new attempt needs this container's resources or anonymous volumes.
 		return reason.New(reason.MakesRoom)
 	case a.Good() && (s.Trusted(a.Owner()) || j.Spec.Frozen()):
-		return reason.New(reason.Followed) // a frozen task counts even while its node is out of reach
+		// The replacement is ready.
+		return reason.New(reason.Followed) // a frozen task counts even while its node is unreachable
 	case s.DrainExpired:
 		return reason.New(reason.DrainOver)
 	}
 	return nil
 }
 
-// LabelStamp returns the stamp of the slot's record that the labels of the container c stand for. It is the lowest of its
-// epoch, since everything that the owner wrote later is newer.
+// LabelStamp returns the record stamp that corresponds to the container's labels. It is the lowest stamp of the container's epoch, so
+// every record that the owner wrote for the attempt is newer.
 func (s *State) LabelStamp(c *action.Container) gossip.Stamp {
 	return gossip.Stamp{Major: c.Labels.Epoch, Mid: string(s.Self), Writer: string(s.Self) + "." + c.Labels.Boot}
 }
 
-// outranks reports whether the labels of a container are newer than a, the record of its slot, or
-// there is no record.
+// outranks reports whether the container's labels are newer than the slot's assignment, or the slot has no assignment.
 func (s *State) outranks(c *action.Container, a *record.Assignment) bool {
 	return a == nil || s.LabelStamp(c).Compare(a.Stamp) > 0
 }
 
-// surplusExited returns the ids of the exited containers of one slot beyond the newest [record.ExitedKept].
+// surplusExited returns the IDs of the exited containers of one slot beyond the newest [record.ExitedKept].
 func surplusExited(containers []action.Container) map[string]bool {
 	exited := slices.DeleteFunc(slices.Clone(containers), func(c action.Container) bool { return c.State != runtime.Exited })
 	if len(exited) <= record.ExitedKept {
@@ -123,8 +125,8 @@ func surplusExited(containers []action.Container) map[string]bool {
 	return out
 }
 
-// mayRemove reports whether the exited container c of slot k, which belongs to no current attempt, need not be kept for its
-// logs: its job was removed, or the logs are too old.
+// mayRemove reports whether an exited container of an old attempt can be removed. Such containers are kept for their logs, until the
+// logs expire or the job is removed.
 func (s *State) mayRemove(k record.SlotKey, c *action.Container) bool {
 	j := s.Jobs[k.Job]
 	switch {
@@ -133,6 +135,7 @@ func (s *State) mayRemove(k record.SlotKey, c *action.Container) bool {
 	case j == nil:
 		return s.IncarnationsKnown
 	case j.Incarnation() > k.Incarnation && !j.Removed && s.EarlierRun != nil && s.EarlierRun(k.Job, k.Incarnation):
+		// A past run of a batch job keeps its logs until they expire.
 	case j.Incarnation() != k.Incarnation:
 		return j.Incarnation() > k.Incarnation || s.IncarnationsKnown
 	case j.Removed:
@@ -146,27 +149,29 @@ func (s *State) logsExpired(c *action.Container) bool {
 	return !s.ClockInDoubt && s.Now.Sub(c.FinishedAt) > record.LogsKept
 }
 
-// Outlasts reports whether this node's attempt mine should stay, although the attempt other replaced it during a partition. Mine must
-// have owned the slot for longer, and its task must be running, healthy and up to date. A replacement that has finished, or that a user
-// has rebalanced, always wins.
-func (s *State) Outlasts(mine, other *record.Assignment) bool {
-	k := mine.Key
-	irreplaceable := other.Unreadable || other.Over || other.Epoch() >= bidding.MaxEpoch-1
-	if !s.Wanted(k) || irreplaceable || mine.OwnedSince() >= other.OwnedSince() {
+// Outlasts reports whether this node's original attempt should be kept instead of the replacement that another node started during a
+// partition. The original must have owned the slot for longer, and its task must be running, healthy and up to date. The replacement
+// always wins if it has finished, or if it is the healthy result of a user's rebalance.
+func (s *State) Outlasts(original, replacement *record.Assignment) bool {
+	k := original.Key
+	mustStay := replacement.Unreadable || replacement.Over || replacement.Epoch() >= bidding.MaxEpoch-1
+	if !s.Wanted(k) || mustStay || original.OwnedSince() >= replacement.OwnedSince() {
 		return false
 	}
-	if other.AuctionKind == reason.KindRebalanced && other.Good() {
+	if replacement.AuctionKind == reason.KindRebalanced && replacement.Good() {
 		return false
 	}
 
 	j := s.Jobs[k.Job]
-	outdated := !mine.IsCurrent(j) || j.SpecOf(other.Hash) == nil // the job may have changed on the other side
+
+	// The job may have changed on the other side of the partition.
+	outdated := !original.IsCurrent(j) || j.SpecOf(replacement.Hash) == nil
 	if outdated || s.Unlisted[j.Spec.Driver] {
 		return false
 	}
 
-	_, asked := s.StopRequested[mine.ContainerID]
-	return !asked && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
-		return c.ID == mine.ContainerID && c.State == runtime.Running && c.Reason != runtime.Paused && c.Health != runtime.Unhealthy
+	_, stopRequested := s.StopRequested[original.ContainerID]
+	return !stopRequested && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
+		return c.ID == original.ContainerID && c.State == runtime.Running && c.Reason != runtime.Paused && c.Health != runtime.Unhealthy
 	})
 }

@@ -11,23 +11,26 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task that passes its time limit ends in two steps. First its record says that it stops, and why. When its container has exited, it
-// has failed, whatever the exit code. An agent that restarts finds the start in the container, and the rest in the record.
+// A task that exceeds its time limit is ended in two steps. First its record is marked as stopping, with the reason. Once the container
+// has exited, the task is marked as failed regardless of the exit code. This survives an agent restart, because the container has the
+// start time and the record has the rest.
 
-// isPastTimeLimit reports whether c, the container of attempt a or nil, has run for longer than its job allows.
+// isPastTimeLimit reports whether the attempt's container has been running for longer than the job's time limit. The container may be
+// nil.
 func (s *State) isPastTimeLimit(a *record.Assignment, c *action.Container) bool {
 	limit := time.Duration(s.Jobs[a.Key.Job].Spec.TimeLimit)
 	runs := a.State == api.Running && c != nil && c.State == runtime.Running && !c.StartedAt.IsZero()
 	return limit > 0 && runs && s.Now.Sub(c.StartedAt) >= limit && s.Bug != planted.IgnoresTimeLimit
 }
 
-// stopAtTimeLimit returns the report that has the containers of attempt a stopped.
+// stopAtTimeLimit returns a report that marks the attempt as stopping because of its time limit. A later pass stops the containers.
 func (s *State) stopAtTimeLimit(a *record.Assignment) action.Report {
 	r := action.Report{Key: a.Key, Epoch: a.Epoch(), State: api.Stopping}
 	return r.Because(reason.New(reason.PastTimeLimit, s.Jobs[a.Key.Job].Spec.TimeLimit))
 }
 
-// failAtTimeLimit returns the report that ends attempt a for good, once none of the slot's containers runs.
+// failAtTimeLimit returns a report that permanently fails an attempt that exceeded its time limit. It is called once all of the slot's
+// containers have exited.
 func failAtTimeLimit(a *record.Assignment, containers []action.Container) action.Report {
 	r := action.Report{Key: a.Key, Epoch: a.Epoch(), State: api.Failed, Over: true, Reason: a.Reason, Kind: a.ReasonKind}
 	if c := action.ContainerOf(a, containers); c != nil {

@@ -10,20 +10,22 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A new instance of a task is good once it has shown that it can take the place of the old one: it has run, and been
-// healthy, for as long as its job says, and it listens where the old one does. Until then the old instance goes on serving.
-// A task of a new version that does not get so far within its start timeout has failed, and its job is rolled back.
+// During an update, the old instance keeps serving until the new instance is good. The new instance must have been running and healthy
+// for the job's monitoring period, and must listen on the same ports as the old one. If it is not ready within its start timeout, it
+// fails and the job is rolled back.
 
-// hasProved reports whether container c, the new instance of attempt a, has passed its trial and is good. The container was last
-// seen running age ago, so only the time until then counts. An instance that lacks a port of the earlier one may never open it,
-// as when the port was chosen at random. So it passes all the same after [record.ListenWait] or, if clients would miss the port,
-// after its start timeout.
-func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Duration) bool {
-	since := c.StartedAt
+// hasProved reports whether a new container has run healthily for long enough to replace the slot's old instance. It returns false if
+// the attempt is not being monitored. Only the time up to the last container listing counts, whose age is given.
+//
+// The container may never open a port that the old instance had, for example one chosen at random. It then passes after
+// [record.ListenWait], or after its start timeout if clients would miss the port.
+func (s *State) hasProved(a *record.Assignment, c *action.Container, listAge time.Duration) bool {
+	healthySince := c.StartedAt
 	switch c.Health {
 	case "":
+		// Without a health check, the period counts from the container's start.
 	case runtime.Healthy:
-		since = a.HealthyAt
+		healthySince = a.HealthyAt
 	default:
 		return false
 	}
@@ -37,6 +39,7 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 
 	switch {
 	case lacksPort && a.Replaces != "":
+		// An update cannot succeed while a required port is closed.
 		return false
 	case a.MissesPorts() && (lacksPort || a.Listens == ""):
 		trial = max(trial, time.Duration(spec.StartTimeout))
@@ -44,15 +47,14 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 		trial = max(trial, record.ListenWait)
 	}
 
-	if since.After(s.Now) { // the clock was set back, and may take hours to reach that time again
-		since = s.Changed(a.Key)
+	if healthySince.After(s.Now) { // the clock was set back, and may take hours to reach that time again
+		healthySince = s.Changed(a.Key)
 	}
-	return (a.Replaces != "" || a.MissesPorts()) && !since.IsZero() && s.Now.Sub(since)-age >= trial
+	return (a.Replaces != "" || a.MissesPorts()) && !healthySince.IsZero() && s.Now.Sub(healthySince)-listAge >= trial
 }
 
-// whyNotInTime says what the task of a new version has not managed within its start timeout: to become healthy, or to
-// listen on a port. It returns nil otherwise. Where the old instance had to stop first, as when both would write to the
-// same data, the new one gets all the time that it needs.
+// whyNotInTime returns a failure reason if an updated task has not become healthy or opened a required port within its start timeout.
+// Otherwise it returns nil. There is no timeout if the old instance had to stop first, for example because both write to the same data.
 func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.Reason {
 	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
 	onTrial := a.Replaces != "" && (a.Replaces != a.Hash || a.OnRebalanceTrial())
@@ -79,25 +81,26 @@ func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.
 	return nil
 }
 
-// tendEarlierInstance returns the actions for the earlier instance of slot k on this node, which serves the slot until its latest attempt
-// a is good. It is looked after like any task: stopped if it turns unhealthy, and restarted if it exits. If a has ended, no owner
-// writes the slot's record any more, so this node notes there which instance serves. If two nodes have an earlier instance, the
-// record goes on naming that of the node which wrote first.
+// tendEarlierInstance supervises the old instance on this node that keeps serving a slot until the latest attempt is ready. Like any
+// task, the old instance is stopped if it turns unhealthy, and restarted if it exits.
+//
+// Once the latest attempt has ended, its owner no longer updates the slot's record, so this node records which instance is serving. If
+// two nodes have an old instance, the first one recorded stays in the record.
 func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	if a.State == api.Complete || a.Good() || !s.Wanted(k) || s.Unlisted[s.Jobs[k.Job].Spec.Driver] {
 		return nil
 	}
 
-	e := a.Earlier
-	onOtherNode := e != nil && e.Node != s.Self
-	leftToOwner := e == nil && !a.State.Final()
+	earlier := a.Earlier
+	onOtherNode := earlier != nil && earlier.Node != s.Self
+	leftToOwner := earlier == nil && !a.State.Final()
 	if onOtherNode || leftToOwner {
 		return nil
 	}
 
 	c := s.findEarlierInstance(k, a, containers)
 	switch {
-	case c == nil && e == nil:
+	case c == nil && earlier == nil:
 		return nil
 	case c == nil:
 		return s.restartEarlierInstance(k, a, containers)
@@ -105,12 +108,13 @@ func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, cont
 	return s.earlierInstanceRuns(k, a, c)
 }
 
-// earlierInstanceRuns returns the actions for c, the running earlier instance of slot k with the latest attempt a.
+// earlierInstanceRuns returns the actions for a running old instance that still serves its slot. If the slot's latest attempt has
+// ended, it keeps the record of the old instance up to date. It stops the instance if it has turned unhealthy.
 func (s *State) earlierInstanceRuns(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
-	e := a.Earlier
-	recorded := e != nil && e.ContainerID == c.ID && !c.StartedAt.After(e.StartedAt)
-	turnedHealthy := recorded && e.HealthyAt.IsZero() && c.Health == runtime.Healthy
-	turnedUnhealthy := recorded && !e.HealthyAt.IsZero() && c.Health == runtime.Unhealthy
+	earlier := a.Earlier
+	recorded := earlier != nil && earlier.ContainerID == c.ID && !c.StartedAt.After(earlier.StartedAt)
+	turnedHealthy := recorded && earlier.HealthyAt.IsZero() && c.Health == runtime.Healthy
+	turnedUnhealthy := recorded && !earlier.HealthyAt.IsZero() && c.Health == runtime.Unhealthy
 	switch {
 	case a.State.Final() && (!recorded || turnedHealthy):
 		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Container: c}}
@@ -120,17 +124,17 @@ func (s *State) earlierInstanceRuns(k record.SlotKey, a *record.Assignment, c *a
 	return nil
 }
 
-// findEarlierInstance returns the running container of an attempt before a that serves slot k on this node, or nil. It prefers
-// the one that the record names, and then the newest.
+// findEarlierInstance returns the running container from an older attempt that still serves the slot on this node, or nil. It prefers
+// the container named in the assignment, and otherwise picks the newest.
 func (s *State) findEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) (serving *action.Container) {
-	e, own := a.Earlier, action.ContainerOf(a, containers)
+	earlier, own := a.Earlier, action.ContainerOf(a, containers)
 	for i := range containers {
 		c := &containers[i]
 		latest := c == own && a.Owner() == s.Self
 		if latest || c.State != runtime.Running || c.Labels.Epoch >= a.Epoch() || s.whyStop(k, a, c) != nil {
 			continue
 		}
-		if e != nil && e.ContainerID == c.ID {
+		if earlier != nil && earlier.ContainerID == c.ID {
 			return c
 		}
 		if serving == nil || c.Labels.Epoch > serving.Labels.Epoch {
@@ -140,62 +144,64 @@ func (s *State) findEarlierInstance(k record.SlotKey, a *record.Assignment, cont
 	return serving
 }
 
-// Restarts counts how often a node has restarted the old instance of a slot. The node forgets it when its process ends.
+// Restarts counts how often a node has restarted the old instance of a slot. The count is kept only in memory.
 type Restarts struct {
 	Epoch uint64    // the epoch of the old instance
 	Count int       // how many restarts there were in a row
 	At    time.Time // when the last restart was
 }
 
-// restartEarlierInstance returns the actions for an old instance of slot k that no longer runs. It is restarted as the restart
-// policy of its version says.
+// restartEarlierInstance handles an old instance that stopped running while it was still serving its slot during an update. It restarts
+// the instance according to the restart policy of the instance's own job version, or records that it no longer serves.
 func (s *State) restartEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
-	e := a.Earlier
+	earlier := a.Earlier
 	restarts := s.EarlierRestarts[k]
 	code := -1
-	ended := time.Time{}
-	if restarts.Epoch != e.Epoch {
+	exitedAt := time.Time{}
+	if restarts.Epoch != earlier.Epoch {
 		restarts = Restarts{}
 	}
 
+	// Find the instance's most recent exit. The code stays -1, a failure, if the container is gone or was asked to stop.
 	for _, c := range containers {
-		if c.Labels.Epoch != e.Epoch || c.State != runtime.Exited || c.FinishedAt.Before(ended) {
+		if c.Labels.Epoch != earlier.Epoch || c.State != runtime.Exited || c.FinishedAt.Before(exitedAt) {
 			continue
 		}
-		ended = c.FinishedAt
+		exitedAt = c.FinishedAt
 		if _, asked := s.StopRequested[c.ID]; !asked {
 			code = c.ExitCode
 		}
-		if !c.StartedAt.IsZero() && ended.Sub(c.StartedAt) >= record.SteadyAfter {
+		if !c.StartedAt.IsZero() && exitedAt.Sub(c.StartedAt) >= record.SteadyAfter {
 			restarts.Count = 0
 		}
 	}
 
-	if restarts.At.After(ended) {
-		ended = restarts.At
+	if restarts.At.After(exitedAt) {
+		exitedAt = restarts.At
 	}
 
-	report := func(restart bool) []action.Action {
+	reportDown := func(restart bool) []action.Action {
 		if !a.State.Final() {
 			return nil // only the owner of the attempt writes its record
 		}
 		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Restart: restart}}
 	}
 
-	spec := s.Jobs[k.Job].SpecOf(e.Hash)
+	spec := s.Jobs[k.Job].SpecOf(earlier.Hash)
 	if spec == nil || s.DrainExpired {
-		return report(false)
+		return reportDown(false)
 	}
 
-	v := runtime.AfterExit(*spec, code, restarts.Count)
-	wait := ended.Add(v.Delay).Sub(s.Now)
+	decision := runtime.AfterExit(*spec, code, restarts.Count)
+	wait := exitedAt.Add(decision.Delay).Sub(s.Now)
 	switch {
-	case v.State != api.Running:
-		return report(false)
-	case a.State.Final() && !e.StartedAt.IsZero():
-		return report(true)
-	case wait > 0 && wait <= v.Delay, s.Overcommitted: // a longer wait means that the clock was set back
+	case decision.State != api.Running:
+		return reportDown(false)
+	case a.State.Final() && !earlier.StartedAt.IsZero():
+		// Record that the instance is down first. A later pass restarts it.
+		return reportDown(true)
+	case wait > 0 && wait <= decision.Delay, s.Overcommitted: // a longer wait means that the clock was set back
 		return nil
 	}
-	return []action.Action{action.Start{Key: k, Epoch: e.Epoch, Restarts: restarts.Count + 1, Earlier: true}}
+	return []action.Action{action.Start{Key: k, Epoch: earlier.Epoch, Restarts: restarts.Count + 1, Earlier: true}}
 }

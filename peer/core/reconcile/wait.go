@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// mustWait reports whether the attempt a cannot start yet because of other containers: an old instance has to exit first,
-// or a container of the slot is about to be adopted.
+// mustWait reports whether other containers keep the attempt from starting. Either an old instance has to exit first, or a container is
+// newer than the slot's record and is about to be adopted.
 func (s *State) mustWait(k record.SlotKey, a *record.Assignment, containers []action.Container) bool {
 	stopFirst := a.StopFirst || s.Jobs[k.Job].Spec.StopFirst()
 	return s.dataInUse(k) || slices.ContainsFunc(containers, func(c action.Container) bool {
@@ -20,8 +20,8 @@ func (s *State) mustWait(k record.SlotKey, a *record.Assignment, containers []ac
 	})
 }
 
-// awaitRoom lets the attempt a wait while other tasks on this node are stopping to free capacity for it. If no task is stopping, the
-// capacity will never become free, so awaitRoom ends the attempt.
+// awaitRoom handles an attempt that is waiting for preempted tasks to free capacity. It does nothing while any task on this node is
+// stopping. If none is, the capacity will never become free, so it ends the attempt.
 func (s *State) awaitRoom(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	for key, other := range s.Slots {
 		if s.isEnding(key, other) {
@@ -30,12 +30,11 @@ func (s *State) awaitRoom(k record.SlotKey, a *record.Assignment, containers []a
 	}
 
 	r := giveBack(k, a, containers, reason.New(reason.RoomNotMade).String())
-	r.Declined = s.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
+	r.Declined = s.Jobs[k.Job].Lifecycle().AtMostOnce // the task never ran, so it may be awarded again
 	return []action.Action{r}
 }
 
-// dataInUse reports whether a task of another incarnation of the job, which is being stopped, may still write to the data
-// of slot k.
+// dataInUse reports whether a container from another incarnation of the job has not exited yet, and may still write to the slot's data.
 func (s *State) dataInUse(k record.SlotKey) bool {
 	spec := &s.Jobs[k.Job].Spec
 	usesData := spec.Writes() || len(spec.AnonymousVolumes()) > 0
@@ -44,14 +43,14 @@ func (s *State) dataInUse(k record.SlotKey) bool {
 	})
 }
 
-// mayWrite reports whether this node holds the leases for the volumes of slot k, for a task that runs already or for one
-// that is to start.
-func (s *State) mayWrite(k record.SlotKey, runs bool) bool {
-	return s.MayWrite == nil || s.MayWrite(k, runs)
+// mayWrite reports whether this node holds the leases for the slot's volumes. The flag is true for a running task, and false for a task
+// that is about to start.
+func (s *State) mayWrite(k record.SlotKey, running bool) bool {
+	return s.MayWrite == nil || s.MayWrite(k, running)
 }
 
-// awaitQuorum returns the actions that make the attempt a wait until a quorum grants this node the leases for its volumes.
-// Its container c, which may be nil, is stopped if it still runs.
+// awaitQuorum suspends an attempt until a quorum grants this node the leases for its volumes. It reports the attempt as waiting, and
+// stops the container if it is still running. The container may be nil.
 func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) (out []action.Action) {
 	why := reason.New(reason.NoQuorum, s.Name)
 	if !a.AwaitsQuorum() {
@@ -68,9 +67,9 @@ func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Co
 	return out
 }
 
-// startAfterQuorum returns the action that starts an attempt once its node has the leases again. Waiting for them does not count as a
-// restart. A reboot does, and since every task with leases waits after a reboot, this is where that restart is counted. The attempt's
-// previous container c may be nil.
+// startAfterQuorum returns the action that starts an attempt after its node has regained the volume leases. Waiting for leases does not
+// count as a restart, but a host reboot does. The reboot is counted here because every task with leases waits after one. The previous
+// container may be nil.
 func startAfterQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) action.Start {
 	if c != nil && c.Interrupted {
 		return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: describeExit(c)}
@@ -78,10 +77,10 @@ func startAfterQuorum(k record.SlotKey, a *record.Assignment, c *action.Containe
 	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts, Why: "too few nodes were reachable"}
 }
 
-// awaitDisk returns the report that the attempt a waits until a file system is mounted at point, or nothing if its record
-// says so already. A task that started on the bare mount point would begin with no data.
-func (s *State) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []action.Action {
-	why := reason.New(reason.DiskMissing, point, k, s.Name)
+// awaitDisk reports that the attempt is waiting for a file system at the mount point, unless the record already shows this. A task that
+// started on the bare mount point would have no data.
+func (s *State) awaitDisk(k record.SlotKey, a *record.Assignment, mountPoint string) []action.Action {
+	why := reason.New(reason.DiskMissing, mountPoint, k, s.Name)
 	state := a.State
 	if state == api.Running {
 		state = api.Starting
