@@ -17,68 +17,74 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Accept decides whether this node takes each slot of an award from the auctioneer from. The award's records (see [AwardRecords]) have to
-// be in the table already. Lost lists those of [volumes.Manager.VolumesHere] that the engine does not have. An accepted slot counts against
-// the node's resources at once.
+// Accept decides whether this node takes each slot of an award. Accepted slots count against the node's capacity immediately. The
+// caller must already have merged the award's records (see [AwardRecords]) into the table. The lost volumes are the volumes from
+// [volumes.Manager.VolumesHere] that are missing from the engine.
 //
-// It returns the new records of the accepted slots, and of the declined slots of a job that runs at most once: these have to be on disk
-// before [Bidder.Answer] is sent. It also returns a refusal for each slot, which is nil if the slot was accepted.
+// The first result holds new records for the accepted slots, and for the declined slots of an at-most-once job. They must be on disk
+// before [Bidder.Answer] is sent. The second result has one refusal per slot, which is nil if the slot was accepted.
 func (bd *Bidder) Accept(
-	from api.NodeID, aw bidding.Award, job gossip.Record, lost []string, now time.Time,
+	auctioneer api.NodeID, award bidding.Award, job gossip.Record, lostVolumes []string, now time.Time,
 ) ([]gossip.Record, []*api.Refusal) {
 	w := bd.view(now)
-	refusals := make([]*api.Refusal, len(aw.Slots))
+	refusals := make([]*api.Refusal, len(award.Slots))
 	var out []gossip.Record
 	var kept bidding.KeptRoom
-	for i, s := range aw.Slots {
+	for i, s := range award.Slots {
 		k, ok := awardKey(job, s.Slot)
 		if !ok {
 			refusals[i] = &api.Refusal{Code: bidding.CodeMalformed, Retry: bidding.RetryNever, Reason: "no such slot"}
 			continue
 		}
 
-		st := bd.slotView(w, k, job)
-		st.DataElsewhere = bd.gateAward(w, k, lost)
-		st.LastSeq = bd.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot,
-			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot}, aw.Seq)
-		st.Rival = bd.rival(from, k, now)
+		view := bd.slotView(w, k, job)
+		view.DataElsewhere = bd.gateAward(w, k, lostVolumes)
+		view.LastSeq = bd.awards.Note(bidding.SeqKey{Auctioneer: auctioneer, Boot: award.Boot,
+			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot}, award.Seq)
+		view.Rival = bd.rival(auctioneer, k, now)
+
+		// Only tests and the simulator inject faults.
 		if bd.faults.Standing != nil {
-			bd.faults.Standing(&st)
+			bd.faults.Standing(&view)
 		}
 
 		j := bd.table.jobFor(k)
 		if i == 0 {
-			kept = bd.keptFrom(w, &st.Job, k)
+			// The capacity withheld for other jobs is the same for all slots of the award.
+			kept = bd.keptFrom(w, &view.Job, k)
 		}
-		b := bd.stateFor(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot})
+		b := bd.stateFor(w, view.Job, k.Incarnation, hashOf(j), []int{s.Slot})
 		b.Kept = kept
+
+		// The award depends on spare memory, so check the current usage. Only the simulator sets the planted bug.
 		if s.IfSpare > 0 && w.Bug != planted.TrustsOldBids {
 			b.Use = bd.usage.useInScores(now)
 		}
 
-		v := bidding.Consider(aw, s, st, b)
-		refusals[i] = v.Refusal
+		verdict := bidding.Consider(award, s, view, b)
+		refusals[i] = verdict.Refusal
 
 		// A declined slot is awarded again. That is safe only if no container shows that this attempt has started.
-		if v.Refusal != nil && st.LabelEpoch < s.Epoch {
-			if r, ok := bd.decline(k, s.Epoch, v.Refusal.Reason, now); ok {
+		if verdict.Refusal != nil && view.LabelEpoch < s.Epoch {
+			if r, ok := bd.decline(k, s.Epoch, verdict.Refusal.Reason, now); ok {
 				out = append(out, r)
 			}
 		}
-		if !v.Accept || v.Already {
+		if !verdict.Accept || verdict.Already {
 			continue
 		}
 
-		r, err := bd.acceptedRecord(w, j, k, from, aw, s, v)
+		r, err := bd.acceptedRecord(w, j, k, auctioneer, award, s, verdict)
 		if err != nil {
 			refusals[i] = malformed(err)
 			continue
 		}
 
-		bd.preempt(v.Victims, j, k, now)
-		alone := st.LabelEpoch == 0 && !(st.Known && st.Owner == bd.cfg.ID) // the ledger has no other attempt at the slot
+		// Commit the slot. If the ledger has no other attempt for it, the ledger can be updated without a full recount.
+		bd.preempt(verdict.Victims, j, k, now)
+		onlyAttempt := view.LabelEpoch == 0 && !(view.Known && view.Owner == bd.cfg.ID) // no local container or assignment
 		bd.table.applyRecord(r, now)
-		if alone {
+		if onlyAttempt {
 			bd.ledger.noteAccepted(j, k)
 		}
 		out = append(out, r)
@@ -86,29 +92,33 @@ func (bd *Bidder) Accept(
 	return out, refusals
 }
 
-// acceptedRecord returns the record by which this node accepts slot k of j, on the terms of v.
+// acceptedRecord builds the assignment record with which this node accepts an awarded slot. The record carries over the relevant
+// history from the slot's previous assignment, such as anonymous volumes, recent crashes and required ports.
 func (bd *Bidder) acceptedRecord(
-	w *world.World, j *record.Job, k record.SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, v bidding.Verdict,
+	w *world.World, j *record.Job, k record.SlotKey,
+	auctioneer api.NodeID, award bidding.Award, slot bidding.AwardSlot, verdict bidding.Verdict,
 ) (gossip.Record, error) {
 	a := &record.Assignment{
-		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: v.StopFirst, Auction: aw.Auction, Auctioneer: from,
-		WinReason: reason.Cut(s.Won, 100), AcceptedAt: w.Now, Key: k, Prepared: bd.prefetcher.isPrepared(j),
-		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
+		State: api.Accepted, Hash: j.Hash, Failures: slot.Failures, StopFirst: verdict.StopFirst,
+		Auction: award.Auction, Auctioneer: auctioneer,
+		WinReason: reason.Cut(slot.Won, 100), AcceptedAt: w.Now, Key: k, Prepared: bd.prefetcher.isPrepared(j),
+		Stamp: gossip.Stamp{Major: slot.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
 	}
 
-	a.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
-	a.SetReason(reason.FromText(s.Reason))
-	if len(v.Victims) > 0 {
-		p := bidding.PreemptionOf(v.Victims)
+	a.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
+	a.SetReason(reason.FromText(slot.Reason))
+	if len(verdict.Victims) > 0 {
+		p := bidding.PreemptionOf(verdict.Victims)
 		a.SetReason(reason.New(reason.AwaitsRoom, p))
 		a.WinReason = reason.New(reason.WonByPreempting, p).String()
 	}
 
 	old := bd.index.Slot(k)
 	a.WorkingSet = capacity.Sizes(w).ExpectedWorkingSet(j, k.Slot)
-	a.Since = s.Epoch
+	a.Since = slot.Epoch
 	if old != nil && old.Owner() == bd.cfg.ID && !old.Declined {
-		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
+		// The slot stays on this node. Keep track of its anonymous volumes even if this attempt never runs.
+		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran())
 	}
 	if old != nil && old.Hash == j.Hash && (old.State == api.Failed || w.Now.Sub(old.Crashes.Last) < record.SteadyAfter) {
 		a.Crashes = old.Crashes
@@ -119,7 +129,8 @@ func (bd *Bidder) acceptedRecord(
 	}
 	if !j.Spec.StopFirst() {
 		a.OwnsNetwork = len(bd.index.Sidecars[k.Job]) > 0
-		if !v.StopFirst {
+		if !verdict.StopFirst {
+			// The old instance keeps serving until the new one is ready.
 			a.Earlier = w.EarlierOf(old)
 		}
 	}
@@ -127,82 +138,86 @@ func (bd *Bidder) acceptedRecord(
 	inheritPorts(w, j, a, old)
 	a.Replaces = replaces(j, old, a.RequiresPorts() && !a.PortsDeferred)
 	if a.AuctionKind == reason.KindRebalanced && w.Bug != planted.RebalancesUnproven {
-		a.Replaces = j.Hash // the old instance can stay, so nothing speaks against a trial
+		// Monitor a rebalanced task like an update, since the old instance can keep serving. Only the simulator sets the planted bug.
+		a.Replaces = j.Hash
 	}
 	return a.Record(w.Now)
 }
 
-// replaces returns Assignment.Replaces for a new attempt at a slot of j: the template hash that last worked in the slot, or "" if the
-// attempt needs no trial. Old is the slot's record, or nil. NeedsPorts reports whether the attempt must open ports. After a rollback,
-// the restored version is on trial again.
+// replaces returns the template hash that last worked in a slot, for the Replaces field of a new attempt. Setting that field means that
+// the new task is monitored before it counts as good. The result is "" if no monitoring is needed. After a rollback, the restored
+// version is monitored again. The old assignment may be nil, and needsPorts tells whether the attempt must open ports.
 func replaces(j *record.Job, old *record.Assignment, needsPorts bool) string {
 	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && !needsPorts {
 		return ""
 	}
 
-	last := old.LastGood()
+	lastGood := old.LastGood()
 	rolledBack := j.Rollback != nil && (old.Hash != j.Hash || old.State == api.Failed)
-	if last == j.Hash && !rolledBack {
+	if lastGood == j.Hash && !rolledBack {
 		return ""
 	}
-	return last
+	return lastGood
 }
 
-// slotView returns what this node knows of slot k, for the decision about its award. Award is the job record that came with the award.
-func (bd *Bidder) slotView(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
+// slotView collects what this node knows about an awarded slot from the table, the cluster membership and its own containers. The job
+// record is the one that arrived with the award.
+func (bd *Bidder) slotView(w *world.World, k record.SlotKey, jobRecord gossip.Record) bidding.SlotView {
 	j := bd.table.jobFor(k)
-	st := bidding.SlotView{Incarnation: k.Incarnation}
+	view := bidding.SlotView{Incarnation: k.Incarnation}
 	if j != nil {
-		st.Job = bd.machine.withAddresses(j.Spec)
+		view.Job = bd.machine.withAddresses(j.Spec)
 
-		// If the latest record cannot be read, j is an older version.
-		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && bd.index.CanRead(k.Job)
-		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
-		st.NotPrepared = bd.prefetcher.unprepared(j, w.Now)
+		// If the job's latest record is unreadable, the index holds an older version.
+		view.SameJob = j.Stamp.Compare(jobRecord.Stamp) == 0 && bd.index.CanRead(k.Job)
+		view.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
+		view.NotPrepared = bd.prefetcher.unprepared(j, w.Now)
 	}
 
 	a := bd.index.Slot(k)
 	if a != nil {
-		st.Known = true
-		st.Epoch = a.Epoch()
-		st.Owner = a.Owner()
-		st.Complete = a.State == api.Complete
-		st.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
+		view.Known = true
+		view.Epoch = a.Epoch()
+		view.Owner = a.Owner()
+		view.Complete = a.State == api.Complete
+		view.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
 		if n := w.Nodes[a.Owner()]; n != nil {
-			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.IsMember() && !n.Up()
+			view.OwnerAlive, view.OwnerUnreachable = n.Up(), n.IsMember() && !n.Up()
 			if n.Up() && n.GossipOnly && j != nil && a.Stuck(j.Spec, w.Now.Sub(bd.index.ChangedAt(k))) {
-				st.OwnerAlive = false // nobody would hear what becomes of the task, so the plan places it elsewhere
+				// The task is stuck on a node that only gossip reaches. Its outcome would never be reported, so it is placed elsewhere.
+				view.OwnerAlive = false
 			}
 		}
 	}
 
-	bd.viewContainers(&st, k)
+	bd.viewContainers(&view, k)
 	if j.Lifecycle().AtMostOnce {
 		if a != nil && a.State == record.Awarded && a.Owner() == bd.cfg.ID {
-			st.Epoch-- // the record is the note of this award, which is not decided yet
+			// The record only announces this award, so its epoch must not count as already used.
+			view.Epoch--
 		} else {
-			st.MayHaveRun = a != nil && !a.Declined
+			view.MayHaveRun = a != nil && !a.Declined
 		}
-		st.MayHaveRun = st.MayHaveRun || st.LabelEpoch > 0
+		view.MayHaveRun = view.MayHaveRun || view.LabelEpoch > 0
 	}
-	return st
+	return view
 }
 
-// viewContainers adds to st what the containers of slot k on this node show.
-func (bd *Bidder) viewContainers(st *bidding.SlotView, k record.SlotKey) {
+// viewContainers adds the state of this node's containers for the slot to the view.
+func (bd *Bidder) viewContainers(view *bidding.SlotView, k record.SlotKey) {
 	j, a := bd.table.jobFor(k), bd.index.Slot(k)
 	for _, container := range bd.machine.listing.Containers {
 		if container.Key() != k {
 			continue
 		}
 
-		st.LabelEpoch = max(st.LabelEpoch, container.Labels.Epoch)
+		view.LabelEpoch = max(view.LabelEpoch, container.Labels.Epoch)
 		if container.State != runtime.Exited {
-			st.RunsOldInstance = true
-			if a != nil && a.Owner() == bd.cfg.ID && endsFirst(st.Job, &container) {
-				st.Job.Update.Order = api.StopFirst
+			view.RunsOldInstance = true
+			if a != nil && a.Owner() == bd.cfg.ID && endsFirst(view.Job, &container) {
+				view.Job.Update.Order = api.StopFirst
 			}
-			st.CanKeep = st.CanKeep || container.State == runtime.Running && container.Labels.TemplateHash == hashOf(j)
+			view.CanKeep = view.CanKeep || container.State == runtime.Running && container.Labels.TemplateHash == hashOf(j)
 		}
 	}
 }
@@ -214,27 +229,27 @@ func hashOf(j *record.Job) string {
 	return j.Hash
 }
 
-// Answer returns this node's answer to an award: the refusals, and its records of the job and the slots. The auctioneer goes by the
-// records, whatever became of the award.
-func (bd *Bidder) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refusal, now time.Time) bidding.Answer {
-	ans := bidding.Answer{Wire: wire.MaxVersion}
+// Answer builds this node's response to an award: the refusals, and its current records of the job and the slots. The auctioneer
+// determines the outcome from these records.
+func (bd *Bidder) Answer(award bidding.Award, job gossip.Record, refusals []*api.Refusal, now time.Time) bidding.Answer {
+	answer := bidding.Answer{Wire: wire.MaxVersion}
 	if r, ok := bd.cfg.Cluster.Get(job.Key); ok {
-		ans.Job = record.Marshal(r)
+		answer.Job = record.Marshal(r)
 	}
 
-	for i, s := range aw.Slots {
-		as := bidding.AnswerSlot{Slot: s.Slot, Refusal: refusals[i]}
-		if as.Refusal != nil {
-			bd.correctBid(&as, now)
+	for i, s := range award.Slots {
+		slotAnswer := bidding.AnswerSlot{Slot: s.Slot, Refusal: refusals[i]}
+		if slotAnswer.Refusal != nil {
+			bd.correctBid(&slotAnswer, now)
 		}
 		if k, ok := awardKey(job, s.Slot); ok {
 			if r, ok := bd.cfg.Cluster.Get(k.Record()); ok {
-				as.Record = record.Marshal(r)
+				slotAnswer.Record = record.Marshal(r)
 			}
 		}
-		ans.Slots = append(ans.Slots, as)
+		answer.Slots = append(answer.Slots, slotAnswer)
 	}
-	return ans
+	return answer
 }
 
 // RefuseAll returns the same refusal for every slot of an award.
@@ -246,8 +261,8 @@ func RefuseAll(aw bidding.Award, why *api.Refusal) []*api.Refusal {
 	return out
 }
 
-// NotSynced returns the refusal of an award by an auctioneer that this node has not compared tables with. This node takes no records from
-// such an auctioneer.
+// NotSynced returns the refusal for an award from an auctioneer that this node has not synced with yet. This node accepts no records
+// from such an auctioneer.
 func NotSynced() *api.Refusal {
 	return &api.Refusal{
 		Code: codeNotSynced, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
@@ -259,7 +274,7 @@ func malformed(err error) *api.Refusal {
 	return &api.Refusal{Code: bidding.CodeMalformed, Retry: bidding.RetryNever, Reason: err.Error()}
 }
 
-// awardKey returns the key of a slot of the job whose record came with an award, and whether that key is valid.
+// awardKey returns the key for a slot of the job in an award. It returns false if the job's key or the slot number is invalid.
 func awardKey(job gossip.Record, slot int) (record.SlotKey, bool) {
 	if len(job.Key) <= len(record.JobPrefix) || !api.ValidIndex(slot) {
 		return record.SlotKey{}, false
@@ -267,8 +282,8 @@ func awardKey(job gossip.Record, slot int) (record.SlotKey, bool) {
 	return record.SlotKey{Job: job.Key[len(record.JobPrefix):], Incarnation: int64(job.Stamp.Major), Slot: slot}, true
 }
 
-// AwardRecords returns the records that an award carries, that of the job first. They have to be merged into the table before the award
-// is decided. A refusal says what is wrong with them.
+// AwardRecords decodes the records in an award, starting with the job's record. The caller must merge them into the table before
+// deciding on the award. It returns a refusal if a record is malformed or the job has been removed.
 func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.Refusal) {
 	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
@@ -304,47 +319,48 @@ type caller struct {
 	from        api.NodeID
 }
 
-// noteCall remembers for spreadTime who has called for bids for a job whose tasks must not run twice, so that this node notices two
-// auctioneers at once.
-func (bd *Bidder) noteCall(from api.NodeID, call bidding.Call, now time.Time) {
+// noteCall remembers for spreadTime which auctioneer called for bids on a job whose tasks must not run twice. This lets the node detect
+// two auctioneers that schedule the same job at once.
+func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Time) {
 	maps.DeleteFunc(bd.callers, func(_ caller, at time.Time) bool { return now.Sub(at) >= spreadTime })
 	if record.IsExclusive(call.Job) && !call.Dry {
-		bd.callers[caller{call.Job.Name, call.Incarnation, from}] = now
+		bd.callers[caller{call.Job.Name, call.Incarnation, auctioneer}] = now
 	}
 }
 
-// rival returns the highest-ranked node that has lately called for bids for the job of slot k, if it ranks above the auctioneer, or "".
-// It counts even if it seems to be dead: its awards may not be known here yet.
+// rival returns the highest-ranked node that recently called for bids on the slot's job, or "" if none ranks above the given
+// auctioneer. A rival counts even if it appears to be dead, because its awards may not be known here yet.
 func (bd *Bidder) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) api.NodeID {
-	first := auctioneer
-	for who, at := range bd.callers {
-		sameJob := who.job == k.Job && who.incarnation == k.Incarnation
-		recent := now.Sub(at) < spreadTime
-		if sameJob && recent && world.Rendezvous(k.Job, who.from) > world.Rendezvous(k.Job, first) {
-			first = who.from
+	highest := auctioneer
+	for call, calledAt := range bd.callers {
+		sameJob := call.job == k.Job && call.incarnation == k.Incarnation
+		recent := now.Sub(calledAt) < spreadTime
+		if sameJob && recent && world.Rendezvous(k.Job, call.from) > world.Rendezvous(k.Job, highest) {
+			highest = call.from
 		}
 	}
-	if first == auctioneer {
+	if highest == auctioneer {
 		return ""
 	}
-	return first
+	return highest
 }
 
-// correctBid adds to the answer for a refused slot the figure of this node's bid that no longer holds, if that is the reason.
-func (bd *Bidder) correctBid(as *bidding.AnswerSlot, now time.Time) {
+// correctBid adds this node's current spare memory or headroom to the response for a slot that was refused because that value has
+// dropped since the bid. The auctioneer uses it to rank the bids again.
+func (bd *Bidder) correctBid(answer *bidding.AnswerSlot, now time.Time) {
 	ledger, _ := bd.ledger.Committed()
-	switch as.Refusal.Code {
+	switch answer.Refusal.Code {
 	case bidding.CodeOverfills:
-		as.Spare = bd.usage.memoryUse(now).Spare(ledger.Free())
+		answer.Spare = bd.usage.memoryUse(now).Spare(ledger.Free())
 	case bidding.CodeOutbid:
 		b := bidding.Bidder{Ledger: ledger, Use: bd.usage.useInScores(now)}
-		as.Headroom = b.Headroom()
+		answer.Headroom = b.Headroom()
 	}
 }
 
-// decline returns the record by which this node refuses the award of a slot that runs at most once, and applies it to the index. It
-// proves that nothing was started, so the slot can be awarded again. The result is false unless the slot's record is the still undecided
-// note of that award.
+// decline records that this node refuses the award of an at-most-once slot. The record proves that nothing was started, so the slot can
+// be awarded again. It is applied to the index and returned for storing. The result is false unless the slot's current record is the
+// still undecided announcement of this award.
 func (bd *Bidder) decline(k record.SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
 	a := bd.index.Slot(k)
 	if a == nil || a.State != record.Awarded || a.Owner() != bd.cfg.ID || a.Epoch() != epoch {

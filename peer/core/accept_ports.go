@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// inheritPorts records in the new attempt a which ports it must open, because clients use them on the old instance. Old is the slot's
-// record, or nil.
+// inheritPorts records in a new assignment the ports that its task must open, because clients use them on the old instance. The old
+// assignment may be nil.
 func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	a.DomainPort = domains.KeptPort(w, j)
 	if old == nil {
@@ -25,6 +25,7 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	deferred := j.Spec.StopFirst() || a.OwnsNetwork
 	hash, listens, ok := servingInstance(old)
 	if !ok || old.OwesPort(j) {
+		// No working instance shows which ports are needed, so carry over the previous attempt's requirements.
 		a.RequiredPorts, a.RequiredTargets = old.RequiredPorts, old.RequiredTargets
 		a.RequireAuth(w.Index.AuthPorts(j), old.RequiredAuth)
 		a.PortsDeferred = a.RequiresPorts() && (deferred || old.PortsDeferred)
@@ -37,41 +38,44 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	}
 }
 
-// settlePorts updates the required ports in a, the next version of the record old. It clears them once the attempt serves. When an
-// attempt begins to stop for an update, it records the ports that its successor must open, because the list of open ports is gone by the
-// time the successor is accepted.
-func (t *Table) settlePorts(old, a *record.Assignment) {
-	j := t.index.Jobs[a.Key.Job]
+// settlePorts updates the required ports when an assignment changes. It clears them once the task is serving. When a task begins to
+// stop for an update, it records the ports that the successor must open, because the list of open ports is gone by the time the
+// successor is accepted.
+func (t *Table) settlePorts(old, updated *record.Assignment) {
+	j := t.index.Jobs[updated.Key.Job]
 	switch {
-	case j == nil || a.OwesPort(j):
-	case a.Good() || a.State == api.Complete:
-		a.RequiredPorts, a.RequiredTargets = "", ""
-		a.RequiredAuth = ""
-		a.PortsDeferred = false
-	case old.Good() && a.State == api.Stopping && !a.IsCurrent(j):
-		next := j.ForSlot(a.Key.Slot)
-		requirePorts(t.index, next, a, old.Hash, old.Listens)
-		deferPorts(t.index, next, a, old.Hash, old.Listens)
+	case j == nil || updated.OwesPort(j):
+		// The job is unknown, or a required port is not open yet. Keep the requirements.
+	case updated.Good() || updated.State == api.Complete:
+		updated.RequiredPorts, updated.RequiredTargets = "", ""
+		updated.RequiredAuth = ""
+		updated.PortsDeferred = false
+	case old.Good() && updated.State == api.Stopping && !updated.IsCurrent(j):
+		next := j.ForSlot(updated.Key.Slot)
+		requirePorts(t.index, next, updated, old.Hash, old.Listens)
+		deferPorts(t.index, next, updated, old.Hash, old.Listens)
 	}
 }
 
-// requirePorts notes in a which ports a task of j needs to take over the clients of an instance with that template hash and open ports.
-func requirePorts(x *index.Index, j *record.Job, a *record.Assignment, hash, listens string) {
-	before := cmp.Or(j.SpecOf(hash), &j.Spec)
-	a.KeepDomainPort(before, listens)
-	a.RequireDomains(j, before, listens)
-	a.RequireAuth(x.AuthPorts(j), listens)
-	a.RequiredPorts = servedPorts(before, listens)
+// requirePorts records in the assignment the ports that its task must open to take over the clients of an old instance. The old
+// instance is described by its template hash and its open ports.
+func requirePorts(x *index.Index, j *record.Job, a *record.Assignment, oldHash, openPorts string) {
+	oldSpec := cmp.Or(j.SpecOf(oldHash), &j.Spec)
+	a.KeepDomainPort(oldSpec, openPorts)
+	a.RequireDomains(j, oldSpec, openPorts)
+	a.RequireAuth(x.AuthPorts(j), openPorts)
+	a.RequiredPorts = servedPorts(oldSpec, openPorts)
 }
 
-// deferPorts follows [requirePorts] if the old instance cannot wait for the ports. They then count only in the update of a service.
-func deferPorts(x *index.Index, j *record.Job, a *record.Assignment, hash, listens string) {
-	updates := hash != j.Hash && !j.Lifecycle().Batch
+// deferPorts relaxes the requirements set by [requirePorts] when the old instance cannot keep running until the new ports are open. The
+// ports then matter only while a service is being updated.
+func deferPorts(x *index.Index, j *record.Job, a *record.Assignment, oldHash, openPorts string) {
+	isServiceUpdate := oldHash != j.Hash && !j.Lifecycle().Batch
 	hasSidecars := len(x.Sidecars[j.Spec.Name]) > 0
-	open := record.ParsePorts(listens)
+	open := record.ParsePorts(openPorts)
 	a.DeferPorts(&j.Spec, func(target int) bool {
 		// A new port may be that of a sidecar, which a deploy updates only after this job.
-		return updates && (!hasSidecars || slices.Contains(open, target))
+		return isServiceUpdate && (!hasSidecars || slices.Contains(open, target))
 	})
 }
 
@@ -83,10 +87,10 @@ func servingInstance(a *record.Assignment) (hash, listens string, ok bool) {
 	return a.Hash, a.Listens, a.State == api.Running && a.Replaces == ""
 }
 
-// servedPorts returns the published TCP ports of spec that lead to one of the open ports, separated by spaces.
-func servedPorts(spec *api.Job, listens string) string {
+// servedPorts returns the job's published TCP ports whose target is one of the open ports, as a space-separated list.
+func servedPorts(spec *api.Job, openPorts string) string {
 	var out []string
-	open := record.ParsePorts(listens)
+	open := record.ParsePorts(openPorts)
 	for _, p := range spec.Ports {
 		if record.IsTCP(p) && slices.Contains(open, record.TargetOf(p)) {
 			out = append(out, strconv.Itoa(p.Published))

@@ -12,52 +12,53 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// keepsImageVolumes reports whether the volumes that a task of spec gets for the VOLUME paths of its image outlive its container.
+// keepsImageVolumes reports whether the anonymous volumes for the image's VOLUME paths outlive the task's container.
 func keepsImageVolumes(spec *api.Job) bool {
 	return !record.LifecycleOf(spec).Batch || world.IsStep(spec) && spec.Labels[api.LabelPreStartImage] != ""
 }
 
-// mountAnonymous adds the anonymous volumes of the task that s starts to run, its specification for the driver.
-func (t *Tasks) mountAnonymous(s action.Start, run *runtime.Spec, now time.Time) {
-	j := t.versionToStart(s)
-	if j == nil || !t.mayHaveAnonymous(j, s.Key) {
+// mountAnonymous adds a starting task's anonymous volumes to the specification for the driver. It also prevents the reuse of an old
+// container that mounts different volumes.
+func (t *Tasks) mountAnonymous(start action.Start, spec *runtime.Spec, now time.Time) {
+	j := t.versionToStart(start)
+	if j == nil || !t.mayHaveAnonymous(j, start.Key) {
 		return
 	}
 
 	w := t.view(now)
-	run.Anonymous = policy.Anonymous(w).Mounts(j, s.Key)
-	run.Inherited = policy.Anonymous(w).InheritedVolumes(&j.Spec, s.Key)
+	spec.Anonymous = policy.Anonymous(w).Mounts(j, start.Key)
+	spec.Inherited = policy.Anonymous(w).InheritedVolumes(&j.Spec, start.Key)
 
 	byName := j.Spec
-	byName.Volumes = policy.MountsByName(&j.Spec, run.Anonymous)
-	run.Access = byName.Access().For(s.Key.Slot)
+	byName.Volumes = policy.MountsByName(&j.Spec, spec.Anonymous)
+	spec.Access = byName.Access().For(start.Key.Slot)
 
 	// A reused container keeps its mounts, so it would start on outdated data.
-	if old := t.machine.listedContainer(run.Again); old != nil && hasOutdatedMounts(old, run) {
-		run.Again = ""
+	if old := t.machine.listedContainer(spec.Again); old != nil && hasOutdatedMounts(old, spec) {
+		spec.Again = ""
 	}
 }
 
-// mayHaveAnonymous reports whether the table has anything to say about anonymous volumes of slot k of j. It spares most starts a view of
-// the cluster.
+// mayHaveAnonymous reports whether the table may hold information about the slot's anonymous volumes. This cheap check lets most starts
+// skip building a view of the cluster.
 func (t *Tasks) mayHaveAnonymous(j *record.Job, k record.SlotKey) bool {
 	return len(j.Spec.Scratch) > 0 || world.SharesAnonymous(&j.Spec) || t.index.Anonymous[k.Pin()].Exists()
 }
 
-// hasOutdatedMounts reports whether the exited container old has other anonymous volumes than run names: its data have been on another
-// node since, or the task whose volumes it shares has changed.
-func hasOutdatedMounts(old *runtime.Container, run *runtime.Spec) bool {
-	for _, has := range old.Anonymous {
-		if name := run.Inherited[has.Path]; !has.Shared && name != "" && name != has.Volume {
+// hasOutdatedMounts reports whether an exited container mounts different anonymous volumes than the new spec requires. This happens if
+// the data has since been on another node, or if the task whose volumes it shares has changed.
+func hasOutdatedMounts(old *runtime.Container, spec *runtime.Spec) bool {
+	for _, mount := range old.Anonymous {
+		if name := spec.Inherited[mount.Path]; !mount.Shared && name != "" && name != mount.Volume {
 			return true
 		}
 	}
 
-	isMissing := func(from, in []runtime.AnonymousMount) bool {
-		return slices.ContainsFunc(from, func(m runtime.AnonymousMount) bool {
+	anySharedMissing := func(mounts, others []runtime.AnonymousMount) bool {
+		return slices.ContainsFunc(mounts, func(m runtime.AnonymousMount) bool {
 			same := func(other runtime.AnonymousMount) bool { return other.Path == m.Path && other.Volume == m.Volume }
-			return m.Shared && !slices.ContainsFunc(in, same)
+			return m.Shared && !slices.ContainsFunc(others, same)
 		})
 	}
-	return isMissing(run.Anonymous, old.Anonymous) || isMissing(old.Anonymous, run.Anonymous)
+	return anySharedMissing(spec.Anonymous, old.Anonymous) || anySharedMissing(old.Anonymous, spec.Anonymous)
 }

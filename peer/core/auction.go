@@ -22,51 +22,54 @@ import (
 // maxAuctions is how many auctions one node may hold at a time.
 const maxAuctions = 16
 
-// BeginAuction begins the auction a, and returns its lot: the slots, the call for bids, and the nodes to ask. The caller holds the
-// auction, and has to call [Auctioneer.EndAuction]. It returns false if the job is changing at the moment or too many auctions are under
-// way; the next tick asks for the auction again.
-func (au *Auctioneer) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool) {
-	j := au.index.Jobs[a.Job]
-	job, ok := au.cfg.Cluster.Get(record.JobKey(a.Job))
-	if len(au.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
+// BeginAuction marks a job as being auctioned, and returns the lot: the slots, the call for bids and the nodes to ask. The caller runs
+// the auction and must then call [Auctioneer.EndAuction]. It returns false if the job is being changed or too many auctions are
+// running, in which case the next tick requests the auction again.
+func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (bidding.Lot, bool) {
+	j := au.index.Jobs[auction.Job]
+	jobRecord, ok := au.cfg.Cluster.Get(record.JobKey(auction.Job))
+	if len(au.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(jobRecord.Stamp) != 0 {
 		return bidding.Lot{}, false
 	}
 	if j.HasCanaries() {
-		j = j.ForSlot(a.Slots[0]) // all slots of an auction want the same version
+		j = j.ForSlot(auction.Slots[0]) // all slots of an auction want the same version
 	}
 
 	w := au.view(now)
-	lot := au.emptyLot(w, j, a)
-	lot.JobRecord = record.Marshal(job)
-	holders := w.PreferredNodesOf(j, a.Slots)
-	for _, i := range a.Slots {
-		why := reason.FromText(a.Reason)
-		if !a.Move {
+	lot := au.emptyLot(w, j, auction)
+	lot.JobRecord = record.Marshal(jobRecord)
+	holders := w.PreferredNodesOf(j, auction.Slots)
+	for _, i := range auction.Slots {
+		why := reason.FromText(auction.Reason)
+		if !auction.Move {
 			why = w.WhyUnserved(j, au.index.Slot(j.Slot(i)))
-		} else if a.To != "" {
-			why = reason.Stored(a.Reason, reason.KindRebalanced)
-		} else if a.Spare {
-			why = reason.Stored(a.Reason, reason.KindSpare)
+		} else if auction.To != "" {
+			why = reason.Stored(auction.Reason, reason.KindRebalanced)
+		} else if auction.Spare {
+			why = reason.Stored(auction.Reason, reason.KindSpare)
 		}
 		lot.Slots = append(lot.Slots, au.lotSlot(w, j, i, holders, why))
 	}
 
-	index.Own(au.index.Owned, &au.auctions)[a.Job] = true
+	index.Own(au.index.Owned, &au.auctions)[auction.Job] = true
 	return lot, true
 }
 
-// emptyLot returns the lot for an auction of slots of j, without the slots: it says which nodes to ask, and what to ask them. The table
-// need not have j.
-func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding.Lot {
+// emptyLot builds the part of an auction's lot that all slots share: the call for bids and the nodes to ask. The caller adds the slots.
+// The job does not have to be in the table.
+func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, auction action.Auction) bidding.Lot {
 	call := bidding.Call{
-		Wire: wire.MaxVersion, Auction: au.cfg.NewID(), Job: j.Spec, Incarnation: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
-		Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Size: capacity.Sizes(w).SizeInCall(j, a.Slots),
+		Wire: wire.MaxVersion, Auction: au.cfg.NewID(), Job: j.Spec, Incarnation: auction.Incarnation,
+		TemplateHash: j.Hash, Slots: auction.Slots,
+		Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Size: capacity.Sizes(w).SizeInCall(j, auction.Slots),
 	}
 
-	call.Job.Ports = j.Spec.HostPorts() // the others take nothing of a node
+	call.Job.Ports = j.Spec.HostPorts() // other ports reserve nothing on a node
+
+	// Count the job's other live tasks by node and by zone, so that bids can favor an even spread.
 	for i := range w.Wanted(j) {
 		s := au.index.Slot(j.Slot(i))
-		if s == nil || !s.State.Live() || slices.Contains(a.Slots, i) {
+		if s == nil || !s.State.Live() || slices.Contains(auction.Slots, i) {
 			continue
 		}
 		if n := w.Nodes[s.Owner()]; n != nil && n.Alive {
@@ -77,7 +80,7 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 
 	for _, n := range w.Nodes {
 		if n.Alive {
-			call.Zones[n.ZoneOf(j)] += 0 // so that all zones are there
+			call.Zones[n.ZoneOf(j)] += 0 // include zones without tasks
 		}
 	}
 	if j.Spec.SpreadOver == "" {
@@ -85,36 +88,42 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 	}
 
 	all := candidates(w.Nodes, j.Format)
-	if a.Spare || w.Bug == planted.SkipsSilentBidders { // in any other auction, a silent node may be the one that has the data
+
+	// Skip unresponsive nodes only when placing a spare instance. In other auctions, such a node may be the one that has the data. Only
+	// the simulator sets the planted bug.
+	if auction.Spare || w.Bug == planted.SkipsSilentBidders {
 		all = slices.DeleteFunc(all, func(n bidding.Candidate) bool { return w.Node(n.ID).IsSilent() })
 	}
 
 	preemption := capacity.Preemption(w)
-	call.MayPreempt = a.To == "" && !a.Spare && slices.ContainsFunc(a.Slots, func(i int) bool { return preemption.MayPreempt(j, j.Slot(i)) })
+	call.MayPreempt = auction.To == "" && !auction.Spare &&
+		slices.ContainsFunc(auction.Slots, func(i int) bool { return preemption.MayPreempt(j, j.Slot(i)) })
 	if call.MayPreempt {
 		notePreemptible(all, preemption.Victims(&j.Spec))
 	}
 
-	holders := w.PreferredNodesOf(j, a.Slots)
-	able, lacking := w.OnlyHolders(j, a.Slots, holders, all)
+	holders := w.PreferredNodesOf(j, auction.Slots)
+	eligible, lacking := w.OnlyHolders(j, auction.Slots, holders, all)
 	var ask, more []bidding.Candidate
 	var notAsked []api.NotAsked
 	if len(holders) == 0 {
-		w.AnnotateCandidates(j, a.Slots, able)
-		onlyChosen(w, a, able)
-		ask, notAsked, more = bidding.Shortlist(call, able, au.cfg.Random)
+		w.AnnotateCandidates(j, auction.Slots, eligible)
+		onlyChosen(w, auction, eligible)
+		ask, notAsked, more = bidding.Shortlist(call, eligible, au.cfg.Random)
 	}
 
-	for some := range slices.Chunk(able, bidding.ShortlistBest) { // all are asked, since no other node can take what one has
+	// If the slots are tied to specific nodes, ask all of these nodes, since none can stand in for another. The batches are small
+	// enough that Shortlist keeps every eligible node.
+	for batch := range slices.Chunk(eligible, bidding.ShortlistBest) {
 		if len(holders) > 0 {
-			asked, skipped, _ := bidding.Shortlist(call, some, au.cfg.Random)
+			asked, skipped, _ := bidding.Shortlist(call, batch, au.cfg.Random)
 			ask, notAsked = append(ask, asked...), append(notAsked, skipped...)
 		}
 	}
 
 	lot := bidding.Lot{
 		ID: call.Auction, Call: call, Candidates: ask, NotAsked: append(notAsked, lacking...), More: more, Known: len(all),
-		Reason: a.Reason, Auctioneer: au.cfg.ID, AuctioneerName: au.cfg.Name, Boot: au.cfg.Boot, StopFirst: j.Spec.StopFirst(),
+		Reason: auction.Reason, Auctioneer: au.cfg.ID, AuctioneerName: au.cfg.Name, Boot: au.cfg.Boot, StopFirst: j.Spec.StopFirst(),
 		Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
 		Seed:   world.Rendezvous(call.Auction, au.cfg.ID),
 	}
@@ -124,13 +133,13 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, a action.Auction) 
 	return lot
 }
 
-// lotSlot returns what an auction says about slot i of j: the epoch to award, the slot's record and pin, and its failures. Holders are
-// the nodes that data tie the auction's slots to.
-func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeID, why *reason.Reason) bidding.LotSlot {
-	k := j.Slot(i)
+// lotSlot describes one slot for an auction: the epoch to award, the excluded nodes, the recent failures, and the slot's record and
+// pin. The holders are the nodes that have data for the auction's slots.
+func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, slot int, holders []api.NodeID, why *reason.Reason) bidding.LotSlot {
+	k := j.Slot(slot)
 	a := au.index.Slot(k)
 	s := bidding.LotSlot{
-		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, au.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
+		Slot: slot, Epoch: max(w.MemoryOf(k).Unanswered+1, au.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
 		Reason: why.String(), ReasonCode: string(why.Kind()),
 		MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(j, k),
 	}
@@ -141,6 +150,8 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 	if a == nil {
 		return s
 	}
+
+	// Carry over the failure count, unless the task has since run stably.
 	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < record.SteadyAfter {
 		s.Failures = a.Failures
 	}
@@ -151,15 +162,15 @@ func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, i int, holders []ap
 	return s
 }
 
-// dryLot returns the lot of a dry auction, which awards nothing. It asks the nodes that pass the filter may whether they would take a
-// slot of j, regardless of where the data is. It returns false if no node passes.
+// dryLot builds the lot for a dry auction, which awards nothing. It asks the nodes that pass the filter whether they would take the
+// slot, regardless of where its data is. It returns false if no node passes.
 func (au *Auctioneer) dryLot(
-	j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool,
-) (lot bidding.Lot, some bool) {
+	j *record.Job, slot int, reason string, now time.Time, filter func(*world.Node) bool,
+) (lot bidding.Lot, ok bool) {
 	j = j.ForSlot(slot)
 	w, nodes := au.view(now), map[api.NodeID]*world.Node{}
 	for id, n := range w.Nodes {
-		if may(n) {
+		if filter(n) {
 			nodes[id] = n
 		}
 	}
@@ -168,15 +179,17 @@ func (au *Auctioneer) dryLot(
 		return lot, false
 	}
 
+	// Hide everything that could tie the slot to a node.
 	w.Nodes = nodes
 	w.Sidecars = nil
 	w.Pins = nil
 	w.Anonymous = nil
 	w.Volumes = nil
-	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
+	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // treat all slots as unassigned
 	lot = au.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
 	if record.IsExclusive(j.Spec) || j.Lifecycle().AtMostOnce {
-		lot.Call.Incarnation-- // bidders refuse a slot of such a job that a node has had, so ask for one that none has
+		// Bidders refuse such a job's slot once it has been assigned, so ask about a different incarnation.
+		lot.Call.Incarnation--
 	}
 
 	lot.Dry = true
@@ -184,7 +197,7 @@ func (au *Auctioneer) dryLot(
 	return lot, true
 }
 
-// candidates returns all nodes that have not left as candidates for an auction, sorted by id. Those that cannot read a job record of that
+// candidates returns the nodes that have not left the cluster as auction candidates, sorted by ID. Nodes that cannot read the given job
 // format are marked as too old.
 func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidate {
 	out := make([]bidding.Candidate, 0, len(nodes))
@@ -207,18 +220,18 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 	return out
 }
 
-// AwardToSend returns an award as it is to be sent to the node to now, or a refusal if its job has gone from the table since the auction
-// began. The award carries the job's record, and must not bring a removed job back.
-func (au *Auctioneer) AwardToSend(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
-	job, err := record.Unmarshal(aw.Job)
+// AwardToSend finalizes an award just before it is sent, noting whether this node has synced with the recipient. It returns a refusal
+// if the job was removed during the auction, because the job record in the award could otherwise bring the job back.
+func (au *Auctioneer) AwardToSend(recipient api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
+	job, err := record.Unmarshal(award.Job)
 	if err != nil {
-		return aw, malformed(err)
+		return award, malformed(err)
 	}
 	if cur, ok := au.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
-		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed during the auction"}
+		return award, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed during the auction"}
 	}
-	aw.Unsynced = to != au.cfg.ID && !au.cfg.Cluster.Synced(to)
-	return aw, nil
+	award.Unsynced = recipient != au.cfg.ID && !au.cfg.Cluster.Synced(recipient)
+	return award, nil
 }
 
 // AnswerRecords returns the records in a node's answer to an award. They have to be merged into the table before [Auctioneer.Outcomes] is
@@ -236,7 +249,8 @@ func AnswerRecords(ans bidding.Answer) []gossip.Record {
 	return recs
 }
 
-// answerRecord returns the record of a slot in an answer to an award, raw and decoded. The assignment is nil if there is no valid one.
+// answerRecord returns the slot record in a response to an award, both raw and decoded. The assignment is nil if the record is missing
+// or invalid.
 func answerRecord(s bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
 	r, err := record.Unmarshal(s.Record)
 	if err != nil {
@@ -252,20 +266,20 @@ func answerRecord(s bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
 	return r, a
 }
 
-// Outcomes returns for each slot of an award whether the node from has accepted it and whether it is still unserved, going by that node's
-// answer.
-func (au *Auctioneer) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, now time.Time) []bidding.Outcome {
+// Outcomes interprets a node's response to an award. For each slot, it reports whether the node accepted it, and whether the slot still
+// needs a task.
+func (au *Auctioneer) Outcomes(bidder api.NodeID, award bidding.Award, answer bidding.Answer, now time.Time) []bidding.Outcome {
 	bySlot := map[int]bidding.AnswerSlot{}
-	for _, s := range ans.Slots {
+	for _, s := range answer.Slots {
 		bySlot[s.Slot] = s
 	}
 
 	nodes := au.peers.nodes(now)
-	job, once := au.awardsOnce(aw)
-	out := make([]bidding.Outcome, 0, len(aw.Slots))
-	for _, s := range aw.Slots {
+	job, once := au.awardsOnce(award)
+	out := make([]bidding.Outcome, 0, len(award.Slots))
+	for _, s := range award.Slots {
 		if once {
-			out = append(out, au.outcomeOnce(from, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
+			out = append(out, au.outcomeOnce(bidder, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
 			continue
 		}
 
@@ -273,8 +287,12 @@ func (au *Auctioneer) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.An
 		if _, a := answerRecord(bySlot[s.Slot]); a != nil {
 			n, j := nodes[a.Owner()], au.index.Jobs[a.Key.Job]
 			o.Epoch = a.Epoch()
-			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from // even if it has failed by now: the plan waits before the next attempt
-			frozen := j != nil && j.Spec.Frozen()                  // then the owner may only be out of reach, and still run the task
+
+			// A task that has already failed still counts as accepted, so that the scheduler backs off before the next attempt.
+			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == bidder
+
+			// For a job that freezes during partitions, an unreachable owner is assumed to be still running the task.
+			frozen := j != nil && j.Spec.Frozen()
 			serves := n != nil && (n.Up() || frozen && n.IsMember())
 			o.Unserved = a.State != api.Complete && !(a.State.Live() && serves)
 		}

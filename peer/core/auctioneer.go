@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Auctioneer is this node as the coordinator of jobs. It runs the scheduler, makes the lots of auctions, and owns what they have shown:
-// which slots wait, why, and when to try again.
+// Auctioneer is the part of a node that coordinates jobs. It runs the scheduler, prepares auctions, and remembers their results: which
+// slots are waiting, why, and when to retry them.
 type Auctioneer struct {
 	*basis
 	table *Table
@@ -21,14 +21,15 @@ type Auctioneer struct {
 	view  viewFunc
 
 	memory    map[record.SlotKey]*world.Memory // what auctions have shown about each slot; shared with Worlds until it is written
-	auctions  map[string]bool                  // jobs with an auction of this node under way; shared like memory
+	auctions  map[string]bool                  // jobs with an auction of this node in progress; shared like memory
 	waiting   waiting                          // the tasks that wait for a node
 	empty     emptyNodes                       // the nodes that have no tasks
 	steady    plan.Steady                      // the jobs that a tick need not examine
 	rankCache world.RankCache                  // the order in which nodes coordinate each job
 }
 
-// plan notes which slots are vacant, and returns the actions of the scheduler. It examines only the jobs that are not steady.
+// plan updates the vacant slots and the queue of waiting tasks, runs the scheduler, and returns its actions in queue order. Jobs that
+// are known to need no scheduling are skipped.
 func (au *Auctioneer) plan(w *world.World) []action.Action {
 	au.rankCache.Begin(w.Nodes)
 	w.RankCache = &au.rankCache
@@ -37,7 +38,7 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	defer func() { w.Jobs = all }()
 	w.Jobs = au.steady.Unsteady(w)
 
-	// Each of these steps may copy the memory on write, so w has to get it anew.
+	// The memory map is copy-on-write, so the world's reference must be refreshed after each step.
 	for k, v := range plan.Observe(w, au.cfg.Random) {
 		au.memoryOf(k).Vacancy = v
 	}
@@ -53,7 +54,8 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	return actions
 }
 
-// memoryOf returns what auctions have shown about a slot, to be changed. It makes a copy first if a snapshot shares the value.
+// memoryOf returns a writable version of the scheduler's state for a slot, creating it if necessary. The state is copied first if a
+// snapshot may share it. The slot's job is examined again at the next tick.
 func (au *Auctioneer) memoryOf(k record.SlotKey) *world.Memory {
 	au.steady.Forget(k.Job)
 	all := index.Own(au.index.Owned, &au.memory)
@@ -74,7 +76,7 @@ func (au *Auctioneer) memoryOf(k record.SlotKey) *world.Memory {
 	return all[k]
 }
 
-// endPauses lets slot k be auctioned again at once.
+// endPauses clears the slot's backoff, so that it can be auctioned again immediately.
 func (au *Auctioneer) endPauses(k record.SlotKey) {
 	if au.memory[k] == nil {
 		return
@@ -87,14 +89,15 @@ func (au *Auctioneer) endPauses(k record.SlotKey) {
 	}
 }
 
-// examineAgain has the next tick examine the job of e, if e is the record of a slot.
+// examineAgain makes the next tick examine a job after one of its slot records has changed. Other kinds of entry are ignored.
 func (au *Auctioneer) examineAgain(e Entry) {
 	if e.Slot != nil {
 		au.steady.Forget(e.Slot.Key.Job)
 	}
 }
 
-// noteJobChange ends the pauses of a job's slots if a node may take them now, although none took them before.
+// noteJobChange clears the backoff of a job's slots when its version, template or placement changes. Nodes that refused the old version
+// may accept the new one.
 func (au *Auctioneer) noteJobChange(old, next *record.Job) {
 	if next.Version() == old.Version() && next.Hash == old.Hash && next.Spec.SamePlacement(old.Spec) {
 		return
@@ -105,7 +108,7 @@ func (au *Auctioneer) noteJobChange(old, next *record.Job) {
 	}
 }
 
-// forgetMemory drops the memory of the slots that are gone.
+// forgetMemory drops the scheduler's state for the slots that match the predicate.
 func (au *Auctioneer) forgetMemory(gone func(record.SlotKey) bool) {
 	for k := range au.memory {
 		if gone(k) {
@@ -117,7 +120,7 @@ func (au *Auctioneer) forgetMemory(gone func(record.SlotKey) bool) {
 // waitingJobs returns the sorted names of the jobs that had unserved slots at the last tick.
 func (au *Auctioneer) waitingJobs() []string { return au.waiting.jobs }
 
-// wasUncontested reports whether, at the last tick, the named job competed with no other waiter for this node's capacity.
+// wasUncontested reports whether, at the last tick, no other waiting job competed with the named job for this node's capacity.
 func (au *Auctioneer) wasUncontested(job string) bool {
 	return au.waiting.queue != nil && au.waiting.queue.IsUncontested(job, au.cfg.ID)
 }

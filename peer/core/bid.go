@@ -27,8 +27,8 @@ const (
 	codeCordoned  = "cordoned"
 )
 
-// Bidder is this node in the auctions of any coordinator: it answers calls for bids, and accepts or refuses awards. It owns the memory of
-// recent calls and awards, by which it recognizes late awards and rival auctioneers.
+// Bidder is the part of a node that takes part in auctions: it bids, and accepts or refuses awards. It remembers recent calls and
+// awards in order to detect delayed awards and competing auctioneers.
 type Bidder struct {
 	*basis
 	table          *Table
@@ -41,57 +41,62 @@ type Bidder struct {
 	prefetcher     *Prefetcher
 	volumes        *volumes.Manager
 	view           viewFunc
-	waitingJobs    func() []string       // the jobs for which room may have to be kept
-	wasUncontested func(job string) bool // whether none had to be kept from a job at the last tick
+	waitingJobs    func() []string       // the jobs for which capacity may have to be withheld
+	wasUncontested func(job string) bool // whether nothing had to be withheld from the job at the last tick
 
 	awards  *bidding.LatestSeq   // the latest awards that this node has received
 	callers map[caller]time.Time // when each auctioneer last called for bids for a job that must not run twice
 }
 
-// LocalFacts is what this machine already has of the things that a job needs. The caller asks the engine before a bid.
+// LocalFacts describes the image and volumes of a job that already exist on this host. The caller queries the engine for them before
+// each bid.
 type LocalFacts struct {
 	Image   bool // the engine has the job's image
-	Volumes int  // how many of the volumes that [volumes.Manager.NewVolumes] lists the engine has
+	Volumes int  // how many of [volumes.Manager.NewVolumes] exist on the engine
 
-	Found []bidding.Found // what an earlier cluster has left of [volumes.Manager.Unrecorded], without the engine
-	Seen  policy.Seen     // for the gate
+	Found []bidding.Found // the [volumes.Manager.Unrecorded] volumes left by a previous cluster; Engine is not set
+	Seen  policy.Seen     // input for [policy.Gate]
 }
 
-// Bid returns this node's answer to a call for bids from the auctioneer from.
-func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time.Time) bidding.Bid {
+// Bid returns this node's response to an auctioneer's call for bids. It does not reserve any capacity.
+func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts, now time.Time) bidding.Bid {
 	call.Job = bd.machine.withAddresses(call.Job)
 	if bd.endsAnyFirst(call) {
 		call.Job.Update.Order = api.StopFirst
 	}
 
-	bd.noteCall(from, call, now)
+	bd.noteCall(auctioneer, call, now)
 	w := bd.view(now)
 	b := bd.stateFor(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
-	if held := bd.gateBid(w, call, here); held != nil && (b.Misfit == nil || held.Code == bidding.CodeDataFound) {
-		b.Misfit = held // a user has to hear of data that are in use, whatever else speaks against this node
+	if refusal := bd.gateBid(w, call, facts); refusal != nil && (b.Misfit == nil || refusal.Code == bidding.CodeDataFound) {
+		b.Misfit = refusal // data in use by another cluster is reported before any other mismatch
 	}
 
-	for _, f := range here.Found {
+	for _, f := range facts.Found {
 		f.Engine = cmp.Or(bd.machine.engine, string(bd.cfg.ID))
 		b.Found = append(b.Found, f)
 	}
+
+	// Only the simulator sets the planted bug.
 	if bd.faults.Bug == planted.HidesFoundVolumes {
 		b.Found = nil
 	}
 
+	// Score by measured usage only if there are measurements to go by.
 	use := bd.usage.useInScores(now)
 	knowsUse := use.Excess+use.Other > 0 || use.CPUs > 0 || capacity.Sizes(w).KnowsUse()
 	if knowsUse {
 		b.Use = use
 	}
 
-	// Computing the queue for each bid would be a third of a large repair's work. The award always checks the current queue.
+	// Withhold capacity for more urgent tasks. Skip this if the job had no competition at the last tick: computing the queue for every
+	// bid would be a third of the work of a large recovery. The award always checks the current queue.
 	if !call.Dry && len(call.Slots) > 0 && !bd.wasUncontested(call.Job.Name) {
 		b.Kept = bd.keptFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
 	}
 
-	b.HasImage = here.Image
-	b.HasVolumes = here.Volumes
+	b.HasImage = facts.Image
+	b.HasVolumes = facts.Volumes
 	b.NewVolumes = len(bd.volumes.NewVolumes(call))
 	bid := bidding.MakeBid(call, b)
 	if knowsUse && call.Size > 0 {
@@ -100,9 +105,9 @@ func (bd *Bidder) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now t
 	return bid
 }
 
-// stateFor returns the state of this node that decides its bid for slots of a job: its resources, and every reason to refuse. Hash is the
-// job's template hash.
-func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash string, slots []int) bidding.Bidder {
+// stateFor collects the node state that determines a bid for the given slots: the node's resources, its existing instances, and any
+// reasons to refuse the job.
+func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, templateHash string, slots []int) bidding.Bidder {
 	ledger, _ := bd.ledger.Committed()
 	b := bidding.Bidder{
 		ID: bd.cfg.ID, Name: bd.cfg.Name, Drivers: map[string]string{}, Zone: bd.machine.zone(),
@@ -115,12 +120,12 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 		b.Drivers[name] = bd.machine.driverFaults[name]
 	}
 
-	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
-	// can. It stops doing so when the deadline of its drain has passed.
+	// A node that has a slot's data ignores most reasons to refuse, because no other node can run the task. This exception ends when
+	// the node's drain deadline passes.
 	holdsData := !bd.phase.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(bd.index.Jobs[j.Name], slots), bd.cfg.ID)
 	b.NotAccepting = bd.whyClosed(holdsData)
 	b.MaxPerNode, b.Misfit = j.MaxPerNode, bd.misfit(j)
-	b.RecentFailures, b.Excluded = bd.failures.excluded(j.Name, hash, w.Now)
+	b.RecentFailures, b.Excluded = bd.failures.excluded(j.Name, templateHash, w.Now)
 	if holdsData {
 		b.Excluded = nil
 		b.Misfit = refuseMisplacedData(w, bd.index.Jobs[j.Name], slots)
@@ -137,12 +142,14 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 		b.Zone = bd.machine.ownLabels()[j.SpreadOver]
 	}
 
+	// If the job's tasks must not run twice, tell the auctioneer which slots are already assigned.
 	asked := map[int]bool{}
 	for _, i := range slots {
 		asked[i] = true
 		a := bd.index.Slot(record.SlotKey{Job: j.Name, Incarnation: incarnation, Slot: i})
 		switch {
 		case a == nil || !a.Accepted():
+			// No node has accepted the slot.
 		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), bd.index.Jobs[j.Name].Lifecycle().AtMostOnce:
 			b.Taken[i] = a.Epoch()
 		}
@@ -155,19 +162,24 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, hash st
 			b.OldInstances[l.Slot] = l.Epoch
 		}
 	}
+
+	// Only tests and the simulator inject faults.
 	if bd.faults.Bidder != nil {
 		bd.faults.Bidder(&b)
 	}
 	return b
 }
 
-// refusalWithData returns why this node would not bid for a slot of j even if it had the data, or nil.
+// refusalWithData returns why this node would refuse a slot even if it had the slot's data. It returns nil if the node could run the
+// task, if necessary by preemption.
 func (bd *Bidder) refusalWithData(j *record.Job, slot int, now time.Time) *api.Refusal {
 	j = j.ForSlot(slot)
 	call := bidding.Call{Wire: wire.MaxVersion, Job: bd.machine.withAddresses(j.Spec), Incarnation: j.Incarnation(), Slots: []int{slot}}
 
 	b := bd.stateFor(bd.view(now), call.Job, call.Incarnation, j.Hash, call.Slots)
-	b.NotAccepting = bd.whyClosed(true) // these three do not hold for a node with the data
+
+	// A node with the data ignores drains and cordons, recent failures, and the per-node limit.
+	b.NotAccepting = bd.whyClosed(true)
 	b.Excluded = nil
 	b.MaxPerNode = 0
 
@@ -179,8 +191,8 @@ func (bd *Bidder) refusalWithData(j *record.Job, slot int, now time.Time) *api.R
 	return bid.Refusal
 }
 
-// refuseMisplacedData returns the refusal of slots of the new job j if this node has their data and does not meet its
-// constraints, or nil.
+// refuseMisplacedData returns a refusal if this node has the data for a slot of a new job, but fails the job's placement constraints.
+// Otherwise it returns nil.
 func refuseMisplacedData(w *world.World, j *record.Job, slots []int) *api.Refusal {
 	for _, i := range slots {
 		k := j.Slot(i)
@@ -212,7 +224,7 @@ func (bd *Bidder) whyClosed(holdsData bool) *api.Refusal {
 	return nil
 }
 
-// misfit returns the refusal of a job whose placement constraints this node does not meet, or nil.
+// misfit returns a refusal if this node fails the job's placement constraints, and nil otherwise.
 func (bd *Bidder) misfit(j api.Job) *api.Refusal {
 	if j.Anywhere() {
 		return nil
@@ -224,15 +236,16 @@ func (bd *Bidder) misfit(j api.Job) *api.Refusal {
 	return nil
 }
 
-// ingressTaken returns the refusal of a job that wants a host port which another job publishes as an ingress port on every node, or nil.
+// ingressTaken returns a refusal if the job needs a host port that is occupied on every node, either for serving domains or as another
+// job's ingress port. Otherwise it returns nil.
 func (bd *Bidder) ingressTaken(spec api.Job) *api.Refusal {
-	own := spec.HostPorts()
-	if len(own) == 0 {
+	hostPorts := spec.HostPorts()
+	if len(hostPorts) == 0 {
 		return nil
 	}
 
 	ingress := record.IngressOwners(bd.index.SortedJobs())
-	for _, p := range own {
+	for _, p := range hostPorts {
 		if j := bd.index.DomainPortOwner(p.Published); j != nil && p.Protocol != "udp" && !bd.cfg.NoDomains {
 			return &api.Refusal{
 				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
@@ -255,7 +268,7 @@ func (bd *Bidder) ingressTaken(spec api.Job) *api.Refusal {
 // codeDiskFull is the code of the refusal of a node whose disk is full.
 const codeDiskFull = "disk_full"
 
-// refuseIfFull returns the refusal of all tasks if the disk is full, or nil.
+// refuseIfFull returns a temporary refusal if this node's disk is full, and nil otherwise.
 func (bd *Bidder) refuseIfFull() *api.Refusal {
 	if !bd.machine.DiskFull() {
 		return nil
@@ -266,8 +279,7 @@ func (bd *Bidder) refuseIfFull() *api.Refusal {
 	}
 }
 
-// endsAnyFirst reports whether this node has a container in one of the slots of a call for bids that has to stop before the next attempt
-// starts here.
+// endsAnyFirst reports whether any slot in the call has a container on this node that must stop before its replacement can start here.
 func (bd *Bidder) endsAnyFirst(call bidding.Call) bool {
 	return slices.ContainsFunc(bd.machine.listing.Containers, func(container action.Container) bool {
 		ofJob := container.Labels.Job == call.Job.Name && container.Labels.Incarnation == call.Incarnation
@@ -276,7 +288,7 @@ func (bd *Bidder) endsAnyFirst(call bidding.Call) bool {
 	})
 }
 
-// endsFirst reports whether a container of j must stop before the next attempt starts on the same node. It must if the new container
+// endsFirst reports whether a container must stop before its replacement starts on the same node. This is required if the replacement
 // inherits its anonymous volumes, or would listen on the same ports in a shared network namespace.
 func endsFirst(j api.Job, container *action.Container) bool {
 	return len(container.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")

@@ -9,30 +9,31 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node compares its clock with those of a few others. What it does because a date has come cannot be undone: it begins a scheduled run,
-// drops the pins of a removed job, or deletes old logs. So it does that only if the comparison allows it.
+// Some actions are triggered by the date and cannot be undone: starting a scheduled run, dropping the pins of a removed job, and
+// deleting old logs. A node therefore compares its clock with a few other nodes, and takes these actions only if the result allows it.
 
-// clocksEvery is the pause between two comparisons of clocks, while this node's clock is right.
+// clocksEvery is the interval between clock comparisons while this node's clock is correct.
 const clocksEvery = time.Minute
 
-// clocksValid is how long a comparison of clocks counts.
+// clocksValid is how long a clock comparison stays valid.
 const clocksValid = 3 * clocksEvery
 
-// clocksPatience is how long a node waits for other nodes to tell their time, before it goes on with an unconfirmed clock.
+// clocksPatience is how long a node waits for other nodes to report their time before it continues with an unconfirmed clock.
 const clocksPatience = 30 * time.Second
 
-// Clock owns the last comparison of this node's clock with those of other nodes, and says whether its dates can be trusted.
+// Clock decides whether this node's wall clock can be trusted, based on the latest comparison with other nodes.
 type Clock struct {
 	*basis
 
 	ahead    []time.Duration // how far the clocks of the other nodes were ahead
 	at       time.Time       // when they were compared, by the wall clock
-	unsureAt time.Time       // since when this node waits for a comparison; zero if it does not
+	unsureAt time.Time       // when this node began waiting for a comparison; zero if it is not waiting
 }
 
-// SetComparison records a comparison of clocks: how far that of each other node was ahead of this node's, at the time at.
-func (c *Clock) SetComparison(ahead []time.Duration, at time.Time) {
-	c.ahead, c.at = ahead, at.Round(0)
+// SetComparison records the result and time of a clock comparison. Each offset is how far another node's clock was ahead of this
+// node's.
+func (c *Clock) SetComparison(offsets []time.Duration, comparedAt time.Time) {
+	c.ahead, c.at = offsets, comparedAt.Round(0)
 }
 
 // ComparisonDue reports whether this node should compare its clock with others now.
@@ -40,15 +41,15 @@ func (c *Clock) ComparisonDue(now time.Time) bool {
 	return len(c.ahead) == 0 || c.Offset() > record.ClockLimit || !c.comparedWithin(clocksEvery, now)
 }
 
-// comparedWithin reports whether the last comparison of clocks is less than d ago. It goes by the wall clock, so that a jump of that
-// clock voids the comparison.
-func (c *Clock) comparedWithin(d time.Duration, now time.Time) bool {
+// comparedWithin reports whether the last clock comparison is younger than maxAge. It uses the wall clock (Round(0) strips the
+// monotonic reading), so that a clock jump invalidates the comparison.
+func (c *Clock) comparedWithin(maxAge time.Duration, now time.Time) bool {
 	age := now.Round(0).Sub(c.at)
-	return age >= 0 && age < d
+	return age >= 0 && age < maxAge
 }
 
-// Offset returns how far this node's clock is off the median of all, its own included. If the clocks fall into two halves that differ,
-// nobody knows which half is right, and each is off from the other.
+// Offset returns the distance between this node's clock and the median of all compared clocks, including its own. With an even number
+// of clocks, it uses the more distant middle value: if two halves disagree, neither can assume that it is right.
 func (c *Clock) Offset() time.Duration {
 	all := append([]time.Duration{0}, c.ahead...)
 	slices.Sort(all)
@@ -56,9 +57,10 @@ func (c *Clock) Offset() time.Duration {
 	return max(low.Abs(), high.Abs())
 }
 
-// comparedClock returns what the last comparison says of this node's clock.
+// comparedClock classifies this node's clock based on the last comparison. The clock is right if it is close to the median, and wrong
+// if a majority disagrees with it. It is unchecked if a usable comparison is still missing, and unconfirmed if no majority can decide.
 func (c *Clock) comparedClock(nodes map[api.NodeID]*world.Node, now time.Time) world.ClockState {
-	others, differ := 0, 0
+	others, disagreeing := 0, 0
 	for id, n := range nodes {
 		if id != c.cfg.ID && n.Alive {
 			others++
@@ -67,7 +69,7 @@ func (c *Clock) comparedClock(nodes map[api.NodeID]*world.Node, now time.Time) w
 
 	for _, ahead := range c.ahead {
 		if ahead.Abs() > record.ClockLimit {
-			differ++
+			disagreeing++
 		}
 	}
 
@@ -76,17 +78,18 @@ func (c *Clock) comparedClock(nodes map[api.NodeID]*world.Node, now time.Time) w
 	case valid && c.Offset() <= record.ClockLimit:
 		return world.ClockRight
 	case others < 2:
+		// One other node cannot outvote this one.
 		return world.ClockUnconfirmed
 	case !valid || len(c.ahead) < 2:
 		return world.ClockUnchecked
-	case 2*differ > len(c.ahead)+1:
+	case 2*disagreeing > len(c.ahead)+1:
 		return world.ClockWrong
 	}
 	return world.ClockUnconfirmed
 }
 
-// state returns whether this node's clock can be trusted. It is comparedClock, except that an unchecked clock counts as unconfirmed
-// once the node has waited clocksPatience for a comparison.
+// state returns how far this node's clock can be trusted. It returns the result of comparedClock, except that an unchecked clock
+// becomes unconfirmed after the node has waited clocksPatience for a comparison.
 func (c *Clock) state(nodes map[api.NodeID]*world.Node, now time.Time) world.ClockState {
 	s := c.comparedClock(nodes, now)
 	if s == world.ClockUnchecked && !c.unsureAt.IsZero() && now.Sub(c.unsureAt) >= clocksPatience {
@@ -95,7 +98,7 @@ func (c *Clock) state(nodes map[api.NodeID]*world.Node, now time.Time) world.Clo
 	return s
 }
 
-// noteClock notes since when this node has been waiting for a comparison of clocks.
+// noteClock starts the timer for a missing clock comparison, or clears it if the node is no longer waiting for one.
 func (c *Clock) noteClock(w *world.World) {
 	if c.comparedClock(w.Nodes, w.Now) != world.ClockUnchecked {
 		c.unsureAt = time.Time{}

@@ -14,26 +14,27 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A clone of a machine, or a restored backup, has the key of a node and old data. Of two live agents with one key, the one at the address
-// in the node's member record is the original. The other one is a clone: it stops its containers, has no connections, and stays so over
-// restarts until a user decides.
+// A cloned host or a restored backup has a node's key, but outdated data. If two live agents share a key, the agent at the address in
+// the node's member record is the original. The other is a clone: it stops its containers and stays disconnected, even across restarts,
+// until a user intervenes.
 //
-// An agent that starts at another address than the recorded one first checks whether the node lives on elsewhere. If it does not, the
-// node has moved, and records its new address.
+// An agent that starts at a different address than the recorded one first checks whether the node is still running elsewhere. If not,
+// the node has moved, and the agent records its new address.
 //
-// Behind NAT, a clone in another home may have the very address of the original. Then the clone is the one that began on other hardware,
-// or else the one that came second.
+// Behind NAT, a clone on another network can have the same address as the original. In that case the clone is the agent that started on
+// different hardware or, failing that, the agent that started later.
 
 const (
-	// originalWait is how long an agent at a new address and on other hardware waits for the original, whose agent may be
-	// restarting. The other nodes wait a minute for that.
+	// originalWait is how long an agent with a new address and different hardware waits for the original, which may be restarting. It
+	// exceeds the minute that other nodes wait for a restart.
 	originalWait = 75 * time.Second
-	// tieWait is how long two agents that both have their own address on record wait for their tables to agree. Those of two
-	// clusters of one never do.
+	// tieWait is how long two agents that each find their own address in the member record wait for their tables to converge. The
+	// tables of two single-node clusters never converge.
 	tieWait = 10 * time.Second
 )
 
-// CloneCheck owns the verdict whether this agent is the original of its node, and keeps a clone from acting.
+// CloneCheck determines whether this agent is the original for its node or runs on a copy of the node's disk. It keeps a clone from
+// acting.
 type CloneCheck struct {
 	*basis
 	table   *Table
@@ -45,16 +46,16 @@ type CloneCheck struct {
 	clones   []members.Member // other agents that gossip knows to be clones
 }
 
-// Origin is what an agent finds out about itself before it begins to gossip, to tell whether it runs on a clone of its node's machine.
+// Origin is what an agent knows about itself before it starts gossiping. It is used to detect whether the agent runs on a cloned host.
 type Origin struct {
 	Address  string // the address of the agent's gossip
 	Dir      string // the data directory
 	Clone    bool   // an earlier boot has found that this agent is a clone
 	Original string // the address of the original, if Clone is set
-	Foreign  bool   // the node has last acted on other hardware, or may have
+	Foreign  bool   // the node last ran, or may have run, on different hardware
 }
 
-// standing is whether this agent is the original or a clone among the agents with its node's key, and how far it is with finding out.
+// standing holds the progress and result of the clone check. A twin is another agent with the same node key.
 type standing struct {
 	Origin
 	is    members.Standing
@@ -62,28 +63,30 @@ type standing struct {
 	since time.Time // when the check for an original began
 	joins bool      // a user has asked this agent to join other machines, so it yields to a twin among them
 	calls []string  // the addresses at which the original may be
-	tied  time.Time // since when a twin claims to be the original although this agent's address is recorded
+	tied  time.Time // when a conflict began that the recorded address does not settle
 
 	newHardware bool // Origin.Foreign as the agent started; a check for clones does not clear it
-	sameAddress bool // a twin answers that announces this agent's own address, and is not excluded
+	sameAddress bool // a responsive twin that acts as the node announces this agent's address
 }
 
-// SetOrigin tells the Core where the agent starts. It is called after the table was loaded. An agent at another address than the recorded
-// one begins to check whether it is a clone. Without this call, the agent is the original.
-func (c *CloneCheck) SetOrigin(o Origin) {
-	c.standing = standing{Origin: o, is: members.Original, newHardware: o.Foreign}
-	at := c.recordedAddress()
+// SetOrigin records where the agent is starting, and begins a clone check if its address differs from the one in its member record. It
+// must be called after the table is loaded. If it is never called, the agent counts as the original.
+func (c *CloneCheck) SetOrigin(origin Origin) {
+	c.standing = standing{Origin: origin, is: members.Original, newHardware: origin.Foreign}
+	recorded := c.recordedAddress()
 	switch {
-	case o.Clone:
+	case origin.Clone:
 		c.standAs(members.Clone)
-	case at != "" && at != o.Address:
+	case recorded != "" && recorded != origin.Address:
 		c.Begin(nil, c.cfg.Started)
-		c.standing.Foreign = o.Foreign
+
+		// Begin has cleared this flag.
+		c.standing.Foreign = origin.Foreign
 	}
 }
 
-// Begin keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or
-// in the cluster of one of the peers.
+// Begin starts a clone check. The agent does not act until it knows whether another agent has the same node key, either at the recorded
+// address or in the cluster of one of the given peers.
 func (c *CloneCheck) Begin(peers []string, now time.Time) {
 	s := &c.standing
 	s.since = now
@@ -92,8 +95,8 @@ func (c *CloneCheck) Begin(peers []string, now time.Time) {
 	s.tied = time.Time{}
 	s.joins = len(peers) > 0
 
-	if at := c.recordedAddress(); at != "" && at != s.Address {
-		s.calls, s.moved = append(s.calls, at), true
+	if recorded := c.recordedAddress(); recorded != "" && recorded != s.Address {
+		s.calls, s.moved = append(s.calls, recorded), true
 	}
 	c.standAs(members.Checking)
 }
@@ -112,11 +115,10 @@ func (c *CloneCheck) Standing() (is members.Standing, original string) {
 	return cmp.Or(c.standing.is, members.Original), c.standing.Original
 }
 
-// isExcluded reports whether this agent is a clone, or still checks whether it is.
+// isExcluded reports whether this agent must not act, because it is a clone or the clone check is still running.
 func (c *CloneCheck) isExcluded() bool { return c.standing.is.Excluded() }
 
-// OriginalAddresses returns the addresses at which this agent has to look for the original, while it checks whether it is a clone.
-// Otherwise it returns nil.
+// OriginalAddresses returns the addresses at which to look for the original agent. It returns nil unless a clone check is running.
 func (c *CloneCheck) OriginalAddresses() []string {
 	if c.standing.is != members.Checking {
 		return nil
@@ -124,17 +126,19 @@ func (c *CloneCheck) OriginalAddresses() []string {
 	return c.standing.calls
 }
 
-// recordedAddress returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
+// recordedAddress returns the address in this node's member record, or "". It reads the table directly, because the index may lag
+// behind.
 func (c *CloneCheck) recordedAddress() string {
 	return record.MemberAddress(c.cfg.Cluster.Get(record.MemberKey(c.cfg.ID)))
 }
 
-// JudgeTwins decides whether this agent is the original or a clone, given its twins: the other agents with its node's key. Called is what
-// [CloneCheck.OriginalAddresses] returned. The caller has tried these addresses before it listed the twins.
-func (c *CloneCheck) JudgeTwins(twins []members.Twin, called []string, now time.Time) {
+// JudgeTwins decides whether this agent is the original or a clone, given its twins: the other agents with the same node key. The
+// caller must dial the addresses from [CloneCheck.OriginalAddresses] before listing the twins, and pass them as the dialed addresses.
+func (c *CloneCheck) JudgeTwins(twins []members.Twin, dialed []string, now time.Time) {
 	s := &c.standing
-	s.Address = c.cfg.Cluster.Address() // its port may have been chosen since
+	s.Address = c.cfg.Cluster.Address() // the port may have been assigned after startup
 	if s.moved && s.is == members.Original && c.cfg.Cluster.EverSynced() && c.recordedAddress() == s.Address {
+		// The new address is recorded and synced, so the move is complete.
 		s.moved = false
 	}
 
@@ -153,60 +157,67 @@ func (c *CloneCheck) JudgeTwins(twins []members.Twin, called []string, now time.
 		}
 	}
 
-	waits := slices.ContainsFunc(twins, func(t members.Twin) bool { return t.Standing == members.Checking && c.startedAfter(t.Member) })
-	if s.is == members.Checking && !waits && slices.Equal(called, s.calls) && c.checked(now) {
+	// If several agents are checking, the one that started first decides first.
+	olderTwinChecking := slices.ContainsFunc(twins, func(t members.Twin) bool {
+		return t.Standing == members.Checking && c.startedAfter(t.Member)
+	})
+	if s.is == members.Checking && !olderTwinChecking && slices.Equal(dialed, s.calls) && c.checked(now) {
 		c.standAs(members.Original)
 	}
 }
 
-// checked reports whether this agent has searched for an original long enough to conclude that it is no clone.
+// checked reports whether this agent has searched for an original long enough to conclude that it is not a clone.
 func (c *CloneCheck) checked(now time.Time) bool {
 	waited := now.Sub(c.standing.since)
 	if c.standing.Foreign && waited < originalWait {
 		return false
 	}
 
-	// The original may have moved too, and the others know where.
+	// The original may have moved as well, and other members would know where. Wait to reach one, if there are any.
 	return c.table.Alone() || len(c.peers.Alive()) > 0 || waited >= c.cfg.Settle
 }
 
-// yieldsTo reports whether this agent has to count as a clone of t, a live agent with the same key.
-func (c *CloneCheck) yieldsTo(t members.Member, now time.Time) bool {
+// yieldsTo reports whether this agent must consider itself a clone of the twin, a live agent with the same node key.
+func (c *CloneCheck) yieldsTo(twin members.Member, now time.Time) bool {
 	s := &c.standing
 	if s.is == members.Checking {
-		return !t.Standing.Excluded() || s.joins && t.Standing == members.Checking
+		// Yield to any active twin. An agent that is joining a cluster also yields to a twin that is still checking.
+		return !twin.Standing.Excluded() || s.joins && twin.Standing == members.Checking
 	}
-	if t.Standing.Excluded() {
+	if twin.Standing.Excluded() {
 		return false
 	}
-	if t.Standing == members.Unreported { // a clone of an earlier release records its own address
+	if twin.Standing == members.Unreported {
+		// The twin runs an older release, which records its own address even if it is a clone. The recorded address cannot decide.
 		return s.moved || c.recordedAddress() == ""
 	}
-	return c.losesAgainst(t, now)
+	return c.losesAgainst(twin, now)
 }
 
-// losesAgainst reports whether this agent yields to t when both claim to be the original. The address in the member
-// record decides, and failing that, the agent that does not act yet or has started later yields first.
-func (c *CloneCheck) losesAgainst(t members.Member, now time.Time) bool {
+// losesAgainst reports whether this agent is the clone when it and a twin with the same key both claim to be the original. The address
+// in the member record decides. If that is inconclusive, an agent that is not ready yet yields to one that is, and otherwise the agent
+// that started later yields.
+func (c *CloneCheck) losesAgainst(twin members.Member, now time.Time) bool {
 	s := &c.standing
-	acts := t.Tags[world.TagState] != world.StateStarting
-	yieldsFirst := acts && !c.phase.acts() || acts == c.phase.acts() && c.startedAfter(t)
-	theirs := t.GossipAddr().String()
+	twinReady := twin.Tags[world.TagState] != world.StateStarting
+	yieldsFirst := twinReady && !c.phase.acts() || twinReady == c.phase.acts() && c.startedAfter(twin)
+	twinAddress := twin.GossipAddr().String()
 	recorded := c.recordedAddress()
 
 	switch {
-	case theirs == s.Address:
+	case twinAddress == s.Address:
 		// Neither agent knows the other's hardware. The waits are tieWait apart, so that the two never both yield.
 		tied := s.tiedFor(now)
 		if s.newHardware {
 			return yieldsFirst || tied >= tieWait
 		}
 		return yieldsFirst && tied >= 2*tieWait
-	case recorded == theirs:
+	case recorded == twinAddress:
 		return true
 	case recorded == s.Address:
+		// The twin's table may name the twin's address instead. Give the tables time to converge.
 		tied := s.tiedFor(now)
-		if s.moved && acts {
+		if s.moved && twinReady {
 			return tied >= tieWait
 		}
 		return yieldsFirst && tied >= 2*tieWait
@@ -214,7 +225,7 @@ func (c *CloneCheck) losesAgainst(t members.Member, now time.Time) bool {
 	return yieldsFirst
 }
 
-// tiedFor notes that the recorded address does not decide between this agent and a twin, and returns for how long that has been so.
+// tiedFor returns how long the conflict with a twin has been undecided. The first call starts the timer.
 func (s *standing) tiedFor(now time.Time) time.Duration {
 	if s.tied.IsZero() {
 		s.tied = now
@@ -222,9 +233,9 @@ func (s *standing) tiedFor(now time.Time) time.Duration {
 	return now.Sub(s.tied)
 }
 
-// startedAfter reports whether this agent started later than t. The ids of the boots break a tie.
-func (c *CloneCheck) startedAfter(t members.Member) bool {
-	return cmp.Or(cmp.Compare(c.cfg.Started.UnixMilli(), t.Started), cmp.Compare(c.cfg.Boot, t.Boot)) > 0
+// startedAfter reports whether this agent started later than the twin. Boot IDs break a tie.
+func (c *CloneCheck) startedAfter(twin members.Member) bool {
+	return cmp.Or(cmp.Compare(c.cfg.Started.UnixMilli(), twin.Started), cmp.Compare(c.cfg.Boot, twin.Boot)) > 0
 }
 
 // whyCloneMustWait returns why this agent must not act as its node: it is a clone, or the check is still running. Otherwise it returns nil.
@@ -241,15 +252,14 @@ func (c *CloneCheck) whyCloneMustWait() *reason.Reason {
 	return nil
 }
 
-// CloneError returns the error with which a clone answers a request to join a cluster. Original is the address of the agent that has the
-// same key.
+// CloneError returns the error that a clone reports when asked to join a cluster. The argument is the address of the original agent.
 func (c *CloneCheck) CloneError(original string) error {
 	return api.Errorf(api.JoinFailed, "%s", reason.New(reason.SameKey, original)).WithHint(reason.TryOwnKey, c.standing.Dir)
 }
 
-// twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one that
-// this process has ended, does not count: gossip has just not forgotten it yet. Only [CloneCheck.JudgeTwins] can tell a live agent with
-// this node's address from an earlier run.
+// twin returns another agent with this node's key that gossip considers alive. It ignores boots that this process has ended and boots
+// at this node's own address, which gossip may simply not have expired yet. Only [CloneCheck.JudgeTwins] can distinguish a live agent
+// at the same address from a previous boot.
 func (c *CloneCheck) twin() (members.Member, bool) {
 	for _, m := range c.cfg.Cluster.Members() {
 		otherAgent := m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && !slices.Contains(c.cfg.Ended, m.Boot)
@@ -272,26 +282,27 @@ func (c *CloneCheck) whyTwinned() *reason.Reason {
 	return reason.New(reason.HasTwin, t.GossipAddr())
 }
 
-// addressToRecord returns the address for this node's member record, which currently has the address old. Recording a new address makes
-// this agent the original. So the old address stays while another agent has the same key, and after a move until the first sync.
-// Otherwise a disconnected clone would win when it reconnects.
-func (c *CloneCheck) addressToRecord(old string) string {
-	own := c.cfg.Cluster.Address()
-	if own == old {
-		return own
+// addressToRecord returns the address to store in this node's member record, given the currently recorded one. Recording a new address
+// makes this agent the original. The old address is therefore kept while another agent has the same key, and after a move until the
+// first sync. Otherwise a disconnected clone would win when it reconnects.
+func (c *CloneCheck) addressToRecord(recorded string) string {
+	current := c.cfg.Cluster.Address()
+	if current == recorded {
+		return current
 	}
 
 	t, twinned := c.twin()
 	if twinned && (t.Standing != members.Unreported || c.standing.moved) {
-		return old
+		return recorded
 	}
 	if c.standing.moved && !c.table.Alone() && !c.cfg.Cluster.EverSynced() {
-		return old
+		return recorded
 	}
-	return own
+	return current
 }
 
-// MustStop lists the containers that have to be stopped because this agent is a clone, or is on other hardware and may be one.
+// MustStop returns the containers that must be stopped because this agent is a clone, or is suspected of being one because it started
+// on different hardware.
 func (c *CloneCheck) MustStop() (out []action.Container) {
 	s := c.standing
 	suspected := s.is == members.Checking && s.Foreign
@@ -307,5 +318,5 @@ func (c *CloneCheck) MustStop() (out []action.Container) {
 	return out
 }
 
-// SetClones says which other agents gossip knows to be clones. The list must not be changed afterwards.
+// SetClones records the other agents that gossip reports as clones. The caller must not modify the list afterward.
 func (c *CloneCheck) SetClones(all []members.Member) { c.clones = all }

@@ -22,7 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// awardedSlots is for how many slots a node remembers the latest award that it has received, to refuse older ones.
+// awardedSlots is the number of slots for which a node remembers the latest award, in order to refuse older awards.
 const awardedSlots = 4096
 
 // Cluster is what a Core reads of the cluster: the node's replica of the table, and the membership that gossip reports.
@@ -32,9 +32,9 @@ type Cluster interface {
 	Dead(id string) (dead bool, why string, since time.Time) // a node may be found dead before gossip says so
 	RouteTo(id string) members.Route                         // how this node reaches that one, or last did
 	Get(key string) (gossip.Record, bool)                    // the record in the table
-	Synced(id api.NodeID) bool                               // that node and this one have compared tables since they started
-	SyncedSince(id api.NodeID, t time.Time) bool             // a sync with that node has completed that this one began at t or later
-	EverSynced() bool                                        // this node has compared tables with some node since it started
+	Synced(id api.NodeID) bool                               // whether both nodes have synced since they started
+	SyncedSince(id api.NodeID, t time.Time) bool             // whether a sync that this node began at or after the time has completed
+	EverSynced() bool                                        // whether this node has synced with any node since it started
 	Apart() []members.VersionConflict                        // nodes whose releases are too far apart to talk
 	Address() string                                         // the address of this node's gossip
 }
@@ -42,14 +42,14 @@ type Cluster interface {
 // Config is the configuration of a Core.
 type Config struct {
 	ID        api.NodeID
-	Boot      string // the id of this boot, which is one run of the agent
-	ClusterID string // the id of the cluster
+	Boot      string // the ID of this boot, which is one run of the agent
+	ClusterID string // the ID of the cluster
 	Lock      string // the path of the file that the agent of this node locks while it runs
 	Name      string
 	OS, Arch  string
 	GPUs      int // how many GPUs containers of this node can use
 	Version   string
-	Commit    string // that the program was built from; "" if it is not known
+	Commit    string // the commit that the binary was built from; "" if unknown
 	Capacity  api.Resources
 	Labels    map[string]string
 	Drivers   []string
@@ -66,16 +66,16 @@ type Config struct {
 	Ended     []string      // the boots of earlier runs that this process has ended
 	Settle    time.Duration // how long to wait for other nodes before acting alone
 	Forget    time.Duration // how long a member can be absent before removals are forgotten without it; 0 is a week
-	Leftover  time.Duration // how long another node has to be dead before its containers on this machine are ended; 0 is a minute
+	Leftover  time.Duration // how long another node has to be dead before its containers on this host are ended; 0 is a minute
 
 	Cluster Cluster
 	Random  func() float64 // in [0,1), to spread retries
-	NewID   func() string  // returns the id for an auction; never the same twice
+	NewID   func() string  // returns the ID for an auction; never the same twice
 	Log     logrus.FieldLogger
 
 	Zones record.Zones // finds the time zones of schedules
 
-	// ChecksMounts says that the caller can tell where file systems are mounted, and calls [Mounts.SetUnmounted].
+	// ChecksMounts indicates that the caller can tell where file systems are mounted, and calls [Mounts.SetUnmounted].
 	ChecksMounts bool
 
 	// These functions are called when something happens. Each may be nil.
@@ -85,16 +85,16 @@ type Config struct {
 	Retried   func(job string)         // an auction found no node for a slot of the job
 }
 
-// Core is what one node knows and decides. All state belongs to its parts. Core itself has what spans them: the tick, the snapshot, and
-// users' edits.
+// Core holds the state and decision logic of one node. The state is divided among its parts. Core itself implements only what spans
+// them: ticks, snapshots and user edits.
 //
-// A real node and the simulator call the same methods: they tell a part what has happened, and execute what it decides. The state changes
-// when a part is told something and when the node ticks (see [Core.Wake] and [Core.Tick]), never when it is only asked. The time must not
-// go back. A Core and its parts are not safe for concurrent use, and need one lock for all.
+// Real nodes and the simulator use the same methods: they report events to a part and execute its decisions. State changes only on such
+// reports and on ticks (see [Core.Wake] and [Core.Tick]), never on queries. The time passed in must not go backward. A Core and its
+// parts are not safe for concurrent use, and must be guarded by a single lock.
 type Core struct {
 	*basis
 
-	// The node itself: its table, its machine, and the work under way.
+	// The node itself: its table, its host, and the work in progress.
 	Table    *Table
 	Machine  *Machine
 	Phase    *Phase
@@ -125,7 +125,7 @@ type Core struct {
 	Volumes *volumes.Manager
 }
 
-// basis is the data that all parts read: which node this is, and the decoded table. It has no behaviour.
+// basis is the data that all parts read: which node this is, and the decoded table. It has no behavior.
 type basis struct {
 	cfg    Config
 	log    logrus.FieldLogger
@@ -150,7 +150,8 @@ func New(cfg Config) *Core {
 		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
 	}, volumeHost{c})
 
-	// A part refers only to parts that were made before it. The ways back to c are viewFunc, tableListener and volumeHost.
+	// Each part refers only to parts created before it. The only references back to the Core are viewFunc, tableListener and
+	// volumeHost.
 	c.makeNodeParts()
 	c.makeMemberParts()
 	c.makeSchedulingParts()
@@ -227,8 +228,8 @@ func NewWriter(node api.NodeID, boot string) record.Writer {
 	return record.Writer(string(node) + "." + boot)
 }
 
-// Faults breaks rules of the design, so that the simulator can show that they are needed. Each function changes what a node is about to
-// decide on, or to do. A nil function changes nothing.
+// Faults lets the simulator deliberately break design rules, to show that they are needed. Each function modifies the input or output
+// of a decision, and may be nil.
 type Faults struct {
 	World    func(*world.World)
 	Local    func(*reconcile.State)
@@ -239,16 +240,17 @@ type Faults struct {
 	Bug planted.Bug // breaks a rule that none of the functions can reach
 }
 
-// Plant makes the node misbehave as m says. Only tests and the simulator call it.
-func (c *Core) Plant(m Faults) {
-	c.faults = m
-	c.Volumes.Plant(m.Bug)
+// Plant injects faults into the node. Only tests and the simulator call it.
+func (c *Core) Plant(faults Faults) {
+	c.faults = faults
+	c.Volumes.Plant(faults.Bug)
 }
 
-// SetRandom replaces Config.Random. Only tests do that.
+// SetRandom replaces Config.Random. Only tests call it.
 func (c *Core) SetRandom(random func() float64) { c.cfg.Random = random }
 
-// World returns a snapshot of what this node knows now. One goroutine at a time can read it while the Core goes on.
+// World returns a snapshot of this node's view of the cluster. It stays valid while the Core changes, but only one goroutine at a time
+// may read it.
 func (c *Core) World(now time.Time) *world.World { return c.snapshot(c.view(now)) }
 
 // view returns what this node knows now, like World, but shares the Core's state: the result is valid only until the Core changes.
@@ -263,17 +265,17 @@ func (c *Core) view(now time.Time) *world.World {
 	return w
 }
 
-// snapshot turns the view w into an immutable snapshot, and returns it. From now on the Core copies each shared map before it writes to
-// it.
+// snapshot turns a view into an immutable snapshot and returns it. It marks all maps as shared, so that the Core copies each one before
+// its next write.
 func (c *Core) snapshot(w *world.World) *world.World {
 	clear(c.index.Owned)
-	now := *c.index
-	c.attachIndex(w, &now)
-	w.RankCache, w.Surpluses = nil, nil // what the plan has worked out
+	indexCopy := *c.index
+	c.attachIndex(w, &indexCopy)
+	w.RankCache, w.Surpluses = nil, nil // drop the scheduler's caches
 	return w
 }
 
-// attachIndex makes w read the table from x, and the memory of slots and auctions from c.
+// attachIndex points the world's table lookups at the given index, and attaches the auctioneer's current state.
 func (c *Core) attachIndex(w *world.World, x *index.Index) {
 	w.Index = x
 	w.Slots = x.Slot

@@ -1,8 +1,8 @@
 // Package core makes all decisions of a node.
 //
-// It has no lock, goroutine, clock, socket, disk or engine. Time and randomness are passed in. A real node
-// ([github.com/exitae337/orchestergo/peer.Peer]) and the simulator of scenarios/sim call the same methods of [Core]: they tell it what
-// has happened, and execute what it decides.
+// The package uses no locks, goroutines, clocks or I/O. Time and randomness are passed in. A real node
+// ([github.com/exitae337/orchestergo/peer.Peer]) and the simulator in scenarios/sim call the same methods of [Core]: they report events
+// and execute its decisions.
 //
 // # How a node decides
 //
@@ -14,15 +14,15 @@
 //   - [reconcile.Reconcile] compares this node's own slots with its containers, and says what to start, to stop and to report.
 //   - [volumes.Manager.Reconcile] says which volumes to migrate, replicate, promote or delete, and which leases to renew.
 //
-// Each returns [action.Action] values. They go by how things are, not by what happened before. So there is no code for the death of a
-// node, for an update, or for two instances of a task after a partition. In each case a slot is not as wanted, and the same auction
-// puts it right. Records that the core writes are in its index at once, and reach the table through [Table.Outbox].
+// Each returns [action.Action] values based only on the current state, not on past events. Node failures, updates, and duplicate
+// instances after a partition therefore need no separate code. In each case a slot differs from its desired state, and the same auction
+// corrects it. Records that the core writes appear in its index immediately, and reach the table through [Table.Outbox].
 //
 // # Flows
 //
-// To start a task, a node fetches its image, records where its data are, makes its volumes, opens its secrets, and runs its container.
-// Such work is a [flow.Flow]: a coroutine that asks for one [effect.Effect] after the other. A node executes the effects with its
-// drivers, the simulator with engines that it plays, and both run the same flow. [Core.Flow] returns the flow for an action.
+// To start a task, a node pulls the image, records where the data is, creates the volumes, decrypts the secrets, and runs the
+// container. Such work is a [flow.Flow]: a coroutine that requests one [effect.Effect] at a time. A real node executes the effects with
+// its drivers, and the simulator with simulated engines, but both run the same flow. [Core.Flow] returns the flow for an action.
 //
 // # The packages below
 //
@@ -38,7 +38,7 @@
 //	flow            the coroutine
 //	world           an immutable snapshot of what a node knows: the table, the nodes, the state of each slot, who coordinates a job
 //	capacity        the queue of waiting tasks, preemption, and the sizes of tasks
-//	volumes/policy  the rules for data: the gate before a start, replicas, moves, recovery
+//	volumes/policy  the rules for data: the gate before a start, copies, moves, recovery
 //	plan            the scheduler
 //	rebalance       which running tasks would be better on another node
 //	reconcile       the reconciler of this node's containers
@@ -57,8 +57,8 @@
 //
 // # The parts
 //
-// This package has the state that outlives a tick. Each part of a [Core] owns some of it, and has fields for the parts above it in this
-// list that it needs. The type of a part is in the first of its files.
+// This package holds the state that outlives a tick. Each part of a [Core] owns a share of that state, and may refer to the parts
+// listed above it. A part's type is declared in the first of its files.
 //
 //	Table          table.go, table_read.go, table_history.go, accept_ports.go
 //	Machine        machine.go
@@ -93,7 +93,8 @@
 //
 // # Terms
 //
-// A witness is a member whose view is current, so that a sync with it lets this node catch up. A twin is another agent with the same key,
-// and a boot's standing is whether it is the original or a clone. An owner releases a slot when it stops the task on request, so that the
-// slot can move. Kept room is the capacity that a node withholds for an earlier waiter.
+// A witness is a member whose view is current, so that a sync with it lets this node catch up. A twin is another agent with the same
+// key, and a boot's standing is whether it is the original or a clone. An owner releases a slot when it stops the task on request, so
+// that the slot can move. A seat is the capacity on one node that the queue sets aside for a waiting task; the node withholds it from
+// other jobs as [bidding.KeptRoom].
 package core

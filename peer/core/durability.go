@@ -8,32 +8,33 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// durableDisks is how many disks make a write safe, where there are as many members.
+// durableDisks is the number of disks that make a write durable, if the cluster has that many members.
 const durableDisks = 3
 
-// DurableDisks returns on how many nodes' disks a write has to be to count as durable: three, or all members if there are fewer. A
-// node that is alive and ready counts even if its member record has not arrived yet.
+// DurableDisks returns the number of nodes that must store a write for it to be durable: three, or all members of a smaller cluster. A
+// live, ready node counts as a member even if its member record has not arrived yet.
 func (p *Peers) DurableDisks(now time.Time) int {
-	n := 0
+	count := 0
 	for _, m := range p.index.Members {
 		if !m.Removed {
-			n++
+			count++
 		}
 	}
-	if n >= durableDisks {
+	if count >= durableDisks {
 		return durableDisks
 	}
 
-	for id, v := range p.nodes(now) {
-		if p.index.Members[id] == nil && v.Coordinates() {
-			n++
+	for id, node := range p.nodes(now) {
+		if p.index.Members[id] == nil && node.Coordinates() {
+			count++
 		}
 	}
-	return max(1, min(durableDisks, n))
+	return max(1, min(durableDisks, count))
 }
 
-// AwardDisks returns on how many nodes' disks the note of an award has to be. Of three members two suffice, so that one may be off. A later
-// awarder asks all members, so it misses a note only if all nodes that had it were removed or have lost their disks.
+// AwardDisks returns the number of nodes that must store the award of an at-most-once task before the award is sent. In a cluster of
+// three, two are enough, so that one node may be down. A node that later takes over the job syncs with all members, so it misses an
+// award only if every node that stored it was removed or lost its disk.
 func (p *Peers) AwardDisks(now time.Time) int {
 	members := 0
 	for _, m := range p.index.Members {
@@ -51,17 +52,17 @@ func (p *Peers) AwardDisks(now time.Time) int {
 // them.
 const forgetAfter = 7 * 24 * time.Hour
 
-// returnShare divides Config.Forget to give the time for which this node must itself have missed a member before it stops waiting: one
-// hour by default. After a long power cut, the members need that time to come back one by one.
+// returnShare is the divisor of Config.Forget that gives how long this node must itself observe a member's absence before giving up on
+// it. The default works out to one hour, which lets members return one by one after a long power outage.
 const returnShare = 168
 
-// TombstoneWitnesses lists the members that must have seen a tombstone before the table drops it: all that are not removed, except
-// those that no node has compared tables with for Config.Forget. Heard has the time of each member's last comparison in Unix ms,
-// as [gossip.Meta] does, so it does not matter how often this node restarts.
-func (p *Peers) TombstoneWitnesses(heard map[string]int64, now time.Time) []gossip.Member {
-	var nodes map[api.NodeID]*world.Node // made when needed: each sync asks, and mostly no member has been away
+// TombstoneWitnesses returns the members that must have seen a tombstone before the table may drop it. These are all current members,
+// except any that no node has synced with for Config.Forget. The map holds each member's last sync time in Unix milliseconds, as in
+// [gossip.Meta], so the result does not depend on how often this node restarts.
+func (p *Peers) TombstoneWitnesses(lastSync map[string]int64, now time.Time) []gossip.Member {
+	var nodes map[api.NodeID]*world.Node // built lazily: this runs at every sync, and is rarely needed
 	longAbsent := func(id api.NodeID) bool {
-		if id == p.cfg.ID || now.Sub(p.cfg.Started) <= p.cfg.Forget/returnShare { // this node has missed nobody for so long
+		if id == p.cfg.ID || now.Sub(p.cfg.Started) <= p.cfg.Forget/returnShare { // this node has not been up long enough to tell
 			return false
 		}
 		if nodes == nil {
@@ -77,7 +78,7 @@ func (p *Peers) TombstoneWitnesses(heard map[string]int64, now time.Time) []goss
 			continue
 		}
 		witness := gossip.Member{ID: string(id), Joined: int64(m.Stamp.Major)}
-		unheardFor := now.UnixMilli() - max(heard[witness.ID], witness.Joined)
+		unheardFor := now.UnixMilli() - max(lastSync[witness.ID], witness.Joined)
 		if unheardFor > p.cfg.Forget.Milliseconds() && longAbsent(id) {
 			continue
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 )
 
-// Editor returns an editor that makes the records for users' writes. It must not be used after the next call that changes c.
+// Editor returns an editor that builds the records for users' writes. It is valid only until the Core changes.
 func (c *Core) Editor() *change.Editor {
 	return &change.Editor{
 		Self: c.cfg.ID, Name: c.cfg.Name, Version: c.cfg.Version, OwnPorts: c.cfg.OwnPorts, Writer: c.writer, Zones: c.cfg.Zones,
@@ -28,8 +28,9 @@ func (c *Core) Editor() *change.Editor {
 // ShowJob returns a job as users see it now.
 func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
 
-// DryRun returns a job as the change ch would make it, with a plan of what would happen to its tasks and data, and changes nothing. It
-// also returns the lot of a dry auction that asks which nodes would take the tasks; [status.FillPlan] adds these nodes to the plan.
+// DryRun previews a change without applying it. It returns the resulting job, with a plan of what would happen to its tasks and data.
+// It also returns the lot for a dry auction that finds the nodes that would take the tasks; [status.FillPlan] adds those nodes to the
+// plan.
 func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
 	ch.Dry = true
 	next, err := c.Editor().Next(ch, now)
@@ -52,7 +53,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	if next.Lifecycle().Scheduled {
 		runs = status.OfJob(w, next)
 	}
-	if next.Timer.Waits { // say where the tasks of its first run would be
+	if next.Timer.Waits { // preview the first run of a job that is waiting for its schedule
 		first := *next
 		first.Timer.Waits, next = false, &first
 	}
@@ -67,13 +68,14 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 		job.ETag = old.ETag
 	}
 
+	// Auction the slots that need a node, unless the location of their data already rules out a placement.
 	a := action.Auction{Job: ch.Name, Incarnation: next.Incarnation(), Reason: "dry run"}
 	for i, s := range plan.Slots {
 		if s.Action != "create" && s.Action != "move" {
 			continue
 		}
 
-		id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the id
+		id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the ID
 		if why := status.WhyDataApart(w, next, next.Slot(id.Index)); why != nil {
 			plan.Slots[i].Reason = why.String()
 		} else {
@@ -90,9 +92,9 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	return job, lot, nil
 }
 
-// NoteSecrets writes the Compose project of a job into the records of the secrets that it uses, unless jobs of other projects use them
-// too. Only names that two projects could claim need that, such as shop_eu_key (of shop or of shop_eu). A value that a user sets at the
-// same time wins over this write.
+// NoteSecrets marks the secrets that a job uses as belonging to its Compose project, unless other projects use them too. This is needed
+// only for ambiguous names with at least two underscores: shop_eu_key could belong to shop or to shop_eu. A user's concurrent write to
+// the secret wins over this one.
 func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
 	project := spec.Project()
 	for _, f := range spec.Secrets {
@@ -121,12 +123,13 @@ func (c *Core) FloatingAddresses() (all []*record.Address, nodeState string) {
 	return c.index.SortedAddresses(), c.Phase.state()
 }
 
-// EditProject begins a change to the releases or the lock of a project. It must not be used after the next call that changes c.
+// EditProject begins a change to a project's releases or lock. The edit is valid only until the Core changes.
 func (c *Core) EditProject(name string, now time.Time) *deploys.Edit {
 	return deploys.Of(c.view(now), name).Edit(c.writer)
 }
 
-// NoteDeployed gives the open release of its project, if there is one, a job that was just put. Old is its version before, or nil.
+// NoteDeployed adds a job that was just written to its project's open release, if a deploy is in progress. The old record is the job's
+// previous version, or nil.
 func (c *Core) NoteDeployed(old *record.Job, written api.Job, now time.Time) {
 	project := written.Labels[api.LabelProject]
 	if !c.index.ProjectLocks[project].Held(now) {

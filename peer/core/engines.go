@@ -17,15 +17,15 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// The id of a container engine is stored among its volumes, so that it goes where they go. Clones of a machine therefore have the same
-// id, as several agents on one engine do. Nothing that a machine knows of itself tells these apart from each other, or from a machine on
-// new hardware. So nodes with one id try it out: one makes a volume, and asks the others whether they have it. If a node that joined
-// earlier does not, the engine of the later one gets another id, and takes the records of its volumes along.
+// An engine's ID is stored with its volumes, so that it moves with them. Cloned hosts therefore report the same ID, just like several
+// agents that share one engine. No local information distinguishes these two cases, or a host that moved to new hardware. Nodes with
+// the same ID therefore run a test: one creates a volume and asks the others whether they see it. If an older member does not, the
+// newer member's engine gets a new ID, and its volume records move to that ID.
 
 // compareWait is how long a node that is new on its engine waits for a [Comparison] of engines before it acts without one.
 const compareWait = 20 * time.Second
 
-// EngineCheck finds out whether the nodes with this node's engine id really share its engine, and moves the volumes to a new id if not.
+// EngineCheck finds out whether the nodes with this node's engine ID really share its engine, and moves the volumes to a new ID if not.
 type EngineCheck struct {
 	*basis
 	machine    *Machine
@@ -35,11 +35,11 @@ type EngineCheck struct {
 	compared map[api.NodeID]string // by node: the boot whose engine was compared with this one; nil turns comparisons off
 }
 
-// EnableComparisons turns on comparisons of engines: the caller promises to execute those that [EngineCheck.ToCompare] returns. A node that
-// is new on its engine then waits for one before it acts.
+// EnableComparisons turns on the check for duplicate engine IDs. The caller must then execute the comparisons that
+// [EngineCheck.ToCompare] returns, because a node that is new on its engine waits for one before it acts.
 func (e *EngineCheck) EnableComparisons() { e.compared = map[api.NodeID]string{} }
 
-// sharers lists the other live nodes that have the id of this node's engine, in the order in which they joined.
+// sharers returns the other live nodes that report the same engine ID as this node, oldest member first.
 func (e *EngineCheck) sharers(w *world.World) (out []*world.Node) {
 	for id, n := range w.Nodes {
 		if id != e.cfg.ID && n.Alive && e.machine.engine != "" && n.Engine() == e.machine.engine {
@@ -58,14 +58,14 @@ func byJoining(a, b *world.Node) int {
 	return cmp.Or(cmp.Compare(a.Joined, b.Joined), cmp.Compare(a.ID, b.ID))
 }
 
-// A Comparison finds out which of the nodes that report the same engine id as this one really share its container engine.
+// A Comparison finds out which of the nodes that report the same engine ID as this one really share its container engine.
 type Comparison struct {
 	Engine  string
-	With    []api.NodeID // the other live nodes with that id, in the order in which they joined
-	Volumes []string     // the names of the volumes that the table has for that id
+	With    []api.NodeID // the other live nodes with the given ID, in the order in which they joined
+	Volumes []string     // the names of the volumes that the table has for that ID
 
 	// The caller fills these in.
-	Here    map[string]int64          // those of Volumes that this engine has, with the incarnation that it stores
+	Here    map[string]int64          // the subset of Volumes that this engine has, with the incarnation that it stores
 	Answers map[api.NodeID]EngineView // what the nodes in With have responded
 
 	boots []string // the boot of each node in With
@@ -76,37 +76,38 @@ type Comparison struct {
 type EngineView struct {
 	Unknown bool     // the node's release does not know the request
 	Same    bool     // the node shares this node's engine
-	Has     []string // those of Comparison.Volumes that the node's engine has
+	Has     []string // the subset of Comparison.Volumes that the node's engine has
 }
 
-// ToCompare returns the comparison of engines that is due, or nil. If other live nodes have this node's engine id and one of them was on
-// that engine before this one, a comparison is due once for each boot of the oldest.
+// ToCompare returns a comparison that tests whether the nodes with this node's engine ID really share its engine, or nil if none is
+// due. A comparison is needed if another live node used the ID before this one did. It is repeated once for each boot of the oldest
+// such node.
 func (e *EngineCheck) ToCompare(now time.Time) *Comparison {
 	if e.compared == nil || e.cloneCheck.isExcluded() || !e.anySharer() {
 		return nil
 	}
 
 	w := e.view(now)
-	self, all := w.Node(e.cfg.ID), e.sharers(w)
-	out := &Comparison{Engine: e.machine.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
-	for _, n := range all {
-		out.With, out.boots = append(out.With, n.ID), append(out.boots, n.Boot)
+	self, others := w.Node(e.cfg.ID), e.sharers(w)
+	comparison := &Comparison{Engine: e.machine.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
+	for _, n := range others {
+		comparison.With, comparison.boots = append(comparison.With, n.ID), append(comparison.boots, n.Boot)
 		if self.Engine() != e.machine.engine || byJoining(n, self) < 0 {
-			out.older++
+			comparison.older++
 		}
 	}
 
-	if out.older == 0 || e.compared[out.With[0]] == out.boots[0] {
+	if comparison.older == 0 || e.compared[comparison.With[0]] == comparison.boots[0] {
 		return nil
 	}
 
 	for _, v := range e.volumesOf(e.machine.engine) {
-		out.Volumes = append(out.Volumes, v.Key.Name)
+		comparison.Volumes = append(comparison.Volumes, v.Key.Name)
 	}
-	return out
+	return comparison
 }
 
-// anySharer reports whether another member has this node's engine id in its record. It is a cheap first test for ToCompare, which is
+// anySharer reports whether another member has this node's engine ID in its record. It is a cheap first test for ToCompare, which is
 // called often.
 func (e *EngineCheck) anySharer() bool {
 	for id, m := range e.index.Members {
@@ -117,7 +118,7 @@ func (e *EngineCheck) anySharer() bool {
 	return false
 }
 
-// volumesOf lists the records of the volumes of an engine, by name.
+// volumesOf returns the records of an engine's volumes, sorted by name.
 func (e *EngineCheck) volumesOf(engine string) (out []*record.Volume) {
 	for k, v := range e.index.VolumeRecords {
 		if k.Engine == engine && !v.Removed {
@@ -128,7 +129,8 @@ func (e *EngineCheck) volumesOf(engine string) (out []*record.Volume) {
 	return out
 }
 
-// whyUncompared returns the reason that this node is new on its engine and still waits for a comparison of engines, or nil.
+// whyUncompared returns a reason to wait if this node is new on its engine and has not yet checked for a duplicate engine ID. It
+// returns nil otherwise, and always after compareWait.
 func (e *EngineCheck) whyUncompared(now time.Time) *reason.Reason {
 	own := e.index.Members[e.cfg.ID]
 	wasOnEngine := own != nil && !own.Removed && own.Engine == e.machine.engine
@@ -141,36 +143,38 @@ func (e *EngineCheck) whyUncompared(now time.Time) *reason.Reason {
 	return nil
 }
 
-// EvaluateComparison evaluates a comparison of engines that the caller has filled in. If an older node has another engine with the
-// same id, it returns a new id for this node's engine, and the node that keeps the present one. Otherwise both results are empty.
-// Of several nodes on one engine, only the oldest gets a new id.
-func (e *EngineCheck) EvaluateComparison(done *Comparison) (id string, keeper api.NodeID) {
-	var sibling bool
-	for _, other := range done.With[:done.older] {
-		a, answered := done.Answers[other]
+// EvaluateComparison processes the responses to an engine comparison. If an older node has a different engine with the same ID, it
+// returns a new ID for this node's engine, and the node that keeps the current ID. Otherwise both results are empty. If several nodes
+// share this engine, only the oldest of them changes the ID.
+func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (id string, keeper api.NodeID) {
+	var olderSharesEngine bool
+	for _, other := range comparison.With[:comparison.older] {
+		answer, answered := comparison.Answers[other]
 		switch {
-		case !answered, a.Unknown:
-		case a.Same:
-			sibling = true
+		case !answered, answer.Unknown:
+			// Nothing is known about this node's engine.
+		case answer.Same:
+			olderSharesEngine = true
 		default:
 			keeper = cmp.Or(keeper, other)
 		}
 	}
 
-	_, answered := done.Answers[done.With[0]]
-	if first := done.Answers[done.With[0]]; answered && (keeper == "" || first.Same) {
-		e.compared[done.With[0]] = done.boots[0]
+	// Do not repeat the comparison if the oldest node responded and this node has no conflict with it to resolve.
+	_, answered := comparison.Answers[comparison.With[0]]
+	if first := comparison.Answers[comparison.With[0]]; answered && (keeper == "" || first.Same) {
+		e.compared[comparison.With[0]] = comparison.boots[0]
 	}
-	if keeper == "" || sibling || done.Engine != e.machine.engine || e.readsReplicas() {
+	if keeper == "" || olderSharesEngine || comparison.Engine != e.machine.engine || e.readsReplicas() {
 		return "", ""
 	}
 
-	sum := sha256.Sum256([]byte(done.Engine + "/" + string(e.cfg.ID))) // the same again after a crash
+	sum := sha256.Sum256([]byte(comparison.Engine + "/" + string(e.cfg.ID))) // deterministic, so a retry after a crash gets the same ID
 	return base32.StdEncoding.EncodeToString(sum[:])[:26], keeper
 }
 
-// readsReplicas reports whether a task on this node reads a replica. The snapshot that it sees is stored under the id of the engine, so
-// that id must not change now.
+// readsReplicas reports whether a task on this node is reading a volume copy. The snapshot that it reads is stored under the engine's
+// ID, so the ID must not change while the task runs.
 func (e *EngineCheck) readsReplicas() bool {
 	return slices.ContainsFunc(e.machine.listing.Containers, func(container action.Container) bool {
 		j := e.index.Jobs[container.Labels.Job]
@@ -178,58 +182,60 @@ func (e *EngineCheck) readsReplicas() bool {
 	})
 }
 
-// A Split has the records that move the volumes of this node's engine to a new engine id, after a [Comparison] has shown that another
-// engine has the same one. They are written in two steps, so that no node ever sees a volume without a record, and starts its task empty.
+// Split holds the records that move this engine's volumes to a new engine ID, after a [Comparison] has found a duplicate ID. They are
+// written in two steps so that a volume always has a record. Otherwise a node could start the volume's task with empty data.
 type Split struct {
-	Before []gossip.Record // have to be stored before the engine gets its new id
-	After  []gossip.Record // stored afterwards; they remove the volumes from the old id
-	Names  []string        // the volumes that move to the new id
+	Before []gossip.Record // have to be stored before the engine gets its new ID
+	After  []gossip.Record // stored afterwards; they remove the volumes from the old ID
+	Names  []string        // the volumes that move to the new ID
 }
 
-// SplitEngine returns the records that move this engine's volumes to the new id which [EngineCheck.EvaluateComparison] has returned. A
-// volume that both machines have stays listed on both, and tasks go on with the one that they have used.
-func (e *EngineCheck) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
+// SplitEngine returns the records that move this engine's volumes to the new ID from [EngineCheck.EvaluateComparison]. A volume that
+// exists on both cloned hosts stays listed on both, and tasks continue with the one that they have been using.
+func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time.Time) (s Split, err error) {
 	var before, after []*record.Volume
-	for _, v := range e.volumesOf(done.Engine) {
+	for _, v := range e.volumesOf(comparison.Engine) {
 		// The comparison did not ask about this volume, so it is not known which engine has it.
-		if !slices.Contains(done.Volumes, v.Key.Name) {
+		if !slices.Contains(comparison.Volumes, v.Key.Name) {
 			return s, api.Errorf(api.Stale, "volume %s was created during the engine check", v.Key.Name)
 		}
 
-		incarnation, here := done.Here[v.Key.Name]
-		there := done.holder(v.Key.Name)
-		own := *v
-		own.Node = e.cfg.ID
-		own.NodeName = e.cfg.Name
-		own.Key.Engine = id
-		own.Stamp = e.writer.First(uint64(e.index.NextVolumeIncarnation(own.Key, now)))
+		incarnation, existsHere := comparison.Here[v.Key.Name]
+		otherHolder := comparison.holder(v.Key.Name)
+		moved := *v
+		moved.Node = e.cfg.ID
+		moved.NodeName = e.cfg.Name
+		moved.Key.Engine = newID
+		moved.Stamp = e.writer.First(uint64(e.index.NextVolumeIncarnation(moved.Key, now)))
 
-		if !e.belongsToThisEngine(done, v) {
+		if !e.belongsToThisEngine(comparison, v) {
 			// The volume here may have data of its own, so it stays listed although no task uses it.
-			if here && !v.Replica {
-				own.Incarnation = incarnation
-				before = append(before, spare(own, now))
+			if existsHere && !v.Replica {
+				moved.Incarnation = incarnation
+				before = append(before, spare(moved, now))
 			}
 			continue
 		}
 
 		if v == record.PrimaryOf(e.index.Volumes[v.Key.Name]) {
-			own.Outrank(v) // it comes first while both records are there
+			moved.Outrank(v) // the new record is the primary while both exist
 		}
-		if here {
-			own.Incarnation = incarnation
-		}
-
-		left := e.writer.Deleted(v) // marked as already deleted, so that the other engine deletes nothing
-		if there != "" && !v.Replica {
-			left = spare(*v, now)
-			left.Node = there
-			left.NodeName = e.view(now).NameOf(there)
-			left.Stamp = e.writer.Next(v.Stamp)
+		if existsHere {
+			moved.Incarnation = incarnation
 		}
 
-		before = append(before, &own)
-		after = append(after, left)
+		// Retire the record under the old ID. It is marked as already deleted, so that the other engine deletes nothing. If that engine
+		// has the volume too, the volume stays listed there instead.
+		remainder := e.writer.Deleted(v)
+		if otherHolder != "" && !v.Replica {
+			remainder = spare(*v, now)
+			remainder.Node = otherHolder
+			remainder.NodeName = e.view(now).NameOf(otherHolder)
+			remainder.Stamp = e.writer.Next(v.Stamp)
+		}
+
+		before = append(before, &moved)
+		after = append(after, remainder)
 		s.Names = append(s.Names, v.Key.Name)
 	}
 
@@ -240,7 +246,7 @@ func (e *EngineCheck) SplitEngine(done *Comparison, id string, now time.Time) (s
 	return s, err
 }
 
-// spare returns v as the record of a volume that an engine has, but that no task starts with unless a user says so.
+// spare returns a record that keeps the volume listed on its engine, but prevents tasks from starting with it unless a user chooses it.
 func spare(v record.Volume, now time.Time) *record.Volume {
 	out := &record.Volume{
 		Node: v.Node, NodeName: v.NodeName, Shared: v.Shared, Incarnation: v.Incarnation, Project: v.Project, Driver: v.Driver,
@@ -253,7 +259,7 @@ func spare(v record.Volume, now time.Time) *record.Volume {
 	return out
 }
 
-// holder returns a node in the comparison that is on another engine and has a volume of that name, or "".
+// holder returns a compared node that has the named volume on a different engine, or "".
 func (done *Comparison) holder(volume string) api.NodeID {
 	for _, id := range done.With {
 		if a := done.Answers[id]; !a.Same && slices.Contains(a.Has, volume) {
@@ -263,24 +269,28 @@ func (done *Comparison) holder(volume string) api.NodeID {
 	return ""
 }
 
-// belongsToThisEngine reports whether the record of a volume is about this node's engine, and not about another one with the same id.
-func (e *EngineCheck) belongsToThisEngine(done *Comparison, v *record.Volume) bool {
-	ours := func(id api.NodeID) bool { return id == e.cfg.ID || done.Answers[id].Same }
-	incarnation, here := done.Here[v.Key.Name]
-	there := done.holder(v.Key.Name) != ""
+// belongsToThisEngine reports whether a volume record describes the volume on this node's engine, rather than on a cloned engine with
+// the same ID.
+func (e *EngineCheck) belongsToThisEngine(comparison *Comparison, v *record.Volume) bool {
+	onThisEngine := func(id api.NodeID) bool { return id == e.cfg.ID || comparison.Answers[id].Same }
+	incarnation, existsHere := comparison.Here[v.Key.Name]
+	existsElsewhere := comparison.holder(v.Key.Name) != ""
 	switch {
-	case here && there:
-		for _, k := range e.index.SlotsMounting(v.Key.Name) { // a task may have gone from one machine to the other
+	case existsHere && existsElsewhere:
+		// Both engines have the volume, and its task may have moved between them. Prefer the engine where the task last ran.
+		for _, k := range e.index.SlotsMounting(v.Key.Name) {
 			a := e.index.Slot(k)
 			hasUsedIt := a != nil && !v.Replica && !a.StartedAt.IsZero()
-			if hasUsedIt && (a.Owner() == e.cfg.ID || slices.Contains(done.With, a.Owner())) {
-				return ours(a.Owner())
+			if hasUsedIt && (a.Owner() == e.cfg.ID || slices.Contains(comparison.With, a.Owner())) {
+				return onThisEngine(a.Owner())
 			}
 		}
-		return ours(v.Node)
-	case there:
+		return onThisEngine(v.Node)
+	case existsElsewhere:
 		return false
-	default: // its node may be an earlier one on this machine, or a third machine that is away
-		return ours(v.Node) || here && incarnation == v.Incarnation && !slices.Contains(done.With, v.Node)
+	default:
+		// The recorded node may be a former node of this host, or a third host that is unreachable. A matching incarnation shows that
+		// the volume is this one.
+		return onThisEngine(v.Node) || existsHere && incarnation == v.Incarnation && !slices.Contains(comparison.With, v.Node)
 	}
 }

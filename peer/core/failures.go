@@ -10,16 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A failureMemory owns what has lately gone wrong on this node. [Tasks] and [Prefetcher] add to it, and [Bidder] refuses what would fail
-// again.
+// failureMemory tracks recent failures on this node. [Tasks] and [Prefetcher] record them, and [Bidder] refuses tasks that would
+// probably fail again.
 type failureMemory struct {
 	*basis
 
 	failures     map[string]*recentFailures // by job
-	absentImages map[string]time.Time       // images that do not exist for this machine's platform, and when that was found out
+	absentImages map[string]time.Time       // images that do not exist for this host's platform, and when that was found out
 }
 
-// recentFailures is what a node remembers of the tasks of one job that have failed on it lately.
+// recentFailures is what a node remembers of the tasks of one job that have failed on it recently.
 type recentFailures struct {
 	hash  string // the template hash of the tasks
 	count int
@@ -28,10 +28,8 @@ type recentFailures struct {
 	task  string    // the task that failed last
 }
 
-// blame records that a task failed here, and excludes this node from the job's auctions for a while. Otherwise a node where every task
-// fails at once would always look the emptiest. The exclusion outlasts the slot's own backoff, so that other nodes come first. It also
-// lasts at least as long as the failed start, since other nodes may learn of the failure late. Further failures during the exclusion
-// count as the same failure.
+// blame records that a task failed on this node, and temporarily excludes the node from the job's auctions. Otherwise a node where
+// every task fails immediately would always look the emptiest and win again.
 func (m *failureMemory) blame(a *record.Assignment, now time.Time) {
 	for job, f := range m.failures {
 		if now.Sub(f.at) > record.SteadyAfter {
@@ -44,43 +42,47 @@ func (m *failureMemory) blame(a *record.Assignment, now time.Time) {
 		f = &recentFailures{hash: a.Hash}
 		m.failures[a.Key.Job] = f
 	}
+
+	// Count the failure only if the previous exclusion has ended.
 	if !now.Before(f.until) {
 		f.count++
 	}
 
-	pause := 2 * bidding.Backoff(max(f.count, a.Failures), 1)
+	// Outlast the slot's own backoff, so that other nodes are tried first. Also wait at least as long as a failed start took, because
+	// other nodes may learn of the failure late.
+	exclusion := 2 * bidding.Backoff(max(f.count, a.Failures), 1)
 	if a.StartedAt.IsZero() && !a.AcceptedAt.IsZero() {
-		pause = max(pause, min(now.Sub(a.AcceptedAt), bidding.BackoffMax))
+		exclusion = max(exclusion, min(now.Sub(a.AcceptedAt), bidding.BackoffMax))
 	}
 
 	f.at = now
-	f.until = now.Add(pause)
+	f.until = now.Add(exclusion)
 	f.task = a.Key.String()
 }
 
 // forgive forgets the failures of a job.
 func (m *failureMemory) forgive(job string) { delete(m.failures, job) }
 
-// excluded returns how often tasks of a job with that template hash have failed here lately and, while this node sits out the job's
-// auctions for that, the refusal that says so.
+// excluded returns the number of recent failures on this node for the given job and template hash. While the node is backing off from
+// the job, it also returns the refusal to give in auctions.
 func (m *failureMemory) excluded(job, hash string, now time.Time) (failures int, refusal *api.Refusal) {
 	f := m.failures[job]
 	if f == nil || f.hash != hash || now.Sub(f.at) >= record.SteadyAfter {
 		return 0, nil
 	}
 
-	if left := f.until.Sub(now); left > 0 {
+	if remaining := f.until.Sub(now); remaining > 0 {
 		refusal = &api.Refusal{
-			Code: bidding.CodeExcluded, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Millisecond)),
+			Code: bidding.CodeExcluded, Retry: bidding.RetryAfter, After: api.Duration(remaining.Round(time.Millisecond)),
 			Reason: fmt.Sprintf("%s failed here %s ago, backing off for another %s", f.task, now.Sub(f.at).Round(time.Second),
-				left.Round(time.Second)),
+				remaining.Round(time.Second)),
 		}
 	}
 	return f.count, refusal
 }
 
-// noteAbsent remembers that an image does not exist for the platform of this machine. A bid must not wait for a registry, so a node finds
-// that out when it pulls the image.
+// noteAbsent records that a pull found no image for this host's platform. Later bids use this result, because a bid must not wait for a
+// registry.
 func (m *failureMemory) noteAbsent(image string, now time.Time) {
 	for other, at := range m.absentImages {
 		if now.Sub(at) >= world.ImageAbsentFor {
@@ -90,15 +92,15 @@ func (m *failureMemory) noteAbsent(image string, now time.Time) {
 	m.absentImages[image] = now
 }
 
-// absentImage returns the refusal of tasks whose image was lately found not to exist for the platform of this machine, or nil.
+// absentImage returns a refusal if a recent pull showed that the image does not exist for this host's platform, and nil otherwise.
 func (m *failureMemory) absentImage(image string, now time.Time) *api.Refusal {
-	at, known := m.absentImages[image]
-	left := at.Add(world.ImageAbsentFor).Sub(now)
-	if !known || left <= 0 {
+	foundAt, known := m.absentImages[image]
+	remaining := foundAt.Add(world.ImageAbsentFor).Sub(now)
+	if !known || remaining <= 0 {
 		return nil
 	}
 	return &api.Refusal{
-		Code: bidding.CodeNoPlatform, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Second)),
+		Code: bidding.CodeNoPlatform, Retry: bidding.RetryAfter, After: api.Duration(remaining.Round(time.Second)),
 		Reason: fmt.Sprintf("image %s does not exist for %s/%s", image, m.cfg.OS, m.cfg.Arch),
 	}
 }

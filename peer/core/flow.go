@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 )
 
-// A flowSet owns the flows that are under way, whichever part has begun them. It enforces their deadlines, and ends them with the agent.
+// flowSet tracks the running flows of all parts of the Core. It enforces their deadlines, and stops them when the agent exits.
 type flowSet struct {
 	running []watchedFlow // the oldest first
 }
@@ -20,7 +20,7 @@ type watchedFlow struct {
 // add returns a new flow that runs body.
 func (s *flowSet) add(body func(*flow.Flow)) *flow.Flow { return s.addWatched(body, nil) }
 
-// addWatched is like add for a flow that has to react to ticks. Each tick calls watch until the flow ends.
+// addWatched creates and tracks a flow like add. In addition, the watch function is called on every tick until the flow ends.
 func (s *flowSet) addWatched(body func(*flow.Flow), watch func(*reconcile.State)) *flow.Flow {
 	f := flow.New(func(f *flow.Flow) {
 		body(f)
@@ -31,7 +31,7 @@ func (s *flowSet) addWatched(body func(*flow.Flow), watch func(*reconcile.State)
 	return f
 }
 
-// stopAll ends all flows where they are.
+// stopAll abandons all flows at their current step.
 func (s *flowSet) stopAll() {
 	for _, f := range s.running {
 		f.Stop()
@@ -39,7 +39,7 @@ func (s *flowSet) stopAll() {
 	s.running = nil
 }
 
-// watchAll shows a tick to the flows that watch for it, and cancels those that are past their deadline.
+// watchAll runs on every tick. It calls each flow's watch function, and cancels the flows whose deadline has passed.
 func (s *flowSet) watchAll(local *reconcile.State) {
 	for _, f := range s.running {
 		if f.watch != nil {

@@ -14,46 +14,48 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node asks [policy.Gate] at three places. This file has the bid and the award; the third is [Tasks.gateStart].
+// [policy.Gate] decides whether a task may start on a node's data. It is checked at the bid and the award, in this file, and again in
+// [Tasks.gateStart].
 
-// dataPause is the pause before a node is asked again whose data may soon be ready.
+// dataPause is the retry delay for a node whose data may soon be ready.
 const dataPause = 5 * time.Second
 
-// gateBid returns the refusal of a call for bids while data on this node are not ready, or nil. Where the data are is left to the
-// award, since one call covers slots with different nodes.
-func (bd *Bidder) gateBid(w *world.World, call bidding.Call, here LocalFacts) *api.Refusal {
+// gateBid returns a refusal if the job's data on this node is not ready for use, and nil otherwise. It does not check which node has
+// the data. That is left to the award, because one call can cover slots with data on different nodes.
+func (bd *Bidder) gateBid(w *world.World, call bidding.Call, facts LocalFacts) *api.Refusal {
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
 
-	seen := here.Seen
+	seen := facts.Seen
 
-	// A volume that the lost table had on another node must not be made anew, and empty, on this one.
-	if bd.unsureOfVolumes() && here.Volumes == 0 {
+	// After the table was lost, an unrecorded volume may exist on another node. Do not create an empty one here.
+	if bd.unsureOfVolumes() && facts.Volumes == 0 {
 		seen.Unknown = bd.volumes.NewVolumes(call)
 	}
 
-	j := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}} // its record may not have arrived
+	j := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}} // the job's record may not have arrived
 	for _, i := range call.Slots {
 		verdicts := policy.Gate(w, j, j.Slot(i), bd.cfg.ID, seen)
-		if held := verdicts.In(policy.DataForeign, policy.DataIncomplete, policy.DataUnknown, policy.DataUnfilled); held != nil {
-			return refusalFor(held)
+		if blocking := verdicts.In(policy.DataForeign, policy.DataIncomplete, policy.DataUnknown, policy.DataUnfilled); blocking != nil {
+			return refusalFor(blocking)
 		}
 	}
 	return nil
 }
 
-// gateAward returns the refusal of slot k for its data, or since it has to run beside a task on another node, or nil. Lost has
-// the volumes that the engine should have, and does not.
-func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lost []string) *api.Refusal {
+// gateAward returns a refusal if the slot's data is not usable on this node, or if the task must run next to a task on another node.
+// Otherwise it returns nil. The lost volumes are recorded for this engine but missing from it.
+func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lostVolumes []string) *api.Refusal {
 	j := bd.index.Jobs[k.Job]
-	if bd.mounts.missingDisk(k) != "" { // its data do not count as lost: the attempt waits, and names the disk
-		lost = nil
+	if bd.mounts.missingDisk(k) != "" {
+		// Data on an unmounted disk is not lost. The attempt will wait and report the missing disk.
+		lostVolumes = nil
 	}
 
-	verdicts := policy.Gate(w, j, k, bd.cfg.ID, policy.Seen{Lost: lost})
-	if held := cmp.Or(verdicts.In(policy.DataLost), verdicts.Held()); held != nil {
-		return refusalFor(held)
+	verdicts := policy.Gate(w, j, k, bd.cfg.ID, policy.Seen{Lost: lostVolumes})
+	if blocking := cmp.Or(verdicts.In(policy.DataLost), verdicts.Held()); blocking != nil {
+		return refusalFor(blocking)
 	}
 
 	if h := w.Holders(j, k); h != nil && !slices.Contains(h.Nodes, bd.cfg.ID) {
@@ -62,7 +64,7 @@ func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lost []string) *ap
 	return nil
 }
 
-// refusalFor returns the refusal of a task that the verdict v holds.
+// refusalFor converts a data check's verdict that blocks a task into an auction refusal.
 func refusalFor(v *policy.Verdict) *api.Refusal {
 	switch v.State {
 	case policy.DataForeign:
@@ -80,7 +82,7 @@ func refusalFor(v *policy.Verdict) *api.Refusal {
 	}
 }
 
-// refuseForNow returns a refusal after which the node is asked again in dataPause, or nil if why is nil.
+// refuseForNow returns a temporary refusal with a retry delay of dataPause. It returns nil if the reason is nil.
 func refuseForNow(code string, why *reason.Reason) *api.Refusal {
 	if why == nil {
 		return nil
@@ -88,7 +90,7 @@ func refuseForNow(code string, why *reason.Reason) *api.Refusal {
 	return &api.Refusal{Code: code, Retry: bidding.RetryAfter, After: api.Duration(dataPause), Reason: why.String()}
 }
 
-// RefuseInUse returns the refusal of tasks whose data another cluster uses for the reason why, or nil if why is nil.
+// RefuseInUse returns the refusal for a task whose data is in use by another cluster. It returns nil if the reason is nil.
 func RefuseInUse(why *reason.Reason) *api.Refusal { return refuseForNow(bidding.CodeDataFound, why) }
 
 // codeTableLost is the code of the refusal of a job whose volumes may be on another node.
@@ -108,7 +110,8 @@ func (bd *Bidder) unsureOfVolumes() bool {
 	return false
 }
 
-// MayBeElsewhere lists the named volumes of slots that this node must not make, since the lost table may have had them on another node.
+// MayBeElsewhere returns the slots' named volumes that this node must not create. After the table has been lost, a volume without a
+// record may still exist on another node.
 func (bd *Bidder) MayBeElsewhere(job string, slots []int) []string {
 	j := bd.index.Jobs[job]
 	if j == nil || !bd.unsureOfVolumes() {

@@ -12,14 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// pinChecks is how often in Config.Forget a node checks for pins of removed jobs.
+// pinChecks is the number of checks for pins of removed jobs per Config.Forget period.
 const pinChecks = 1000
 
-// pinsAtOnce is how many pins a node writes at most in one check for pins of removed jobs.
+// pinsAtOnce limits the number of pins written in one such check.
 const pinsAtOnce = 500
 
-// A housekeeper tidies the table at each tick: it completes releases, publishes deployed values, and removes the records that nothing
-// needs any more. It owns the times of these chores.
+// housekeeper performs periodic maintenance on the table: it completes releases, publishes deployed secret values, and removes records
+// that are no longer needed.
 type housekeeper struct {
 	*basis
 	table   *Table
@@ -31,8 +31,9 @@ type housekeeper struct {
 	unnamed       unnamedValues // see collectValues
 }
 
-// expirePins marks the pins of removed jobs, and deletes them Config.Forget later. It also deletes the records of anonymous volumes that
-// no longer exist. Only the job's first-ranked node expires a pin, and only while it trusts its table and clock.
+// expirePins cleans up the pins, which tie slots to the nodes with their data, after their jobs are removed. A pin is first marked, and
+// deleted Config.Forget later. Only the job's highest-ranked node does this, and only while it trusts its table and clock. The records
+// of anonymous volumes that no longer exist are deleted as well.
 func (h *housekeeper) expirePins(w *world.World) {
 	// With a partial table or a wrong clock, the pin of a job that still needs its data could look expired.
 	if w.Now.Sub(h.pinsCheckedAt) < h.cfg.Forget/pinChecks || !h.table.incarnationsKnown(w) || !h.clock.trustsDates(w) {
@@ -60,10 +61,11 @@ func (h *housekeeper) expirePins(w *world.World) {
 	}
 }
 
-// tendEvery is how often a node looks after the releases of projects.
+// tendEvery is the interval between maintenance passes over project releases.
 const tendEvery = 2 * time.Second
 
-// tendProjects writes what [deploys.Edit.Tend] finds. A node of 0.4.0 may rank first and do nothing, so each node does this.
+// tendProjects periodically runs [deploys.Edit.Tend] on every project's releases, and writes the resulting records. Every node does
+// this, because the highest-ranked node may run release 0.4.0, which does not.
 func (h *housekeeper) tendProjects(w *world.World) {
 	if len(h.index.ProjectReleases) == 0 || w.Now.Sub(h.tendedAt).Abs() < tendEvery {
 		return
@@ -78,8 +80,7 @@ func (h *housekeeper) tendProjects(w *world.World) {
 	}
 }
 
-// forgetRuns removes the history of earlier runs of each job that was removed or created anew since, if this node ranks first for that
-// job.
+// forgetRuns removes the run history of jobs that have been removed or recreated. Only a job's highest-ranked node does this.
 func (h *housekeeper) forgetRuns(w *world.World) {
 	var gone []*record.Runs
 	for name, r := range h.index.Runs {
@@ -120,7 +121,8 @@ func (h *housekeeper) forgetDismissals(w *world.World) {
 	}
 }
 
-// subjectGone reports whether the job, volume or node that k names was removed, or is unknown although this node knows the whole table.
+// subjectGone reports whether the job, volume or node of a dismissed alert no longer exists. A subject without a record counts as gone
+// only if this node's table is known to be complete.
 func (h *housekeeper) subjectGone(w *world.World, k record.DismissalKey) bool {
 	if k.OfNode() {
 		m := h.index.Members[api.NodeID(k.Name)]

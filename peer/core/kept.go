@@ -13,9 +13,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// keptFrom returns the capacity that this node withholds from slot k of a job with that spec, and from the other slots of its auction. The
-// table need not have the job.
+// keptFrom returns the capacity that this node withholds from an auctioned job, because the queue has set it aside for waiting tasks of
+// other jobs. The result for the given slot also applies to the other slots of its auction. The job does not have to be in the table.
 func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.KeptRoom) {
+	// Nothing is withheld unless another job is waiting. Only the simulator sets the planted bug.
 	isOtherJob := func(name string) bool { return name != k.Job }
 	if !slices.ContainsFunc(bd.waitingJobs(), isOtherJob) || w.Bug == planted.KeepsNoRoom {
 		return nil
@@ -32,89 +33,95 @@ func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kep
 
 	q := capacity.Queueing(w).QueueForBid(bd.waitingJobs(), k.Job)
 	asker.locate(q, k.Job, bd.cfg.ID)
-	for at, t := range q.Waiters {
-		if t.Seat.Node != bd.cfg.ID || t.Key.Job == k.Job || bd.cannotStart(t.Job, w.Now) {
+	for position, waiter := range q.Waiters {
+		// Consider only other jobs' tasks that are queued for this node and could start here.
+		if waiter.Seat.Node != bd.cfg.ID || waiter.Key.Job == k.Job || bd.cannotStart(waiter.Job, w.Now) {
 			continue
 		}
-		if room, ok := asker.yieldsTo(t, at); ok {
-			room.ExceptFirst = room.ExceptFirst && isDown && !asker.fitsElsewhere
-			kept = append(kept, room)
+		if withheld, ok := asker.yieldsTo(waiter, position); ok {
+			// The job may still take the capacity for one task if it is also a service that is down, and fits nowhere else.
+			withheld.ExceptFirst = withheld.ExceptFirst && isDown && !asker.fitsElsewhere
+			kept = append(kept, withheld)
 		}
 	}
 	return kept
 }
 
-// An asker is the job for which a node bids, with its place in the queue.
+// asker describes the job that a node is bidding on, and its position in the queue of waiting tasks.
 type asker struct {
 	priority int
 	class    capacity.Class
 
-	listed        bool // it has waiters in the queue; it has none if its record has yet to arrive
-	firstUnseated int  // the index of its first waiter that cannot have capacity now; 0 if all can
-	last          int  // the index of its last waiter
-	fitsElsewhere bool // one of its waiters has free capacity on another node
+	listed        bool // the job has tasks in the queue; false if its record has not arrived
+	firstUnseated int  // the position of its first task that cannot get capacity now; 0 if all can
+	last          int  // the position of its last task
+	fitsElsewhere bool // one of its tasks fits into free capacity on another node
 }
 
-// locate finds the place of the named job in q, for a bid of the node self.
-func (a *asker) locate(q *capacity.Queue, job string, self api.NodeID) {
-	found := q.Overflows // then there is capacity for all, as far as the queue shows
-	for at, t := range q.Waiters {
-		if t.Key.Job != job {
+// locate records the positions of the job's tasks in the queue, and whether any of them fits on a node other than the bidder.
+func (a *asker) locate(q *capacity.Queue, job string, bidder api.NodeID) {
+	found := q.Overflows // in that case the queue shows capacity for all, so leave firstUnseated at 0
+	for position, waiter := range q.Waiters {
+		if waiter.Key.Job != job {
 			continue
 		}
 
 		a.listed = true
-		a.last = at
-		a.fitsElsewhere = a.fitsElsewhere || t.Seat.Fits && t.Seat.Node != self
-		if !t.Seat.Ready && !found {
-			a.firstUnseated = at
+		a.last = position
+		a.fitsElsewhere = a.fitsElsewhere || waiter.Seat.Fits && waiter.Seat.Node != bidder
+		if !waiter.Seat.Ready && !found {
+			a.firstUnseated = position
 			found = true
 		}
 	}
 }
 
-// yieldsTo returns the capacity that the asker has to leave for the waiter t of another job, which is at that index of the queue.
+// yieldsTo reports whether the auctioned job must leave capacity for another job's waiting task at the given queue position, and
+// returns that capacity.
 //
-// A higher priority, a repair and a reservation always keep their seats. Other waiters do so only if there is too little capacity for both,
-// so that the seats do not distort the placement in a cluster that has enough.
-func (a *asker) yieldsTo(t *capacity.Waiter, at int) (room bidding.Kept, yields bool) {
-	room = bidding.Kept{Task: t.Key.String(), Resources: t.Job.Spec.Resources}
-	priority := t.Job.Spec.Priority
+// Capacity is always withheld for a higher priority, for a repair (a global task or a service that is down), and for an earlier
+// reservation. For other tasks it is withheld only if there is not enough for both jobs, so that the queue does not distort placement
+// in a cluster with enough capacity.
+func (a *asker) yieldsTo(waiter *capacity.Waiter, position int) (withheld bidding.Kept, yields bool) {
+	withheld = bidding.Kept{Task: waiter.Key.String(), Resources: waiter.Job.Spec.Resources}
+	priority := waiter.Job.Spec.Priority
 	switch {
 	case priority > a.priority:
-		room.Why = reason.New(reason.KeptByPriority, priority).String()
-		return room, true
-	case priority < a.priority, t.Class > a.class:
-		return room, false
-	case t.Class == capacity.ClassGlobal && a.class != capacity.ClassGlobal:
-		room.Why = reason.New(reason.KeptForGlobal).String()
-		return room, true
-	case t.Class == capacity.ClassDown:
-		room.Why = reason.New(reason.KeptForService).String()
-		room.ExceptFirst = true
-		return room, true
+		withheld.Why = reason.New(reason.KeptByPriority, priority).String()
+		return withheld, true
+	case priority < a.priority, waiter.Class > a.class:
+		// The waiting task is less urgent.
+		return withheld, false
+	case waiter.Class == capacity.ClassGlobal && a.class != capacity.ClassGlobal:
+		withheld.Why = reason.New(reason.KeptForGlobal).String()
+		return withheld, true
+	case waiter.Class == capacity.ClassDown:
+		withheld.Why = reason.New(reason.KeptForService).String()
+		withheld.ExceptFirst = true
+		return withheld, true
 	}
 
-	room.Resources = t.Seat.Held
-	room.Why = reason.New(reason.KeptByOrder).String()
+	// Otherwise queue order decides. A seat that is not ready is a reservation that is still collecting capacity.
+	withheld.Resources = waiter.Seat.Held
+	withheld.Why = reason.New(reason.KeptByOrder).String()
 	if !a.listed {
-		return room, !t.Seat.Ready && t.Class < a.class
+		return withheld, !waiter.Seat.Ready && waiter.Class < a.class
 	}
-	return room, at < a.firstUnseated || !t.Seat.Ready && at < a.last
+	return withheld, position < a.firstUnseated || !waiter.Seat.Ready && position < a.last
 }
 
-// isReplaced reports whether the next attempt at slot k of j follows a task that runs, or that was released for it. No room is kept from
-// such an attempt: it frees as much as it takes, and an update must not cost a job its task.
+// isReplaced reports whether the slot's next attempt replaces a task that is running, or that was stopped to make way for it. No
+// capacity is withheld from such an attempt: it frees as much as it takes, and an update must not leave a job without its task.
 func isReplaced(w *world.World, j *record.Job, k record.SlotKey) bool {
 	a := w.Slots(k)
-	if w.NeedsSpare(j, a) { // it frees nothing
+	if w.NeedsSpare(j, a) { // a spare runs in addition to the original, and frees nothing
 		return false
 	}
 	released := a != nil && a.State == api.Stopped && a.Replaces != "" && !a.Preempted()
 	return released || w.Condition(j, k) == world.Served || w.Earlier(j, k) != nil
 }
 
-// cannotStart reports whether this node has lately failed to fetch the image of j, or to run its tasks.
+// cannotStart reports whether this node recently failed to pull the job's image or to run its tasks.
 func (bd *Bidder) cannotStart(j *record.Job, now time.Time) bool {
 	_, excluded := bd.failures.excluded(j.Spec.Name, j.Hash, now)
 	image := bd.prefetcher.unprepared(j, now)

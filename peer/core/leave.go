@@ -17,13 +17,13 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// removalTries is how often a node that leaves writes its removal, if others change its record at the same time.
+// removalTries limits how often a leaving node tries to write its removal while other nodes change its record.
 const removalTries = 5
 
-// senderWait is how long a node that leaves waits for a migration from a node that has not yet heard of that.
+// senderWait is how long a leaving node waits for an incoming volume migration, whose sender may not know yet that the node is leaving.
 const senderWait = 5 * time.Second
 
-// Departure takes this node out of its cluster. It owns the wait for tasks and data to move, and the last steps after that.
+// Departure removes this node from its cluster. It waits for tasks and data to move, and then performs the final steps.
 type Departure struct {
 	*basis
 	machine    *Machine
@@ -56,7 +56,7 @@ func (d *Departure) HasLeft() bool {
 		return d.phase.leaving
 	}
 
-	// Data that jobs need would leave with the node. Only a tick finds out whether there are any.
+	// Data that jobs need must not leave with the node. Only a tick checks for such data, so wait for at least one.
 	if _, tasks := d.ledger.Committed(); tasks > 0 || d.awaitsVolumes || d.leftAt.IsZero() {
 		return false
 	}
@@ -65,7 +65,8 @@ func (d *Departure) HasLeft() bool {
 	return len(d.ledger.busySlots()) == 0 && !slices.ContainsFunc(d.machine.listing.Containers, runs)
 }
 
-// abandonsTasks reports whether a node that drains or leaves no longer waits for its tasks to move.
+// abandonsTasks reports whether this node has stopped waiting for its tasks to move, because it was forced to leave or its drain
+// deadline has passed.
 func (d *Departure) abandonsTasks(now time.Time) bool {
 	return d.forced || d.phase.drainExpired(now) && !d.phase.leaving
 }
@@ -81,12 +82,15 @@ func (d *Departure) noteLeaving(w *world.World) {
 		d.leftAt = w.Now
 	}
 
-	expects := w.Now.Sub(d.leftAt) < senderWait && d.expectsVolume(w)
-	needed := len(policy.Moves(w).NeededOn(d.cfg.ID)) > 0 || len(policy.Anonymous(w).ToSend(w.Node(d.cfg.ID))) > 0
-	d.awaitsVolumes = (expects || needed) && d.faults.Bug != planted.LeavesEarly
+	mayReceiveData := w.Now.Sub(d.leftAt) < senderWait && d.expectsVolume(w)
+	holdsNeededData := len(policy.Moves(w).NeededOn(d.cfg.ID)) > 0 || len(policy.Anonymous(w).ToSend(w.Node(d.cfg.ID))) > 0
+
+	// Only the simulator sets the planted bug.
+	d.awaitsVolumes = (mayReceiveData || holdsNeededData) && d.faults.Bug != planted.LeavesEarly
 }
 
-// expectsVolume reports whether a volume may be migrating to this node.
+// expectsVolume reports whether a named or anonymous volume may be migrating to this node. That is possible if this node is the
+// recorded target, or if the volume's current node is being emptied.
 func (d *Departure) expectsVolume(w *world.World) bool {
 	moving := func(id api.NodeID) bool { return w.Node(id).Moving() }
 	for name := range d.index.Volumes {
@@ -107,8 +111,8 @@ func (d *Departure) expectsVolume(w *world.World) bool {
 	return false
 }
 
-// Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node ends in any
-// case.
+// Depart returns the flow for the final steps of leaving. It stops all containers, removes the member record, withdraws from the
+// cluster, and finishes pending volume deletions. A failed step is logged and skipped, because the node shuts down in any case.
 func (d *Departure) Depart() *flow.Flow {
 	return d.flows.add(func(f *flow.Flow) {
 		_ = f.Do(effect.List{}) // a container may have started since the last list
@@ -124,7 +128,7 @@ func (d *Departure) Depart() *flow.Flow {
 			d.log.WithError(err).Warn("failed to leave the cluster cleanly")
 		}
 
-		for _, a := range d.volumes.Undeleted() { // no task has them any more
+		for _, a := range d.volumes.Undeleted() { // no task uses these volumes anymore
 			if err := f.Do(effect.DeleteOf(a)); err != nil {
 				d.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
 			}
@@ -132,14 +136,14 @@ func (d *Departure) Depart() *flow.Flow {
 	})
 }
 
-// storeRemoval stores the record that removes this node from the members, and tries again if another write wins over it.
+// storeRemoval stores the record that removes this node from the cluster. It retries if a concurrent write supersedes the record.
 func (d *Departure) storeRemoval(f *flow.Flow) error {
 	for range removalTries {
 		r, err := d.membership.Removal(d.cfg.ID, f.Now)
 		if r == nil || err != nil {
 			return err
 		}
-		if greater, err := f.Store(*r); !greater {
+		if superseded, err := f.Store(*r); !superseded {
 			return err
 		}
 	}

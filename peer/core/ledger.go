@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Ledger accounts for the resources and ports that this node has committed to tasks. It also owns the marks of busy slots, since a start
-// takes resources before any container shows them.
+// Ledger accounts for the resources and ports that this node has committed to tasks. It also tracks which slots have an operation in
+// progress, because a starting task needs resources before its container exists.
 type Ledger struct {
 	*basis
 	table   *Table
@@ -20,19 +20,19 @@ type Ledger struct {
 	cache *ledgerCache             // nil if the resources have to be counted again
 }
 
-// ledgerCache is the count of the resources and ports that this node's tasks take. It is made anew when a record of one of them has
-// changed or the containers were listed.
+// ledgerCache holds the last count of this node's committed resources. It is rebuilt after a task's record changes or the containers
+// are listed.
 type ledgerCache struct {
 	ledger   bidding.Ledger
 	tasks    int    // attempts in the ledger
 	starting int    // how many of these attempts do not run yet
 	version  uint64 // Index.Commitments when this was counted
-	listings uint64 // Machine.listings then
+	listings uint64 // Machine.listings when this was counted
 }
 
-// Committed returns the resources and ports that this node has committed to tasks, and the number of these tasks. It counts the slots that
-// the table gives this node, the containers that exist, and the starts under way. Where these differ, the larger counts until the engine
-// says that the container is gone.
+// Committed returns the resources and ports that this node has committed to tasks, and the number of tasks. It includes assigned slots,
+// existing containers, and starts in progress. If a record and its container disagree, the larger value counts until the engine reports
+// the container gone.
 func (l *Ledger) Committed() (bidding.Ledger, int) {
 	if l.cache == nil || l.cache.version != l.index.Commitments || l.cache.listings != l.machine.listings {
 		l.cache = l.countLedger()
@@ -40,11 +40,12 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 	return l.cache.ledger, l.cache.tasks
 }
 
-// noteAccepted counts the attempt at slot k of j that this node has just accepted, if the cache was up to date before the index took its
-// record. An award can have hundreds of slots, and counting everything again after each would take too long.
+// noteAccepted adds a just accepted slot to the cached ledger. An award can have hundreds of slots, and a full recount after each would
+// be too slow.
 func (l *Ledger) noteAccepted(j *record.Job, k record.SlotKey) {
 	cache := l.cache
 	if cache == nil || cache.version != l.index.Commitments-1 {
+		// The slot's record is not the only change since the last count, so a full recount is needed.
 		return
 	}
 
@@ -54,7 +55,7 @@ func (l *Ledger) noteAccepted(j *record.Job, k record.SlotKey) {
 	cache.starting++
 }
 
-// countLedger counts from scratch what this node's tasks take.
+// countLedger rebuilds the ledger from this node's assignments, its containers, and the starts in progress.
 func (l *Ledger) countLedger() *ledgerCache {
 	claims := make([]bidding.Claim, 0, len(l.index.Mine))
 	counted := map[record.SlotKey]uint64{} // the epoch of the container that was counted together with the record
@@ -62,7 +63,7 @@ func (l *Ledger) countLedger() *ledgerCache {
 	starting := 0
 	for k, a := range l.index.Mine {
 		if e := a.Earlier; e != nil && e.Node == l.cfg.ID && !a.Good() {
-			claims = append(claims, l.claimOfEarlier(k, e)...) // it may just be between two starts
+			claims = append(claims, l.claimOfEarlier(k, e)...) // an old instance keeps its capacity while it restarts
 		}
 		if a.Owner() != l.cfg.ID || a.State.Final() || a.State == record.Awarded {
 			continue
@@ -85,6 +86,7 @@ func (l *Ledger) countLedger() *ledgerCache {
 		claims = append(claims, claim)
 	}
 
+	// Add the live containers that no assignment accounts for.
 	for _, container := range l.machine.listing.Containers {
 		labels := container.Labels
 		if container.State == runtime.Exited || counted[container.Key()] == labels.Epoch {
@@ -99,26 +101,29 @@ func (l *Ledger) countLedger() *ledgerCache {
 	tasks := len(claims)
 	for _, w := range l.busy {
 		if w.claim != nil {
-			claims = append(claims, *w.claim) // the ledger counts an attempt only once, even if the claims have it already
+			claims = append(claims, *w.claim) // the ledger merges duplicate claims for an attempt
 		}
 	}
 	return &ledgerCache{bidding.NewLedger(l.cfg.Capacity, claims), tasks, starting, l.index.Commitments, l.machine.listings}
 }
 
-// claimOfEarlier returns the resources and ports of the old instance e, which serves slot k until the new one has proved itself, or
-// nothing if e cannot be started again.
-func (l *Ledger) claimOfEarlier(k record.SlotKey, e *record.Earlier) []bidding.Claim {
+// claimOfEarlier returns the resources and ports of an old instance that serves a slot until its replacement is ready. It returns nil
+// if the instance could not be restarted, because the slot is unwanted or the old spec is unknown.
+func (l *Ledger) claimOfEarlier(k record.SlotKey, earlier *record.Earlier) []bidding.Claim {
 	j := l.index.Jobs[k.Job]
-	if !j.Wants(k.Slot) || j.Incarnation() != k.Incarnation || j.SpecOf(e.Hash) == nil {
+	if !j.Wants(k.Slot) || j.Incarnation() != k.Incarnation || j.SpecOf(earlier.Hash) == nil {
 		return nil
 	}
-	spec := j.SpecOf(e.Hash)
+	spec := j.SpecOf(earlier.Hash)
 	return []bidding.Claim{
-		{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: e.Epoch, Resources: spec.Resources, Ports: l.machine.portsHere(spec)},
+		{
+			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: earlier.Epoch,
+			Resources: spec.Resources, Ports: l.machine.portsHere(spec),
+		},
 	}
 }
 
-// claimOf returns the resources and ports that the attempt a of this node takes according to its job.
+// claimOf returns the resources and ports that an assignment needs on this node, according to its job's spec.
 func (l *Ledger) claimOf(j *record.Job, a *record.Assignment) bidding.Claim {
 	spec := j.SpecFor(a)
 	return bidding.Claim{
@@ -129,7 +134,7 @@ func (l *Ledger) claimOf(j *record.Job, a *record.Assignment) bidding.Claim {
 
 // work marks a slot as busy: flows are working on its containers, and the reconciler leaves them alone meanwhile.
 type work struct {
-	count int            // how many flows are under way
+	count int            // how many flows are in progress
 	claim *bidding.Claim // the resources of a task being started; it may come to run even if the slot is lost meanwhile
 }
 
@@ -167,8 +172,9 @@ func (l *Ledger) endWork(k record.SlotKey) {
 	}
 }
 
-// noteStart reserves the resources of the task that s starts, until the work on its slot ends.
+// noteStart reserves resources for a starting task until the work on its slot ends. The slot must already be marked as busy.
 func (l *Ledger) noteStart(s action.Start) {
+	// Only the simulator sets the planted bug.
 	if l.faults.Bug == planted.ForgetsStarts {
 		return
 	}

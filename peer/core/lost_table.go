@@ -7,32 +7,34 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// A node stops the containers of jobs that the table does not have, since they must have been removed. That does not follow if the table
-// was damaged or lost. Such a node keeps its containers until it has the table of a member that was there before, or until a user says
-// that it need not. It gossips that meanwhile, so that nodes with empty tables do not reassure each other.
+// A node normally stops containers whose job is not in the table, because the job must have been removed. That conclusion is unsafe if
+// the table was damaged or lost. The node then keeps its containers until it has synced with a member that predates the loss, or until
+// a user overrides the wait. Meanwhile it gossips the loss, so that nodes with empty tables do not vouch for each other.
 
-// TableIsBack reports whether this node, after losing its table, has synced with a node that knows what became of its jobs. Such a node
-// has an intact table, and joined before the loss and before any container of an unknown job started.
+// TableIsBack reports whether this node has recovered from losing its table, by syncing with a node that knows the fate of its jobs.
+// That node must have an intact table, and must have joined before the loss and before any local container of an unknown job started.
 func (c *Core) TableIsBack(now time.Time) bool {
 	if c.Table.loss == nil || !c.Machine.listing.Complete() {
 		return false
 	}
 
-	before := c.cfg.Started.UnixMilli()
+	cutoff := c.cfg.Started.UnixMilli()
 	if !c.Table.loss.At.IsZero() {
-		before = c.Table.loss.At.UnixMilli()
+		cutoff = c.Table.loss.At.UnixMilli()
 	}
 
 	for _, container := range c.Machine.listing.Containers {
 		if c.ofUnknownJob(container) {
-			before = min(before, max(container.Labels.Incarnation, container.StartedAt.UnixMilli()))
+			cutoff = min(cutoff, max(container.Labels.Incarnation, container.StartedAt.UnixMilli()))
 		}
 	}
 
 	for id, n := range c.Peers.nodes(now) {
-		witness := !n.TableLost && n.Record != nil && n.Joined <= before
-		compared := id != c.cfg.ID && n.Alive && !n.Unsynced
-		if compared && (witness || c.faults.Bug == planted.TrustsAnyTable) {
+		knowsJobs := !n.TableLost && n.Record != nil && n.Joined <= cutoff
+		synced := id != c.cfg.ID && n.Alive && !n.Unsynced
+
+		// Only the simulator sets the planted bug.
+		if synced && (knowsJobs || c.faults.Bug == planted.TrustsAnyTable) {
 			return true
 		}
 	}

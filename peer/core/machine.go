@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Machine owns what the caller has last reported about this node's machine: its containers, drivers, addresses, engine and disk.
+// Machine holds the last reported state of this node's host: its containers, drivers, addresses, engine and disk.
 type Machine struct {
 	*basis
 
@@ -22,33 +22,34 @@ type Machine struct {
 	listings     uint64            // how often the containers were listed, so that a cache can tell that it is old
 	driverFaults map[string]string // by driver: why it cannot be used, or ""
 	addresses    []netip.Addr      // nil if they are not known
-	engine       string            // the id of the container engine; "" while it is not known
+	engine       string            // the ID of the container engine; "" while it is not known
 	disk         diskState
 }
 
-// SetContainers records the containers of this node as the drivers listed them at the time at. Unlisted has the drivers that could not
-// list theirs. The Machine keeps both arguments.
-func (m *Machine) SetContainers(listed []action.Container, unlisted map[string]bool, at time.Time) {
-	m.listing = action.Listing{Containers: listed, Unlisted: unlisted, At: at}
+// SetContainers records this node's containers and the time at which they were listed. The map names the drivers that failed to list
+// their containers. The Machine retains the slice and the map.
+func (m *Machine) SetContainers(listed []action.Container, unlisted map[string]bool, listedAt time.Time) {
+	m.listing = action.Listing{Containers: listed, Unlisted: unlisted, At: listedAt}
 	m.listings++
 }
 
 // Listing returns the last list of this node's containers. It must not be changed.
 func (m *Machine) Listing() action.Listing { return m.listing }
 
-// RunningContainer returns the running container of an attempt of this node, or nil. That may be the container of an older attempt, which
-// the node kept when it was awarded the slot again, as after a failed update, or when it reclaimed the slot.
+// RunningContainer returns this node's running container for a task, or nil. The container's labels may name an older attempt, because
+// a node reuses its container when it reclaims a slot or wins it again, for example after a failed update.
 func (m *Machine) RunningContainer(id api.TaskID) *action.Container {
-	kept, j := "", m.index.Jobs[id.Job]
+	recordedID, j := "", m.index.Jobs[id.Job]
 	if j != nil {
 		switch a := m.index.Slot(j.Slot(id.Index)); {
 		case a == nil:
+			// Without a record, only the labels can match.
 		case a.Owner() == m.cfg.ID && a.Ran() == id.Epoch:
-			kept = a.ContainerID
+			recordedID = a.ContainerID
 		case a.Owner() == m.cfg.ID && a.Earlier == nil && a.ReusedContainer != "" && a.OwnedSince() <= id.Epoch && id.Epoch < a.Ran():
-			kept = a.ReusedContainer // the caller has not heard yet that the slot was reclaimed once more
-		case a.Earlier != nil && a.Earlier.Node == m.cfg.ID && a.Earlier.Epoch == id.Epoch: // it serves until its successor is good
-			kept = a.Earlier.ContainerID
+			recordedID = a.ReusedContainer // the caller has not heard yet that the slot was reclaimed once more
+		case a.Earlier != nil && a.Earlier.Node == m.cfg.ID && a.Earlier.Epoch == id.Epoch: // the old instance during an update
+			recordedID = a.Earlier.ContainerID
 		}
 	}
 
@@ -57,14 +58,14 @@ func (m *Machine) RunningContainer(id api.TaskID) *action.Container {
 		if j != nil && container.Labels.Incarnation != j.Incarnation() {
 			continue // a removed job of the same name, which may be of another project, is still stopping
 		}
-		if container.State == runtime.Running && (container.Labels.Task() == id || container.ID == kept) {
+		if container.State == runtime.Running && (container.Labels.Task() == id || container.ID == recordedID) {
 			return container
 		}
 	}
 	return nil
 }
 
-// containerIn returns the id of this node's container for the attempt with that epoch at slot k, or "".
+// containerIn returns the ID of this node's container for the given slot and epoch, or "".
 func (m *Machine) containerIn(k record.SlotKey, epoch uint64) string {
 	i := slices.IndexFunc(m.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.Labels.Epoch == epoch })
 	if i < 0 {
@@ -73,7 +74,7 @@ func (m *Machine) containerIn(k record.SlotKey, epoch uint64) string {
 	return m.listing.Containers[i].ID
 }
 
-// listedContainer returns this node's container with that id, or nil.
+// listedContainer returns this node's container with the given ID, or nil.
 func (m *Machine) listedContainer(id string) *runtime.Container {
 	i := slices.IndexFunc(m.listing.Containers, func(container action.Container) bool { return container.ID == id })
 	if i < 0 {
@@ -82,7 +83,7 @@ func (m *Machine) listedContainer(id string) *runtime.Container {
 	return &m.listing.Containers[i].Container
 }
 
-// SetDriverFault records why a driver cannot be used. An empty text says that it can.
+// SetDriverFault records why a driver is unusable. An empty reason marks the driver as working.
 func (m *Machine) SetDriverFault(driver, why string) { m.driverFaults[driver] = why }
 
 // DriverFault returns why a driver cannot be used, or "".
@@ -96,7 +97,7 @@ type diskState struct {
 	shortage world.Shortage
 }
 
-// SetDisk records how much room the disk with this node's data directory has now.
+// SetDisk records the current free space on the disk that holds this node's data directory.
 func (m *Machine) SetDisk(d world.Disk) { m.disk = diskState{d, d.Shortage(m.disk.shortage)} }
 
 // Disk returns what [Machine.SetDisk] has last recorded.
@@ -105,20 +106,20 @@ func (m *Machine) Disk() world.Disk { return m.disk.Disk }
 // DiskFull reports whether the disk of this node counts as full.
 func (m *Machine) DiskFull() bool { return m.disk.shortage != "" }
 
-// SetAddresses records the IP addresses of the machine; nil says that they are not known.
-// Floating addresses do not count, since they leave a task behind.
+// SetAddresses records the host's IP addresses, or nil if they are unknown. Floating addresses are excluded, because they can move to
+// another node without the task.
 func (m *Machine) SetAddresses(own []netip.Addr) {
 	m.addresses = slices.DeleteFunc(slices.Clone(own), func(ip netip.Addr) bool { return m.index.Address(ip) != nil })
 }
 
-// withAddresses returns spec with only the ports that its task binds on this node, each with the address to which it is bound.
+// withAddresses returns a copy of the spec whose ports are reduced to the host ports, each with the address that this node binds it to.
 func (m *Machine) withAddresses(spec api.Job) api.Job {
 	spec.Ports = m.portsHere(&spec)
 	return spec
 }
 
-// portsHere returns the ports that a task takes of this node, with the addresses to which the node binds them: ports without an address
-// get the one that the node was started with. A task that uses the node's own network opens its ports itself, on any address it likes.
+// portsHere returns the host ports that a task occupies on this node. Ports without an address get the node's configured default
+// address. That default does not apply to tasks on the host network, which bind their ports themselves.
 func (m *Machine) portsHere(spec *api.Job) []api.Port {
 	ports := spec.HostPorts()
 	if m.cfg.PublishOn.IsValid() && spec.Driver == "docker" && !slices.Contains(spec.HostNamespaces, "network") {
@@ -127,7 +128,7 @@ func (m *Machine) portsHere(spec *api.Job) []api.Port {
 	return ports
 }
 
-// labels returns this node's own labels, overridden by those that users gave it.
+// labels returns this node's configured labels, overridden by the given user-assigned labels.
 func (m *Machine) labels(given map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, m.cfg.Labels)

@@ -23,8 +23,8 @@ type Membership struct {
 	joined bool // other nodes are known to reach this one
 }
 
-// An Amendment is a user's change to this node's member record, such as a drain. It changes m, a copy of the record. The change outlives
-// a restart of the agent.
+// Amendment applies a user's change, such as a drain, to a copy of this node's member record. The change persists across agent
+// restarts.
 type Amendment func(ms *Membership, m *record.Member, now time.Time) error
 
 // Drain returns the amendment that makes the node give up its tasks and take no new ones.
@@ -49,7 +49,7 @@ func Cordon() Amendment {
 	}
 }
 
-// Resume returns the amendment that makes the node take tasks again, whether it drains, is cordoned or is leaving.
+// Resume returns the amendment that makes the node accept tasks again. It cancels any drain, cordon or departure.
 func Resume() Amendment {
 	return func(ms *Membership, m *record.Member, _ time.Time) error {
 		ms.phase.leaving = false
@@ -87,7 +87,7 @@ func Label(change api.LabelChange) Amendment {
 	}
 }
 
-// Amend returns this node's member record after an amendment, and whether it differs from the present one. The caller writes it to the
+// Amend returns this node's member record with the amendment applied, and reports whether it changed. The caller must write it to the
 // table.
 func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Member, changed bool, err error) {
 	if err := ms.phase.Ready(); err != nil {
@@ -108,12 +108,14 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 	}
 
 	m.Stamp = ms.writer.Next(old.Stamp)
-	m.Stamp.Minor++ // so that it wins if a tick writes a new figure before the caller has stored it
+
+	// Skip a version, so that this record wins if a tick writes new usage data before the caller stores it.
+	m.Stamp.Minor++
 	return &m, true, nil
 }
 
-// enroll returns this node's member record, and whether the table has none or a different one. It puts a new record into the index, but
-// not into the outbox.
+// enroll builds this node's member record from its current configuration and usage, preserving the settings that users made. If the
+// record is new or has changed, it is applied to the index and returned with true. The caller must add it to the outbox.
 func (ms *Membership) enroll(now time.Time) (gossip.Record, bool) {
 	m := &record.Member{
 		ID: ms.cfg.ID, Name: ms.cfg.Name, Address: ms.cfg.Cluster.Address(), Labels: ms.machine.labels(nil),
@@ -150,8 +152,8 @@ func (ms *Membership) enroll(now time.Time) (gossip.Record, bool) {
 	return r, true
 }
 
-// Removal returns the record that removes a member, or nil if the node is not a member. A node that died right after it joined may have
-// no record, so it is enough that gossip names it.
+// Removal returns the record that removes a member, or nil if the node is not a member. A node that died right after joining may have
+// no member record, so a node known only from gossip can be removed too.
 func (ms *Membership) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
 	old := ms.index.Members[id]
 	if old == nil && id != ms.cfg.ID {

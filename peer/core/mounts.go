@@ -9,11 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 )
 
-// A disk can be mounted late after a boot, or not at all. Its mount point is then an empty directory, and a task with data below it would
-// begin anew. So a node remembers on which file systems the data of a task were when it last started, and does not start it again before
-// they are mounted.
+// After a boot, a disk may be mounted late or not at all. Its mount point is then an empty directory, and a task would start there
+// without its data. A node therefore remembers which file systems held a task's data at its last start, and does not start the task
+// again until they are mounted.
 
-// Mounts owns the notes of which file systems have the data of this node's tasks, and says which tasks have to wait for a disk.
+// Mounts tracks which file systems hold the data of this node's tasks, and which tasks must wait for a disk.
 type Mounts struct {
 	*basis
 	machine *Machine
@@ -24,20 +24,20 @@ type Mounts struct {
 	recorded  map[record.SlotKey]bool // the slots whose file systems this boot has noted
 }
 
-// Mounted says on which file systems the directories of a slot were when its task last started on this node.
+// Mounted records the mount points of a slot's data directories at the time when its task last started on this node.
 type Mounted struct {
 	At    map[string]string `json:"at"`              // the mount point, by directory; those on the root file system are left out
-	Moves uint64            `json:"moves,omitempty"` // Stamp.Major of the slot's pin then; a user's move raises it, and voids At
+	Moves uint64            `json:"moves,omitempty"` // the pin's Stamp.Major at that time; a user's move raises it and invalidates At
 }
 
 // SetMounted restores what [Mounts.Mounted] returned before the agent restarted.
 func (m *Mounts) SetMounted(all map[string]Mounted) { m.noted = maps.Clone(all) }
 
-// Mounted returns on which file systems the data of this node's tasks were, by the key of each slot's pin. The caller keeps it on disk
-// for [Mounts.SetMounted]. It must not be changed.
+// Mounted returns the recorded mount points of this node's tasks, keyed by each slot's pin. The caller persists the map for
+// [Mounts.SetMounted], and must not modify it.
 func (m *Mounts) Mounted() map[string]Mounted { return m.noted }
 
-// dataOf lists the directories of this machine to which the present attempt at slot k writes.
+// dataOf returns the host directories that the slot's current attempt writes to.
 func (m *Mounts) dataOf(k record.SlotKey) []string {
 	a, j := m.index.Slot(k), m.index.Jobs[k.Job]
 	if a == nil || j == nil || j.Incarnation() != k.Incarnation {
@@ -54,36 +54,38 @@ func (m *Mounts) dataOf(k record.SlotKey) []string {
 	return dirs
 }
 
-// noteMounted records the mount point of each data directory of slot k. It reports whether anything changed and must be saved to disk.
-func (m *Mounts) noteMounted(k record.SlotKey, at map[string]string) bool {
+// noteMounted records the mount point of each of the slot's data directories. It reports whether anything changed and must be saved to
+// disk.
+func (m *Mounts) noteMounted(k record.SlotKey, mountPoints map[string]string) bool {
 	m.recorded[k] = true
 
 	key, pin := k.Pin().Record(), m.index.Pins[k.Pin()]
-	was, now := m.noted[key], Mounted{At: map[string]string{}}
+	previous, current := m.noted[key], Mounted{At: map[string]string{}}
 	if pin != nil {
-		now.Moves = pin.Stamp.Major
+		current.Moves = pin.Stamp.Major
 	}
 
-	for dir, point := range at {
+	for dir, point := range mountPoints {
 		if point == "" || m.isUnmounted(k, dir) {
-			point = was.At[dir] // the task has run since before it was unmounted
+			point = previous.At[dir] // keep the old mount point: the disk may have been unmounted under a running task
 		}
 		if point != "/" && point != "" {
-			now.At[dir] = point
+			current.At[dir] = point
 		}
 	}
 
-	if maps.Equal(was.At, now.At) && (was.Moves == now.Moves || len(now.At) == 0) {
+	if maps.Equal(previous.At, current.At) && (previous.Moves == current.Moves || len(current.At) == 0) {
 		return false
 	}
 
+	// Copy the map, because callers of Mounted may still hold it.
 	next := maps.Clone(m.noted)
 	if next == nil {
 		next = map[string]Mounted{}
 	}
 
-	next[key] = now
-	if len(now.At) == 0 {
+	next[key] = current
+	if len(current.At) == 0 {
 		delete(next, key)
 	}
 
@@ -91,16 +93,16 @@ func (m *Mounts) noteMounted(k record.SlotKey, at map[string]string) bool {
 	return true
 }
 
-// isUnmounted reports whether the file system that had the directory dir of slot k is not mounted now. It reports false if a user has
-// moved the slot here since, which accepts whatever is there.
+// isUnmounted reports whether the file system that held one of the slot's directories is currently not mounted. It returns false if a
+// user has since moved the slot to this node, which means accepting whatever data is there.
 func (m *Mounts) isUnmounted(k record.SlotKey, dir string) bool {
-	was := m.noted[k.Pin().Record()]
+	previous := m.noted[k.Pin().Record()]
 	pin := m.index.Pins[k.Pin()]
-	point := was.At[dir]
-	return point != "" && (pin == nil || pin.Stamp.Major <= was.Moves) && slices.Contains(m.unmounted, point)
+	point := previous.At[dir]
+	return point != "" && (pin == nil || pin.Stamp.Major <= previous.Moves) && slices.Contains(m.unmounted, point)
 }
 
-// missingDisk returns a mount point below which slot k had data and at which nothing is mounted now, or "".
+// missingDisk returns a mount point that held data of the slot but has nothing mounted now, or "".
 func (m *Mounts) missingDisk(k record.SlotKey) string {
 	for _, dir := range m.dataOf(k) {
 		if m.isUnmounted(k, dir) {
@@ -110,8 +112,8 @@ func (m *Mounts) missingDisk(k record.SlotKey) string {
 	return ""
 }
 
-// awaitedDisk returns the mount point that the attempt at slot k has to wait for, or "". It is missingDisk, unless the primary of one of
-// the slot's volumes is elsewhere by now: then the disk would not help, and the attempt has to end.
+// awaitedDisk returns the mount point of a missing disk that the slot's attempt should wait for, or "". It returns "" if the primary of
+// one of the slot's volumes is now on another engine, because the disk would not help and the attempt has to end.
 func (m *Mounts) awaitedDisk(k record.SlotKey) string {
 	point := m.missingDisk(k)
 	if point == "" {
@@ -127,8 +129,8 @@ func (m *Mounts) awaitedDisk(k record.SlotKey) string {
 	return point
 }
 
-// whyNoDisk returns a reason if this node had a volume of j on a disk that is not mounted now, or nil. Data received now would be
-// written under the bare mount point, and hidden when the disk is mounted again.
+// whyNoDisk returns a reason if one of the job's volumes was on a disk of this node that is currently not mounted, and nil otherwise.
+// Data received now would be written under the bare mount point, and hidden when the disk is mounted again.
 func (m *Mounts) whyNoDisk(j *record.Job) *reason.Reason {
 	for i := range j.Spec.Replicas {
 		for _, v := range j.Spec.NamedVolumes(i) {
@@ -142,12 +144,12 @@ func (m *Mounts) whyNoDisk(j *record.Job) *reason.Reason {
 	return nil
 }
 
-// hasUnrecordedDisks reports whether this boot has yet to note on which file systems the data of slot k are.
+// hasUnrecordedDisks reports whether the slot has data directories whose mount points have not been recorded since the agent started.
 func (m *Mounts) hasUnrecordedDisks(k record.SlotKey) bool {
 	return m.cfg.ChecksMounts && !m.recorded[k] && len(m.dataOf(k)) > 0
 }
 
-// Unmounted returns the mount points in noted for which isMounted is false. Noted is a result of [Mounts.Mounted].
+// Unmounted takes the result of [Mounts.Mounted], and returns the distinct mount points in it that have nothing mounted.
 func Unmounted(noted map[string]Mounted, isMounted func(point string) bool) []string {
 	var points []string
 	for _, m := range noted {
@@ -157,6 +159,6 @@ func Unmounted(noted map[string]Mounted, isMounted func(point string) bool) []st
 	return slices.DeleteFunc(slices.Compact(points), isMounted)
 }
 
-// SetUnmounted says at which of the noted mount points nothing is mounted now, see [Unmounted]. The caller has to look anew before each
-// tick, each award and each step of a flow: with an old answer, an empty directory could pass for the data.
+// SetUnmounted records the mount points that currently have nothing mounted (see [Unmounted]). The caller must refresh them before
+// every tick, award and flow step. With outdated information, an empty directory could be mistaken for a task's data.
 func (m *Mounts) SetUnmounted(points []string) { m.unmounted = points }

@@ -16,23 +16,22 @@ import (
 // NewFor is how long a node that has just become ready leaves the coordination of jobs to the nodes that were ready before.
 const NewFor = 2 * time.Second
 
-// bootGrace is how long after its own start a node takes a member that it has not seen yet for unknown, and not for dead.
+// bootGrace is how long after startup a node treats members that it has not seen as unknown rather than dead.
 const bootGrace = 30 * time.Second
 
-// backFor is how long after another node has become ready this one still coordinates jobs in its place.
+// backFor is how long this node keeps coordinating another node's jobs after that node becomes ready.
 const backFor = NewFor / 2
 
-// gossipOnlyAfter is how long a node may be alive in gossip without comparing tables with this one, before it is given up as a
-// coordinator.
+// gossipOnlyAfter is how long a node can be alive in gossip without syncing with this node before it is skipped as a coordinator.
 const gossipOnlyAfter = time.Minute
 
-// longestGoodbye is how long a node that has said goodbye is waited for at most.
+// longestGoodbye is the longest time to wait for a node that has announced a restart.
 const longestGoodbye = 10 * time.Minute
 
-// maxContacts is how many nodes this one remembers before it ignores the goodbyes of nodes that it has never seen.
+// maxContacts is the number of remembered nodes above which restart announcements from unknown nodes are ignored.
 const maxContacts = 1024
 
-// Peers owns what this node remembers of the other nodes, and joins that with gossip and the table into a view of each.
+// Peers builds this node's view of every node from gossip, the table, and its own history of contacts.
 type Peers struct {
 	*basis
 	phase  *Phase
@@ -43,7 +42,7 @@ type Peers struct {
 	lastNodes map[api.NodeID]*world.Node // the nodes as they were at the last tick
 }
 
-// contact returns what this node remembers of another one, to be changed. It adds an entry if there is none.
+// contact returns the writable contact history for a node, creating it if necessary.
 func (p *Peers) contact(id api.NodeID) *world.Contact {
 	known := p.contacts[id]
 	if known == nil {
@@ -53,16 +52,16 @@ func (p *Peers) contact(id api.NodeID) *world.Contact {
 	return known
 }
 
-// rememberContacts keeps what the views of the nodes say for later ticks. Only Wake and Tick call it, so that a query between two ticks
-// changes nothing.
+// rememberContacts saves the contact history in the node views for later ticks. Only Wake and Tick call it, so that queries between
+// ticks have no side effects.
 func (p *Peers) rememberContacts(nodes map[api.NodeID]*world.Node) {
 	for id, n := range nodes {
 		*p.contact(id) = n.Contact
 	}
 }
 
-// nodes returns this node's view of all nodes, itself included: those that gossip names, alive or not, and members that it has not seen
-// at all.
+// nodes builds this node's view of all nodes, including itself. It covers every node known to gossip, whether alive or not, and the
+// members in the table that gossip has not reported.
 func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 	newest := p.cfg.Cluster.Newest()
 	out := make(map[api.NodeID]*world.Node, len(newest))
@@ -71,14 +70,15 @@ func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 		views = append(views, *p.tagCache.node(&m))
 		n := &views[len(views)-1]
 		p.completeGossiped(n, &m, now)
-		n.Member = !p.index.Forgotten[n.ID] // its record may be on its way
+		n.Member = !p.index.Forgotten[n.ID] // the member record may not have arrived yet
 		out[n.ID] = n
 	}
 
 	if len(p.tagCache) > 2*len(newest) {
-		clear(p.tagCache) // most of these nodes are gone
+		clear(p.tagCache) // most cached nodes no longer exist
 	}
 
+	// Attach the member records, and add the members that gossip has not reported.
 	for id, r := range p.index.Members {
 		n := out[id]
 		if n == nil {
@@ -107,6 +107,7 @@ func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 
 	p.awaitRelays(out, now)
 	if self := out[p.cfg.ID]; self != nil && !self.New && now.Sub(p.phase.actsSince) < 2*NewFor {
+		// Wait a little longer before coordinating if other nodes are starting at the same time.
 		self.New = othersAreStarting(p.cfg.ID, out)
 	}
 	return out
@@ -123,25 +124,27 @@ func othersAreStarting(self api.NodeID, nodes map[api.NodeID]*world.Node) bool {
 	return false
 }
 
-// unseen returns the view of a member that this node has not seen since it started: it counts as unknown, not dead, for bootGrace.
+// unseen returns the initial view of a member that has not been seen since this node started. It counts as unknown rather than dead
+// until bootGrace has passed.
 func (p *Peers) unseen() world.Node {
 	return world.Node{AbsentSince: p.cfg.Started, UnknownUntil: p.cfg.Started.Add(bootGrace)}
 }
 
-// completeGossiped fills in the view of a node that has only its ID and its tags. m is what gossip says of its latest boot.
-func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time) {
+// completeGossiped fills in a node view that so far has only an ID and tags, using the gossip entry for the node's latest boot.
+func (p *Peers) completeGossiped(n *world.Node, member *members.Member, now time.Time) {
 	id := n.ID
 	n.Excess = p.index.Reserved[id].Excess
-	n.Boot = m.Boot
-	n.Address = m.GossipAddr()
-	n.Since = m.Since
-	n.AbsentSince = m.Since
-	n.Alive, n.Left = m.Status == members.Alive, m.Status == members.Left
+	n.Boot = member.Boot
+	n.Address = member.GossipAddr()
+	n.Since = member.Since
+	n.AbsentSince = member.Since
+	n.Alive, n.Left = member.Status == members.Alive, member.Status == members.Left
 	if known := p.contacts[id]; known != nil {
 		n.Contact = *known
 	}
 
 	if id == p.cfg.ID {
+		// For this node itself, local state is more recent than gossip.
 		n.Alive = true
 		n.Left = false
 		n.State = p.phase.state()
@@ -163,6 +166,7 @@ func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time
 	n.PathNarrow = route.Narrow
 
 	if n.Alive {
+		// A failure can be detected before gossip declares it.
 		if dead, why, since := p.cfg.Cluster.Dead(string(id)); dead {
 			n.Alive = false
 			n.Reason = why
@@ -175,91 +179,97 @@ func (p *Peers) completeGossiped(n *world.Node, m *members.Member, now time.Time
 
 	if n.Alive {
 		n.SilentSince = route.SilentSince
-		p.completeAlive(n, m.Started, now)
+		p.completeAlive(n, member.Started, now)
 	} else {
 		p.completeAbsent(n, now)
 	}
 }
 
-// completeAlive fills in the rest of the view of a live node. Started is when its agent started, in Unix ms by its own clock.
-func (p *Peers) completeAlive(n *world.Node, started int64, now time.Time) {
-	known := &n.Contact
-	known.Seen = true
-	known.AbsentSince = time.Time{}
-	known.AwaitedUntil = time.Time{}
-	if known.GoodbyeBoot == n.Boot {
-		known.BackAt = time.Time{} // gossip may have named an earlier boot when the goodbye came
-	} else if known.BackAt.IsZero() && now.Before(known.GoodbyeUntil) {
-		known.BackAt = now
+// completeAlive fills in the rest of a live node's view: its sync state, and whether it has only just become ready. The start time is
+// that of the node's agent, in Unix milliseconds on its own clock.
+func (p *Peers) completeAlive(n *world.Node, startTime int64, now time.Time) {
+	contact := &n.Contact
+	contact.Seen = true
+	contact.AbsentSince = time.Time{}
+	contact.AwaitedUntil = time.Time{}
+
+	// A node that announced a restart is back once it is alive under a different boot.
+	if contact.GoodbyeBoot == n.Boot {
+		contact.BackAt = time.Time{} // gossip may have shown an older boot when the announcement arrived
+	} else if contact.BackAt.IsZero() && now.Before(contact.GoodbyeUntil) {
+		contact.BackAt = now
 	}
 
-	if n.Coordinates() && known.ActingBoot != n.Boot {
-		known.ActingBoot = n.Boot
-		known.ActingSince = now
-		known.MetAt = time.Time{}
+	if n.Coordinates() && contact.ActingBoot != n.Boot {
+		contact.ActingBoot = n.Boot
+		contact.ActingSince = now
+		contact.MetAt = time.Time{}
 	}
 
 	n.Unsynced = !p.cfg.Cluster.Synced(n.ID)
 	if !n.Unsynced {
-		known.MetAt = now
+		contact.MetAt = now
 	}
 
-	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.MetAt) > gossipOnlyAfter
-	n.JustReturned = known.ActingBoot != n.Boot || now.Sub(known.ActingSince) < backFor
-	n.New = n.JustReturned && now.UnixMilli()-started < NewFor.Milliseconds() // after that it acts, however late this node saw it
+	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(contact.MetAt) > gossipOnlyAfter
+	n.JustReturned = contact.ActingBoot != n.Boot || now.Sub(contact.ActingSince) < backFor
+
+	// The node begins to coordinate on its own schedule, no matter how late this node noticed it.
+	n.New = n.JustReturned && now.UnixMilli()-startTime < NewFor.Milliseconds()
 	n.NoteDrivers(now)
 }
 
-// completeAbsent fills in the rest of the view of a node that is not alive: since when it is absent, and until when it does not count as
-// dead.
+// completeAbsent fills in the rest of the view of a node that is not alive: when it disappeared, and how long to wait before
+// considering it dead.
 func (p *Peers) completeAbsent(n *world.Node, now time.Time) {
 	n.State = ""
-	known := &n.Contact
-	known.Drivers = nil
-	if !known.AbsentSince.IsZero() && known.AbsentSince.Before(n.AbsentSince) {
-		n.AbsentSince = known.AbsentSince // gossip confirms a death seconds after it was found
+	contact := &n.Contact
+	contact.Drivers = nil
+	if !contact.AbsentSince.IsZero() && contact.AbsentSince.Before(n.AbsentSince) {
+		n.AbsentSince = contact.AbsentSince // gossip confirms a death seconds after it was found
 	}
 
-	known.AbsentSince = n.AbsentSince
+	contact.AbsentSince = n.AbsentSince
 
-	// A member behind NAT has to call this node. Until it has, gossip about it is only what others remember.
-	notMet := !known.Seen || n.Undialable && known.MetAt.IsZero()
+	// A member behind NAT has to dial this node. Until it does, gossip about it reflects only what other nodes remember.
+	notMet := !contact.Seen || n.Undialable && contact.MetAt.IsZero()
 	if notMet && !n.Left {
 		n.UnknownUntil = p.cfg.Started.Add(bootGrace)
 	}
 
-	expectedBack := known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(now)
-	if expectedBack && known.GoodbyeUntil.After(n.UnknownUntil) {
-		n.UnknownUntil = known.GoodbyeUntil
+	expectedBack := contact.GoodbyeBoot == n.Boot && contact.GoodbyeUntil.After(now)
+	if expectedBack && contact.GoodbyeUntil.After(n.UnknownUntil) {
+		n.UnknownUntil = contact.GoodbyeUntil
 		n.Restarting = true
 		n.Reason = "restarting"
 	}
 }
 
-// NoteGoodbye notes that the agent of the node from stops, and means to be back within that time. Until then, for ten minutes at most, the
-// node does not count as dead, nor do the members that are reached through it. Boot is the boot that ends. The caller has authenticated
-// from.
-func (p *Peers) NoteGoodbye(from api.NodeID, boot string, within time.Duration, now time.Time) {
-	if p.contacts[from] == nil && len(p.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
+// NoteGoodbye records a node's announcement that the given boot is ending, and that its agent will be back within the downtime. For
+// that period, capped at ten minutes, neither the node nor the members that it relays for are considered dead. The caller must have
+// authenticated the sender.
+func (p *Peers) NoteGoodbye(sender api.NodeID, boot string, downtime time.Duration, now time.Time) {
+	if p.contacts[sender] == nil && len(p.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
+		// Bound the memory that other nodes can make this node use.
 		return
 	}
 
-	known := p.contact(from)
-	known.GoodbyeBoot = boot
-	known.Lingers = false
-	known.GoodbyeAt = now
-	known.GoodbyeUntil = now.Add(min(within, longestGoodbye))
-	known.BackAt = time.Time{}
+	contact := p.contact(sender)
+	contact.GoodbyeBoot = boot
+	contact.Lingers = false
+	contact.GoodbyeAt = now
+	contact.GoodbyeUntil = now.Add(min(downtime, longestGoodbye))
+	contact.BackAt = time.Time{}
 }
 
-// NoteLingering adds to the goodbye of a node that its agent carries connections until its successor does.
-func (p *Peers) NoteLingering(from api.NodeID) {
-	if known := p.contacts[from]; known != nil {
+// NoteLingering records that a restarting node's old agent keeps serving connections until its successor takes over.
+func (p *Peers) NoteLingering(sender api.NodeID) {
+	if known := p.contacts[sender]; known != nil {
 		known.Lingers = true
 	}
 }
 
-// Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may be called at any time.
+// Alive returns the sorted IDs of the other live nodes. Unlike the other methods, it may be called at any time.
 func (p *Peers) Alive() []string {
 	var out []string
 	for id, m := range p.cfg.Cluster.Newest() {
@@ -274,7 +284,8 @@ func (p *Peers) Alive() []string {
 	return out
 }
 
-// GoneSince returns when a node was seen to go, or zero while it is alive.
+// GoneSince returns when a node was found to be down, or the zero time if it is alive. For a node unknown to gossip, it returns this
+// agent's start time.
 func (p *Peers) GoneSince(id api.NodeID) time.Time {
 	m, known := p.cfg.Cluster.Newest()[string(id)]
 	dead, _, since := p.cfg.Cluster.Dead(string(id))
@@ -291,8 +302,8 @@ func (p *Peers) GoneSince(id api.NodeID) time.Time {
 	return time.Time{}
 }
 
-// IsResponsive reports whether it is worth waiting for a node's answer to an award: the node is alive, and has lately been reached by more
-// than gossip.
+// IsResponsive reports whether a node's response to an award is worth waiting for. The node must be alive, and recently reachable by
+// more than gossip.
 func (p *Peers) IsResponsive(id api.NodeID, now time.Time) bool {
 	m, known := p.cfg.Cluster.Newest()[string(id)]
 	if !known {
@@ -312,7 +323,7 @@ type parsedTags struct {
 	node     world.Node
 }
 
-// node returns a node that has only the ID of m and what its tags say. The caller must not change it.
+// node returns a node view with only the member's ID and parsed tags. The result is shared and must not be modified.
 func (cache tagCache) node(m *members.Member) *world.Node {
 	id := api.NodeID(m.ID)
 	p := cache[id]
@@ -324,8 +335,8 @@ func (cache tagCache) node(m *members.Member) *world.Node {
 	return &p.node
 }
 
-// longDead reports whether gossip has reported a node dead or gone for Config.Leftover. Cluster.Dead, which is faster, does not count. A
-// node that gossip does not name was dead before this one started.
+// longDead reports whether gossip has shown a node as dead or departed for at least Config.Leftover. The faster detection of
+// Cluster.Dead is deliberately not used. A node unknown to gossip counts as dead since this agent started.
 func (p *Peers) longDead(id api.NodeID, now time.Time) bool {
 	since := p.cfg.Started
 	if m, ok := p.cfg.Cluster.Newest()[string(id)]; ok {

@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Phase says whether this node is starting, ready, draining or leaving. Most parts need to know that, so it is apart from those that
-// decide it: [Membership], [CloneCheck], [Freshness] and [Departure].
+// Phase holds whether this node is starting, ready, draining or leaving. Most parts read it, so it is separate from the parts that
+// change it: [Membership], [CloneCheck], [Freshness] and [Departure].
 type Phase struct {
 	*basis
 
@@ -17,10 +17,10 @@ type Phase struct {
 	leaving   bool           // a user has told the node to leave the cluster
 }
 
-// Ready returns nil once this node acts, and until then an error that says why it does not.
+// Ready returns nil if this node is ready, and otherwise an error that explains why it is not.
 func (p *Phase) Ready() error { return world.NotReadyError(p.cfg.Name, p.notReady) }
 
-// acts reports whether the node is ready: it plans, bids and runs tasks. It stays so, unless it turns out to be a clone.
+// acts reports whether the node is ready to schedule, bid and run tasks. A ready node stays ready, unless it turns out to be a clone.
 func (p *Phase) acts() bool { return p.notReady == nil }
 
 // state returns the state that this node gossips about itself.

@@ -23,8 +23,8 @@ import (
 // recordDataPause is the pause before a node tries again to record the pin and the volumes of a running task.
 const recordDataPause = 5 * time.Second
 
-// pathsToPin lists the directories and exclusive volumes that an attempt of this node writes to, unless the slot's pin has them all. It
-// fails if another node has the data. It lists none if the attempt is no longer this node's.
+// pathsToPin returns the directories and single-writer volumes that must be pinned to this node for an attempt. It returns nil if the
+// slot's pin already lists them all, or if the attempt no longer belongs to this node. It fails if another node has the data.
 func (t *Tasks) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
 	a, j := t.index.Slot(k), t.index.Jobs[k.Job]
 	if !t.table.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation {
@@ -33,38 +33,38 @@ func (t *Tasks) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
 	return reconcile.PathsToPin(j, a, t.index.Pins[k.Pin()], t.cfg.ID)
 }
 
-// pinRecord returns the record that pins slot k to this node. Local has the exclusive volumes and the directories that only this node
-// has, shared the directories on network file systems. The record has to be on as many disks as [Peers.DurableDisks] says before the
-// attempt starts.
-func (t *Tasks) pinRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
-	pin := &record.Pin{Node: t.cfg.ID, NodeName: t.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
+// pinRecord builds the pin, the record that ties a slot to this node because of its data. The local paths are single-writer volumes and
+// directories that only this node has. The shared paths are directories on network file systems. The record must be on
+// [Peers.DurableDisks] disks before the attempt starts.
+func (t *Tasks) pinRecord(k record.SlotKey, epoch uint64, localPaths, sharedPaths []string, now time.Time) (gossip.Record, error) {
+	pin := &record.Pin{Node: t.cfg.ID, NodeName: t.cfg.Name, Sources: localPaths, Shared: sharedPaths, Unused: true, Key: k.Pin()}
 
-	// With the incarnation as its major part, the stamp is above those of all pins that have expired.
+	// Using the job's incarnation as the major part makes the stamp greater than that of any expired pin.
 	pin.Stamp = gossip.Stamp{Major: uint64(k.Incarnation), Mid: record.PinMid(k, epoch), Minor: 1, Writer: string(t.writer)}
 	if old := t.index.Pins[pin.Key]; old != nil {
-		again := old.Stamp.Mid == pin.Stamp.Mid
+		sameAttempt := old.Stamp.Mid == pin.Stamp.Mid
 		pin.Unused, pin.Left = old.Node != t.cfg.ID || old.Unused, record.WithoutNode(old.Left, t.cfg.ID)
 		pin.Stamp.Major = old.Stamp.Major
-		if again {
+		if sameAttempt {
 			pin.Stamp.Minor = old.Stamp.Minor + 1
 		}
 		if pin.Stamp.Compare(old.Stamp) <= 0 {
-			pin.Stamp.Major++ // the old record is of an incarnation that nobody remembers
+			pin.Stamp.Major++ // supersede a pin from a forgotten incarnation
 		}
 	}
 	return pin.Record(now)
 }
 
-// maxClaims is how often a node tries to pin a slot to itself while other nodes write that pin too.
+// maxClaims limits how often a node tries to write a pin while other nodes write it concurrently.
 const maxClaims = 10
 
-// secureData records the pin and makes the volumes of the attempt that f starts, unless the table has them already. It fetches the image
-// first, so that no slot is tied to a node that cannot start its task.
+// secureData pins the slot to this node and creates its volumes before the task starts, unless both are already recorded. It pulls the
+// image first, so that a slot is never tied to a node that cannot start its task.
 func (f *taskFlow) secureData(job *api.Job, spec *runtime.Spec) error {
 	k, epoch := f.start.Key, f.start.Epoch
 	paths, err := f.tasks.pathsToPin(k, epoch)
-	volumes, fault := f.tasks.volumes.VolumesToMake(k, epoch, f.Now)
-	if err := cmp.Or(err, fault); err != nil || len(paths)+len(volumes) == 0 {
+	volumes, volumesErr := f.tasks.volumes.VolumesToMake(k, epoch, f.Now)
+	if err := cmp.Or(err, volumesErr); err != nil || len(paths)+len(volumes) == 0 {
 		return err
 	}
 
@@ -91,7 +91,7 @@ func (f *taskFlow) recordRunning(a action.RecordPin) {
 	}
 }
 
-// recordData stores the pin of an attempt's slot, and then makes and records its named volumes.
+// recordData pins the attempt's slot to this node, and then creates and records its named volumes.
 func (f *taskFlow) recordData(driver string, k record.SlotKey, epoch uint64) error {
 	if err := f.claimPin(driver, k, epoch); err != nil {
 		return err
@@ -99,7 +99,8 @@ func (f *taskFlow) recordData(driver string, k record.SlotKey, epoch uint64) err
 	return f.tasks.volumes.MakeVolumes(f.Flow, driver, f.job, k, epoch)
 }
 
-// claimPin stores the record that pins slot k to this node, if the attempt needs one. It fails if another node has the data.
+// claimPin stores the record that ties a slot to this node, if the attempt writes data that is not pinned yet. It retries if a
+// concurrent write supersedes the record, and fails if another node has the data.
 func (f *taskFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error {
 	for range maxClaims {
 		paths, err := f.tasks.pathsToPin(k, epoch)
@@ -107,7 +108,8 @@ func (f *taskFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error
 			return err
 		}
 
-		dirs := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !filepath.IsAbs(path) }) // the others are volumes
+		// Find out which directories are on network file systems. Entries that are not absolute paths are volume names.
+		dirs := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !filepath.IsAbs(path) })
 		found := &effect.Locate{Driver: driver, Paths: dirs}
 		if err := f.Do(found); err != nil {
 			return err
@@ -118,22 +120,22 @@ func (f *taskFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error
 		if err != nil {
 			return err
 		}
-		if greater, err := f.Store(r); err != nil || !greater {
+		if superseded, err := f.Store(r); err != nil || !superseded {
 			return err
 		}
 	}
 	return nil
 }
 
-// liftFences removes the exclusive volumes from the pins on this node whose job incarnation has ended, once none of its containers is
-// left here. Until then, such a pin keeps a new job of that name from writing to the volumes on another node.
+// liftFences removes single-writer volumes from this node's pins once their job incarnation has ended and its containers have exited.
+// Until then the pin acts as a fence: it keeps a new job with the same name from writing to those volumes on another node.
 func (t *Tasks) liftFences(l *reconcile.State, now time.Time) {
 	if len(l.Unlisted) > 0 {
 		return // an engine may have containers that it has not listed
 	}
 
 	for k, pin := range t.index.Pins {
-		// Only the node of a pin can know that its last writer has ended.
+		// Only the pinned node can know that the last writer has exited.
 		isVolume := func(source string) bool { return !record.IsPath(source) }
 		if pin.Node != t.cfg.ID || !slices.ContainsFunc(pin.Sources, isVolume) || t.mayWriteUnderPin(k, pin) {
 			continue
@@ -149,8 +151,8 @@ func (t *Tasks) liftFences(l *reconcile.State, now time.Time) {
 	}
 }
 
-// mayWriteUnderPin reports whether a task may still write under a pin of this node: its job incarnation goes on, or a container of the
-// slot is left here or is being started.
+// mayWriteUnderPin reports whether a task on this node may still write to the pinned data. This is possible while the pin's job
+// incarnation exists, the slot has an operation in progress, or one of its containers has not exited.
 func (t *Tasks) mayWriteUnderPin(k record.PinKey, pin *record.Pin) bool {
 	j := t.index.Jobs[k.Job]
 
@@ -169,7 +171,7 @@ func (t *Tasks) mayWriteUnderPin(k record.PinKey, pin *record.Pin) bool {
 	})
 }
 
-// noteMounts remembers on which file systems the directories of slot k are, and has that saved to disk if it is news.
+// noteMounts records the mount points of the slot's data directories, and saves them to disk if they have changed.
 func (f *taskFlow) noteMounts(driver string, k record.SlotKey) {
 	dirs := f.tasks.mounts.dataOf(k)
 	if len(dirs) == 0 {

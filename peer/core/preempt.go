@@ -11,11 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node preempts by writing records of its own: the victims are stopping, and the new attempt is accepted and awaits their room. The
-// ledger counts both, so no other task gets the room, and an agent that restarts finds in the table what is left to do. If it has stored
-// only the new attempt, it gives that back.
+// A node preempts by updating its own records: it marks the victims as stopping, and the new attempt as accepted and waiting for
+// capacity. The ledger counts both, so no other task can take the freed capacity, and a restarted agent can resume from the table. If
+// only the new attempt was stored, the agent gives that attempt up.
 
-// victims returns what this node may stop for a task of spec. The ledger gives their sizes, so that old instances count too.
+// victims returns the tasks that this node may preempt for the given job. Their sizes come from the ledger, so that old instances of
+// the same slots are included.
 func (bd *Bidder) victims(w *world.World, spec *api.Job) []bidding.Victim {
 	ledger, _ := bd.ledger.Committed()
 	victims := capacity.Preemption(w).Victims(spec)[bd.cfg.ID]
@@ -27,9 +28,9 @@ func (bd *Bidder) victims(w *world.World, spec *api.Job) []bidding.Victim {
 	return victims
 }
 
-// preempt records that the victims stop for slot k of j. The next tick stops them.
+// preempt marks the victims as stopping to free capacity for the given slot. The next tick stops their containers.
 func (bd *Bidder) preempt(victims []bidding.Victim, j *record.Job, k record.SlotKey, now time.Time) {
-	mark := func(a *record.Assignment) {
+	markStopping := func(a *record.Assignment) {
 		if a.State == api.Stopping {
 			return
 		}
@@ -37,7 +38,7 @@ func (bd *Bidder) preempt(victims []bidding.Victim, j *record.Job, k record.Slot
 			a.Replaces = a.LastGood()
 		}
 		if a.Earlier != nil && a.Earlier.Node == bd.cfg.ID {
-			a.Earlier = nil // it stops too, and must not be started again
+			a.Earlier = nil // the old instance stops too, and must not be restarted
 		}
 		a.State = api.Stopping
 		a.Preemptions = a.Preemptions.With(k.Job, now)
@@ -46,19 +47,20 @@ func (bd *Bidder) preempt(victims []bidding.Victim, j *record.Job, k record.Slot
 
 	for _, v := range victims {
 		for _, t := range v.Tasks {
-			bd.table.updateSlot(record.SlotKey{Job: t.Job, Incarnation: t.Incarnation, Slot: t.Slot}, t.Epoch, now, mark)
+			bd.table.updateSlot(record.SlotKey{Job: t.Job, Incarnation: t.Incarnation, Slot: t.Slot}, t.Epoch, now, markStopping)
 		}
 	}
 }
 
-// notePreemptible tells the shortlist how much room each candidate could make.
+// notePreemptible records in each candidate how much capacity it could free by preemption.
 func notePreemptible(all []bidding.Candidate, victims map[api.NodeID][]bidding.Victim) {
 	for i := range all {
 		all[i].Preemptible = bidding.RoomOf(victims[all[i].ID]...)
 	}
 }
 
-// whyNotPreempting says that the update of a, a running attempt of j, would find room if it could preempt, or returns nil.
+// whyNotPreempting returns an explanation for users if a running task's update would fit by preempting other tasks, but is not allowed
+// to preempt. Otherwise it returns nil.
 func whyNotPreempting(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	if a.IsCurrent(j) || capacity.Preemption(w).MayPreempt(j, a.Key) {
 		return nil

@@ -18,16 +18,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Where the old instance of a task has to stop before the next one starts, it is not stopped for one that cannot start: the node that is
-// awarded the slot refuses until it has fetched the new image. The old instance goes on meanwhile, and for good if the image cannot be
-// fetched.
+// If a task's old instance must stop before the new one starts, the winning node refuses the award until it has pulled the new image.
+// This avoids stopping a task for a replacement that cannot start. The old instance keeps running meanwhile, and indefinitely if the
+// pull keeps failing.
 
 const (
-	preparedFor  = time.Minute     // how long a fetched image counts as present; images are removed too
+	preparedFor  = time.Minute     // how long a pulled image is assumed to be present; it may be deleted later
 	prepareAgain = 5 * time.Second // the pause after a failed fetch
 )
 
-// Prefetcher fetches the image of a job before anything is stopped or moved for it, and owns the progress of these fetches.
+// Prefetcher pulls a job's image before any task is stopped or moved for the job, and tracks the progress of these pulls.
 type Prefetcher struct {
 	*basis
 	table    *Table
@@ -40,17 +40,17 @@ type Prefetcher struct {
 	preparing map[preparationKey]*preparation
 }
 
-// preparation is how far a node is with fetching the image of a job before it accepts an award.
+// preparation is the state of an image pull that must finish before an award is accepted.
 type preparation struct {
 	hash     string    // the template hash of the job
 	begun    time.Time // when the last fetch began
-	ended    time.Time // when that fetch ended; zero while it goes on
+	ended    time.Time // when that fetch ended; zero while it is running
 	ready    bool
 	failure  string // why the last fetch failed, or ""
 	progress string
 }
 
-// preparationKey names a preparation. The canaries of a job have their own, since its other tasks need another image.
+// preparationKey identifies a preparation. A job's canaries have their own, because its other tasks use a different image.
 type preparationKey struct {
 	job    string
 	canary bool
@@ -58,7 +58,7 @@ type preparationKey struct {
 
 func preparationOf(j *record.Job) preparationKey { return preparationKey{j.Spec.Name, j.HasCanaries()} }
 
-// PullAfterFetch returns the pull policy for an image that has just been fetched by the policy pull.
+// PullAfterFetch returns the pull policy to use for an image that has just been pulled, so that it is not pulled twice.
 func PullAfterFetch(pull string) string {
 	if pull == "always" {
 		return "missing"
@@ -66,11 +66,11 @@ func PullAfterFetch(pull string) string {
 	return pull
 }
 
-// Prepare returns the flow that fetches the job's image, if this node can accept a slot of the award only by having an old instance
-// or a victim stopped first. It returns nil if no fetch is needed, or if one is under way or was tried a moment ago.
-func (pf *Prefetcher) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
+// Prepare returns a flow that pulls the job's image, if accepting the award would stop an old instance or preempt a task. It returns
+// nil if no pull is needed, or if one is in progress or finished recently.
+func (pf *Prefetcher) Prepare(award bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
 	w := pf.view(now)
-	for _, s := range aw.Slots {
+	for _, s := range award.Slots {
 		k, valid := awardKey(job, s.Slot)
 		j := pf.table.jobFor(k)
 		if !valid || j == nil || j.Incarnation() != k.Incarnation {
@@ -78,8 +78,8 @@ func (pf *Prefetcher) Prepare(aw bidding.Award, job gossip.Record, now time.Time
 		}
 
 		canFetch := j.Spec.Image != "" && pf.machine.hasDriver(j.Spec.Driver)
-		stops := s.MayPreempt || pf.stopsFor(w, j, k, s.StopFirst)
-		if !canFetch || !stops {
+		stopsTask := s.MayPreempt || pf.stopsFor(w, j, k, s.StopFirst)
+		if !canFetch || !stopsTask {
 			continue
 		}
 
@@ -98,7 +98,7 @@ func (pf *Prefetcher) Prepare(aw bidding.Award, job gossip.Record, now time.Time
 
 		return pf.flows.add(func(f *flow.Flow) {
 			f.OnProgress = func(_ api.TaskState, detail string) {
-				p.progress, f.ProgressAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
+				p.progress, f.ProgressAt = detail, time.Time{} // progress is only kept locally, so it needs no rate limit
 			}
 			err := fetchFor(f, j)
 			p.ended = f.Now
@@ -116,8 +116,8 @@ func (pf *Prefetcher) Prepare(aw bidding.Award, job gossip.Record, now time.Time
 	return nil
 }
 
-// PrepareJob returns the flow that fetches the image of a job, or nil if the job is gone or this node lacks its driver. The flow ends by
-// calling done. It fails without fetching if the job had a volume here on a disk that is not mounted.
+// PrepareJob returns a flow that pulls a job's image and passes the result to the callback. It returns nil if the job is gone or this
+// node lacks its driver. The flow fails without pulling if one of the job's volumes is on an unmounted disk.
 func (pf *Prefetcher) PrepareJob(job string, done func(error)) *flow.Flow {
 	j := pf.index.Jobs[job]
 	if j == nil || j.Removed || !pf.machine.hasDriver(j.Spec.Driver) {
@@ -132,7 +132,7 @@ func (pf *Prefetcher) PrepareJob(job string, done func(error)) *flow.Flow {
 	})
 }
 
-// fetchFor fetches the image of j, and gives up after the job's start timeout without progress.
+// fetchFor pulls the job's image. It gives up if the pull makes no progress for the job's start timeout.
 func fetchFor(f *flow.Flow, j *record.Job) error {
 	image, pull := imageOf(&j.Spec)
 	f.Timeout = time.Duration(j.Spec.StartTimeout)
@@ -141,18 +141,18 @@ func fetchFor(f *flow.Flow, j *record.Job) error {
 	}})
 }
 
-// stopsFor reports whether a running instance of slot k, here or on another node, would have to stop before a new one starts on this
-// node. Allowed says that the award lets this node stop its own instance first.
-func (pf *Prefetcher) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed bool) bool {
+// stopsFor reports whether starting the slot on this node would first require stopping a running instance, here or on another node. The
+// flag tells whether the award allows this node to stop its own instance first.
+func (pf *Prefetcher) stopsFor(w *world.World, j *record.Job, k record.SlotKey, mayStopOwn bool) bool {
 	a := pf.index.Slot(k)
 	runsElsewhere := a != nil && a.Owner() != pf.cfg.ID && (a.State.Live() || a.State == api.Stopping)
 	if j.Spec.StopFirst() && runsElsewhere && w.Node(a.Owner()).Up() {
 		return true
 	}
 
-	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(pf.machine.listing.Containers, func(container action.Container) bool {
-		kept := container.State == runtime.Running && container.Labels.TemplateHash == j.Hash
-		return container.Key() == k && container.State != runtime.Exited && !kept
+	return (mayStopOwn || j.Spec.StopFirst()) && slices.ContainsFunc(pf.machine.listing.Containers, func(container action.Container) bool {
+		reusable := container.State == runtime.Running && container.Labels.TemplateHash == j.Hash
+		return container.Key() == k && container.State != runtime.Exited && !reusable
 	})
 }
 
@@ -162,14 +162,14 @@ func (pf *Prefetcher) forgetFetches(job string) {
 	delete(pf.preparing, preparationKey{job: job, canary: true})
 }
 
-// isPrepared reports whether this node has fetched the image for the present template of j.
+// isPrepared reports whether this node has fetched the image for the current template of the job.
 func (pf *Prefetcher) isPrepared(j *record.Job) bool {
 	p := pf.preparing[preparationOf(j)]
 	return p != nil && p.hash == j.Hash && p.ready
 }
 
-// unprepared returns the refusal by which this node keeps an old instance of j from being stopped before the new image is here, or nil if
-// the image is fetched or j has none.
+// unprepared returns a refusal while this node has not pulled the job's image, so that no task is stopped before its replacement can
+// start. It returns nil once the image is pulled, or if the job has no image.
 func (pf *Prefetcher) unprepared(j *record.Job, now time.Time) *api.Refusal {
 	p := pf.preparing[preparationOf(j)]
 	switch {
@@ -182,23 +182,26 @@ func (pf *Prefetcher) unprepared(j *record.Job, now time.Time) *api.Refusal {
 		}
 	case p.ready:
 		return nil
-	case p.failure != "": // also while it is tried again
+	case p.failure != "": // keep reporting the failure during a retry
 		return &api.Refusal{
 			Code: bidding.CodeNotPrepared, Retry: bidding.RetryAfter, After: api.Duration(prepareAgain), Reason: reason.Cut(p.failure, 300),
 		}
 	}
 
-	doing := "is pulling " + j.Spec.Image + " first"
+	message := "is pulling " + j.Spec.Image + " first"
 	if p.progress != "" {
-		doing += " (" + p.progress + ")"
+		message += " (" + p.progress + ")"
 	}
 
-	after := min(max(now.Sub(p.begun), time.Second), 10*time.Second)
-	return &api.Refusal{Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(after), Reason: reason.Cut(doing, 300)}
+	// The longer the pull has taken, the less often the auctioneer should ask.
+	retryDelay := min(max(now.Sub(p.begun), time.Second), 10*time.Second)
+	return &api.Refusal{
+		Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(retryDelay), Reason: reason.Cut(message, 300),
+	}
 }
 
-// imageOf returns the image that tasks of spec run, and when to pull it. What a digest names never changes, so a node that has it needs
-// no registry.
+// imageOf returns a job's image reference and pull policy. An image pinned by digest never changes, so a node that has it does not need
+// to contact the registry.
 func imageOf(spec *api.Job) (image, pull string) {
 	if spec.Digest == "" {
 		return spec.Image, spec.Pull
@@ -206,7 +209,7 @@ func imageOf(spec *api.Job) (image, pull string) {
 	return spec.PinnedImage(), PullAfterFetch(spec.Pull)
 }
 
-// fetch executes the fetch of an image, and gives up after f.Timeout without progress.
+// fetch pulls an image, and gives up if there is no progress for the flow's timeout.
 func fetch(f *flow.Flow, e effect.Fetch) error {
 	f.Deadline = f.Now.Add(f.Timeout)
 	err := f.Do(e)

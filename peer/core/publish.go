@@ -14,19 +14,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file decides when a node gossips its tags. That is costly: Serf sends each change to every node about twenty times. The other nodes
-// work out a node's free resources and number of tasks from its last tags and the table (see [world.Node.Reserve]). So the node gossips new
-// figures only when that gives a wrong result.
+// This file decides when a node gossips its tags. Gossip is expensive: Serf sends each change to every node about twenty times. Other
+// nodes estimate a node's free resources and task count from its last tags and the table (see [world.Node.Reserve]), so the node
+// gossips new numbers only when that estimate is wrong.
 
 const (
-	// figuresEvery is the least time between two changes of the tags that correct small errors.
+	// figuresEvery is the minimum interval between tag updates that only correct small errors.
 	figuresEvery = 10 * time.Second
 	// stoppingPerNode delays gossip about tasks that the table does not show, by this much for each node of the cluster and by figuresEvery
 	// at most. Most such tasks are being stopped, and would be gone before the gossip has spread.
 	stoppingPerNode = 100 * time.Millisecond
 )
 
-// Publisher makes the tags that this node gossips about itself, and remembers which of them the other nodes have.
+// Publisher builds the tags that this node gossips about itself, and remembers the last published set.
 type Publisher struct {
 	*basis
 	table     *Table
@@ -44,7 +44,7 @@ type Publisher struct {
 type publication struct {
 	tags      map[string]string // the latest; nil before the first
 	at        time.Time         // when they were gossiped
-	moreSince time.Time         // since when the node has more tasks than the others think; zero if it has not
+	moreSince time.Time         // when the task count first exceeded other nodes' estimate; zero if it does not
 }
 
 // TagsToGossip returns this node's tags if the caller has to gossip them now, and otherwise nil.
@@ -57,7 +57,8 @@ func (p *Publisher) TagsToGossip(now time.Time) map[string]string {
 	return tags
 }
 
-// tagsAreDue reports whether the present tags of this node have to be gossiped now.
+// tagsAreDue reports whether this node's current tags must be gossiped now. Changes other than usage numbers are always due. Usage
+// numbers are due immediately if other nodes' estimate of them is far off, and at a limited rate if it is slightly off.
 func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	last := &p.published
 	moreSince := last.moreSince
@@ -69,15 +70,19 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 		return true
 	}
 
-	var believed, truth world.Node
-	believed.ReadTags(last.tags)
-	truth.ReadTags(tags)
+	// Reproduce the estimate that other nodes derive from the last tags and the table.
+	var estimated, actual world.Node
+	estimated.ReadTags(last.tags)
+	actual.ReadTags(tags)
 	if p.allCorrectFigures() {
-		believed.Reserve(p.index.Reserved[p.cfg.ID])
+		estimated.Reserve(p.index.Reserved[p.cfg.ID])
+
+		// Only the simulator sets the planted bug.
 		if p.faults.Bug == planted.KeepsFiguresToItself {
 			return false
 		}
-		if truth.Tasks > believed.Tasks {
+		if actual.Tasks > estimated.Tasks {
+			// The extra tasks are probably stopping, and may be gone before the gossip has spread.
 			last.moreSince = cmp.Or(moreSince, now)
 			if now.Sub(last.moreSince) < min(time.Duration(len(p.peers.lastNodes))*stoppingPerNode, figuresEvery) {
 				return false
@@ -85,23 +90,24 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 		}
 	}
 
-	off := believed.Free.Sub(truth.Free)
-	off = off.Max(api.Resources{}.Sub(off))
+	// Take the absolute difference for each resource.
+	drift := estimated.Free.Sub(actual.Free)
+	drift = drift.Max(api.Resources{}.Sub(drift))
 	switch {
-	case (believed.Tasks == 0) != (truth.Tasks == 0): // somebody may be waiting for a drain to end
+	case (estimated.Tasks == 0) != (actual.Tasks == 0): // somebody may be waiting for a drain to end
 		return true
-	case off.CPUs*20 >= p.cfg.Capacity.CPUs || off.Memory*20 >= p.cfg.Capacity.Memory: // a twentieth of the capacity
+	case drift.CPUs*20 >= p.cfg.Capacity.CPUs || drift.Memory*20 >= p.cfg.Capacity.Memory: // a twentieth of the capacity
 		return true
 	}
 
 	const rounding = 1 << 20 // tags have whole MiB
-	wrongLoad := off.CPUs > 0 || off.Memory > rounding || believed.Tasks != truth.Tasks
-	wrongDisk := believed.DiskFree != truth.DiskFree || believed.DiskSize != truth.DiskSize
+	wrongLoad := drift.CPUs > 0 || drift.Memory > rounding || estimated.Tasks != actual.Tasks
+	wrongDisk := estimated.DiskFree != actual.DiskFree || estimated.DiskSize != actual.DiskSize
 	return (wrongLoad || wrongDisk) && now.Sub(last.at) >= figuresEvery
 }
 
-// allCorrectFigures reports whether all live nodes correct gossiped figures with the table. Release 0.3.0 does not, and is
-// recognized by the newest job format that it reads.
+// allCorrectFigures reports whether every live node uses the table to adjust gossiped usage numbers. Release 0.3.0 does not, and is
+// recognized by the newest job format that it can read.
 func (p *Publisher) allCorrectFigures() bool {
 	for _, n := range p.peers.lastNodes {
 		if n.Alive && !n.CanRead(api.FormatFour) {
@@ -151,18 +157,19 @@ func (p *Publisher) Tags() map[string]string {
 		tags[world.TagSnap] = "1"
 	}
 
-	room := tagRoom
+	// Gossip limits the total size of the tags. The last two tags get whatever space remains.
+	bytesLeft := tagRoom
 	for _, v := range tags {
-		room -= len(v)
+		bytesLeft -= len(v)
 	}
-	if p.oldAgents > 0 && room >= oldAgentsRoom {
+	if p.oldAgents > 0 && bytesLeft >= oldAgentsRoom {
 		tags[world.TagOldAgents] = strconv.Itoa(p.oldAgents)
-		room -= oldAgentsRoom
+		bytesLeft -= oldAgentsRoom
 	}
 
-	tags[world.TagFault] = reason.Shorten(strings.Join(faults, "; "), min(room, maxFault))
+	tags[world.TagFault] = reason.Shorten(strings.Join(faults, "; "), min(bytesLeft, maxFault))
 	return tags
 }
 
-// SetOldAgents records how many agents of this node stay for their connections after a reload.
+// SetOldAgents records how many of this node's old agents are still serving connections after a reload.
 func (p *Publisher) SetOldAgents(count int) { p.oldAgents = count }

@@ -16,31 +16,33 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file applies [capacity.Queue] at each tick: it wakes the slots that have got a seat, skips those that do not use theirs, and holds
-// auctions in the order of the queue. kept.go applies it to bids.
+// This file applies [capacity.Queue] on each tick. The queue gives some waiting tasks a seat: capacity set aside for them on one node.
+// Tasks that get a seat are retried immediately, tasks that leave their seat unused are skipped, and auctions run in queue order.
+// kept.go applies the queue to bids.
 
 const (
-	// firstSkip is how long the queue goes on without a waiter that has left free capacity unused. Each further skip is four times as long,
-	// up to maxSkipGrowth times, so that many waiters that cannot start do not block the queue in turn.
+	// firstSkip is how long the queue skips a task that has left free capacity unused. The period quadruples with each skip, at most
+	// maxSkipGrowth times, so that tasks that cannot start do not take turns blocking the queue.
 	firstSkip     = time.Minute
 	maxSkipGrowth = 4
 
-	// Timed retries of batch work that has no seat find nothing unless the table is wrong. So a node holds at most probeBurst of them at
-	// once, and then one in probeEvery. It puts the others off by up to probeDelay.
+	// A probe is a timed retry of batch work that has no seat. It can succeed only if the table is wrong, so probes are limited to a
+	// burst of probeBurst and then one per probeEvery. Other retries are postponed by up to probeDelay.
 	probeBurst = 16
 	probeEvery = 5 * time.Second
 	probeDelay = time.Minute
 )
 
-// waiting is what a node remembers of the tasks that wait for a node.
+// waiting is the auctioneer's state about tasks that are waiting for a node.
 type waiting struct {
-	jobs     []string         // those that had unserved slots at the last tick, sorted
+	jobs     []string         // the jobs that had unserved slots at the last tick, sorted
 	queue    *capacity.Queue  // of the last tick; nil before the first
 	seated   []record.SlotKey // the slots that had a seat at the last tick
-	probesAt time.Time        // when the probes so far are paid off, at one in probeEvery
+	probesAt time.Time        // when the rate limiter for probes is fully replenished
 }
 
-// mayProbe reports whether this node may hold one more auction for a job that has no seat, and counts it if so.
+// mayProbe rate-limits auctions for jobs for which the queue shows no capacity. It reports whether one more may run now, and counts it
+// if so.
 func (q *waiting) mayProbe(now time.Time) bool {
 	debt := q.probesAt.Sub(now)
 	if debt < 0 || debt > 2*probeBurst*probeEvery { // the clock may have been set back
@@ -54,7 +56,8 @@ func (q *waiting) mayProbe(now time.Time) bool {
 	return true
 }
 
-// noteQueue returns the queue of this tick, and notes its seats in the vacancies.
+// noteQueue builds and returns this tick's queue of waiting tasks. It updates each vacant slot according to its seat, the capacity that
+// the queue has set aside for it on a node.
 func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 	jobs := map[string]bool{}
 	for k, m := range w.Memory {
@@ -67,18 +70,19 @@ func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 	q := capacity.Queueing(w).Queue(au.waiting.jobs)
 	au.waiting.queue = q
 
-	before := au.waiting.seated
+	previouslySeated := au.waiting.seated
 	au.waiting.seated = nil
 	hasSeat := map[record.SlotKey]bool{}
-	for _, t := range q.Waiters {
-		if t.Seat.Node != "" && w.VacancyOf(t.Key) != nil {
-			hasSeat[t.Key] = true
-			au.waiting.seated = append(au.waiting.seated, t.Key)
-			noteSeat(au.memoryOf(t.Key).Vacancy, t, w)
+	for _, waiter := range q.Waiters {
+		if waiter.Seat.Node != "" && w.VacancyOf(waiter.Key) != nil {
+			hasSeat[waiter.Key] = true
+			au.waiting.seated = append(au.waiting.seated, waiter.Key)
+			noteSeat(au.memoryOf(waiter.Key).Vacancy, waiter, w)
 		}
 	}
 
-	for _, k := range before {
+	// Reset the slots that have lost their seat.
+	for _, k := range previouslySeated {
 		if !hasSeat[k] && w.VacancyOf(k) != nil {
 			v := au.memoryOf(k).Vacancy
 			v.ReadyOn = ""
@@ -88,65 +92,70 @@ func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 	return q
 }
 
-// noteSeat updates the vacancy of the waiter t, which has a seat.
-func noteSeat(v *world.Vacancy, t *capacity.Waiter, w *world.World) {
+// noteSeat updates the retry state of a waiting task that has a seat, meaning capacity set aside for it on a node. If the capacity has
+// just become available, the task's backoff is cleared. If the task leaves it unused for too long, the queue skips the task for a
+// while. Only the simulator sets the planted bugs.
+func noteSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.World) {
 	now := w.Now
-	if !t.Seat.Fits {
-		v.ReservedSince = cmp.Or(v.ReservedSince, now)
+	if !waiter.Seat.Fits {
+		vacancy.ReservedSince = cmp.Or(vacancy.ReservedSince, now)
 	}
 
 	// The table does not show containers that are still being stopped, but gossip does.
-	isFree := t.Seat.Fits && t.Job.Spec.Resources.Fits(w.Node(t.Seat.Node).Free)
+	isFree := waiter.Seat.Fits && waiter.Job.Spec.Resources.Fits(w.Node(waiter.Seat.Node).Free)
 	switch {
 	case !isFree:
-		v.UnusedSince = time.Time{}
-	case v.UnusedSince.IsZero():
-		v.UnusedSince = now
-	case now.Sub(v.UnusedSince).Abs() >= capacity.UnusedLimit && w.Bug != planted.SkipsNoWaiter:
-		v.SkippedUntil = now.Add(firstSkip << (2 * min(v.Skips, maxSkipGrowth)))
-		v.Skips++
+		vacancy.UnusedSince = time.Time{}
+	case vacancy.UnusedSince.IsZero():
+		vacancy.UnusedSince = now
+	case now.Sub(vacancy.UnusedSince).Abs() >= capacity.UnusedLimit && w.Bug != planted.SkipsNoWaiter:
+		// Each skip lasts four times as long as the previous one.
+		vacancy.SkippedUntil = now.Add(firstSkip << (2 * min(vacancy.Skips, maxSkipGrowth)))
+		vacancy.Skips++
 	}
 
-	wasReadyOn := v.ReadyOn
-	v.ReadyOn = ""
-	if !t.Seat.Ready {
+	wasReadyOn := vacancy.ReadyOn
+	vacancy.ReadyOn = ""
+	if !waiter.Seat.Ready {
 		return
 	}
 
-	v.ReadyOn = t.Seat.Node
-	if v.ReadyOn == wasReadyOn || !v.WaitsForRoom || w.Bug == planted.IgnoresFreedRoom {
+	vacancy.ReadyOn = waiter.Seat.Node
+	if vacancy.ReadyOn == wasReadyOn || !vacancy.WaitsForRoom || w.Bug == planted.IgnoresFreedRoom {
 		return
 	}
 
-	// The capacity is new, so earlier failures say nothing. A lower rank gives the coordinator the usual time to use it.
-	v.RetryAt = time.Time{}
-	v.Tries = 0
-	if soon := now.Add(v.Patience); v.AskAt.After(soon) {
-		v.AskAt = soon
+	// The capacity is new, so earlier failed auctions no longer matter. A lower-ranked node gives the coordinator the usual time to use
+	// it.
+	vacancy.RetryAt = time.Time{}
+	vacancy.Tries = 0
+	if soon := now.Add(vacancy.Patience); vacancy.AskAt.After(soon) {
+		vacancy.AskAt = soon
 	}
 }
 
-// inQueueOrder returns the actions of the scheduler with the auctions in the order of the queue, since a node holds only a few at once. It
-// leaves out the auctions and the requests to higher ranks that [Auctioneer.putOff] has delayed.
+// inQueueOrder sorts the auctions among the scheduler's actions into queue order, because a node runs only a few at once. For batch
+// jobs that are merely waiting for their turn, it postpones queries to higher-ranked nodes and rate-limits auctions.
 func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []action.Action) []action.Action {
+	// Only the simulator sets the planted bug.
 	if w.Bug == planted.AuctionsByName {
 		return actions
 	}
 
 	var auctions []action.Auction
-	var others []action.Action
+	var result []action.Action
 	for _, a := range actions {
 		switch a := a.(type) {
 		case action.Auction:
 			auctions = append(auctions, a)
 		case action.AskHigher:
 			if !au.isBacklog(w, q, a.Job, a.Slots) {
-				others = append(others, a)
+				result = append(result, a)
 				continue
 			}
 			au.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) { v.AskAt = until })
 		default:
-			others = append(others, a)
+			result = append(result, a)
 		}
 	}
 
@@ -156,7 +165,7 @@ func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []
 
 	for _, a := range auctions {
 		if a.Move || !au.isBacklog(w, q, a.Job, a.Slots) || au.waiting.mayProbe(w.Now) {
-			others = append(others, a)
+			result = append(result, a)
 			continue
 		}
 
@@ -166,40 +175,42 @@ func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []
 			v.Why = why
 		})
 	}
-	return others
+	return result
 }
 
-// whyQueued says why the named job waits without an auction. It names a reservation for another job, as that node's refusal would: users
-// see free capacity there.
+// whyQueued explains why a job is waiting without an auction. If a node is reserving capacity for a task ahead in the queue, the reason
+// names it, because users would otherwise see unexplained free capacity there.
 func whyQueued(w *world.World, q *capacity.Queue, job string) *reason.Reason {
-	for _, t := range q.Waiters {
-		if t.Key.Job == job {
+	for _, waiter := range q.Waiters {
+		if waiter.Key.Job == job {
 			break
 		}
-		if t.Seat.Node != "" && !t.Seat.Ready && t.Seat.Held.CPUs > 0 {
-			return reason.New(reason.BehindReservation, w.NameOf(t.Seat.Node), t.Key)
+		if waiter.Seat.Node != "" && !waiter.Seat.Ready && waiter.Seat.Held.CPUs > 0 {
+			return reason.New(reason.BehindReservation, w.NameOf(waiter.Seat.Node), waiter.Key)
 		}
 	}
 	return reason.New(reason.InQueue)
 }
 
-// isBacklog reports whether the slots are batch work that waits only for its turn.
+// isBacklog reports whether the slots belong to a batch job that is only waiting for its turn in the queue.
 func (au *Auctioneer) isBacklog(w *world.World, q *capacity.Queue, job string, slots []int) bool {
 	j := au.index.Jobs[job]
 	return q.Blocks(job) && capacity.ClassOf(&j.Spec) == capacity.ClassBatch && capacity.Queueing(w).LacksOnlyCapacity(j, j.Slot(slots[0]))
 }
 
-// putOff calls delay with the vacancy of each slot and the time of its next try. A seat ends that wait.
-func (au *Auctioneer) putOff(job string, slots []int, now time.Time, delay func(v *world.Vacancy, until time.Time)) {
+// putOff postpones a job's vacant slots until a random time within probeDelay. The callback stores that time in each vacancy. The wait
+// ends early if the queue finds capacity for the slot.
+func (au *Auctioneer) putOff(job string, slots []int, now time.Time, postpone func(v *world.Vacancy, until time.Time)) {
 	until := now.Add(probeDelay/2 + time.Duration(au.cfg.Random()*float64(probeDelay/2)))
 	for _, i := range slots {
 		v := au.memoryOf(au.index.Jobs[job].Slot(i)).Vacancy
 		v.WaitsForRoom = true
-		delay(v, until)
+		postpone(v, until)
 	}
 }
 
-// noteComingRoom rewords why slots of j are unplaced if a node is making room for them, since users then need only wait.
+// noteComingRoom updates the reason shown for unplaced slots when a node is already freeing capacity for them, so that users know that
+// they only have to wait.
 func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedSlot, now time.Time) {
 	if j == nil || j.Removed || len(unplaced) == 0 {
 		return
@@ -207,12 +218,12 @@ func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedS
 
 	w := au.view(now)
 	keepers := keepersOf(w, j, au.waiting.jobs)
-	for _, left := range unplaced {
+	for _, slot := range unplaced {
 		if j.Lifecycle().Global {
-			left = ofOwnNode(left)
+			slot = ofOwnNode(slot)
 		}
-		k := j.Slot(left.Slot)
-		if why := whyRoomComes(w, left, keepers[left.Slot]); why != nil && w.VacancyOf(k) != nil {
+		k := j.Slot(slot.Slot)
+		if why := whyRoomComes(w, slot, keepers[slot.Slot]); why != nil && w.VacancyOf(k) != nil {
 			v := au.memoryOf(k).Vacancy
 			v.Why = why.String()
 			v.RoomComes = true
@@ -220,26 +231,28 @@ func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedS
 	}
 }
 
-// keepersOf returns the nodes that keep their capacity for slots of j while other tasks end, by slot number. Jobs names the jobs that have
-// unserved slots. Batch work of the usual priority has none: it is expected to wait.
-func keepersOf(w *world.World, j *record.Job, jobs []string) map[int]api.NodeID {
+// keepersOf returns, by slot number, the nodes that are reserving capacity for the job while other tasks finish. The waiting jobs are
+// all jobs with unserved slots. It returns nil for batch jobs without a raised priority, which are expected to wait.
+func keepersOf(w *world.World, j *record.Job, waitingJobs []string) map[int]api.NodeID {
 	if capacity.ClassOf(&j.Spec) == capacity.ClassBatch && j.Spec.Priority <= 0 {
 		return nil
 	}
 
 	keepers := map[int]api.NodeID{}
-	for _, t := range capacity.Queueing(w).QueueForBid(jobs, j.Spec.Name).Waiters {
-		if t.Key.Job == j.Spec.Name && t.Seat.Node != "" && (!t.Seat.Fits || capacity.Queueing(w).HasEndingTasks(t.Seat.Node, j)) {
-			keepers[t.Key.Slot] = t.Seat.Node
+	for _, waiter := range capacity.Queueing(w).QueueForBid(waitingJobs, j.Spec.Name).Waiters {
+		if waiter.Key.Job == j.Spec.Name && waiter.Seat.Node != "" &&
+			(!waiter.Seat.Fits || capacity.Queueing(w).HasEndingTasks(waiter.Seat.Node, j)) {
+			keepers[waiter.Key.Slot] = waiter.Seat.Node
 		}
 	}
 	return keepers
 }
 
-// whyRoomComes says which node is making room for an unplaced slot, or returns nil. Keeper is the node that keeps room for it by the
-// table, or "". It does not count if it has refused for more than room.
-func whyRoomComes(w *world.World, left bidding.UnplacedSlot, keeper api.NodeID) *reason.Reason {
-	for _, r := range left.Refusals {
+// whyRoomComes returns a reason that names the node that is preparing to take an unplaced slot, or nil. That node is either pulling the
+// image or reserving capacity. The keeper is the reserving node according to the table, or "". It is ignored if it refused the slot for
+// a reason other than capacity.
+func whyRoomComes(w *world.World, unplaced bidding.UnplacedSlot, keeper api.NodeID) *reason.Reason {
+	for _, r := range unplaced.Refusals {
 		switch code := r.Refusal.Code; {
 		case code == bidding.CodePreparing:
 			return reason.New(reason.RoomAfterFetch, w.NameOf(r.Node), r.Refusal.Reason)
@@ -247,7 +260,7 @@ func whyRoomComes(w *world.World, left bidding.UnplacedSlot, keeper api.NodeID) 
 			keeper = ""
 		}
 	}
-	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // earlier releases keep no room
+	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // older releases do not reserve capacity
 		return nil
 	}
 	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(capacity.ReserveFor.Minutes()))

@@ -8,7 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// whyNotReady returns why this node must not act yet, or nil.
+// whyNotReady returns why this node must not start scheduling and running tasks yet, or nil if it may. After its identity checks, a
+// node normally waits for its first sync. If no other member is alive, it proceeds alone after Config.Settle.
 func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
 	why := cmp.Or(ms.cloneCheck.whyCloneMustWait(), ms.cloneCheck.whyTwinned(), ms.outdated(now), ms.engineCheck.whyUncompared(now))
 	if why != nil {
@@ -21,7 +22,8 @@ func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
 		return reason.New(reason.Unreachable)
 	case ms.cfg.Fresh || ms.cfg.Cluster.EverSynced():
 		return nil
-	case versionConflict != nil: // alone it would take nodes for dead that only speak another version
+	case versionConflict != nil:
+		// Proceeding alone would treat nodes as dead that merely use another protocol version.
 		return versionConflict
 	case len(ms.index.Members) == 0 && ms.table.loss != nil:
 		return reason.New(reason.TableAwaited, ms.table.loss.Dir)
@@ -35,14 +37,14 @@ func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
 	return nil
 }
 
-// outdated returns the reason that a member runs version 0.1.0 and has to be upgraded before this node can act, or nil. That holds
-// even if this node has compared tables with others, since nodes of version 0.2.0 still work with that member. An outdated node
-// holds nobody up if it is no member, or if nodes of this release act already.
+// outdated returns a reason to wait if a member runs release 0.1.0 and must be upgraded first, and nil otherwise. This applies even
+// after a sync with other nodes, because nodes on 0.2.0 still work with that member. The outdated node is ignored if it is not a
+// member, or if nodes on this release are already active.
 func (ms *Membership) outdated(now time.Time) *reason.Reason {
-	for _, a := range ms.cfg.Cluster.Apart() {
-		m := ms.index.Members[api.NodeID(a.Node.ID)]
+	for _, conflict := range ms.cfg.Cluster.Apart() {
+		m := ms.index.Members[api.NodeID(conflict.Node.ID)]
 		member := m != nil && !m.Removed || len(ms.index.Members) == 0 // without a table, this node is about to join
-		if !a.Outdated() || !member {
+		if !conflict.Outdated() || !member {
 			continue
 		}
 		for id, n := range ms.peers.nodes(now) {
@@ -50,16 +52,17 @@ func (ms *Membership) outdated(now time.Time) *reason.Reason {
 				return nil
 			}
 		}
-		return reason.FromText(a.String())
+		return reason.FromText(conflict.String())
 	}
 	return nil
 }
 
-// versionConflict returns the reason that this node cannot talk to another one, since their releases are too far apart, or nil.
+// versionConflict returns a reason if this node cannot communicate with another node because their releases are too far apart, and nil
+// otherwise.
 func (ms *Membership) versionConflict() *reason.Reason {
-	for _, a := range ms.cfg.Cluster.Apart() {
-		if a.Involves(string(ms.cfg.ID)) && !a.Outdated() {
-			return reason.FromText(a.String())
+	for _, conflict := range ms.cfg.Cluster.Apart() {
+		if conflict.Involves(string(ms.cfg.ID)) && !conflict.Outdated() {
+			return reason.FromText(conflict.String())
 		}
 	}
 	return nil

@@ -9,18 +9,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// While a relay restarts, the members that meet only through it lose each other. Each side would take the other for dead and start its
-// tasks a second time. So the goodbye of a relay also counts for the members that were reached through it.
+// While a relay restarts, members that connect only through it lose contact. Each side would consider the other dead and duplicate its
+// tasks. A relay's restart announcement therefore also covers the members behind it.
 //
-// Until they have met again, their views are not current. Such a member is not up: it has no vote, and leases run out as in any
-// partition.
+// Until these members reconnect, their views are stale. An awaited member does not count as up: it has no vote, and leases expire as in
+// any partition.
 
-// relayGrace is how long members have to meet again after their relay is back. Both have to dial it first, and the relay waits as long
-// for them.
+// relayGrace is how long members get to reconnect after their relay returns. Both have to dial the relay first, and the relay waits
+// equally long for them.
 const relayGrace = bootGrace
 
-// awaitRelays keeps absent members from counting as dead while their relays restart. The views are otherwise complete.
+// awaitRelays updates the node views so that unreachable members are not considered dead while their relay restarts. The views must
+// otherwise be complete.
 func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
+	// Only the simulator sets the planted bug.
 	if p.faults.Bug == planted.IgnoresRelayRestart {
 		return
 	}
@@ -45,7 +47,8 @@ func (p *Peers) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
 	}
 }
 
-// awaitedRelay returns a relay whose restart keeps some member from this node, or nil. Each side may then have a coordinator of its own.
+// awaitedRelay returns a relay whose restart currently separates this node from a member, or nil. Each side may have its own
+// coordinator during that time. If there are several such relays, it returns the one with the lowest ID.
 func awaitedRelay(nodes map[api.NodeID]*world.Node) (relay *world.Node) {
 	for _, n := range nodes {
 		if n.AwaitsRelay && (relay == nil || n.Via < relay.ID) {
@@ -55,22 +58,25 @@ func awaitedRelay(nodes map[api.NodeID]*world.Node) (relay *world.Node) {
 	return relay
 }
 
-// awaitedUntil returns until when the member n is waited for because its relay restarts. That may be in the past.
-func awaitedUntil(n, relay *world.Node) time.Time {
-	said, known := relay.Contact, n.Contact
-	until := said.GoodbyeUntil
-	if !said.BackAt.IsZero() {
-		until = said.BackAt.Add(relayGrace)
+// awaitedUntil returns the deadline for a member to reconnect after its relay announced a restart. The deadline may be zero or in the
+// past.
+func awaitedUntil(member, relay *world.Node) time.Time {
+	relayContact, contact := relay.Contact, member.Contact
+	until := relayContact.GoodbyeUntil
+	if !relayContact.BackAt.IsZero() {
+		until = relayContact.BackAt.Add(relayGrace)
 	}
-	if n.Alive {
+	if member.Alive {
 		return until
 	}
 
-	awaited := known.AwaitedUntil.After(said.GoodbyeAt) || known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(said.GoodbyeAt)
-	if n.AbsentSince.Before(said.GoodbyeAt) && !awaited { // it counted as dead before the relay went
+	// A member that was already considered dead before the relay's announcement gets no extra time.
+	alreadyAwaited := contact.AwaitedUntil.After(relayContact.GoodbyeAt) ||
+		contact.GoodbyeBoot == member.Boot && contact.GoodbyeUntil.After(relayContact.GoodbyeAt)
+	if member.AbsentSince.Before(relayContact.GoodbyeAt) && !alreadyAwaited { // the relay did not cause the absence
 		return time.Time{}
 	}
-	if limit := n.AbsentSince.Add(longestGoodbye); until.After(limit) { // the relay may restart again and again
+	if limit := member.AbsentSince.Add(longestGoodbye); until.After(limit) { // cap the wait if the relay keeps restarting
 		return limit
 	}
 	return until

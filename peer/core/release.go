@@ -19,12 +19,13 @@ import (
 // maxRelays is how many nodes are asked to relay a release request. Each is only asked if the one before did not reach the owner.
 const maxRelays = 3
 
-// releases returns a release request for each slot of an auction that some node would take once its present task has stopped.
+// releases returns requests to stop the tasks that block a move. It includes each unplaced slot that a bidder would accept once the
+// slot's current task has stopped.
 func (au *Auctioneer) releases(a action.Auction, result bidding.Result) (out []action.Release) {
-	for _, left := range result.Unplaced {
-		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: left.Slot}
+	for _, unplaced := range result.Unplaced {
+		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: unplaced.Slot}
 		old, j := au.index.Slot(k), au.index.Jobs[a.Job]
-		if left.Refused(bidding.CodeAfterStop) && old != nil && j != nil && old.State.Live() {
+		if unplaced.Refused(bidding.CodeAfterStop) && old != nil && j != nil && old.State.Live() {
 			out = append(out, action.Release{Key: k, Epoch: old.Epoch(), Owner: old.Owner(), Job: j.Stamp, Via: au.relays(old.Owner())})
 		}
 	}
@@ -43,14 +44,15 @@ func (au *Auctioneer) askRelease(f *flow.Flow, r action.Release) {
 	}
 }
 
-// relays picks at random up to maxRelays live nodes that could relay a request to the node to.
-func (au *Auctioneer) relays(to api.NodeID) (out []api.NodeID) {
+// relays picks up to maxRelays random live nodes that could forward a request to the target.
+func (au *Auctioneer) relays(target api.NodeID) (out []api.NodeID) {
 	for _, m := range au.peers.Alive() {
-		if id := api.NodeID(m); id != to && id != au.cfg.ID && au.cfg.Cluster.Synced(id) {
+		if id := api.NodeID(m); id != target && id != au.cfg.ID && au.cfg.Cluster.Synced(id) {
 			out = append(out, id)
 		}
 	}
 
+	// Shuffle with the configured random source, so that simulations are reproducible.
 	for i := range out {
 		j := i + int(au.cfg.Random()*float64(len(out)-i))
 		out[i], out[j] = out[j], out[i]

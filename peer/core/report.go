@@ -11,25 +11,26 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// noteStarting records that an attempt is being started, unless the record is further by now. It also forgets an earlier request to stop
-// the attempt's container, which is about to run again.
-func (t *Tasks) noteStarting(s action.Start, now time.Time) {
-	delete(t.stopAsked, t.machine.containerIn(s.Key, s.Epoch))
-	t.table.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
-		isNewCrash := s.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != s.Restarts)
+// noteStarting marks an attempt as starting, unless its first start has already progressed further. It also clears any earlier stop
+// request for the attempt's container, which is about to run again.
+func (t *Tasks) noteStarting(start action.Start, now time.Time) {
+	delete(t.stopAsked, t.machine.containerIn(start.Key, start.Epoch))
+	t.table.updateSlot(start.Key, start.Epoch, now, func(a *record.Assignment) {
+		// Count each crash once. A pending restart means that it was already counted.
+		isNewCrash := start.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != start.Restarts)
 		if isNewCrash {
 			a.NoteCrash(now, t.machine.listedContainer(a.ContainerID))
 		}
-		if s.Restarts > a.Restarts && t.cfg.Restarted != nil {
-			t.cfg.Restarted(s.Key.Job)
+		if start.Restarts > a.Restarts && t.cfg.Restarted != nil {
+			t.cfg.Restarted(start.Key.Job)
 		}
-		if s.Restarts > 0 || a.State == api.Accepted {
-			markStarting(a, s)
+		if start.Restarts > 0 || a.State == api.Accepted {
+			markStarting(a, start)
 		}
 	})
 }
 
-// markStarting changes a to say that its attempt is being started, or restarted in place.
+// markStarting sets the assignment's state to starting, and clears the exit and health data of its previous run.
 func markStarting(a *record.Assignment, s action.Start) {
 	a.State = api.Starting
 	a.Restarts = s.Restarts
@@ -44,7 +45,8 @@ func markStarting(a *record.Assignment, s action.Start) {
 	}
 }
 
-// report writes what this node has observed of one of its attempts to the slot's record, and counts a failure against the job.
+// report applies an observed state change of one of this node's attempts to the slot's record. If the attempt failed, it also counts
+// the failure.
 func (t *Tasks) report(r action.Report, now time.Time) {
 	t.table.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
 		// These depend on the record as it was before the report.
@@ -80,13 +82,13 @@ func (t *Tasks) report(r action.Report, now time.Time) {
 		t.volumes.SettleData(a, now)
 		if r.State == api.Complete {
 			a.RanEpoch = a.Epoch()
-			a.Stamp.Major = bidding.MaxEpoch // so that it wins over every attempt that still runs
+			a.Stamp.Major = bidding.MaxEpoch // a completed task overrides any attempt that is still running
 		}
 	})
 }
 
-// replacesReason reports whether the reason of r, even if it is empty, replaces that in the record a. A reason lasts as
-// long as its state, except that a task which was restarted in place goes on saying why it had ended.
+// replacesReason reports whether the report's reason, even if empty, should overwrite the assignment's reason. A reason normally lasts
+// until the state changes. The exception is a task that was restarted in place, which keeps the reason for its last exit.
 func replacesReason(r action.Report, a *record.Assignment) bool {
 	if r.Reason != "" || a.Paused() {
 		return true
@@ -95,39 +97,39 @@ func replacesReason(r action.Report, a *record.Assignment) bool {
 	return r.State != a.State && !restarted
 }
 
-// noteContainer copies into a what the driver says of the attempt's container h.
-func (t *Tasks) noteContainer(a *record.Assignment, h *runtime.Container, now time.Time) {
-	if h.State == runtime.Running {
-		a.NoteHealth(h, now)
-		a.AdoptEarlier(h)
-		if !h.StartedAt.Equal(a.StartedAt) {
-			delete(t.stopAsked, h.ID) // that was about an earlier run
+// noteContainer copies the container's state, as reported by the driver, into the assignment.
+func (t *Tasks) noteContainer(a *record.Assignment, container *runtime.Container, now time.Time) {
+	if container.State == runtime.Running {
+		a.NoteHealth(container, now)
+		a.AdoptEarlier(container)
+		if !container.StartedAt.Equal(a.StartedAt) {
+			delete(t.stopAsked, container.ID) // the stop request applied to a previous run
 		}
 	}
 
 	a.ReusedContainer = ""
-	if h.Labels.Epoch != a.Ran() {
-		a.ReusedContainer = h.ID
+	if container.Labels.Epoch != a.Ran() {
+		a.ReusedContainer = container.ID
 	}
 
-	a.Listens = a.ListensOn(t.index.Jobs[a.Key.Job], h)
-	a.AnonymousVolumes = a.AnonymousVolumesOf(h)
-	a.ContainerID = h.ID
-	a.PID = h.PID
-	a.StartedAt = h.StartedAt
-	a.FinishedAt = h.FinishedAt
-	a.PublishedOn = t.publishedOn(a, h.Labels.Ports)
-	if h.State == runtime.Exited {
-		code := h.ExitCode
+	a.Listens = a.ListensOn(t.index.Jobs[a.Key.Job], container)
+	a.AnonymousVolumes = a.AnonymousVolumesOf(container)
+	a.ContainerID = container.ID
+	a.PID = container.PID
+	a.StartedAt = container.StartedAt
+	a.FinishedAt = container.FinishedAt
+	a.PublishedOn = t.publishedOn(a, container.Labels.Ports)
+	if container.State == runtime.Exited {
+		code := container.ExitCode
 		a.ExitCode = &code
 	}
 }
 
-// noteEnd records in a when its task has ended, if r says that it has, and counts a crash.
+// noteEnd updates the assignment's finish time if the report shows that the task has exited, and records a crash if there was one.
 func noteEnd(a *record.Assignment, r action.Report, crashed bool, now time.Time) {
 	if !r.Ended.IsZero() {
 		a.FinishedAt = r.Ended
-		if r.Container == nil { // it has vanished
+		if r.Container == nil { // the container has disappeared
 			a.ContainerID, a.PID = "", 0
 		}
 	}
@@ -139,8 +141,8 @@ func noteEnd(a *record.Assignment, r action.Report, crashed bool, now time.Time)
 	}
 }
 
-// noteNoPlatform remembers that the image of attempt a does not exist for this node's platform. A global job then wants
-// no task here, so the attempt counts as declined, unless it replaces a task of an earlier version.
+// noteNoPlatform records that the attempt's image does not exist for this node's platform. A global job should then skip this node, so
+// its attempt is marked as declined, unless it replaces a task of an earlier version.
 func (t *Tasks) noteNoPlatform(a *record.Assignment, now time.Time) {
 	j := t.index.Jobs[a.Key.Job]
 	if j == nil {
@@ -154,20 +156,20 @@ func (t *Tasks) noteNoPlatform(a *record.Assignment, now time.Time) {
 	}
 }
 
-// countFailure counts the failed attempt a in its record and against this node. Steady says that the task had run for long, so that
-// earlier failures no longer count.
-func (t *Tasks) countFailure(a *record.Assignment, steady bool, now time.Time) {
+// countFailure increments the assignment's failure count, and makes this node back off from the job. If the task had been running
+// stably, earlier failures are forgotten first.
+func (t *Tasks) countFailure(a *record.Assignment, ranStably bool, now time.Time) {
 	if j := t.index.Jobs[a.Key.Job]; t.cfg.Failed != nil && j != nil && t.machine.hasDriver(j.Spec.Driver) {
 		t.cfg.Failed(j.Spec.Name, j.Spec.Driver)
 	}
-	if steady {
+	if ranStably {
 		a.Failures = 0
 	}
 	a.Failures++
 	t.failures.blame(a, now)
 }
 
-// adopt writes the record of a slot anew from the labels of its running container, after the table has lost it.
+// adopt rebuilds a slot's lost record from the labels of its container.
 func (t *Tasks) adopt(ad action.Adopt, now time.Time) {
 	a := t.attemptOf(&ad.Container)
 	a.SetReason(reason.FromText("found running"))
@@ -176,7 +178,7 @@ func (t *Tasks) adopt(ad action.Adopt, now time.Time) {
 	t.table.put(a.Record, now)
 }
 
-// attemptOf returns the record that the labels of a running container stand for.
+// attemptOf reconstructs an assignment from the labels of a running container.
 func (t *Tasks) attemptOf(container *action.Container) *record.Assignment {
 	l := container.Labels
 	a := &record.Assignment{
@@ -189,22 +191,23 @@ func (t *Tasks) attemptOf(container *action.Container) *record.Assignment {
 	return a
 }
 
-// publishedOn returns the address to which a container has bound those ports that have none in the job; "" is all addresses. It goes by
-// the ports listed in the container's labels, since the agent may have been restarted with another address.
-func (t *Tasks) publishedOn(a *record.Assignment, listed []api.Port) string {
+// publishedOn returns the default address on which a container publishes the ports that have no address in the job. The result is ""
+// for all addresses. It uses the ports from the container's labels, because the agent may since have been restarted with a different
+// default.
+func (t *Tasks) publishedOn(a *record.Assignment, labelPorts []api.Port) string {
 	j := t.index.Jobs[a.Key.Job]
 	if j == nil {
 		return ""
 	}
 	for i, p := range j.SpecFor(a).HostPorts() {
-		if p.HostIP == "" && i < len(listed) {
-			return listed[i].HostIP
+		if p.HostIP == "" && i < len(labelPorts) {
+			return labelPorts[i].HostIP
 		}
 	}
 	return ""
 }
 
-// serve records in a slot whose last attempt has ended which old instance on this node still serves it, or that none does.
+// serve updates the record of a slot whose latest attempt has ended, to show which old instance on this node still serves it, if any.
 func (t *Tasks) serve(s action.Serve, now time.Time) {
 	old := t.index.Slot(s.Key)
 	if old == nil || old.Epoch() != s.Epoch || !old.State.Final() {
@@ -213,17 +216,19 @@ func (t *Tasks) serve(s action.Serve, now time.Time) {
 
 	a := *old
 	a.Earlier = nil
-	if h := s.Container; h != nil {
+	if container := s.Container; container != nil {
 		a.Earlier = &record.Earlier{
-			Epoch: h.Labels.Epoch, Node: t.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt,
-			Listens: a.ListensOn(t.index.Jobs[a.Key.Job], &h.Container),
+			Epoch: container.Labels.Epoch, Node: t.cfg.ID, Hash: container.Labels.TemplateHash,
+			ContainerID: container.ID, StartedAt: container.StartedAt,
+			Listens: a.ListensOn(t.index.Jobs[a.Key.Job], &container.Container),
 		}
-		if h.Health == runtime.Healthy {
+		if container.Health == runtime.Healthy {
 			a.Earlier.HealthyAt = now
 		}
 	} else if s.Restart && old.Earlier != nil {
-		e := *old.Earlier
-		e.StartedAt, a.Earlier = time.Time{}, &e
+		// The old instance is about to be restarted. Keep its entry, but mark it as not running.
+		earlier := *old.Earlier
+		earlier.StartedAt, a.Earlier = time.Time{}, &earlier
 	}
 
 	a.Stamp = t.writer.Next(old.Stamp)

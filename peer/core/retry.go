@@ -16,30 +16,31 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// roomPause is the pause between auctions of a slot that found no room, while some node's gossip says that it has room.
+// roomPause is the retry interval for a slot that found no capacity, while gossip shows a node with enough.
 const roomPause = 5 * time.Second
 
-// spreadTime is how long a record may take to reach all nodes, with a comparison of tables or two.
+// spreadTime is how long a record may take to reach all nodes, allowing for one or two syncs.
 const spreadTime = 5 * time.Second
 
-// EndAuction notes the result of an auction that [Auctioneer.BeginAuction] began, and sets when to try again for slots that it did not
-// place. ID is that of the lot. It returns a flow that asks owners to release slots whose tasks have to stop before they move, or nil if
-// there are none.
-func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *flow.Flow {
+// EndAuction records the result of an auction started by [Auctioneer.BeginAuction], and schedules retries for the unplaced slots. If
+// tasks must stop before their slots can move, it returns a flow that asks their nodes to stop them. Otherwise it returns nil.
+func (au *Auctioneer) EndAuction(a action.Auction, lotID string, result bidding.Result, now time.Time) *flow.Flow {
 	releases := au.releases(a, result)
 	delete(index.Own(au.index.Owned, &au.auctions), a.Job)
 	j := au.index.Jobs[a.Job]
-	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
+	slotKey := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
 
-	silent := map[int]bool{}
+	// An unanswered award may have been accepted, so its epoch must not be used again.
+	unanswered := map[int]bool{}
 	for _, u := range result.Unanswered {
-		m := au.memoryOf(slot(u.Slot))
-		m.Unanswered, silent[u.Slot] = max(m.Unanswered, u.Epoch), true
+		m := au.memoryOf(slotKey(u.Slot))
+		m.Unanswered, unanswered[u.Slot] = max(m.Unanswered, u.Epoch), true
 	}
 
-	for _, placed := range result.Placed { // the node that accepted may have failed since, and its record with it
-		if a := au.index.Slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
-			m := au.memoryOf(slot(placed.Slot))
+	// The same applies to an accepted award whose record is missing here: the node may have failed and lost it.
+	for _, placed := range result.Placed {
+		if a := au.index.Slot(slotKey(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
+			m := au.memoryOf(slotKey(placed.Slot))
 			m.Unanswered = max(m.Unanswered, placed.Epoch)
 		}
 	}
@@ -53,17 +54,17 @@ func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Res
 		return nil
 	}
 
-	for _, left := range result.Unplaced {
+	for _, unplaced := range result.Unplaced {
 		if j.Lifecycle().Global {
-			left = ofOwnNode(left)
+			unplaced = ofOwnNode(unplaced)
 		}
 
-		m := au.memoryOf(slot(left.Slot))
+		m := au.memoryOf(slotKey(unplaced.Slot))
 		if a.Move {
-			au.noteStay(slot(left.Slot), m, left, now)
+			au.noteStay(slotKey(unplaced.Slot), m, unplaced, now)
 		} else if m.Vacancy != nil { // nil if the slot is served by now
-			mayBeTaken := silent[left.Slot] && j != nil && j.Spec.Frozen() || left.Refused(bidding.CodeRival)
-			scheduleRetry(m.Vacancy, left, id, mayBeTaken, au.cfg.Random(), now)
+			mayBeTaken := unanswered[unplaced.Slot] && j != nil && j.Spec.Frozen() || unplaced.Refused(bidding.CodeRival)
+			scheduleRetry(m.Vacancy, unplaced, lotID, mayBeTaken, au.cfg.Random(), now)
 			if au.cfg.Retried != nil {
 				au.cfg.Retried(a.Job)
 			}
@@ -85,145 +86,153 @@ func (au *Auctioneer) EndAuction(a action.Auction, id string, result bidding.Res
 // sparePause is the least time between two auctions of a spare for one slot.
 const sparePause = 2 * time.Second
 
-// pauseSpares puts off the next spares for the slots of an auction. One that found no node is no failed move, and waits in no queue: Serf's
-// verdict is only seconds away.
+// pauseSpares delays the next auction of spare instances for the given auction's slots. A spare that found no node is neither counted
+// as a failed move nor queued, because gossip decides within seconds whether the unresponsive node is dead.
 func (au *Auctioneer) pauseSpares(a action.Auction, now time.Time) {
 	for _, i := range a.Slots {
 		au.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}).SpareAt = now.Add(sparePause)
 	}
 }
 
-// scheduleRetry notes in v that an auction has found no node for a slot, and sets when to hold the next one. MayBeTaken says that another
-// node may have the slot, and that its record may be on its way. Random is in [0,1).
-func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, mayBeTaken bool, random float64, now time.Time) {
-	v.Tries++
-	v.RetryAt = now.Add(bidding.Backoff(v.Tries, random))
-	v.Why = left.Why
-	v.RoomComes = false
-	v.AuctionID = auction
-	v.StepIn = false
-	if back, some := shortestTemporaryRefusal(left); some && now.Add(back).Before(v.RetryAt) {
-		v.RetryAt = now.Add(back)
+// scheduleRetry records in a slot's vacancy that an auction found no node, and sets the time of the next auction. If mayBeTaken is set,
+// another node may have accepted the slot, so the retry also waits for that record to arrive. The jitter is a random number in [0,1).
+func scheduleRetry(
+	vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, mayBeTaken bool, jitter float64, now time.Time,
+) {
+	vacancy.Tries++
+	vacancy.RetryAt = now.Add(bidding.Backoff(vacancy.Tries, jitter))
+	vacancy.Why = unplaced.Why
+	vacancy.RoomComes = false
+	vacancy.AuctionID = auctionID
+	vacancy.StepIn = false
+
+	// Shorten the backoff if a refusal is expected to end sooner.
+	if wait, ok := shortestTemporaryRefusal(unplaced); ok && now.Add(wait).Before(vacancy.RetryAt) {
+		vacancy.RetryAt = now.Add(wait)
 	}
 
-	if soon := now.Add(dataPause); awaitsFill(left) && soon.Before(v.RetryAt) {
-		v.RetryAt = soon
+	if soon := now.Add(dataPause); awaitsFill(unplaced) && soon.Before(vacancy.RetryAt) {
+		vacancy.RetryAt = soon
 	}
-	if soon := now.Add(preparedFor / 2); left.Refused(bidding.CodeNotPrepared) && soon.Before(v.RetryAt) {
-		v.RetryAt = soon // the node is fetching the image again, and it counts as present only for a while
+	if soon := now.Add(preparedFor / 2); unplaced.Refused(bidding.CodeNotPrepared) && soon.Before(vacancy.RetryAt) {
+		vacancy.RetryAt = soon // the node is retrying the pull, and a successful pull expires after preparedFor
 	}
 
-	v.WaitsForRoom = waitsForRoom(left)
-	v.RoomAt = time.Time{}
-	v.HeardAt = time.Time{}
-	if lacksRoom(left) || left.Refused(bidding.CodeRoomKept) { // no gossip says when a node ceases to keep room
-		v.RoomAt = now.Add(roomPause)
+	vacancy.WaitsForRoom = waitsForRoom(unplaced)
+	vacancy.RoomAt = time.Time{}
+	vacancy.HeardAt = time.Time{}
+	if lacksRoom(unplaced) || unplaced.Refused(bidding.CodeRoomKept) { // gossip does not show when a reservation ends
+		vacancy.RoomAt = now.Add(roomPause)
 	}
 	if mayBeTaken {
-		v.HeardAt = now.Add(spreadTime)
+		vacancy.HeardAt = now.Add(spreadTime)
 	}
-	v.Since = now // a node that has stepped in now leaves the slot to the coordinator for a while
+	vacancy.Since = now // a node that has stepped in now leaves the slot to the coordinator for a while
 }
 
 // shortestTemporaryRefusal returns the shortest wait among the temporary refusals of a slot: the node is backing off after a failure, is
 // pulling the image, or has just joined. It returns false if there is no such refusal.
-func shortestTemporaryRefusal(left bidding.UnplacedSlot) (least time.Duration, some bool) {
-	for _, r := range left.Refusals {
+func shortestTemporaryRefusal(unplaced bidding.UnplacedSlot) (shortest time.Duration, found bool) {
+	for _, r := range unplaced.Refusals {
 		after := time.Duration(r.Refusal.After)
-		passes := slices.Contains([]string{bidding.CodeExcluded, bidding.CodePreparing, codeNotSynced}, r.Refusal.Code)
-		if passes && after > 0 && (!some || after < least) {
-			least, some = after, true
+		temporary := slices.Contains([]string{bidding.CodeExcluded, bidding.CodePreparing, codeNotSynced}, r.Refusal.Code)
+		if temporary && after > 0 && (!found || after < shortest) {
+			shortest, found = after, true
 		}
 	}
-	return least, some
+	return shortest, found
 }
 
-// awaitsFill reports whether a node refuses the slot until its volume is filled. No record need say when that is, so the pause between
-// auctions must not grow with the length of a restore.
-func awaitsFill(left bidding.UnplacedSlot) bool {
-	return slices.ContainsFunc(left.Refusals, func(r bidding.NodeRefusal) bool {
+// awaitsFill reports whether a node refused the slot because its volume is still waiting to be filled, as during a restore. No record
+// has to change when that finishes, so the caller must keep retrying without a growing backoff.
+func awaitsFill(unplaced bidding.UnplacedSlot) bool {
+	return slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
 		return r.Refusal.Code == bidding.CodeDataLost && r.Refusal.Retry == bidding.RetryAfter
 	})
 }
 
-// lacksRoom reports whether the nodes that could take the slot all lack room for it. If some node still seems to have room, another try
-// soon is worthwhile.
-func lacksRoom(left bidding.UnplacedSlot) bool {
-	return left.Refused(bidding.CodeNoRoom) && !slices.ContainsFunc(left.Refusals, func(r bidding.NodeRefusal) bool {
+// lacksRoom reports whether the slot is unplaced only because every eligible node lacked capacity. In that case an early retry is
+// worthwhile if some node appears to have enough.
+func lacksRoom(unplaced bidding.UnplacedSlot) bool {
+	return unplaced.Refused(bidding.CodeNoRoom) && !slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
 		return !slices.Contains([]string{bidding.CodeNoRoom, bidding.CodeNoDriver, codeDraining, codeCordoned}, r.Refusal.Code)
 	})
 }
 
-// ofOwnNode returns left, an unplaced slot of a global job, with only the refusal of the node that the slot belongs to. The other nodes
-// were asked for their own slots.
-func ofOwnNode(left bidding.UnplacedSlot) bidding.UnplacedSlot {
-	left.Refusals = slices.DeleteFunc(slices.Clone(left.Refusals), func(r bidding.NodeRefusal) bool {
-		return api.NodeIndex(r.Node) != left.Slot
+// ofOwnNode reduces the refusals for a global job's slot to the refusal from the node that the slot belongs to. The other nodes took
+// part in the auction only for their own slots.
+func ofOwnNode(unplaced bidding.UnplacedSlot) bidding.UnplacedSlot {
+	unplaced.Refusals = slices.DeleteFunc(slices.Clone(unplaced.Refusals), func(r bidding.NodeRefusal) bool {
+		return api.NodeIndex(r.Node) != unplaced.Slot
 	})
-	if len(left.Refusals) > 0 {
-		left.Why = left.Refusals[0].Refusal.Reason
+	if len(unplaced.Refusals) > 0 {
+		unplaced.Why = unplaced.Refusals[0].Refusal.Reason
 	}
-	return left
+	return unplaced
 }
 
-// stayPause is the longest pause between two tries to move a slot, unless there is more room.
+// stayPause is the maximum backoff between attempts to move a slot. Freed capacity ends the backoff early.
 const stayPause = time.Minute
 
-// noteStay notes in m that an auction could not move slot k from its node, and puts off the next try. If a node will take the slot once
-// it has fetched the image, or once the old instance has stopped, that does not count as a failed move.
-func (au *Auctioneer) noteStay(k record.SlotKey, m *world.Memory, left bidding.UnplacedSlot, now time.Time) {
-	m.MoveAt = now.Add(bidding.Backoff(3, au.cfg.Random()))
+// noteStay records that an auction could not move a slot off its node, and schedules the next try. It does not count as a failed move
+// if a node will accept the slot after pulling the image, or after the old instance has stopped.
+func (au *Auctioneer) noteStay(k record.SlotKey, memory *world.Memory, unplaced bidding.UnplacedSlot, now time.Time) {
+	// Moves start at the third backoff step, which is two to four seconds.
+	memory.MoveAt = now.Add(bidding.Backoff(3, au.cfg.Random()))
 	a, j := au.index.Slot(k), au.index.Jobs[k.Job]
 	if a == nil || j == nil {
 		return
 	}
-	if left.Refused(bidding.CodeAfterStop) {
-		m.Release = world.ReleaseRequest{Epoch: a.Epoch(), Until: m.MoveAt}
+	if unplaced.Refused(bidding.CodeAfterStop) {
+		memory.Release = world.ReleaseRequest{Epoch: a.Epoch(), Until: memory.MoveAt}
 	}
 
-	s := world.Stay{Epoch: a.Epoch(), Hash: j.Hash}
+	stay := world.Stay{Epoch: a.Epoch(), Hash: j.Hash}
 	isPreparing := func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }
-	if i := slices.IndexFunc(left.Refusals, isPreparing); i >= 0 {
-		r := left.Refusals[i]
-		m.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
-		s.Soon = au.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
-		m.Stay = s
-	} else if a.State.Live() && !left.Refused(bidding.CodeAfterStop) {
-		s.Why = reason.Join(left.Why, whyNotPreempting(au.view(now), j, a).String())
-		s.Tries = 1
-		if m.Stay.Epoch == s.Epoch && m.Stay.Hash == s.Hash {
-			s.Tries += m.Stay.Tries
+	if i := slices.IndexFunc(unplaced.Refusals, isPreparing); i >= 0 {
+		r := unplaced.Refusals[i]
+		memory.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
+		stay.Soon = au.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
+		memory.Stay = stay
+	} else if a.State.Live() && !unplaced.Refused(bidding.CodeAfterStop) {
+		stay.Why = reason.Join(unplaced.Why, whyNotPreempting(au.view(now), j, a).String())
+		stay.Tries = 1
+		if memory.Stay.Epoch == stay.Epoch && memory.Stay.Hash == stay.Hash {
+			stay.Tries += memory.Stay.Tries
 		}
-		m.Stay, m.MoveAt = s, now.Add(min(stayPause, bidding.Backoff(2+s.Tries, au.cfg.Random())))
+		memory.Stay, memory.MoveAt = stay, now.Add(min(stayPause, bidding.Backoff(2+stay.Tries, au.cfg.Random())))
 	}
 }
 
-// noteRoom ends the backoff of unplaced or unmoved slots that a node may take now, since it has more room or has changed otherwise. It
-// also has unserved slots tried again soon if some node still has room, since the last auction may have come too early. A job that the
-// queue blocks is not woken: [noteSeat] does that when its turn comes.
+// noteRoom ends the backoff of slots that are waiting to be placed or moved, if a node has gained capacity or otherwise changed so that
+// it may accept them. Jobs that are waiting for their turn in the queue are left to [noteSeat]. Only the simulator sets the planted
+// bugs.
 func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
 	if w.Bug == planted.IgnoresFreedRoom {
 		return
 	}
 
-	better := au.noteOffers(w)
-	fits := map[string]bool{} // by job, or by slot
+	improved := au.noteOffers(w)
+	fits := map[string]bool{} // caches whether any node has capacity, by job or by slot
 	for k, m := range au.memory {
-		v, j := m.Vacancy, au.index.Jobs[k.Job]
-		waits := v != nil && w.Now.Before(v.RetryAt)
-		if j == nil || !waits && !w.Now.Before(m.MoveAt) {
+		vacancy, j := m.Vacancy, au.index.Jobs[k.Job]
+		backingOff := vacancy != nil && w.Now.Before(vacancy.RetryAt)
+		if j == nil || !backingOff && !w.Now.Before(m.MoveAt) {
 			continue
 		}
 
-		isBlocked := waits && q.Blocks(k.Job) && w.Bug != planted.AuctionsByName
-		if isBlocked && v.WaitsForRoom {
+		isBlocked := backingOff && q.Blocks(k.Job) && w.Bug != planted.AuctionsByName
+		if isBlocked && vacancy.WaitsForRoom {
 			continue
 		}
-		if mayTakeNow(w, better, j, k) {
+		if mayTakeNow(w, improved, j, k) {
 			au.wake(k, isBlocked, w.Now)
 			continue
 		}
-		if !waits || isBlocked || v.RoomAt.IsZero() || w.Now.Before(v.RoomAt) {
+
+		// No node has improved, but the last auction may have come too early. After a short delay, retry if a node appears to have
+		// capacity.
+		if !backingOff || isBlocked || vacancy.RoomAt.IsZero() || w.Now.Before(vacancy.RoomAt) {
 			continue
 		}
 
@@ -240,18 +249,20 @@ func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
 	}
 }
 
-// mayTakeNow reports whether one of the nodes whose offers have become better may take slot k of j because of that.
-func mayTakeNow(w *world.World, better map[*world.Node]world.OfferChange, j *record.Job, k record.SlotKey) bool {
-	v := w.VacancyOf(k)
-	for n, what := range better {
-		if (what == world.OtherOffer || v == nil || v.WaitsForRoom) && w.MayTake(n, j, k) {
+// mayTakeNow reports whether any node that has improved since the last tick may now accept the slot. For a vacant slot, extra capacity
+// counts only if the slot is waiting for capacity.
+func mayTakeNow(w *world.World, improved map[*world.Node]world.OfferChange, j *record.Job, k record.SlotKey) bool {
+	vacancy := w.VacancyOf(k)
+	for n, change := range improved {
+		if (change == world.OtherOffer || vacancy == nil || vacancy.WaitsForRoom) && w.MayTake(n, j, k) {
 			return true
 		}
 	}
 	return false
 }
 
-// wake ends the pauses of slot k. If the queue blocks it, it goes on waiting, but now only for its turn.
+// wake ends a slot's backoff. If the queue blocks the slot, it is instead marked as waiting for capacity, so that it is retried when
+// its turn comes.
 func (au *Auctioneer) wake(k record.SlotKey, isBlocked bool, now time.Time) {
 	m := au.memoryOf(k)
 	m.MoveAt = now
@@ -263,27 +274,29 @@ func (au *Auctioneer) wake(k record.SlotKey, isBlocked bool, now time.Time) {
 	}
 }
 
-// noteOffers remembers what each node offers, and returns the nodes that may take more than at the last tick.
+// noteOffers records each node's availability, free capacity, drivers and member record. It returns the nodes that may accept more
+// tasks than at the last tick.
 func (au *Auctioneer) noteOffers(w *world.World) map[*world.Node]world.OfferChange {
-	better := map[*world.Node]world.OfferChange{}
+	improved := map[*world.Node]world.OfferChange{}
 	for id, n := range w.Nodes {
-		known := au.peers.contact(id)
+		contact := au.peers.contact(id)
 		if !n.Alive {
-			known.Offer = nil
+			contact.Offer = nil
 			continue
 		}
 		next := &world.Offer{Open: n.TakesTasks(), Free: n.Free, Drivers: n.Drivers, Record: n.Record}
-		if what := known.Offer.Change(next); what != world.NoBetter {
-			better[n] = what
+		if change := contact.Offer.Change(next); change != world.NoBetter {
+			improved[n] = change
 		}
-		known.Offer = next
+		contact.Offer = next
 	}
-	return better
+	return improved
 }
 
-// waitsForRoom reports whether some node may take the slot once it has more room. Nodes that were not asked may.
-func waitsForRoom(left bidding.UnplacedSlot) bool {
-	return len(left.Refusals) == 0 || slices.ContainsFunc(left.Refusals, func(r bidding.NodeRefusal) bool {
+// waitsForRoom reports whether freed capacity could get the slot placed. This is true if a node refused for lack of capacity, or if
+// there are no refusals, since nodes that were not asked may accept it.
+func waitsForRoom(unplaced bidding.UnplacedSlot) bool {
+	return len(unplaced.Refusals) == 0 || slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
 		return r.Refusal.Retry == bidding.RetryCapacity
 	})
 }

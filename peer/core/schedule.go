@@ -12,23 +12,25 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A job with a schedule is a batch job that its coordinator runs again whenever that is due. Each run is a new incarnation of the job,
-// see [record.Runs], whose number is the time for which it was scheduled. So two coordinators that do not see each other make the same
-// run, and when they meet, its tasks are sorted out as those of any other job.
+// A scheduled job is a batch job that its coordinator reruns whenever it is due. Each run is a new incarnation of the job (see
+// [record.Runs]), numbered by its scheduled time. Two partitioned coordinators therefore create the same run, and its duplicate tasks
+// are resolved like those of any other job when the partition heals.
 //
-// A new incarnation wins over each write to the one before it, also over one that a user made at the same moment or on the other side of
-// a partition. So each run says which write of a user it follows, and a node that knows a later one repeats that on top of the run.
+// A new incarnation overrides every write to the previous one, including a user's write made concurrently or across a partition. Each
+// run therefore records the user write that it is based on, and a node that knows of a later write reapplies it on top of the run.
 //
-// A clock that is ahead makes an incarnation with a number in the future, and the next ones cannot go back. They count on by one, and
-// [record.Timer.Last] says when they ran. A node begins no runs while a majority finds its clock wrong: the next rank does.
+// A clock that is ahead creates an incarnation numbered in the future. Later incarnations cannot go back, so they count up by one, and
+// [record.Timer.Last] holds their real time. A node starts no runs while a majority disagrees with its clock; the next-ranked node does
+// so instead.
 
-// Each rank leaves a run that is due to the ranks before it for stepInAfter. The ranks from stepInRanks on wait equally long.
+// Before starting a due run, a node waits stepInAfter for each node that ranks above it, counting at most stepInRanks nodes.
 const (
 	stepInAfter = 10 * time.Second
 	stepInRanks = 4
 )
 
-// A runTimer begins the runs of scheduled jobs. It owns the wait after which this node steps in for a higher rank.
+// runTimer starts the runs of scheduled jobs. It tracks how long each run has been due, so that this node can step in for higher-ranked
+// nodes.
 type runTimer struct {
 	*basis
 	table *Table
@@ -38,14 +40,14 @@ type runTimer struct {
 	due map[record.SlotKey]dueRun // by the first slot of a job
 }
 
-// dueRun says since when this node has seen that a scheduled run is due, and for which version of the job.
+// dueRun records when this node first saw that a scheduled run was due, and for which version of the job.
 type dueRun struct {
 	etag  string
 	since time.Time
 }
 
-// dueRuns returns the actions that begin or skip the scheduled runs which are due and up to this node, or that reset their timers. Of
-// several missed runs, only the last is made.
+// dueRuns returns the actions for the scheduled jobs that are due and that this node is responsible for. A run is started, or skipped
+// if the previous run is still active. If several runs were missed, only the latest is started.
 func (r *runTimer) dueRuns(w *world.World) (out []action.Action) {
 	for _, j := range w.Jobs {
 		if !w.IsDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.Usable() {
@@ -57,6 +59,7 @@ func (r *runTimer) dueRuns(w *world.World) (out []action.Action) {
 			continue
 		}
 
+		// A wrong clock can date the last run in the future, or make a past run due again. Only reset the timer in those cases.
 		if record.InFuture(j.LastRun(), w.Now) {
 			out = append(out, action.ResetTimer{Job: j.Spec.Name, ETag: j.ETag, From: w.Now.UTC()})
 		} else if due := j.Schedule.Last(j.Due, w.Now); j.HasRun(due, w.Now) {
@@ -68,15 +71,16 @@ func (r *runTimer) dueRuns(w *world.World) (out []action.Action) {
 	return out
 }
 
-// beginsRuns reports whether it is up to this node to begin the due run of the scheduled job j. The coordinator does so at once. It may
-// have a wrong clock, so the next ranks step in after a while. They need a majority for their own clocks, or two nodes would undo each
-// other's timers.
+// beginsRuns reports whether this node should start a scheduled job's due run. The coordinator does so immediately. Its clock may be
+// wrong, so lower-ranked nodes step in after a delay. They do so only if a majority confirms their own clock; otherwise two nodes could
+// keep resetting each other's timers.
 func (r *runTimer) beginsRuns(w *world.World, j *record.Job) bool {
 	rank := w.JobDuty(j).Turn()
 	if rank <= 0 || w.Clock != world.ClockRight {
 		return rank == 0
 	}
 
+	// Restart the delay if the job has changed or this node has stalled.
 	first := j.Slot(0)
 	if r.due[first].etag != j.ETag || r.due[first].since.Before(r.phase.actsSince) {
 		r.due[first] = dueRun{j.ETag, w.Now}
@@ -84,32 +88,33 @@ func (r *runTimer) beginsRuns(w *world.World, j *record.Job) bool {
 	return w.Now.Sub(r.due[first].since) >= time.Duration(min(rank, stepInRanks))*stepInAfter+r.clock.Offset()
 }
 
-// repeatWrites reapplies each user's change to a scheduled job that was overwritten by a run that started concurrently.
+// repeatWrites reapplies users' changes to scheduled jobs that were lost because a run started at the same time. A run is a new
+// incarnation of the job, so it overrides concurrent writes to the previous incarnation.
 func (r *runTimer) repeatWrites(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(r.index.Overruled)) {
-		lost, run := r.index.Overruled[name], r.index.Jobs[name]
+		lostWrite, run := r.index.Overruled[name], r.index.Jobs[name]
 		delete(index.Own(r.index.Owned, &r.index.Overruled), name)
-		if run == nil || !run.Overrules(lost) {
+		if run == nil || !run.Overrules(lostWrite) {
 			continue // another node was faster, or the user has written again
 		}
 
-		next := *lost
+		next := *lostWrite
 		next.Stamp = gossip.Stamp{
-			Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1,
+			Major: run.Stamp.Major, Mid: lostWrite.Stamp.Mid, Minor: max(run.Version(), lostWrite.Version()) + 1,
 			Writer: record.AutoWriter + string(r.writer),
 		}
-		next.Timer.Follows = lost.UserStamp()
+		next.Timer.Follows = lostWrite.UserStamp()
 		next.Timer.Last = run.Timer.Last
-		if !run.Timer.Last.IsZero() && lost.Timer.Set.After(run.Timer.Last) {
-			next.Timer.Last = lost.Timer.Set
+		if !run.Timer.Last.IsZero() && lostWrite.Timer.Set.After(run.Timer.Last) {
+			next.Timer.Last = lostWrite.Timer.Set
 		}
 
-		if !lost.Removed && !run.KeepsRun(&lost.Spec) {
-			next.Stamp.Major++ // it is another job, which must not take over the tasks of the run
+		if !lostWrite.Removed && !run.KeepsRun(&lostWrite.Spec) {
+			next.Stamp.Major++ // the changed job needs a new incarnation, so that it does not inherit the run's tasks
 		} else {
-			next.Timer.Waits = lost.Timer.Waits && run.Timer.Waits
+			next.Timer.Waits = lostWrite.Timer.Waits && run.Timer.Waits
 			if run.Awarder != nil {
-				next.Awarder = run.Awarder // it may have awarded tasks of the run
+				next.Awarder = run.Awarder // the awarder may already have assigned tasks of the run
 			}
 		}
 

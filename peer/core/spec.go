@@ -13,12 +13,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// specToRun returns what the driver is told to run for the start s, and the start timeout: how long the start may go without progress.
+// specToRun builds the container specification that the driver needs to start a task. It also returns the start timeout, which is how
+// long the start may go without progress.
 func (t *Tasks) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	k := s.Key
 	j, a := t.table.jobFor(k), t.index.Slot(k)
 	hash := a.Hash
 	if t.table.isEarlier(a, s.Epoch) {
+		// An old instance restarts with its own version of the job.
 		hash = a.Earlier.Hash
 	}
 
@@ -31,6 +33,7 @@ func (t *Tasks) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	})
 	image, pull := imageOf(&spec)
 	if a.Prepared && a.Restarts == 0 && hash == a.Hash {
+		// The image was already pulled before the award was accepted.
 		pull = PullAfterFetch(pull)
 	}
 
@@ -48,46 +51,46 @@ func (t *Tasks) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	}, time.Duration(j.Spec.StartTimeout)
 }
 
-// reusableContainer returns the id of an exited container of an earlier attempt that the start s should start again instead of making a
-// new one, or "". There is one after `orch restart` and `orch stop`: as with Docker, the task then keeps all of its files. A container is
-// not reused if its task has failed or has been on another node since, if the job has changed, or if it has read replicas.
-func (t *Tasks) reusableContainer(j *record.Job, a *record.Assignment, s action.Start) string {
-	if a.ReusedContainer != "" && a.Epoch() == s.Epoch {
+// reusableContainer returns the ID of an earlier attempt's exited container that should be started again instead of creating a new one,
+// or "". This applies after `orch restart` and `orch stop`, so that the task keeps its files as it would with Docker. A container is
+// not reused if the task has failed or has since run on another node, if the job has changed, or if the task reads volume copies.
+func (t *Tasks) reusableContainer(j *record.Job, a *record.Assignment, start action.Start) string {
+	if a.ReusedContainer != "" && a.Epoch() == start.Epoch {
 		return a.ReusedContainer
 	}
 
-	resumes := a.Epoch() == s.Epoch && a.Hash == j.Hash && a.Failures <= 0 && a.Since != 0
+	resumes := a.Epoch() == start.Epoch && a.Hash == j.Hash && a.Failures <= 0 && a.Since != 0
 	if !resumes || j.Lifecycle().Batch {
 		return ""
 	}
-	if len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || t.machine.containerIn(s.Key, s.Epoch) != "" {
+	if len(j.Spec.CopiesRead(start.Key.Slot)) > 0 || t.machine.containerIn(start.Key, start.Epoch) != "" {
 		return ""
 	}
 
-	var last *action.Container
+	var newest *action.Container
 	for i := range t.machine.listing.Containers {
-		if h := &t.machine.listing.Containers[i]; h.Key() == s.Key && (last == nil || h.Labels.Epoch > last.Labels.Epoch) {
-			last = h
+		if h := &t.machine.listing.Containers[i]; h.Key() == start.Key && (newest == nil || h.Labels.Epoch > newest.Labels.Epoch) {
+			newest = h
 		}
 	}
-	if last == nil || last.State != runtime.Exited || last.StartedAt.IsZero() {
+	if newest == nil || newest.State != runtime.Exited || newest.StartedAt.IsZero() {
 		return ""
 	}
 
-	sameSpec := last.Driver == j.Spec.Driver && j.SpecOf(last.Labels.TemplateHash) == &j.Spec
-	if last.Labels.Epoch < a.Since || !sameSpec {
+	sameSpec := newest.Driver == j.Spec.Driver && j.SpecOf(newest.Labels.TemplateHash) == &j.Spec
+	if newest.Labels.Epoch < a.Since || !sameSpec {
 		return ""
 	}
-	return last.ID
+	return newest.ID
 }
 
-// networkFor returns the id of the container whose network namespace the sidecar task i of spec joins. It returns "" if spec is no
-// sidecar, or no such container runs.
-func (t *Tasks) networkFor(spec *api.Job, i int) string {
+// networkFor returns the ID of the container whose network namespace a sidecar's slot should join. It returns "" if the job is not a
+// sidecar, or if that container is not running.
+func (t *Tasks) networkFor(spec *api.Job, slot int) string {
 	if spec.NetworkOf() == "" {
 		return ""
 	}
-	if _, running := reconcile.NetworkOwners(spec, i, t.index.Jobs, t.machine.listing.Containers); len(running) > 0 {
+	if _, running := reconcile.NetworkOwners(spec, slot, t.index.Jobs, t.machine.listing.Containers); len(running) > 0 {
 		return running[len(running)-1].ID
 	}
 	return ""

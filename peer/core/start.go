@@ -25,23 +25,24 @@ const (
 	secretPause = 200 * time.Millisecond // between two checks for that record
 )
 
-// startFlow returns a flow for the start s that runs body with the specification for the driver. The slot is busy until the flow ends.
-func (t *Tasks) startFlow(s action.Start, body func(*taskFlow, *runtime.Spec)) *taskFlow {
-	spec, limit := t.specToRun(s)
-	f := t.flowOn(s.Key, func(f *taskFlow) { body(f, &spec) })
-	f.start = s
-	f.job = t.table.jobFor(s.Key)
-	f.secrets = t.secretFiles(s.Key)
-	f.Timeout = limit
-	t.ledger.noteStart(s)
+// startFlow returns a flow that starts a task by calling the body with the task's container specification. The slot is marked as busy,
+// and its resources are reserved, until the flow ends.
+func (t *Tasks) startFlow(start action.Start, body func(*taskFlow, *runtime.Spec)) *taskFlow {
+	spec, timeout := t.specToRun(start)
+	f := t.flowOn(start.Key, func(f *taskFlow) { body(f, &spec) })
+	f.start = start
+	f.job = t.table.jobFor(start.Key)
+	f.secrets = t.secretFiles(start.Key)
+	f.Timeout = timeout
+	t.ledger.noteStart(start)
 	return f
 }
 
-// launch starts the task of f with spec, and writes the outcome to the slot's record. It waits until fewer than Config.MaxStarts other
+// launch starts the flow's task, and writes the outcome to the slot's record. It first waits until fewer than Config.MaxStarts other
 // tasks are starting.
 func (f *taskFlow) launch(spec *runtime.Spec) {
 	t := f.tasks
-	s := f.start
+	start := f.start
 	job := f.job
 	if !t.machine.hasDriver(job.Spec.Driver) {
 		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
@@ -55,17 +56,19 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 	f.Deadline = f.Now.Add(f.Timeout)
 	f.slowAt = f.Now.Add(startQuick)
 	f.OnProgress = func(state api.TaskState, detail string) {
-		t.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.Now)
+		t.report(action.Report{Key: start.Key, Epoch: start.Epoch, State: state, Reason: detail}, f.Now)
 	}
 
+	// A quick first start skips the "starting" state. Restarts, at-most-once tasks and tasks with hooks always record it.
 	hooks, _ := t.hooksOf(spec.Labels)
-	if s.Restarts > 0 || job.Lifecycle().AtMostOnce || len(hooks) > 0 {
+	if start.Restarts > 0 || job.Lifecycle().AtMostOnce || len(hooks) > 0 {
 		f.slowAt = time.Time{}
-		t.noteStarting(s, f.Now) // how often it was started must not be forgotten
+		t.noteStarting(start, f.Now) // the number of starts must not be lost
 	}
 
-	mustRemember := job.Lifecycle().AtMostOnce || len(hooks) > 0 // the next agent has to know that the start had begun
-	if mustRemember && f.Do(effect.Sync{Key: s.Key.Record()}) != nil {
+	// If the agent crashes, its successor must know that this start had begun.
+	mustPersist := job.Lifecycle().AtMostOnce || len(hooks) > 0
+	if mustPersist && f.Do(effect.Sync{Key: start.Key.Record()}) != nil {
 		return
 	}
 
@@ -85,8 +88,8 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 	f.report(&run.Container, err)
 }
 
-// provision provides what a task needs before its container can run: it records where the data are, makes the volumes, joins the network,
-// and puts the opened secrets into spec.
+// provision prepares everything that a task needs before its container can run. It records the location of the data, creates the
+// volumes, joins the network, and adds the decrypted secrets to the spec.
 func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := mayJoin(f.tasks.index, f.job); err != nil {
 		return err
@@ -109,8 +112,8 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	return err
 }
 
-// report writes the outcome of a start to the slot's record: the container c runs, or the start has failed with err. It writes nothing if
-// the start only has to wait, or is no longer wanted.
+// report writes the outcome of a start to the slot's record: the running container, or the error. It writes nothing if the start merely
+// has to wait or is no longer wanted.
 func (f *taskFlow) report(c *runtime.Container, err error) {
 	r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
 	switch {
@@ -119,8 +122,9 @@ func (f *taskFlow) report(c *runtime.Container, err error) {
 		r.Failed = false
 		r.Container = c
 	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoNetworkOwner), errors.Is(err, runtime.ErrNoLease), f.unwanted:
-		return // the next tick says what the task waits for, or nobody asks how it went
+		return // the next tick reports what the task is waiting for, if it is still wanted
 	case errors.As(err, new(action.ElsewhereError)):
+		// The task cannot use the data on this node. Give up the slot without counting a failure.
 		r.State = api.Stopped
 		r.Failed = false
 		r.Reason = err.Error()
@@ -133,7 +137,8 @@ func (f *taskFlow) report(c *runtime.Container, err error) {
 	f.tasks.report(r, f.Now)
 }
 
-// restart stops the container old and starts its task again. It fetches the image first: if that fails, the old container goes on.
+// restart stops a task's old container and starts the task again. It pulls the image first, and leaves the old container running if the
+// pull fails.
 func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runtime.Spec) {
 	t := f.tasks
 	if err := fetch(f.Flow, effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
@@ -152,16 +157,16 @@ func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runt
 	f.launch(spec)
 }
 
-// openSecrets returns the decrypted secret files of the task that f starts. It waits up to secretWait for records of secrets that have
-// not arrived.
+// openSecrets returns the decrypted secret files for the starting task. It waits up to secretWait for secret records that have not
+// arrived yet.
 func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
 	files := f.secrets
 	if len(files) == 0 {
 		return nil, nil
 	}
 
-	sealed, all := f.tasks.table.SecretsOf(f.job, files)
-	for until := f.Now.Add(secretWait); !all && f.Now.Before(until); sealed, all = f.tasks.table.SecretsOf(f.job, files) {
+	sealed, complete := f.tasks.table.SecretsOf(f.job, files)
+	for until := f.Now.Add(secretWait); !complete && f.Now.Before(until); sealed, complete = f.tasks.table.SecretsOf(f.job, files) {
 		if err := f.Do(effect.Pause{For: secretPause}); err != nil {
 			return nil, err
 		}
@@ -174,22 +179,22 @@ func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
 		}
 	}
 
-	u := &effect.Unseal{Files: files, Sealed: sealed}
-	err := f.Do(u)
-	return u.Opened, err
+	unseal := &effect.Unseal{Files: files, Sealed: sealed}
+	err := f.Do(unseal)
+	return unseal.Opened, err
 }
 
-// mayJoin checks that the sidecar j may share its owner's network. It fails if any known version of the owner uses a privilege that the
-// token which created j does not have.
-func mayJoin(x *index.Index, j *record.Job) (err error) {
-	who, owner := j.Creator(), x.Jobs[j.Spec.NetworkOf()]
-	if who == nil || owner == nil {
+// mayJoin checks that a sidecar job may share the network of the job that it names. It fails if any known version of that job uses a
+// privilege that the token that created the sidecar does not have.
+func mayJoin(x *index.Index, sidecar *record.Job) (err error) {
+	creator, owner := sidecar.Creator(), x.Jobs[sidecar.Spec.NetworkOf()]
+	if creator == nil || owner == nil {
 		return nil
 	}
 
 	for _, incarnation := range x.IncarnationsOf(owner) {
 		for _, version := range incarnation.Versions {
-			err = cmp.Or(err, who.MayUse(*version))
+			err = cmp.Or(err, creator.MayUse(*version))
 		}
 	}
 	if err != nil {
@@ -198,13 +203,13 @@ func mayJoin(x *index.Index, j *record.Job) (err error) {
 	return nil
 }
 
-// secretFiles returns the secret files of the present attempt at slot k.
+// secretFiles returns the secret files of the current attempt at the slot.
 func (t *Tasks) secretFiles(k record.SlotKey) []api.SecretFile {
 	return t.index.Jobs[k.Job].SpecFor(t.index.Slot(k)).Secrets
 }
 
-// RestartTask records that a running task of this node restarts in place, and returns the flow that restarts it. It fails if the task
-// does not run here, or is being replaced, started or stopped. StopTimeout replaces that of the job, unless it is nil.
+// RestartTask marks a task on this node as restarting in place, and returns the flow that restarts it. It fails if the task is not
+// running here, or is being replaced, started or stopped. A non-nil stop timeout overrides the job's.
 func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time) (*flow.Flow, error) {
 	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
 	a, j := t.index.Slot(k), t.index.Jobs[k.Job]
@@ -239,55 +244,57 @@ func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Dur
 	return t.startFlow(s, func(f *taskFlow, spec *runtime.Spec) { f.restart(old, grace, spec) }).Flow, nil
 }
 
-// notRestarted undoes the record of [Tasks.RestartTask]: the old container goes on, since the new one could not be started for the reason
-// why.
-func (t *Tasks) notRestarted(s action.Start, why error, now time.Time) {
+// notRestarted reverts the record written by [Tasks.RestartTask] when the restart could not proceed and the old container is still
+// running. The cause is shown as the task's reason.
+func (t *Tasks) notRestarted(s action.Start, cause error, now time.Time) {
 	t.table.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		a.State, a.Restarts = api.Running, a.Restarts-1
-		a.SetReason(reason.New(reason.NotRestarted, why))
+		a.SetReason(reason.New(reason.NotRestarted, cause))
 	})
 }
 
-// gateStart returns an [action.ElsewhereError] if s must not start on this node's data. The check at the award is not enough: the data
-// may have moved since then, especially before a restart in place.
-func (t *Tasks) gateStart(s action.Start, now time.Time) error {
-	j := t.versionToStart(s)
-	if j == nil || len(j.Spec.Volumes) == 0 && !t.mayHaveAnonymous(j, s.Key) {
+// gateStart returns an [action.ElsewhereError] if the task must not start with the data on this node. The check at award time is not
+// enough, because the data may have moved since then, especially before an in-place restart.
+func (t *Tasks) gateStart(start action.Start, now time.Time) error {
+	j := t.versionToStart(start)
+	if j == nil || len(j.Spec.Volumes) == 0 && !t.mayHaveAnonymous(j, start.Key) {
 		return nil
 	}
-	if held := policy.Gate(t.view(now), j, s.Key, t.cfg.ID, policy.Seen{}).Held(); held != nil {
-		return action.ElsewhereError{Why: held.Why}
+	if blocking := policy.Gate(t.view(now), j, start.Key, t.cfg.ID, policy.Seen{}).Held(); blocking != nil {
+		return action.ElsewhereError{Why: blocking.Why}
 	}
 	return nil
 }
 
-// versionToStart returns the job of the start s with the specification that s runs, or nil if the job is gone.
-func (t *Tasks) versionToStart(s action.Start) *record.Job {
-	j, a := t.index.Jobs[s.Key.Job], t.index.Slot(s.Key)
-	if j == nil || a == nil || j.Incarnation() != s.Key.Incarnation {
+// versionToStart returns a copy of the job with the spec that the starting task should run, which may be an older version. It returns
+// nil if the job or the slot is gone.
+func (t *Tasks) versionToStart(start action.Start) *record.Job {
+	j, a := t.index.Jobs[start.Key.Job], t.index.Slot(start.Key)
+	if j == nil || a == nil || j.Incarnation() != start.Key.Incarnation {
 		return nil
 	}
 
 	version := *j
 	version.Spec = *j.SpecFor(a)
-	if t.table.isEarlier(a, s.Epoch) {
+	if t.table.isEarlier(a, start.Epoch) {
 		version.Spec = *cmp.Or(j.SpecOf(a.Earlier.Hash), &j.Spec)
 	}
 	return &version
 }
 
-// watchStart cancels the start f if its attempt is no longer wanted, and records the attempt as starting once it has taken long.
-func (t *Tasks) watchStart(f *taskFlow, l *reconcile.State) {
+// watchStart runs on every tick while a task is starting. It cancels the start if the slot is no longer wanted or no longer belongs to
+// this attempt. It also marks a slow start as "starting" in the slot's record.
+func (t *Tasks) watchStart(f *taskFlow, local *reconcile.State) {
 	k := f.start.Key
 	a := t.index.Slot(k)
-	own := a != nil && a.Owner() == t.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
-	if t.index.CanRead(k.Job) && (!l.Wanted(k) || !own && !t.table.isEarlier(a, f.start.Epoch)) {
+	stillAssigned := a != nil && a.Owner() == t.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
+	if t.index.CanRead(k.Job) && (!local.Wanted(k) || !stillAssigned && !t.table.isEarlier(a, f.start.Epoch)) {
 		f.unwanted = true
 		f.Cancel()
 	}
 
-	if !f.slowAt.IsZero() && !l.Now.Before(f.slowAt) {
+	if !f.slowAt.IsZero() && !local.Now.Before(f.slowAt) {
 		f.slowAt = time.Time{}
-		t.noteStarting(f.start, l.Now)
+		t.noteStarting(f.start, local.Now)
 	}
 }

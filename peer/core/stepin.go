@@ -14,16 +14,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// askTime is how long a node may take to ask the higher ranks whether they coordinate a job. It asks all of them if need be, since any of
-// them may be about to step in as well.
+// askTime limits how long a node spends asking higher-ranked nodes whether they are handling a job. It asks all of them if necessary,
+// because any of them may be about to step in too.
 const askTime = plan.PatienceMin
 
 // askMax is the longest pause between two rounds of asking the higher ranks about an unserved slot.
 const askMax = 5 * time.Minute
 
-// Coordinates answers a lower-ranked node that asks whether this one takes care of a job. It does if it is the coordinator, is auctioning
-// slots of the job, or is stepping in for a silent coordinator. Without the last rule, two nodes could step in at once and both place the
-// same slots. Only lower ranks ask, so nodes never wait for each other in a circle.
+// Coordinates tells a lower-ranked node whether this node is handling a job. It returns true if this node is the job's coordinator, is
+// auctioning its slots, or is stepping in for an unresponsive coordinator. Without the last case, two nodes could step in at once and
+// place the same slots. Nodes only ask higher ranks, so they never wait for each other in a cycle.
 func (au *Auctioneer) Coordinates(job string, incarnation int64, now time.Time) bool {
 	j := au.index.Jobs[job]
 	if !au.phase.acts() || j == nil || j.Incarnation() != incarnation || !au.index.CanRead(job) {
@@ -32,7 +32,8 @@ func (au *Auctioneer) Coordinates(job string, incarnation int64, now time.Time) 
 	return au.auctions[job] || au.view(now).Coordinator(j) == au.cfg.ID || au.steppingIn(j)
 }
 
-// steppingIn reports whether this node acts for the silent coordinator of j, or is asking the higher ranks whether it should.
+// steppingIn reports whether this node is scheduling the job in place of an unresponsive coordinator, or is asking higher-ranked nodes
+// whether it should.
 func (au *Auctioneer) steppingIn(j *record.Job) bool {
 	for i := range au.index.PossibleSlots(j) {
 		if m := au.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.StepIn) {
@@ -42,40 +43,39 @@ func (au *Auctioneer) steppingIn(j *record.Job) bool {
 	return false
 }
 
-// askHigher asks the nodes that rank above this one for a job, the highest first, whether they take care of its unserved slots. If none
-// does, this node steps in, and auctions them.
-func (au *Auctioneer) askHigher(f *flow.Flow, a action.AskHigher) {
-	until := f.Now.Add(askTime)
+// askHigher asks the nodes that rank above this one, highest first, whether they are handling a job's unserved slots. If none confirms
+// in time, the slots are marked so that this node auctions them itself.
+func (au *Auctioneer) askHigher(f *flow.Flow, query action.AskHigher) {
+	deadline := f.Now.Add(askTime)
 	coordinated := false
-	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return au.vacancyOf(a, i) == nil })
+	slots := slices.DeleteFunc(slices.Clone(query.Slots), func(i int) bool { return au.vacancyOf(query, i) == nil })
 	for _, i := range slots {
-		v := au.vacancyOf(a, i)
-		v.AskAt = f.Now.Add(timing.Backoff{Min: plan.PatienceMin, Max: askMax}.At(v.Asked))
-		v.Asking = true
+		vacancy := au.vacancyOf(query, i)
+		vacancy.AskAt = f.Now.Add(timing.Backoff{Min: plan.PatienceMin, Max: askMax}.At(vacancy.Asked))
+		vacancy.Asking = true
 	}
 
-	for _, id := range a.Higher {
-		if left := until.Sub(f.Now); !coordinated && left > 0 {
-			e := &effect.AskCoordinates{Node: id, Job: a.Job, Incarnation: a.Incarnation, Within: left}
+	for _, id := range query.Higher {
+		if remaining := deadline.Sub(f.Now); !coordinated && remaining > 0 {
+			e := &effect.AskCoordinates{Node: id, Job: query.Job, Incarnation: query.Incarnation, Within: remaining}
 			coordinated = f.Do(e) == nil && e.Coordinates
 		}
 	}
 
 	for _, i := range slots {
-		if v := au.vacancyOf(a, i); v != nil {
-			v.Asked++
-			v.Asking, v.StepIn = false, !coordinated
+		if vacancy := au.vacancyOf(query, i); vacancy != nil {
+			vacancy.Asked++
+			vacancy.Asking, vacancy.StepIn = false, !coordinated
 		}
 	}
 	if !coordinated {
-		au.log.WithField("job", a.Job).Info("the job's coordinator is not responding, scheduling from this node")
+		au.log.WithField("job", query.Job).Info("the job's coordinator is not responding, scheduling from this node")
 	}
 }
 
-// vacancyOf returns what this node remembers of one of the unserved slots that a asks about, to be changed, or nil if it is served by
-// now.
-func (au *Auctioneer) vacancyOf(a action.AskHigher, slot int) *world.Vacancy {
-	k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: slot}
+// vacancyOf returns the writable vacancy for one slot of a query to higher-ranked nodes, or nil if the slot is no longer vacant.
+func (au *Auctioneer) vacancyOf(query action.AskHigher, slot int) *world.Vacancy {
+	k := record.SlotKey{Job: query.Job, Incarnation: query.Incarnation, Slot: slot}
 	if m := au.memory[k]; m == nil || m.Vacancy == nil {
 		return nil
 	}

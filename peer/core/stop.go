@@ -21,7 +21,7 @@ func (t *Tasks) noteStopAsked(id string, now time.Time) {
 	}
 }
 
-// stop stops a container. A failure is only logged, since the next tick asks again.
+// stop stops a container. A failure is only logged, because the next tick retries.
 func (f *taskFlow) stop(s action.Stop) {
 	log := f.tasks.log.WithField("task", s.Container.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
@@ -31,16 +31,16 @@ func (f *taskFlow) stop(s action.Stop) {
 	}
 }
 
-// remove deletes an exited container. A failure is only logged, since the next tick asks again.
+// remove deletes an exited container. A failure is only logged, because the next tick retries.
 func (f *taskFlow) remove(r action.Remove) {
 	if err := f.Do(effect.Delete{Container: r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		f.tasks.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("failed to remove the container, retrying")
 	}
 }
 
-// EndReaders reports as failed the tasks of this node that read replicas of the volumes, such as backups, because these replicas are
-// being promoted. It returns their containers, which the caller has to stop before other tasks write to the volumes.
-func (t *Tasks) EndReaders(volumes []string, now time.Time) (ends []action.Container) {
+// EndReaders fails this node's tasks, such as backups, that are reading copies of the given volumes, because the copies are being
+// promoted to primaries. It returns the tasks' containers, which the caller must stop before any task writes to the volumes.
+func (t *Tasks) EndReaders(volumes []string, now time.Time) (toStop []action.Container) {
 	for _, container := range t.machine.listing.Containers {
 		j := t.index.Jobs[container.Labels.Job]
 		if container.State == runtime.Exited || j == nil {
@@ -49,33 +49,33 @@ func (t *Tasks) EndReaders(volumes []string, now time.Time) (ends []action.Conta
 
 		k := container.Key()
 		spec := cmp.Or(j.SpecOf(container.Labels.TemplateHash), &j.Spec)
-		read := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
-		if len(read) == 0 {
+		affected := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
+		if len(affected) == 0 {
 			continue
 		}
 
-		ends = append(ends, container)
+		toStop = append(toStop, container)
 		if a := t.index.Slot(k); a != nil && a.Ran() == container.Labels.Epoch {
 			t.report(action.Report{
 				Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true,
-				Reason: reason.New(reason.ReplicaPromoted, t.cfg.Name, read[0]).String(),
+				Reason: reason.New(reason.ReplicaPromoted, t.cfg.Name, affected[0]).String(),
 			}, now)
 		}
 	}
-	return ends
+	return toStop
 }
 
-// Release handles a coordinator's request to release a slot: it marks this node's attempt as stopping, and the next tick stops the task.
-// It ignores the request unless that names the present live attempt, and the coordinator's record of the job is at least as new as this
-// node's.
-func (t *Tasks) Release(r action.Release, now time.Time) {
-	a, j := t.index.Slot(r.Key), t.index.Jobs[r.Key.Job]
-	isLiveAttempt := t.table.ownsAttempt(a, r.Epoch) && a.State.Live()
-	if !isLiveAttempt || j == nil || j.Stamp.Compare(r.Job) > 0 {
+// Release handles a coordinator's request to stop a task so that its slot can move. It marks the attempt as stopping, and the next tick
+// stops the container. The request is ignored if it does not name this node's live attempt, or if the coordinator's job record is older
+// than this node's.
+func (t *Tasks) Release(request action.Release, now time.Time) {
+	a, j := t.index.Slot(request.Key), t.index.Jobs[request.Key.Job]
+	isLiveAttempt := t.table.ownsAttempt(a, request.Epoch) && a.State.Live()
+	if !isLiveAttempt || j == nil || j.Stamp.Compare(request.Job) > 0 {
 		return
 	}
 
-	t.table.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
+	t.table.updateSlot(request.Key, request.Epoch, now, func(a *record.Assignment) {
 		if !j.Lifecycle().Batch {
 			a.Replaces = a.LastGood()
 		}

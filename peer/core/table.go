@@ -33,7 +33,7 @@ type tableListener interface {
 type Changed struct {
 	Key           string
 	Before, After Entry
-	Written       time.Time // by the clock of the node that wrote the record
+	Written       time.Time // when the record was written, on the writer's clock
 	Now           time.Time
 }
 
@@ -53,7 +53,7 @@ type Entry struct {
 // Load puts a record from this node's disk into the index, before anything else happens.
 func (t *Table) Load(r gossip.Record) { t.index.Apply(r, time.Time{}) }
 
-// Apply updates the index after the table has changed: changed has the new records, and dropped the keys that have left the table.
+// Apply updates the index with the records that changed in the table and the keys that were dropped from it.
 func (t *Table) Apply(now time.Time, changed []gossip.Record, dropped []string) {
 	for _, r := range changed {
 		t.applyRecord(r, now)
@@ -63,7 +63,7 @@ func (t *Table) Apply(now time.Time, changed []gossip.Record, dropped []string) 
 	}
 }
 
-// applyRecord puts one record into the index, and announces it if it is news.
+// applyRecord applies one record to the index, and notifies the listeners if the index changed.
 func (t *Table) applyRecord(r gossip.Record, now time.Time) {
 	before := t.entry(r.Key)
 	if !t.index.Apply(r, now) {
@@ -81,9 +81,9 @@ func (t *Table) applyRecord(r gossip.Record, now time.Time) {
 	}
 }
 
-// drop removes a key that has left the table from the index, unless it has come back meanwhile.
+// drop removes a dropped key from the index and notifies the listeners, unless the key has reappeared in the table.
 func (t *Table) drop(key string, now time.Time) {
-	if _, still := t.cfg.Cluster.Get(key); still {
+	if _, exists := t.cfg.Cluster.Get(key); exists {
 		return
 	}
 
@@ -96,7 +96,7 @@ func (t *Table) drop(key string, now time.Time) {
 	}
 }
 
-// entry returns what the index has under one key of the table.
+// entry returns the decoded record for a table key.
 func (t *Table) entry(key string) Entry {
 	switch v := t.index.Get(key).(type) {
 	case *record.Job:
@@ -119,8 +119,7 @@ func (t *Table) entry(key string) Entry {
 	return Entry{}
 }
 
-// Correct resets what the index has under a key to what the table has. The caller uses it for records from [Table.Outbox] that the table
-// did not take.
+// Correct resets a key in the index to the table's record. The caller uses it when the table rejects a record from [Table.Outbox].
 func (t *Table) Correct(key string) {
 	var changed time.Time
 	if a := t.entry(key).Slot; a != nil {
@@ -152,8 +151,8 @@ func (t *Table) Outbox() []gossip.Record {
 	return out
 }
 
-// updateSlot applies change to a copy of this node's record of the attempt with that epoch at slot k, and writes the result if it
-// differs. It does nothing if the slot has had another attempt since, or if this one has ended.
+// updateSlot applies a change to a copy of this node's assignment for the given slot and epoch, and writes the result if it differs. It
+// does nothing if the attempt has ended or has been superseded.
 func (t *Table) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
 	old := t.index.Slot(k)
 	if !t.ownsAttempt(old, epoch) || old.State.Final() {
@@ -163,7 +162,7 @@ func (t *Table) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change
 	a := *old
 	change(&a)
 	if old.Preempted() && a.State.Live() {
-		return // a start that was under way does not get the room back
+		return // a start in progress must not revive a preempted task
 	}
 
 	t.settlePorts(old, &a)
@@ -178,16 +177,17 @@ func (t *Table) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change
 	t.put(a.Record, now)
 }
 
-// SetLoss records that this node's table was damaged or lost, or with nil that it has been restored.
+// SetLoss records that this node's table was damaged or lost. A nil value marks the table as restored.
 func (t *Table) SetLoss(l *world.TableLoss) { t.loss = l }
 
 // Loss returns how this node's table was damaged or lost, or nil if it is intact.
 func (t *Table) Loss() *world.TableLoss { return t.loss }
 
-// incarnationsKnown reports whether the table is complete enough to conclude that a missing job incarnation was removed. The node must
-// have been up for bootGrace, and have synced with every live node, and with at least one node unless it is alone. Nodes that have long
-// been reachable only by gossip are ignored, since their records come through other nodes. A lost table is never complete.
+// incarnationsKnown reports whether this node's table is complete enough to conclude that a missing job was removed. The node must have
+// been up for bootGrace and have synced with every live node. If there are other nodes, it must have synced with at least one. Nodes
+// that are reachable only by gossip are ignored, because their records arrive through other nodes.
 func (t *Table) incarnationsKnown(w *world.World) bool {
+	// A lost table is never complete. Only the simulator sets the planted bug.
 	if w.Now.Sub(t.cfg.Started) < bootGrace || t.loss != nil && t.faults.Bug != planted.TrustsLostTable {
 		return false
 	}

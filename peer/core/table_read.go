@@ -20,21 +20,22 @@ func (t *Table) Slot(k record.SlotKey) *record.Assignment { return t.index.Slot(
 // Member returns the record of a member, or nil. It must not be changed.
 func (t *Table) Member(id api.NodeID) *record.Member { return t.index.Members[id] }
 
-// jobFor returns the job of slot k in the version that the slot should run, or nil.
+// jobFor returns the version of the job that the slot should run, or nil. During a canary update, this differs between slots.
 func (t *Table) jobFor(k record.SlotKey) *record.Job {
+	// Only the simulator sets the planted bug.
 	if t.faults.Bug == planted.SpreadsCanaries {
 		return t.index.Jobs[k.Job]
 	}
 	return t.index.Jobs[k.Job].ForSlot(k.Slot)
 }
 
-// ownsAttempt reports whether a, which may be nil, is the record of this node's attempt with that epoch.
+// ownsAttempt reports whether the assignment belongs to this node and has the given epoch. The assignment may be nil.
 func (t *Table) ownsAttempt(a *record.Assignment, epoch uint64) bool {
 	return a != nil && a.Owner() == t.cfg.ID && a.Epoch() == epoch
 }
 
-// isEarlier reports whether epoch is that of an old instance on this node which, by the record a, serves the slot until the new attempt
-// has proved itself. A may be nil.
+// isEarlier reports whether the epoch identifies an old instance on this node that serves the slot until its replacement is ready. The
+// assignment may be nil.
 func (t *Table) isEarlier(a *record.Assignment, epoch uint64) bool {
 	if a == nil || a.Earlier == nil {
 		return false
@@ -42,8 +43,8 @@ func (t *Table) isEarlier(a *record.Assignment, epoch uint64) bool {
 	return a.Earlier.Node == t.cfg.ID && a.Earlier.Epoch == epoch && a.Epoch() != epoch
 }
 
-// Alone reports whether this node is the only member in the table. It is false if the table does not have this node as a member, unless
-// the table was lost.
+// Alone reports whether this node is the only member of the cluster. If the node's own member record is missing, the result is false
+// unless the table was lost.
 func (t *Table) Alone() bool {
 	own := t.index.Members[t.cfg.ID]
 	if own == nil && t.loss == nil || own != nil && own.Removed {
@@ -58,7 +59,8 @@ func (t *Table) Alone() bool {
 	return true
 }
 
-// SealedValues returns the encrypted values of a secret, the present one first and the deployed ones last, or nil if it is unknown.
+// SealedValues returns a secret's encrypted values, starting with the current value and ending with the values sent by deploys. It
+// returns nil for an unknown secret.
 func (t *Table) SealedValues(name string) (values []record.SealedValue) {
 	if s := t.index.Secret(name); s != nil {
 		values = slices.Clone(s.Values)
@@ -69,7 +71,7 @@ func (t *Table) SealedValues(name string) (values []record.SealedValue) {
 	return values
 }
 
-// TokenOf returns the API token with that hash. It returns false if there is none, or if it was removed or has expired.
+// TokenOf returns the API token with the given hash. It returns false if there is none, or if it was removed or has expired.
 func (t *Table) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	text := hex.EncodeToString(hash[:])
 	for _, token := range t.index.Tokens {
@@ -80,25 +82,25 @@ func (t *Table) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	return api.Token{}, false
 }
 
-// SecretsOf returns the encrypted value of each secret file, in order. If a requested version is unknown, all is false, since its record
-// may still arrive. The secret's current value then takes its place. The entry is empty if the secret itself is unknown, or if the
-// missing value was deployed for j.
-func (t *Table) SecretsOf(j *record.Job, files []api.SecretFile) (values []record.SealedValue, all bool) {
-	all = true
+// SecretsOf returns the encrypted value for each of a job's secret files, in order. The boolean is false if a requested secret or
+// version is unknown, since its record may still arrive. The secret's current value is substituted for a missing version. The entry is
+// left empty if the secret itself is unknown, or if the missing value was deployed with the job.
+func (t *Table) SecretsOf(j *record.Job, files []api.SecretFile) (values []record.SealedValue, complete bool) {
+	complete = true
 	for _, f := range files {
-		s := t.index.Secret(f.Secret)
-		v := t.index.SealedValue(record.DeployedKeyOf(&j.Spec, f))
-		if v == nil {
-			all = all && f.Version == "" && s != nil
-			if _, deployed := j.Deployed[f.Secret]; s == nil || deployed {
+		secret := t.index.Secret(f.Secret)
+		value := t.index.SealedValue(record.DeployedKeyOf(&j.Spec, f))
+		if value == nil {
+			complete = complete && f.Version == "" && secret != nil
+			if _, deployed := j.Deployed[f.Secret]; secret == nil || deployed {
 				values = append(values, record.SealedValue{})
 				continue
 			}
-			v = &s.Values[0]
+			value = &secret.Values[0]
 		}
-		values = append(values, *v)
+		values = append(values, *value)
 	}
-	return values, all
+	return values, complete
 }
 
 // Isolated reports whether the cluster enforces the networks of jobs.

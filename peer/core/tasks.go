@@ -17,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Tasks runs the attempts that this node has accepted. It feeds the reconciler, starts and stops containers in flows, and writes what
-// becomes of them to the records of their slots.
+// Tasks runs the attempts that this node has accepted. It builds the reconciler's input, starts and stops containers, and records the
+// results in the slots' records.
 type Tasks struct {
 	*basis
 	table    *Table
@@ -37,14 +37,14 @@ type Tasks struct {
 	hookRuns  []*hookRun           // the flows that wait for hooks
 }
 
-// slotState is what a node remembers of a slot for its own use. Unlike a Memory, it is no part of a World.
+// slotState is a node's private state for a slot. Unlike [world.Memory], it is not part of snapshots.
 type slotState struct {
 	recordDataAt time.Time          // no action.RecordPin is executed before this time; the last may have failed
 	restarts     reconcile.Restarts // starts of an earlier instance on this node
 	reclaims     reclaims           // how often this node has reclaimed the slot
 }
 
-// stateOf returns this node's private state of a slot, to be changed. It adds an entry if there is none.
+// stateOf returns this node's writable private state for a slot, creating it if necessary.
 func (t *Tasks) stateOf(k record.SlotKey) *slotState {
 	if t.slots[k] == nil {
 		t.slots[k] = &slotState{}
@@ -102,34 +102,38 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 	return local
 }
 
-// unwantedHere returns the set of global jobs, which have one task on each suitable node, that want none on this node.
+// unwantedHere returns the set of global jobs that should not have a task on this node. A global job runs one task on each suitable
+// node.
 func (t *Tasks) unwantedHere(w *world.World) map[string]bool {
-	runs, out := map[string]bool{}, map[string]bool{}
+	running, unwanted := map[string]bool{}, map[string]bool{}
 	for _, h := range t.machine.listing.Containers {
 		if j := t.index.Jobs[h.Labels.Job]; j != nil && h.Key() == j.Slot(api.NodeIndex(t.cfg.ID)) && h.State != runtime.Exited {
-			runs[h.Labels.Job] = true
+			running[h.Labels.Job] = true
 		}
 	}
 
 	for name, j := range t.index.Jobs {
-		if j.Lifecycle().Global && !w.WantsOn(j, w.Node(t.cfg.ID), runs[name]) {
-			out[name] = true
+		if j.Lifecycle().Global && !w.WantsOn(j, w.Node(t.cfg.ID), running[name]) {
+			unwanted[name] = true
 		}
 	}
-	return out
+	return unwanted
 }
 
-// headStart is how long before this node stops a task the other nodes hear of it, so that they send it no new connections.
+// headStart is how long this node waits between announcing a stop and stopping the task, so that other nodes stop sending it new
+// connections.
 const headStart = time.Second
 
-// doubtsReplacement reports whether this node's attempt a replaces a task that may still be running. Agents that are killed together can
-// accept each other's slots just before they exit. After the restart, such an attempt waits for a current view before it starts. Tasks
-// with data have their own checks.
+// doubtsReplacement reports whether an attempt should wait because the task that it replaces may still be running. Agents that are
+// killed together can accept each other's slots just before they exit. After the restart, such an attempt waits until this node's view
+// is current and the previous owner has had time to reclaim the slot.
 func (t *Tasks) doubtsReplacement(w *world.World, a *record.Assignment) bool {
+	// This applies only to unstarted attempts from a previous boot. Tasks with data have their own checks.
 	if !a.StartedAt.IsZero() || !a.AcceptedAt.Before(t.cfg.Started) || w.Holders(w.Job(a.Key.Job), a.Key) != nil {
 		return false
 	}
 
+	// Find the node whose apparent failure caused the attempt.
 	for id, n := range w.Nodes {
 		if id != w.Self && n.IsMember() && a.AuctionKind == reason.KindOwnerFailed(w.NameOf(id)) {
 			return !w.IsCurrent() || n.Up() && w.Now.Sub(n.Since) < reclaimTime
@@ -138,8 +142,8 @@ func (t *Tasks) doubtsReplacement(w *world.World, a *record.Assignment) bool {
 	return false
 }
 
-// recordActions executes the actions that only write records of this node's slots. It returns the others, and notes which containers they
-// are going to start and stop.
+// recordActions executes the actions that only update this node's slot records, and returns the remaining actions for the caller to
+// execute. It also records stop requests and restarts of old instances, and rate-limits RecordPin actions.
 func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining []action.Action) {
 	for _, a := range actions {
 		switch a := a.(type) {
@@ -176,22 +180,24 @@ type taskFlow struct {
 
 	// These are for a flow that starts a task.
 	start    action.Start
-	job      *record.Job      // as it was when the flow began: it can leave the table meanwhile; nil for other flows
+	job      *record.Job      // captured at the start, since the job may be removed meanwhile; nil for other flows
 	secrets  []api.SecretFile // the job's secret files when the flow began
-	slowAt   time.Time        // when the other nodes are told that the task starts; zero is never
+	slowAt   time.Time        // when to record the task as starting; zero means never
 	unwanted bool             // nobody wants the task any more
 }
 
-// flowOn returns a flow that works on the containers of a slot. Until it is over, nothing else is decided about them.
+// flowOn returns a flow that operates on a slot's containers. The slot is marked as busy until the flow ends, so the reconciler leaves
+// it alone.
 func (t *Tasks) flowOn(k record.SlotKey, body func(*taskFlow)) *taskFlow {
 	f := &taskFlow{tasks: t}
 	run := func(*flow.Flow) {
 		body(f)
-		_ = f.Do(effect.List{}) // the next decision has to know what was done
+		_ = f.Do(effect.List{}) // refresh the container list before the reconciler sees the slot again
 		t.ledger.endWork(k)
 	}
 
 	watch := func(local *reconcile.State) {
+		// Only flows that start a task have a job. Only the simulator sets the planted bug.
 		if f.job != nil && t.faults.Bug != planted.ForgetsStarts {
 			t.watchStart(f, local)
 		}

@@ -15,14 +15,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Tick is one pass of the node's loop. It returns a snapshot of what the node knows, and the actions that the caller has to execute. The
-// records that it writes are in the outbox. Both results are nil while the node is not ready.
+// Tick runs one pass of the node's control loop. It returns a snapshot of the node's view, and the actions that the caller must
+// execute. Any records that it writes are queued in the outbox. Both results are nil until the node is ready.
 func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	if !c.Phase.acts() {
 		return nil, nil
 	}
 
-	member, enroll := c.Membership.enroll(now)
+	member, memberChanged := c.Membership.enroll(now)
 	if c.Table.slotsStale {
 		c.Table.slotsStale = false
 		c.forgetSlots()
@@ -51,17 +51,19 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	c.Departure.noteLeaving(w)
 
 	actions := c.decide(w, now)
-	if enroll {
+	if memberChanged {
 		c.Table.outbox = append(c.Table.outbox, member)
 	}
 	return c.snapshot(w), actions
 }
 
-// decide runs the scheduler, the reconciler and the volume manager. It executes the reports about this node's own slots, which only write
-// records, and returns the other actions.
+// decide runs the scheduler, the reconciler and the volume manager. It directly executes the actions that only update this node's slot
+// records, and returns the rest.
 func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 	local := c.Tasks.localState(w)
-	w.Memory = c.Auctioneer.memory // the map may have been copied on write since w was made
+	w.Memory = c.Auctioneer.memory // the map may have been copied on write since the view was built
+
+	// Only tests and the simulator inject faults.
 	if c.faults.World != nil {
 		c.faults.World(w)
 	}
@@ -83,11 +85,11 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 	return actions
 }
 
-// Wake is called before every [Core.Tick]. It reports whether a node that is not ready yet may begin to act now: the caller then stores
-// what has to be on disk first, and calls [Core.Begin].
+// Wake must be called before every [Core.Tick]. It detects stalls, and reports whether a node that is not ready yet may now become
+// ready. If so, the caller persists the required state and calls [Core.Begin].
 //
-// A node may act when it has compared its table with that of another node, when it has waited for other nodes in vain, or when it is the
-// first of a new cluster.
+// A node may become ready after syncing with another node, after timing out waiting for other nodes, or if it is the first node of a
+// new cluster. Its containers must have been listed at least once.
 func (c *Core) Wake(now time.Time) (begin bool) {
 	if c.Freshness.noteStall(now) {
 		c.Volumes.NoteStall(now) // the grants of volume leases may have expired
@@ -106,14 +108,14 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 	return false
 }
 
-// Begin makes the node ready after [Core.Wake] has returned true. Stored is the result of saving the state that must be on disk first.
-// If it is an error, the node stays unready and reports that error as the reason.
-func (c *Core) Begin(now time.Time, stored error) {
-	if stored != nil {
-		c.Phase.notReady = reason.FromText(stored.Error())
+// Begin makes the node ready after [Core.Wake] has returned true. The caller passes the result of persisting the required state. If
+// that failed, the node stays unready and reports the error as the reason.
+func (c *Core) Begin(now time.Time, storeErr error) {
+	if storeErr != nil {
+		c.Phase.notReady = reason.FromText(storeErr.Error())
 		return
 	}
-	if c.CloneCheck.isExcluded() { // since Wake
+	if c.CloneCheck.isExcluded() { // the result of the clone check may have changed since Wake
 		return
 	}
 
@@ -135,14 +137,14 @@ func (c *Core) Flow(a action.Action) *flow.Flow {
 	return c.Volumes.Flow(a)
 }
 
-// StopFlows ends all flows where they are. The caller does so when the agent stops.
+// StopFlows abandons all flows at their current step. It is called when the agent stops.
 func (c *Core) StopFlows() {
 	c.flows.stopAll()
 	c.Tasks.hookRuns = nil
 }
 
-// forgetSlots drops this node's state of slots that have left the table, unless their job still has that incarnation or a flow works on
-// them.
+// forgetSlots drops this node's in-memory state for slots that no longer exist. A slot is kept while it has a record, its job
+// incarnation exists, or a flow is working on it.
 func (c *Core) forgetSlots() {
 	gone := func(k record.SlotKey) bool {
 		j := c.index.Jobs[k.Job]
@@ -160,7 +162,7 @@ func deleteSlots[V any](bySlot map[record.SlotKey]V, gone func(record.SlotKey) b
 	maps.DeleteFunc(bySlot, func(k record.SlotKey, _ V) bool { return gone(k) })
 }
 
-// recordApplied implements [tableListener].
+// recordApplied implements [tableListener]. It invalidates the caches and backoffs that depend on the changed record.
 func (c *Core) recordApplied(key string, before, after Entry) {
 	c.Auctioneer.examineAgain(after)
 
@@ -174,7 +176,8 @@ func (c *Core) recordApplied(key string, before, after Entry) {
 		c.Auctioneer.noteJobChange(old, next)
 	}
 
-	if set, ok := c.index.Get(key).(*record.AnonymousSet); ok && c.index.Jobs[set.Key.Job] != nil { // other nodes may take the slot now
+	// The slot's anonymous volumes have changed, so other nodes may be able to take it now.
+	if set, ok := c.index.Get(key).(*record.AnonymousSet); ok && c.index.Jobs[set.Key.Job] != nil {
 		c.Auctioneer.endPauses(c.index.Jobs[set.Key.Job].Slot(set.Key.Slot))
 	}
 }

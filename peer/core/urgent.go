@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file says which nodes need a record at once, and which records can wait. A wrong answer only costs time, since all nodes get all
-// records, and each tick sees all that has changed.
+// This file decides which nodes need a record immediately, and which records can wait. A wrong decision only causes a delay, because
+// every node eventually receives every record, and each tick sees all changes.
 
 // How long a record of this node may wait for later ones before it goes to the other nodes.
 const (
@@ -20,26 +20,28 @@ const (
 	crowdDelay    = 200 * time.Millisecond // while more tasks wait for their turn to start
 )
 
-// IsUrgent reports whether this node should tick at once after it has applied the record r. It need not if r is about a job in which it has
-// no part, as most records of a large cluster are.
+// IsUrgent reports whether this node should tick immediately after applying the record. Records about jobs that do not involve this
+// node can wait, and they are the majority in a large cluster.
 func (c *Core) IsUrgent(r gossip.Record) bool {
 	e := c.Table.entry(r.Key)
 	switch {
 	case e.Job != nil:
 		return c.hasPartIn(e.Job)
 	case e.Slot != nil:
-		j, followed := c.index.Jobs[e.Slot.Key.Job], len(c.index.Sidecars[e.Slot.Key.Job]) > 0
+		j, hasSidecars := c.index.Jobs[e.Slot.Key.Job], len(c.index.Sidecars[e.Slot.Key.Job]) > 0
 		freesCapacity := e.Slot.State.Final() && len(c.Auctioneer.waitingJobs()) > 0
-		if followed || freesCapacity || e.Slot.Involves(c.cfg.ID) {
+		if hasSidecars || freesCapacity || e.Slot.Involves(c.cfg.ID) {
 			return true
 		}
+
+		// A slot's first attempt that is starting or running on another node needs no reaction.
 		return !e.Slot.IsFirst() && (j == nil || c.hasPartIn(j))
 	}
 	return true
 }
 
-// hasPartIn reports whether this node may have something to do when the job j or one of its slots changes: it coordinates the job, or has a
-// task of it, or the job is tied to other jobs or to data.
+// hasPartIn reports whether this node may have to react when the job or one of its slots changes. This is the case if the node
+// coordinates the job or has one of its tasks, or if the job has sidecars or volumes that tie it to a node.
 func (c *Core) hasPartIn(j *record.Job) bool {
 	name := j.Spec.Name
 	if len(c.index.Sidecars[name]) > 0 || len(j.Spec.BindingVolumes(0)) > 0 {
@@ -55,15 +57,18 @@ func (c *Core) hasPartIn(j *record.Job) bool {
 		c.lastCoordinator(j) == c.cfg.ID
 }
 
-// lastCoordinator returns the coordinator of j by the nodes of the last tick, or "".
+// lastCoordinator returns the job's coordinator according to the membership at the last tick, or "".
 func (c *Core) lastCoordinator(j *record.Job) api.NodeID {
 	last := world.World{Nodes: c.Peers.lastNodes}
 	return last.Coordinator(j)
 }
 
-// Awaiting returns the other nodes that wait for records which this node has written and applied, sorted: for a job, its coordinator. For
-// a slot, they are the node at which a user last changed the job and may be waiting; the node whose instance is being replaced; and the
-// coordinator, except while the first attempt starts or runs.
+// Awaiting returns the sorted IDs of the other nodes that need the given records promptly. This node must already have applied the
+// records.
+//
+// A job record is needed by the job's coordinator. A slot record is needed by the node where a user last changed the job and may be
+// waiting, and by the node whose instance is being replaced. The coordinator needs it too, unless it only shows the slot's first
+// attempt starting or running.
 func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 	var ids []api.NodeID
 	for _, r := range recs {
@@ -87,9 +92,8 @@ func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 	return slices.DeleteFunc(slices.Compact(ids), func(id api.NodeID) bool { return id == "" || id == c.cfg.ID })
 }
 
-// SendDelay returns how long the caller may hold back records that this node has written, to send them to the other nodes in a batch. Only
-// records of the first attempts at slots wait. "Accepted" can, since the auctioneer has it from the answer to its award. While many tasks
-// start here, "running" and changes of health wait too, and other nodes send connections to these tasks that much later.
+// SendDelay returns how long the caller may hold this node's new records in order to send them as a batch. Only records of a slot's
+// first attempt are ever delayed.
 func (c *Core) SendDelay(recs ...gossip.Record) time.Duration {
 	delay := crowdDelay
 	for _, r := range recs {
@@ -98,7 +102,10 @@ func (c *Core) SendDelay(recs ...gossip.Record) time.Duration {
 		case a == nil || !a.IsFirst():
 			return 0
 		case len(c.flows.running) > c.cfg.MaxStarts:
+			// Many tasks are starting, so "running" and health changes wait too. Other nodes route connections to these tasks that much
+			// later.
 		case a.State == api.Accepted:
+			// The auctioneer already has this record from the response to its award.
 			delay = acceptedDelay
 		default:
 			return 0

@@ -13,27 +13,28 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file takes in what the caller measures of this node's memory. Bids read the last sample, and the table gets rough figures.
+// This file processes measurements of this node's memory. Bids use the latest sample, and the table stores approximate values.
 
 const (
-	// sampleLife is how long a sample counts.
+	// sampleLife is how long a sample stays valid.
 	sampleLife = 3 * time.Minute
-	// shrinkAfter is how long a use has to stay below its figure before that is lowered. So a use that goes up and down is written once,
-	// and a task that has just started has this long to grow to the size of the one before it.
+	// shrinkAfter is how long usage must stay below the recorded value before that value is lowered. This avoids repeated writes for
+	// fluctuating usage, and gives a new task time to grow to the size of its predecessor.
 	shrinkAfter = 5 * time.Minute
-	// smallAfter is how long a task has to run without getting a figure until it counts as small.
+	// smallAfter is how long a task must run without any recorded usage before it counts as small.
 	smallAfter = 30 * time.Second
-	// nominalMemory is the greatest reservation that says nothing of a task's size. A job of orch run that states none gets it.
+	// nominalMemory is the largest reservation that does not indicate a task's real size. It is the default for jobs created by orch
+	// run.
 	nominalMemory = 64 << 20
 
-	// The figure of a task may be off by one taskShare-th, or by taskTolerance. That of other programs may be off by one otherShare-th of
-	// the node's capacity.
+	// A task's recorded usage may be off by 1/taskShare or by taskTolerance, whichever is larger. The recorded usage of other programs
+	// may be off by 1/otherShare of the node's capacity.
 	taskShare     = 8
 	taskTolerance = 16 << 20
 	otherShare    = 32
 )
 
-// Usage owns the measurements of this node's memory and CPUs, and turns them into figures for bids and records.
+// Usage holds this node's memory and CPU measurements, and derives the values for bids and records from them.
 type Usage struct {
 	*basis
 	table   *Table
@@ -48,58 +49,61 @@ type Usage struct {
 	cpu       cpuHistory
 }
 
-// A peakHold makes a figure follow measurements: up at once, and down after shrinkAfter.
+// peakHold smooths a series of measurements: the recorded value rises immediately, but falls only after shrinkAfter.
 type peakHold struct {
-	lowSince time.Time // since when the measurements have been well below the figure, or zero
-	peak     api.Bytes // the highest of them
+	lowSince time.Time // when measurements dropped well below the recorded value, or zero
+	peak     api.Bytes // the highest measurement since then
 }
 
-// follow returns the figure after a measurement. It ignores a difference within the tolerance.
-func (h *peakHold) follow(figure, measured, tolerance api.Bytes, now time.Time) api.Bytes {
+// follow returns the value to record after a new measurement. An increase takes effect immediately. A decrease takes effect only after
+// it has lasted for shrinkAfter, and then uses the peak of that period.
+func (h *peakHold) follow(recorded, measured, tolerance api.Bytes, now time.Time) api.Bytes {
 	switch {
-	case measured > figure+tolerance:
-		figure = measured
-	case measured >= figure-tolerance:
+	case measured > recorded+tolerance:
+		recorded = measured
+	case measured >= recorded-tolerance:
+		// The difference is within the tolerance.
 	case h.lowSince.IsZero():
 		*h = peakHold{lowSince: now, peak: measured}
-		return figure
+		return recorded
 	case now.Sub(h.lowSince) < shrinkAfter:
 		h.peak = max(h.peak, measured)
-		return figure
+		return recorded
 	default:
-		figure = max(h.peak, measured)
+		recorded = max(h.peak, measured)
 	}
 
 	*h = peakHold{}
-	return figure
+	return recorded
 }
 
-// NoteMemory takes in a sample of this node's memory, and corrects those figures of its tasks that are far off.
-func (u *Usage) NoteMemory(s world.MemorySample, now time.Time) {
-	u.sample, u.sampledAt = s, now
+// NoteMemory stores a sample of this node's memory usage, and updates the recorded usage of tasks where it is far off.
+func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
+	u.sample, u.sampledAt = sample, now
 	if !u.phase.acts() {
 		return
 	}
 
-	holds := make(map[string]peakHold, len(s.Tasks))
+	holds := make(map[string]peakHold, len(sample.Tasks))
 	for _, k := range slices.SortedFunc(maps.Keys(u.index.Mine), record.SlotKey.Compare) {
 		a := u.index.Mine[k]
-		measured, ok := s.Tasks[a.ContainerID]
-		if !ok || !a.Good() { // until then, deadlines count from the last change of the record
+		measured, ok := sample.Tasks[a.ContainerID]
+		if !ok || !a.Good() {
+			// Leave the record alone until the task is ready. Until then, its timeouts count from the record's last change.
 			continue
 		}
 
 		hold := u.tasks[a.ContainerID]
-		figure := hold.follow(a.WorkingSet, measured, max(taskTolerance, a.WorkingSet/taskShare), now)
+		workingSet := hold.follow(a.WorkingSet, measured, max(taskTolerance, a.WorkingSet/taskShare), now)
 		holds[a.ContainerID] = hold
-		if figure != a.WorkingSet {
-			u.table.updateSlot(k, a.Epoch(), now, func(a *record.Assignment) { a.WorkingSet = figure })
+		if workingSet != a.WorkingSet {
+			u.table.updateSlot(k, a.Epoch(), now, func(a *record.Assignment) { a.WorkingSet = workingSet })
 		}
 	}
 	u.tasks = holds
 }
 
-// MemorySample returns the last sample, which must not be changed, or an empty one if that is too old.
+// MemorySample returns the latest sample, or an empty sample if it has expired. The caller must not modify the result.
 func (u *Usage) MemorySample(now time.Time) world.MemorySample {
 	if now.Sub(u.sampledAt) > sampleLife {
 		return world.MemorySample{}
@@ -107,17 +111,18 @@ func (u *Usage) MemorySample(now time.Time) world.MemorySample {
 	return u.sample
 }
 
-// otherMemoryToRecord returns Member.OtherMemory for this node, whose record has the figure old.
-func (u *Usage) otherMemoryToRecord(old api.Bytes) api.Bytes {
+// otherMemoryToRecord returns the memory usage of programs outside orch to store in this node's member record, given the currently
+// recorded value.
+func (u *Usage) otherMemoryToRecord(recorded api.Bytes) api.Bytes {
 	if u.sampledAt.IsZero() {
-		return old
+		return recorded
 	}
 	capacity := u.cfg.Capacity.Memory
-	return u.other.follow(old, u.sample.Other(capacity), capacity/otherShare, u.sampledAt)
+	return u.other.follow(recorded, u.sample.Other(capacity), capacity/otherShare, u.sampledAt)
 }
 
-// memoryUse returns what is in use on this node beyond reservations. A task counts with the greater of its figure in the table and its
-// working set in the last sample.
+// memoryUse returns the memory used on this node beyond reservations. For each task it takes the larger of the usage recorded in the
+// table and the latest sample.
 func (u *Usage) memoryUse(now time.Time) bidding.Use {
 	sample := u.MemorySample(now)
 	use := bidding.Use{Excess: u.index.Reserved[u.cfg.ID].Excess, Other: sample.Other(u.cfg.Capacity.Memory)}
@@ -136,8 +141,10 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 	return use
 }
 
-// useInScores is [Usage.memoryUse] with the tasks whose size is presumed.
+// useInScores returns the usage that bids are scored by: memory used beyond reservations, the number of new tasks of unknown size, and
+// busy CPUs.
 func (u *Usage) useInScores(now time.Time) bidding.Use {
+	// Only the simulator sets the planted bug.
 	if u.faults.Bug == planted.IgnoresUse {
 		return bidding.Use{}
 	}
@@ -147,7 +154,8 @@ func (u *Usage) useInScores(now time.Time) bidding.Use {
 	return use
 }
 
-// unsizedTasks returns [bidding.Use.Unsized] for this node.
+// unsizedTasks counts this node's new tasks whose memory needs are unknown. Such a task has no measured usage, no meaningful
+// reservation, and no limit that shows it to be small.
 func (u *Usage) unsizedTasks(now time.Time) (count int) {
 	for k, a := range u.index.Mine {
 		j := u.index.Jobs[k.Job]

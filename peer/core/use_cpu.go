@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// busyAfter is how long CPUs have to stay busy until bids count them, so that a burst moves no placement.
+	// busyAfter is how long CPUs must stay busy before bids count them, so that short bursts do not affect placement.
 	busyAfter = 30 * time.Second
-	// busySteps is into how many steps the capacity is divided. Bids count whole steps, so that noise does not order them.
+	// busySteps is the number of steps into which the CPU capacity is divided. Bids count only whole steps, so that noise does not
+	// affect their ranking.
 	busySteps = 8
 )
 
@@ -29,30 +30,32 @@ type cpuSpan struct {
 	busy api.CPUs // the mean use without a reservation
 }
 
-// NoteCPU takes in a sample of this node's CPU counters.
-func (u *Usage) NoteCPU(s world.CPUSample) {
-	h := &u.cpu
-	before := h.last
-	h.last = s
-	if gap := s.At.Sub(before.At); gap <= 0 || gap > sampleLife {
-		h.spans = nil
+// NoteCPU adds a sample of this node's CPU counters to the history, and drops intervals that are no longer needed to cover busyAfter. A
+// long gap or a backward clock jump resets the history.
+func (u *Usage) NoteCPU(sample world.CPUSample) {
+	history := &u.cpu
+	previous := history.last
+	history.last = sample
+	if gap := sample.At.Sub(previous.At); gap <= 0 || gap > sampleLife {
+		history.spans = nil
 		return
 	}
 
-	h.spans = append(h.spans, cpuSpan{from: before.At, busy: s.BusySince(before, u.cfg.Capacity.CPUs)})
-	for len(h.spans) > 1 && s.At.Sub(h.spans[1].from) >= busyAfter {
-		h.spans = h.spans[1:]
+	history.spans = append(history.spans, cpuSpan{from: previous.At, busy: sample.BusySince(previous, u.cfg.Capacity.CPUs)})
+	for len(history.spans) > 1 && sample.At.Sub(history.spans[1].from) >= busyAfter {
+		history.spans = history.spans[1:]
 	}
 }
 
-// busyCPUs returns [bidding.Use.CPUs] for this node: the least that was busy during the last busyAfter, in whole steps.
+// busyCPUs returns this node's sustained CPU usage beyond reservations: the minimum over the last busyAfter, rounded down to a whole
+// step. It returns 0 if the history is too short or too old.
 func (u *Usage) busyCPUs(now time.Time) api.CPUs {
-	h := &u.cpu
-	if len(h.spans) == 0 || h.last.At.Sub(h.spans[0].from) < busyAfter || now.Sub(h.last.At) > sampleLife {
+	history := &u.cpu
+	if len(history.spans) == 0 || history.last.At.Sub(history.spans[0].from) < busyAfter || now.Sub(history.last.At) > sampleLife {
 		return 0
 	}
 
-	least := slices.MinFunc(h.spans, func(a, b cpuSpan) int { return cmp.Compare(a.busy, b.busy) }).busy
+	least := slices.MinFunc(history.spans, func(a, b cpuSpan) int { return cmp.Compare(a.busy, b.busy) }).busy
 	step := max(1, u.cfg.Capacity.CPUs/busySteps)
 	busy := min(least, u.cfg.Capacity.CPUs) / step * step
 	if busy == 0 || !capacity.Sizes(u.view(now)).CountsCPU() {
@@ -61,12 +64,13 @@ func (u *Usage) busyCPUs(now time.Time) api.CPUs {
 	return busy
 }
 
-// busyCPUsToRecord returns Member.BusyCPUs for this node, whose record has the figure old. A change by one step is not worth a write.
-func (u *Usage) busyCPUsToRecord(old api.CPUs, now time.Time) api.CPUs {
+// busyCPUsToRecord returns the CPU usage to store in this node's member record, given the currently recorded value. To save writes, a
+// change of one step is ignored unless the usage has dropped to zero.
+func (u *Usage) busyCPUsToRecord(recorded api.CPUs, now time.Time) api.CPUs {
 	busy := u.busyCPUs(now)
 	step := u.cfg.Capacity.CPUs / busySteps
-	if busy > 0 && max(busy-old, old-busy) <= step {
-		return old
+	if busy > 0 && max(busy-recorded, recorded-busy) <= step {
+		return recorded
 	}
 	return busy
 }

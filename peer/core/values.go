@@ -13,22 +13,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file looks after the values that deploys have sent, see [record.Deployed].
+// This file publishes and garbage-collects the secret values that deploys send. See [record.Deployed].
 
 const (
-	valueGrace   = time.Hour   // how long a value stays that nothing names; a deploy sends its values before it writes the jobs
-	collectEvery = time.Minute // between two searches for such values
+	valueGrace   = time.Hour   // how long an unreferenced value is kept; a deploy sends values before jobs
+	collectEvery = time.Minute // the interval between scans for unreferenced values
 )
 
-// A valueUse is a job with one of the deployed values that it keeps.
+// valueUse describes one job's use of a deployed secret value.
 type valueUse struct {
 	job   *record.Job
 	value *record.Deployed
-	ended bool // the job runs to an end, as a migration does, and so is not rolled back with its project
-	good  bool // the value needs no further trial
+	ended bool // the job runs to completion, like a migration, so it is not rolled back with its project
+	good  bool // the value has worked in a task, or no task has to confirm it
 }
 
-// leads reports whether u takes precedence over other in choosing a secret's current value.
+// leads reports whether this use takes precedence over the other when choosing a secret's current value. Long-running jobs come before
+// jobs that run to completion, and then the most recently deployed value wins. Between uses of the same value, a confirmed use wins.
 func (u valueUse) leads(other valueUse) bool {
 	switch {
 	case u.ended != other.ended:
@@ -39,8 +40,8 @@ func (u valueUse) leads(other valueUse) bool {
 	return u.value.Stamp.Major > other.value.Stamp.Major
 }
 
-// publishValues makes the deployed value with which a project runs the current value of its secret, which jobs outside the project
-// follow. If jobs keep several, the one that was sent last counts.
+// publishValues makes a deployed value the current value of its secret once the project runs successfully with it. Jobs outside the
+// project then follow that value. If jobs use different values of one secret, [valueUse.leads] chooses among them.
 func (h *housekeeper) publishValues(w *world.World) {
 	if len(h.index.Deployed) == 0 || len(h.index.Unreadable) > 0 {
 		return
@@ -68,11 +69,14 @@ func (h *housekeeper) publishValues(w *world.World) {
 	}
 }
 
+// useOf determines from the job's tasks whether a deployed secret value has been shown to work. Scheduled jobs, and jobs that should
+// not be running, need no such confirmation.
 func (h *housekeeper) useOf(j *record.Job, d *record.Deployed) valueUse {
 	use := valueUse{job: j, value: d, ended: j.Lifecycle().Batch, good: j.Lifecycle().Scheduled || !j.ShouldRun()}
 	for k, a := range h.index.Slots[j.Spec.Name] {
 		switch {
 		case k.Incarnation != j.Incarnation() || a.Hash != j.Hash:
+			// The task belongs to another version of the job.
 		case a.State == api.Complete:
 			use.ended, use.good = true, true
 		case a.LastGood() == j.Hash && !j.Spec.Update.Paused && !j.HasCanaries():
@@ -82,10 +86,11 @@ func (h *housekeeper) useOf(j *record.Job, d *record.Deployed) valueUse {
 	return use
 }
 
-// publishValue writes the next version of the secret old, with d as its current value. A user's concurrent write wins over it.
-func (h *housekeeper) publishValue(old *record.Secret, d *record.Deployed, now time.Time) {
+// publishValue writes a new version of the secret, with the deployed value as its current value. A user's concurrent write wins over
+// this one.
+func (h *housekeeper) publishValue(old *record.Secret, deployed *record.Deployed, now time.Time) {
 	next := &record.Secret{
-		Name: old.Name, Project: old.Project, UpdatedAt: now.UTC(), Values: []record.SealedValue{d.Value},
+		Name: old.Name, Project: old.Project, UpdatedAt: now.UTC(), Values: []record.SealedValue{deployed.Value},
 		Deployed: true, SetAt: old.LastSet(), Stamp: h.writer.Next(old.Stamp),
 	}
 	next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
@@ -95,50 +100,52 @@ func (h *housekeeper) publishValue(old *record.Secret, d *record.Deployed, now t
 	}, now)
 }
 
-// unnamedValues is what a node remembers of the deployed values that nothing names.
+// unnamedValues tracks how long each deployed secret value has been unreferenced.
 type unnamedValues struct {
 	searched time.Time
-	since    map[*record.Deployed]time.Time // a value that is sent again has another record, and so begins anew
+	since    map[*record.Deployed]time.Time // keyed by record, so sending a value again resets its timer
 }
 
 // collectValues removes the deployed values that have been unreferenced for valueGrace, provided that all members were reachable
 // throughout. An unreachable member may have a job that uses a value, and a running deploy may be about to write such a job.
 func (h *housekeeper) collectValues(w *world.World) {
 	last := h.unnamed
-	pause := w.Now.Sub(last.searched).Abs()
-	if len(h.index.Deployed) == 0 || pause < collectEvery {
+	elapsed := w.Now.Sub(last.searched).Abs()
+	if len(h.index.Deployed) == 0 || elapsed < collectEvery {
 		return
 	}
 
 	h.unnamed = unnamedValues{searched: w.Now, since: map[*record.Deployed]time.Time{}}
-	stalled := pause > valueGrace/2
+	stalled := elapsed > valueGrace/2
 
-	// A node that has slept or lacks records cannot tell that nothing has named a value all the time.
+	// A node that has slept or lacks records cannot be sure that a value was unreferenced the whole time.
 	if stalled || !h.seesAllNames(w) || !w.Duty("deployed values", api.FormatFive).IsFirst() {
 		return
 	}
 
-	named := h.namedValues()
-	var gone []*record.Deployed
+	referenced := h.namedValues()
+	var expired []*record.Deployed
 	for k, d := range h.index.Deployed {
+		// Only the simulator sets the planted bug.
 		deploying := h.index.ProjectLocks[k.Project].Held(w.Now) && w.Bug != planted.CollectsDuringDeploy
-		if d.Removed || named[k] || deploying {
+		if d.Removed || referenced[k] || deploying {
 			continue
 		}
 		h.unnamed.since[d] = cmp.Or(last.since[d], w.Now)
 		if w.Now.Sub(h.unnamed.since[d]) >= valueGrace {
-			gone = append(gone, d)
+			expired = append(expired, d)
 		}
 	}
 
-	slices.SortFunc(gone, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
-	for _, d := range gone {
+	slices.SortFunc(expired, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
+	for _, d := range expired {
 		h.table.put(d.Tombstone(h.writer).Record, w.Now)
 	}
 }
 
-// seesAllNames reports whether this node has, and can read, all records that may name a deployed value.
+// seesAllNames reports whether this node has, and can read, every record that could reference a deployed secret value.
 func (h *housekeeper) seesAllNames(w *world.World) bool {
+	// Only the simulator sets the planted bug.
 	if w.Bug == planted.CollectsInPartition {
 		return true
 	}
@@ -150,7 +157,7 @@ func (h *housekeeper) seesAllNames(w *world.World) bool {
 	return len(h.index.Unreadable) == 0 && h.table.incarnationsKnown(w)
 }
 
-// namedValues returns the keys of the values that a job or a release names.
+// namedValues returns the set of deployed secret values that a job, its previous version, or a release references.
 func (h *housekeeper) namedValues() map[record.DeployedKey]bool {
 	named := map[record.DeployedKey]bool{}
 	add := func(spec *api.Job) {

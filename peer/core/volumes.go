@@ -60,7 +60,7 @@ func (h volumeHost) DryLot(j *record.Job, slot int, reason string, now time.Time
 	return h.c.Auctioneer.dryLot(j, slot, reason, now, may)
 }
 
-// SetEngine records the id of this node's container engine, or "" if that is not known yet.
+// SetEngine records the ID of this node's container engine, or "" if that is not known yet.
 func (c *Core) SetEngine(id string) {
 	c.Machine.engine = id
 	c.Volumes.SetEngine(id)
