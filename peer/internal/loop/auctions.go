@@ -23,7 +23,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// openAuctions creates the auctioneer, and begins to answer those of other nodes.
+// openAuctions creates this node's auctioneer, and starts serving calls for bids and awards from other nodes.
 func (l *Loop) openAuctions() {
 	handlers := auctions.Handlers{Bid: l.bid, Award: l.award}
 	l.Auctioneer = auctions.New(auctions.Config{
@@ -39,30 +39,32 @@ func (l *Loop) mayAnswer(id api.NodeID) bool {
 	return state.Get(l.state, func(c *core.Core) bool { return c.Peers.IsResponsive(id, time.Now()) })
 }
 
-// protocolsOf returns the protocol versions that a node speaks, as it says in gossip.
+// protocolsOf returns the protocol versions that a node advertises in gossip. If they are unknown, it assumes this node's own versions.
 func (l *Loop) protocolsOf(id api.NodeID) wire.Versions {
-	if w, ok := l.state.Membership.VersionsOf(string(id)); ok {
-		return w
+	if versions, ok := l.state.Membership.VersionsOf(string(id)); ok {
+		return versions
 	}
 	return wire.SupportedVersions()
 }
 
-// beginAuction prepares an auction of slots, and returns the function that holds it, or nil if it cannot be held now.
-func (l *Loop) beginAuction(c *core.Core, w *world.World, a action.Auction) func(context.Context) {
-	lot, ok := c.Auctioneer.BeginAuction(a, w.Now)
+// beginAuction prepares an auction, in which nodes bid for the slots of a job. It returns a function that holds the auction and reports the
+// result to the core, or nil if the auction cannot start now. The caller must run that function outside the core's lock.
+func (l *Loop) beginAuction(c *core.Core, w *world.World, auction action.Auction) func(context.Context) {
+	lot, ok := c.Auctioneer.BeginAuction(auction, w.Now)
 	if !ok {
 		return nil // the next tick asks again
 	}
 
-	l.state.Tracker(c).TimeRepairs(w, a)
+	l.state.Tracker(c).TimeRepairs(w, auction)
 	return func(ctx context.Context) {
 		began := time.Now()
 		result, _ := l.Auctioneer.Hold(ctx, lot)
-		l.state.Metrics.Auctioned(time.Since(began), len(a.Slots), result)
+		l.state.Metrics.Auctioned(time.Since(began), len(auction.Slots), result)
 
+		// The result may require more work, which has to run after the lock is released.
 		followUp := func(context.Context) {}
 		l.update(func(c *core.Core) {
-			if f := c.Auctioneer.EndAuction(a, lot.ID, result, time.Now()); f != nil {
+			if f := c.Auctioneer.EndAuction(auction, lot.ID, result, time.Now()); f != nil {
 				followUp = l.startFlow(f)
 			}
 		})
@@ -70,29 +72,32 @@ func (l *Loop) beginAuction(c *core.Core, w *world.World, a action.Auction) func
 	}
 }
 
-// serveRelease gives up a slot of this node, or passes the request on to the owner of the slot.
+// serveRelease handles a request to give up a slot. If the request names an owner, this node only relays it to that owner. Otherwise this
+// node releases the slot itself.
 func (l *Loop) serveRelease(ctx context.Context, req rpc.ReleaseRequest) (rpc.Empty, error) {
-	if to := req.Owner; to != "" {
+	if owner := req.Owner; owner != "" {
 		req.Owner = ""
-		return rpc.Release.Call(ctx, l.state.RPC, to, req)
+		return rpc.Release.Call(ctx, l.state.RPC, owner, req)
 	}
 
-	r := action.Release{Key: record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, Epoch: req.Epoch, Job: req.Stamp}
-	l.state.Update(func(c *core.Core) { c.Tasks.Release(r, time.Now()) })
+	release := action.Release{
+		Key: record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, Epoch: req.Epoch, Job: req.Stamp,
+	}
+	l.state.Update(func(c *core.Core) { c.Tasks.Release(release, time.Now()) })
 	l.state.Wake()
 	return rpc.Empty{}, nil
 }
 
-// beginRewrite returns the function that stores a change of a job which the core has decided, such as a rollback. The scheduler leaves
-// the job alone until then.
-func (l *Loop) beginRewrite(c *core.Core, a action.Rewrite) func(context.Context) {
-	ch := change.Of(a)
-	done := c.Auctioneer.HoldJob(ch.Name)
+// beginRewrite returns a function that stores a job change which the core has decided on, such as a rollback. The scheduler skips the job
+// until that function has finished.
+func (l *Loop) beginRewrite(c *core.Core, rewrite action.Rewrite) func(context.Context) {
+	jobChange := change.Of(rewrite)
+	releaseJob := c.Auctioneer.HoldJob(jobChange.Name)
 	return func(ctx context.Context) {
-		if _, err := l.state.WriteJob(ctx, ch); err != nil {
-			l.log.WithError(err).WithField("action", a.String()).Warn("failed to update a job, trying again")
+		if _, err := l.state.WriteJob(ctx, jobChange); err != nil {
+			l.log.WithError(err).WithField("action", rewrite.String()).Warn("failed to update a job, trying again")
 		}
-		l.state.Update(func(*core.Core) { done() })
+		l.state.Update(func(*core.Core) { releaseJob() })
 	}
 }
 
@@ -112,8 +117,9 @@ func (l *Loop) serveCoordinates(_ context.Context, req rpc.JobRequest) (resp rpc
 	return resp, nil
 }
 
-// beforeAward returns the award to send to a node, or a refusal. An award of at-most-once tasks is first stored on enough disks.
-func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
+// beforeAward prepares an award, the message that assigns slots to the winner of an auction. It returns the award to send, or a refusal if
+// the award must not be sent. For tasks that run at most once, it first records the award on the disks of enough nodes.
+func (l *Loop) beforeAward(ctx context.Context, winner api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
 	var (
 		refusal    *api.Refusal
 		job        string
@@ -121,28 +127,29 @@ func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award)
 		keys       []string
 	)
 	l.state.Update(func(c *core.Core) {
-		aw, refusal = c.Auctioneer.AwardToSend(to, aw)
-		job, atMostOnce = c.Auctioneer.AwardsOnce(aw)
+		award, refusal = c.Auctioneer.AwardToSend(winner, award)
+		job, atMostOnce = c.Auctioneer.AwardsOnce(award)
 	})
 	if refusal != nil || !atMostOnce {
-		return aw, refusal
+		return award, refusal
 	}
 
+	// Check that enough nodes are storing records, to avoid writing an award record that they would not receive.
 	if refusal := l.awaitDisks(ctx, record.JobKey(job)); refusal != nil {
-		return aw, refusal // and write no note that the other nodes would not get
+		return award, refusal // nothing has been written yet
 	}
 
-	// The note must outlive this node, or the next coordinator could award the task again.
-	l.state.Update(func(c *core.Core) { aw, keys, refusal = c.Auctioneer.NoteAward(to, aw, time.Now()) })
+	// The record of the award must survive a failure of this node, or the next coordinator could award the task again.
+	l.state.Update(func(c *core.Core) { award, keys, refusal = c.Auctioneer.NoteAward(winner, award, time.Now()) })
 	if refusal == nil {
-		// If this fails, the node that was to get the award declines it after a while.
+		// If this fails, the award is never sent, and the winner declines the recorded award after a while.
 		refusal = l.awaitDisks(ctx, keys...)
 	}
-	return aw, refusal
+	return award, refusal
 }
 
-// awaitDisks waits until the records of these keys are on as many disks as an award needs. It
-// returns a refusal if there are too few.
+// awaitDisks waits until the records with the given keys are stored on as many nodes as an at-most-once award requires. It returns a
+// refusal if too few nodes confirm the write.
 func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
 	wanted := state.Get(l.state, func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
 	ack, err := l.state.Table.CountDisks(ctx, wanted, keys...)
@@ -158,42 +165,46 @@ func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
 	}
 }
 
-// settle merges the records in a node's answer to an award into the table, and returns what they say about each slot.
-func (l *Loop) settle(_ context.Context, from api.NodeID, aw bidding.Award, ans bidding.Answer) (outcomes []bidding.Outcome) {
-	if pid, err := l.state.RPC.PeerID(from); err == nil && from != l.state.ID {
-		recs := core.AnswerRecords(ans)
-		l.state.Table.ReceiveAsync(pid, recs...) // if they are not accepted, the next sync brings them
+// settle processes the winner's answer to an award. It merges the records from the answer into the table, and returns the outcome for each
+// awarded slot.
+func (l *Loop) settle(_ context.Context, winner api.NodeID, award bidding.Award, answer bidding.Answer) (outcomes []bidding.Outcome) {
+	if peerID, err := l.state.RPC.PeerID(winner); err == nil && winner != l.state.ID {
+		recs := core.AnswerRecords(answer)
+		l.state.Table.ReceiveAsync(peerID, recs...) // if the table rejects the records, the next sync delivers them
 		l.state.CatchUp(recs)
 	}
-	l.state.Update(func(c *core.Core) { outcomes = c.Auctioneer.Outcomes(from, aw, ans, time.Now()) })
+	l.state.Update(func(c *core.Core) { outcomes = c.Auctioneer.Outcomes(winner, award, answer, time.Now()) })
 	return outcomes
 }
 
-// bid answers a call for bids.
-func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid bidding.Bid) {
-	d := l.state.Drivers[call.Job.Driver]
+// bid returns this node's response to a call for bids. It gathers local facts about volumes, images and addresses, and lets the core
+// compute the bid.
+func (l *Loop) bid(ctx context.Context, auctioneer api.NodeID, call bidding.Call) (bid bidding.Bid) {
+	driver := l.state.Drivers[call.Job.Driver]
 
-	// These facts may come from the engine, so they are found before the core is locked.
-	lacksImage := func(image string) bool { return !d.HasImage(image) }
+	// Gather the facts before locking the core, because they may require calls to the container engine.
+	lacksImage := func(image string) bool { return !driver.HasImage(image) }
 	facts := l.volumes.BidFacts(ctx, call)
-	facts.Image = d != nil && !slices.ContainsFunc(call.Job.Images(), lacksImage)
+	facts.Image = driver != nil && !slices.ContainsFunc(call.Job.Images(), lacksImage)
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
 	}
 
 	l.state.Metrics.Bids.Inc()
-	l.state.Update(func(c *core.Core) { bid = c.Bidder.Bid(from, call, facts, time.Now()) })
+	l.state.Update(func(c *core.Core) { bid = c.Bidder.Bid(auctioneer, call, facts, time.Now()) })
 	return bid
 }
 
-// award decides an award, writes to disk what it accepts, and answers with this node's records.
-func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (answer bidding.Answer) {
-	job, refusal := l.mergeAward(from, aw)
+// award handles an award of slots to this node. The core accepts or refuses each slot, and the accepted slots are written to disk. The
+// answer carries this node's records for the slots.
+func (l *Loop) award(ctx context.Context, auctioneer api.NodeID, aw bidding.Award) (answer bidding.Answer) {
+	job, refusal := l.mergeAward(auctioneer, aw)
 	name := strings.TrimPrefix(job.Key, record.JobPrefix)
 	if refusal == nil {
 		refusal = l.volumes.RefuseAward(ctx, name, aw)
 	}
 
+	// A refusal up to this point applies to all slots. Otherwise the core decides slot by slot.
 	refusals := core.RefuseAll(aw, refusal)
 	if refusal == nil {
 		l.prepareFor(aw, job)
@@ -203,7 +214,7 @@ func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (an
 
 		lost := l.volumes.LostVolumes(ctx, name, awardedSlots(aw))
 		var recs []gossip.Record
-		l.update(func(c *core.Core) { recs, refusals = c.Bidder.Accept(from, aw, job, lost, time.Now()) })
+		l.update(func(c *core.Core) { recs, refusals = c.Bidder.Accept(auctioneer, aw, job, lost, time.Now()) })
 		l.storeAccepted(ctx, recs)
 	}
 
@@ -227,19 +238,21 @@ func awardedSlots(aw bidding.Award) (slots []int) {
 	return slots
 }
 
-// mergeAward merges the records of an award into the table, and returns the job's record. It accepts records only from nodes that have
-// synced with this node.
-func (l *Loop) mergeAward(from api.NodeID, aw bidding.Award) (job gossip.Record, refusal *api.Refusal) {
-	recs, refusal := core.AwardRecords(aw, state.Zone)
+// mergeAward merges the records that came with an award into the table. It returns the job's record, which is the first of them. It refuses
+// the award if the sender has not synced its table with this node yet.
+func (l *Loop) mergeAward(sender api.NodeID, award bidding.Award) (job gossip.Record, refusal *api.Refusal) {
+	recs, refusal := core.AwardRecords(award, state.Zone)
 	if len(recs) == 0 {
 		return gossip.Record{}, refusal
 	}
-	if refusal != nil || from == l.state.ID {
+
+	// There is nothing to merge if the award is already refused, or comes from this node.
+	if refusal != nil || sender == l.state.ID {
 		return recs[0], refusal
 	}
 
-	pid, err := l.state.RPC.PeerID(from)
-	if err != nil || aw.Unsynced || !l.state.Table.ReceiveAsync(pid, recs...) {
+	peerID, err := l.state.RPC.PeerID(sender)
+	if err != nil || award.Unsynced || !l.state.Table.ReceiveAsync(peerID, recs...) {
 		return recs[0], core.NotSynced()
 	}
 
@@ -247,8 +260,8 @@ func (l *Loop) mergeAward(from api.NodeID, aw bidding.Award) (job gossip.Record,
 	return recs[0], nil
 }
 
-// storeAccepted writes the records of accepted slots to disk, in one write if possible. It does so even if the auctioneer no longer
-// waits, since this node will start the tasks.
+// storeAccepted writes the records of accepted slots to disk, in a single batch if possible. It ignores the cancellation of ctx, because
+// this node will start the tasks even if the auctioneer has stopped waiting.
 func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 	if len(recs) == 0 {
 		return
@@ -258,14 +271,15 @@ func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 	defer cancel()
 
 	delay := state.Get(l.state, func(c *core.Core) time.Duration { return c.SendDelay(recs...) })
-	onDisk, err := l.state.Table.Post(delay, recs...)
+	waitForDisk, err := l.state.Table.Post(delay, recs...)
 	if err == nil {
-		err = onDisk(ctx)
+		err = waitForDisk(ctx)
 	}
 
 	batchRejected := errors.Is(err, gossip.ErrStale) || errors.Is(err, gossip.ErrNotKept) || errors.Is(err, gossip.ErrFull)
 	if batchRejected {
-		for _, r := range recs { // one by one, so that a stale record does not hold up the others
+		// Retry the records one by one, so that a stale record does not block the others.
+		for _, r := range recs {
 			l.state.HandlePutError(r, l.state.Table.Put(ctx, r))
 		}
 	} else if err != nil {
@@ -275,21 +289,22 @@ func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 	l.state.Wake()
 }
 
-// prepareWait is how long an award waits for the image of its tasks. An image that is already on
-// this machine is found in that time, so that the award need not be repeated.
+// prepareWait is how long the handling of an award waits for the job's image. It is long enough to find an image that is already on this
+// host, so the award does not have to be repeated in that case.
 const prepareWait = 300 * time.Millisecond
 
-// prepareFor begins to fetch the image that an award needs, and waits for it, but no longer than
-// prepareWait.
-func (l *Loop) prepareFor(aw bidding.Award, job gossip.Record) {
+// prepareFor starts fetching the image for the tasks of an award, and waits up to prepareWait for the fetch to finish. A slower fetch
+// continues in the background.
+func (l *Loop) prepareFor(award bidding.Award, job gossip.Record) {
 	var done chan struct{}
 	l.update(func(c *core.Core) {
-		f := c.Prefetcher.Prepare(aw, job, time.Now())
-		if f == nil {
+		fetch := c.Prefetcher.Prepare(award, job, time.Now())
+		if fetch == nil {
 			return
 		}
 
-		run := l.startFlow(f)
+		// Queue the fetch for the next tick, so that it can outlive this call.
+		run := l.startFlow(fetch)
 		done = make(chan struct{})
 		l.queued = append(l.queued, func(ctx context.Context) {
 			defer close(done)

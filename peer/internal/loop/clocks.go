@@ -12,11 +12,12 @@ import (
 )
 
 const (
-	clockPause = 2 * time.Second // between two checks whether clocks have to be compared
-	clockPeers = 5               // nodes that are asked
+	clockPause = 2 * time.Second // how often to check whether a clock comparison is due
+	clockPeers = 5               // how many nodes one comparison queries
 )
 
-// watchClocks compares this node's clock with those of a few others whenever the core wants that.
+// watchClocks compares this node's clock with the clocks of a few peers whenever the core reports that a comparison is due. It runs until
+// ctx is done.
 func (l *Loop) watchClocks(ctx context.Context) error {
 	tick := timing.NewTicker(clockPause)
 	defer tick.Stop()
@@ -32,29 +33,32 @@ func (l *Loop) watchClocks(ctx context.Context) error {
 			continue
 		}
 
+		// If there are peers but none of them responds, the previous result stays valid.
 		peers := l.state.Alive()
-		if ahead := l.compareClocks(ctx, peers); len(ahead) > 0 || len(peers) == 0 { // nodes that do not answer say nothing new
-			l.state.Update(func(c *core.Core) { c.Clock.SetComparison(ahead, began) })
+		if offsets := l.compareClocks(ctx, peers); len(offsets) > 0 || len(peers) == 0 {
+			l.state.Update(func(c *core.Core) { c.Clock.SetComparison(offsets, began) })
 		}
 	}
 	return nil
 }
 
-// compareClocks asks a few of the peers for their time, and returns how far each is ahead of this node. A median needs no more, and
-// asking all peers would cost more than gossip. The core gets the results together, since the first may be of a clock that is off.
-func (l *Loop) compareClocks(ctx context.Context, peers []string) (ahead []time.Duration) {
+// compareClocks queries a few random peers for their time, and returns how far each peer's clock is ahead of the local clock. A small
+// sample is enough for a median, and querying all peers would cost more than gossip does. The offsets are returned together because a
+// single offset may come from a peer whose own clock is wrong.
+func (l *Loop) compareClocks(ctx context.Context, peers []string) (offsets []time.Duration) {
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
 	for _, id := range peers[:min(clockPeers, len(peers))] {
 		sent := time.Now()
 		err := rpc.Time.Stream(ctx, l.state.RPC, api.NodeID(id), rpc.Empty{}, func(resp rpc.TimeResponse) error {
-			ahead = append(ahead, time.UnixMilli(resp.Time).Sub(sent.Add(time.Since(sent)/2)))
+			// Assume that the peer read its clock halfway through the round trip.
+			offsets = append(offsets, time.UnixMilli(resp.Time).Sub(sent.Add(time.Since(sent)/2)))
 			return nil
 		})
 		if err != nil {
 			l.log.WithError(err).Debug("failed to compare clocks with a node")
 		}
 	}
-	return ahead
+	return offsets
 }
 
 func serveTime(context.Context, rpc.Empty) (rpc.TimeResponse, error) {

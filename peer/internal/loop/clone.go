@@ -20,28 +20,31 @@ import (
 // Timing of the checks for twins: other agents with this node's key, as after a machine or its data directory was cloned.
 const (
 	twinsEvery      = time.Second
-	checkingEvery   = 250 * time.Millisecond // while this agent does not act, since it does not know yet whether it is the clone
-	originalTimeout = 2 * time.Second        // for an answer at an address where the original may be
+	checkingEvery   = 250 * time.Millisecond // while this agent is inactive because it may be the clone
+	originalTimeout = 2 * time.Second        // for a response from an address where the original agent may be
 )
 
-// watchTwins tells the core about other agents with this node's key, and does what it decides, until ctx ends.
+// watchTwins periodically checks for twins, which are other agents that use this node's key. If the core decides that this agent is the
+// clone, watchTwins marks the data directory and stops the cloned containers. It runs until ctx is done.
 func (l *Loop) watchTwins(ctx context.Context) error {
 	_, marked := l.cfg.Dir.CloneOf()
 	tick := timing.NewTicker(twinsEvery)
 	defer tick.Stop()
 
 	for {
-		if _, markerExists := l.cfg.Dir.CloneOf(); marked && !markerExists { // an operator has deleted the clone marker
+		// If an operator has deleted the clone marker, start the check over.
+		if _, markerExists := l.cfg.Dir.CloneOf(); marked && !markerExists {
 			marked = false
 			l.state.Update(func(c *core.Core) { c.CloneCheck.Begin(nil, time.Now()) })
 		}
 
-		standing, original, acted := l.judgeTwins(ctx)
+		standing, original, wasActive := l.judgeTwins(ctx)
 		if standing == members.Clone && !marked {
-			marked = l.noteClone(original, acted)
+			marked = l.noteClone(original, wasActive)
 		}
 		l.stopCloned(ctx)
 
+		// Poll faster while the result is open, because the agent is inactive until then.
 		var running bool
 		if standing == members.Checking {
 			running = timing.Sleep(ctx, checkingEvery)
@@ -54,10 +57,12 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 	}
 }
 
-// judgeTwins checks once for other agents with this node's key. It returns the standing of this agent, the address of the original, and
-// whether this agent was acting as the node before the check.
-func (l *Loop) judgeTwins(ctx context.Context) (standing members.Standing, original string, acted bool) {
+// judgeTwins checks once for other agents that use this node's key, and lets the core decide whether this agent is a clone. It returns that
+// decision, the address of the original agent, and whether this agent was acting as the node before the check.
+func (l *Loop) judgeTwins(ctx context.Context) (standing members.Standing, original string, wasActive bool) {
 	membership := l.state.Membership
+
+	// Contact the addresses where the original may be running, so that gossip can discover it.
 	var addresses []string
 	l.state.Update(func(c *core.Core) { addresses = c.CloneCheck.OriginalAddresses() })
 	if len(addresses) > 0 {
@@ -71,7 +76,7 @@ func (l *Loop) judgeTwins(ctx context.Context) (standing members.Standing, origi
 	twins, clones := membership.Twins(), membership.Clones()
 	l.state.Update(func(c *core.Core) {
 		previous, _ := c.CloneCheck.Standing()
-		acted = c.Phase.Ready() == nil
+		wasActive = c.Phase.Ready() == nil
 
 		c.CloneCheck.SetClones(clones)
 		c.CloneCheck.JudgeTwins(twins, addresses, time.Now())
@@ -87,37 +92,37 @@ func (l *Loop) judgeTwins(ctx context.Context) (standing members.Standing, origi
 			l.state.AddCloneAlarm(why)
 		}
 	})
-	return standing, original, acted
+	return standing, original, wasActive
 }
 
-// noteClone marks the data directory as a clone, and reports whether it succeeded. An agent that was acting as the node restarts, to
-// cancel all work in progress.
-func (l *Loop) noteClone(original string, acted bool) bool {
+// noteClone marks the data directory as a clone of the original agent, and reports whether the marker was written. If this agent was
+// already acting as the node, it is restarted to cancel all work in progress.
+func (l *Loop) noteClone(original string, wasActive bool) bool {
 	if err := l.cfg.Dir.SetCloneOf(original); err != nil {
 		l.log.WithError(err).Warn("after a restart this agent may not know that it is a clone")
 		return false
 	}
 
-	if acted && l.cfg.Restart != nil {
+	if wasActive && l.cfg.Restart != nil {
 		l.cfg.Restart()
 	}
 	return true
 }
 
-// stopCloned stops the containers that must not run because this agent is a clone: their tasks may also run on the original. The
-// containers are kept, with their logs and volumes.
+// stopCloned stops the containers that must not run because this agent is a clone. The same tasks may also be running on the original host.
+// The stopped containers are kept, with their logs and volumes.
 func (l *Loop) stopCloned(ctx context.Context) {
 	containers := state.Get(l.state, func(c *core.Core) []action.Container { return c.CloneCheck.MustStop() })
 
 	var stopping sync.WaitGroup
-	for _, h := range slices.DeleteFunc(containers, l.belongsToOriginal) {
+	for _, container := range slices.DeleteFunc(containers, l.belongsToOriginal) {
 		stopping.Go(func() {
-			grace := time.Duration(h.Labels.StopTimeout)
-			log := l.log.WithField("task", h.Labels.Task().String())
+			grace := time.Duration(container.Labels.StopTimeout)
+			log := l.log.WithField("task", container.Labels.Task().String())
 			stopCtx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
 			defer cancel()
 
-			if err := l.state.Drivers[h.Driver].Stop(stopCtx, h.ID, grace); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+			if err := l.state.Drivers[container.Driver].Stop(stopCtx, container.ID, grace); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 				log.WithError(err).Warn("failed to stop a task on this clone, trying again")
 				return
 			}
@@ -129,10 +134,10 @@ func (l *Loop) stopCloned(ctx context.Context) {
 	stopping.Wait()
 }
 
-// belongsToOriginal reports whether a container was started by an agent with another data directory on this machine. Then only the
-// directory was cloned, not the machine, and the container belongs to the original agent.
-func (l *Loop) belongsToOriginal(h action.Container) bool {
-	containerLock, err := os.Stat(h.Labels.LockFile)
+// belongsToOriginal reports whether a container was started by an agent with a different data directory on this host. In that case only the
+// directory was cloned, not the host, and the container belongs to the original agent. The directories are told apart by their lock files.
+func (l *Loop) belongsToOriginal(container action.Container) bool {
+	containerLock, err := os.Stat(container.Labels.LockFile)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist) // when in doubt, leave the container running
 	}

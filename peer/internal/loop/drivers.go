@@ -19,17 +19,19 @@ import (
 // Timing of the calls to the drivers.
 const (
 	relistEvery = 5 * time.Second
-	checkEvery  = 10 * time.Second // or at once, see noteList
+	checkEvery  = 10 * time.Second // noteList can trigger an earlier check
 
 	listShare    = 3                      // the pause after a list is this many times its duration
-	listPauseMax = 200 * time.Millisecond // but no longer than this
+	listPauseMax = 200 * time.Millisecond // upper limit of that pause
 )
 
-// ListContainers updates the list of containers. Lists are made one at a time, so the last one stored is the
-// newest. Callers that are waiting when a list begins share it, so an engine that hangs delays them
-// all by only one timeout. The pause after each list leaves the engines time for other work, and
-// lets callers that start many containers at once share more lists.
+// ListContainers lists the containers of all drivers and passes the result to the core.
+//
+// Only one listing runs at a time, so an older result never replaces a newer one. All callers that are waiting when a listing starts share
+// its result, so a hung engine costs them only one timeout. A short pause between listings leaves the engines time for other work, and lets
+// more callers share a listing when many containers start at once.
 func (l *Loop) ListContainers(ctx context.Context) {
+	// Number this request, then wait for the running listing to finish.
 	request := l.listAsked.Add(1)
 	select {
 	case l.listing <- struct{}{}:
@@ -45,6 +47,7 @@ func (l *Loop) ListContainers(ctx context.Context) {
 		return
 	}
 
+	// This listing serves every request made so far.
 	l.listBegun = l.listAsked.Load()
 	began := time.Now()
 	defer func() {
@@ -52,14 +55,15 @@ func (l *Loop) ListContainers(ctx context.Context) {
 		l.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + l.state.CrowdPause())
 	}()
 
+	// Query the drivers concurrently, so that a hung driver does not delay the others.
 	names := slices.Sorted(maps.Keys(l.state.Drivers))
 	lists, errs := make([][]runtime.Container, len(names)), make([]error, len(names))
 	var calls sync.WaitGroup
-	for i, name := range names { // all at once, so that one that hangs does not hold up the others
+	for i, name := range names {
 		calls.Go(func() {
-			lctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+			listCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
 			defer cancel()
-			lists[i], errs[i] = l.state.Drivers[name].List(lctx)
+			lists[i], errs[i] = l.state.Drivers[name].List(listCtx)
 		})
 	}
 	calls.Wait()
@@ -72,17 +76,18 @@ func (l *Loop) ListContainers(ctx context.Context) {
 	for i, name := range names {
 		l.noteList(name, errs[i])
 		if errs[i] != nil {
-			old, listed := l.lastContainers(name)
+			previous, listed := l.lastContainers(name)
 			if !listed {
-				return // without a first list nothing can be decided
+				return // there is no previous list to fall back on
 			}
 
 			// Keep the previous list, so that the tasks do not count as gone.
 			unlisted[name] = true
-			containers = append(containers, old...)
+			containers = append(containers, previous...)
 			continue
 		}
 
+		// Keep only the containers that belong to this node.
 		containers = slices.Grow(containers, len(lists[i]))
 		for _, c := range l.state.Claim(name, lists[i]) {
 			containers = append(containers, action.Container{Driver: name, Container: c})
@@ -94,7 +99,8 @@ func (l *Loop) ListContainers(ctx context.Context) {
 	l.state.Wake()
 }
 
-// noteList triggers a check of the drivers if the result of a list contradicts the driver's last check.
+// noteList takes the outcome of listing a driver's containers, and triggers a health check if the outcome is unexpected: either a healthy
+// driver failed, or a faulty driver succeeded.
 func (l *Loop) noteList(driver string, err error) {
 	usable := state.Get(l.state, func(c *core.Core) bool { return c.Machine.DriverFault(driver) == "" })
 	if (err == nil) == usable {
@@ -107,7 +113,7 @@ func (l *Loop) noteList(driver string, err error) {
 	state.Signal(l.recheck)
 }
 
-// lastContainers returns the containers of one driver in the last list. It returns false if there is no list yet.
+// lastContainers returns a driver's containers from the most recent listing. It returns false if no listing has completed yet.
 func (l *Loop) lastContainers(driver string) (containers []action.Container, listed bool) {
 	l.state.Read(func(c *core.Core) {
 		last := c.Machine.Listing()
@@ -117,14 +123,14 @@ func (l *Loop) lastContainers(driver string) (containers []action.Container, lis
 	return slices.DeleteFunc(containers, func(h action.Container) bool { return h.Driver != driver }), listed
 }
 
-// watchContainers keeps the list of containers and the health of the drivers up to date until ctx
-// ends.
+// watchContainers keeps the core's container list and the health of the drivers up to date. It lists the containers periodically and
+// whenever a driver reports a change. It runs until ctx is done or watching a driver fails.
 func (l *Loop) watchContainers(ctx context.Context) error {
 	errs := make(chan error, len(l.state.Drivers))
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // before the watchers are waited for
+	defer cancel() // must run before watchers.Wait
 
 	for _, d := range l.state.Drivers {
 		watchers.Go(func() {
@@ -137,11 +143,11 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 	l.checkDrivers(ctx)
 	l.ListContainers(ctx)
 
-	// This has its own goroutine, since an engine that hangs holds up the loop below.
+	// Health checks get their own goroutine, because a hung engine blocks the loop below.
 	watchers.Go(func() { l.keepChecking(ctx) })
 
-	list := timing.NewTicker(relistEvery)
-	defer list.Stop()
+	ticker := timing.NewTicker(relistEvery)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -150,13 +156,13 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 			return err
 		case <-l.relist:
 			l.ListContainers(ctx)
-		case <-list.C():
+		case <-ticker.C():
 			l.ListContainers(ctx)
 		}
 	}
 }
 
-// keepChecking checks the drivers every checkEvery, and when recheck has a value, until ctx ends.
+// keepChecking checks the health of the drivers periodically and on request, until ctx is done.
 func (l *Loop) keepChecking(ctx context.Context) {
 	check := timing.NewTicker(checkEvery)
 	defer check.Stop()
@@ -171,13 +177,14 @@ func (l *Loop) keepChecking(ctx context.Context) {
 	}
 }
 
-// checkDrivers asks every driver whether it could start something.
+// checkDrivers checks whether each driver is able to start tasks, and reports any fault to the core. It also refreshes the id of the
+// container engine.
 func (l *Loop) checkDrivers(ctx context.Context) {
-	for name, d := range l.state.Drivers {
-		cctx, cancel := context.WithTimeout(ctx, state.EngineWait)
-		err := d.Check(cctx)
-		if volumeDriver, ok := d.(runtime.VolumeDriver); ok && err == nil {
-			if err := l.volumes.NoteEngine(cctx, volumeDriver); err != nil && cctx.Err() == nil {
+	for name, driver := range l.state.Drivers {
+		checkCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
+		err := driver.Check(checkCtx)
+		if volumeDriver, ok := driver.(runtime.VolumeDriver); ok && err == nil {
+			if err := l.volumes.NoteEngine(checkCtx, volumeDriver); err != nil && checkCtx.Err() == nil {
 				l.log.WithError(err).Debug("failed to get the id of the container engine")
 			}
 		}
@@ -186,7 +193,8 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 			return
 		}
 
-		if _, ok := d.(runtime.NetworkDriver); ok && err == nil {
+		// The driver that provides the task network also depends on a working network filter.
+		if _, ok := driver.(runtime.NetworkDriver); ok && err == nil {
 			err = l.network.FilterFault()
 		}
 		fault := ""
@@ -203,8 +211,8 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 	}
 }
 
-// lookUpAddresses updates the addresses of the machine, which can change while the node runs.
+// lookUpAddresses gives the core the host's current IP addresses, which can change while the node runs.
 func (l *Loop) lookUpAddresses() {
-	own := identity.MachineAddresses() // it asks the kernel, so the core is not locked meanwhile
-	l.state.Update(func(c *core.Core) { c.Machine.SetAddresses(own) })
+	addresses := identity.MachineAddresses() // queries the kernel, so it runs outside the core's lock
+	l.state.Update(func(c *core.Core) { c.Machine.SetAddresses(addresses) })
 }

@@ -17,49 +17,54 @@ import (
 // progressPause is the minimum time between two progress reports to a flow.
 const progressPause = time.Second
 
-// A worker executes the effects of one flow, one after the other.
+// A worker executes the effects (I/O steps) that one flow requests, in order.
 type worker struct {
 	*Loop
 	flow         *flow.Flow
-	hasStartSlot bool                                       // it has put a value into startSlots
-	executeData  func(context.Context, effect.Effect) error // executes the effects about data
+	hasStartSlot bool                                       // whether the worker holds a token in startSlots
+	executeData  func(context.Context, effect.Effect) error // executes the effects that concern volumes
 }
 
 // startFlow takes the first step of a flow, and returns a function that runs the remaining steps. Call startFlow inside [Loop.update],
 // and the returned function outside. When the node stops, the flow stops after its current effect.
 func (l *Loop) startFlow(f *flow.Flow) func(context.Context) { return l.startFlowIn(l.state.Ctx, f) }
 
-// startFlowIn is startFlow for a flow that ends with the context parent, not with the node.
+// startFlowIn starts a flow, a coroutine of the core that requests I/O one effect at a time. It takes the first step immediately, so the
+// core must be locked. The returned function runs the remaining steps, and must be called without the lock. Canceling the parent context
+// aborts the flow.
 func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Context) {
 	ctx, cancel := context.WithCancel(parent)
 	f.Cancel = cancel
-	e := f.Resume(nil, time.Now())
+	pending := f.Resume(nil, time.Now())
 
 	return func(loopCtx context.Context) {
 		defer cancel()
 		w := &worker{Loop: l, flow: f}
-		execute, end := l.volumes.BeginFlow(w.progress)
+		execute, cleanup := l.volumes.BeginFlow(w.progress)
 		w.executeData = execute
 		defer w.releaseStartSlot()
-		defer end()
+		defer cleanup()
 
-		for e != nil {
+		for pending != nil {
 			var err error
-			if _, ok := e.(effect.List); ok {
-				l.ListContainers(loopCtx) // also if the flow was cancelled
+			if _, ok := pending.(effect.List); ok {
+				l.ListContainers(loopCtx) // uses the loop's context, so it works even if the flow was canceled
 			} else {
-				err = w.execute(ctx, e)
+				err = w.execute(ctx, pending)
 			}
+
+			// Abandon the flow on shutdown. Any other error is passed to the flow, which handles it.
 			if err != nil && parent.Err() != nil {
 				return
 			}
 
-			l.update(func(*core.Core) { e = f.Resume(err, time.Now()) })
+			l.update(func(*core.Core) { pending = f.Resume(err, time.Now()) })
 		}
 	}
 }
 
-// execute executes one effect. Results beside the error go into the effect.
+// execute performs the I/O that one effect describes. Any results other than the error are stored in the effect's fields. Effects that are
+// not listed here go to the volume manager.
 func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	switch e := e.(type) {
 	case effect.Queue:
@@ -87,9 +92,11 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		e.Greater, err = w.state.StoreRecords(ctx, e.Records...)
 		return err
 	case effect.Sync:
+		// Wait until the record is on one disk.
 		_, err := w.state.Table.CountDisks(ctx, 1, e.Key)
 		return err
 	case *effect.Locate:
+		// Find the paths that are not stored locally.
 		d := w.state.Drivers[e.Driver]
 		e.Shared = slices.DeleteFunc(slices.Clone(e.Paths), func(path string) bool { return d.Local(ctx, path) })
 		return ctx.Err()
@@ -132,7 +139,8 @@ func (w *worker) askRelease(ctx context.Context, e effect.AskRelease) error {
 	return err
 }
 
-// acquireStartSlot waits until fewer than [state.MaxStarts] tasks are starting, and counts this one among them.
+// acquireStartSlot limits the number of concurrent task starts. It blocks until fewer than [state.MaxStarts] tasks are starting, and then
+// takes a slot, which releaseStartSlot frees.
 func (w *worker) acquireStartSlot(ctx context.Context) error {
 	w.state.WaitingStarts.Add(1)
 	defer w.state.WaitingStarts.Add(-1)
@@ -145,7 +153,7 @@ func (w *worker) acquireStartSlot(ctx context.Context) error {
 	}
 }
 
-// releaseStartSlot lets the next task start, if this worker's task counts as starting.
+// releaseStartSlot frees the worker's start slot so that another task can start. It does nothing if the worker holds no slot.
 func (w *worker) releaseStartSlot() {
 	if w.hasStartSlot {
 		w.hasStartSlot = false
@@ -167,7 +175,7 @@ func (w *worker) progress() func(api.TaskState, string) {
 	}
 }
 
-// run fetches the images of a task and starts its container.
+// run starts a task: it fetches the images, attaches the volumes, and starts the container. The new container is stored in the effect.
 func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	defer w.releaseStartSlot()
 
@@ -175,17 +183,18 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 		return err
 	}
 
-	d, report := w.state.Drivers[e.Driver], w.progress()
-	if err := w.fetchImages(ctx, d, e.Job, e.Spec, report); err != nil {
+	driver, report := w.state.Drivers[e.Driver], w.progress()
+	if err := w.fetchImages(ctx, driver, e.Job, e.Spec, report); err != nil {
 		return err
 	}
 
-	startDone, err := w.volumes.Attach(ctx, &e.Spec) // only after the fetch, which can take minutes
+	// Attach the volumes only now, because the fetch can take minutes.
+	startDone, err := w.volumes.Attach(ctx, &e.Spec)
 	if err != nil {
 		return err
 	}
 
-	e.Container, err = d.Start(ctx, e.Spec, report)
+	e.Container, err = driver.Start(ctx, e.Spec, report)
 	startDone()
 	if err == nil {
 		w.state.Metrics.Starts.WithLabelValues(e.Driver).Inc()
@@ -211,7 +220,8 @@ func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
 	return d.Prepare(ctx, e.Spec, report)
 }
 
-// fetchImages gets the images that a task needs which is about to start.
+// fetchImages fetches the images for a task that is about to start. It does nothing if the driver uses no images, or if this node does not
+// transfer images.
 func (l *Loop) fetchImages(
 	ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string),
 ) error {

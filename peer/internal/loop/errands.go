@@ -14,7 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// runErrands does what other parts of the node ask for with [state.State.AskLoop], until ctx ends.
+// runErrands runs the functions that other parts of the node submit with [state.State.AskLoop], each in its own goroutine, until ctx is
+// done.
 func (l *Loop) runErrands(ctx context.Context) error {
 	for {
 		select {
@@ -26,7 +27,7 @@ func (l *Loop) runErrands(ctx context.Context) error {
 	}
 }
 
-// RunFlow implements [state.Executor].
+// RunFlow calls start with the core locked, and runs the returned flow, if any, to completion. It implements [state.Executor].
 func (l *Loop) RunFlow(ctx context.Context, start func(*core.Core) *flow.Flow) {
 	run := func(context.Context) {}
 	l.update(func(c *core.Core) {
@@ -37,9 +38,9 @@ func (l *Loop) RunFlow(ctx context.Context, start func(*core.Core) *flow.Flow) {
 	run(ctx)
 }
 
-// PrepareJob implements [state.Executor].
+// PrepareJob fetches the images of a job ahead of time, so that its tasks can start without delay. It implements [state.Executor].
 func (l *Loop) PrepareJob(ctx context.Context, job string) error {
-	err := state.ErrStopping // unless the flow gets to its end
+	err := state.ErrStopping // overwritten with the result if the flow completes
 	var run func(context.Context)
 	var cancel func()
 	l.update(func(c *core.Core) {
@@ -52,27 +53,28 @@ func (l *Loop) PrepareJob(ctx context.Context, job string) error {
 		return errors.New("job " + job + " is unknown to the node or cannot run there")
 	}
 
+	// Cancel the flow if the caller gives up.
 	defer context.AfterFunc(ctx, cancel)()
 	run(ctx)
 	return err
 }
 
-// serveRestart begins to restart a task of this node, and returns the task. The next tick runs the flow that stops and starts it;
-// until that ends, nothing else is done to the slot.
+// serveRestart handles a request to restart a task on this node, and returns the task's status without waiting. The next tick runs the flow
+// that stops and starts the task. No other action touches the slot until that flow has finished.
 func (l *Loop) serveRestart(_ context.Context, req rpc.AttemptRequest) (_ rpc.TaskResponse, err error) {
-	k := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
+	slot := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
 	now := time.Now()
 
-	var t api.Task
+	var task api.Task
 	l.update(func(c *core.Core) {
-		var f *flow.Flow
-		f, err = c.Tasks.RestartTask(k, req.Epoch, req.StopTimeout, now)
+		var restart *flow.Flow
+		restart, err = c.Tasks.RestartTask(slot, req.Epoch, req.StopTimeout, now)
 		if err == nil {
-			l.queued = append(l.queued, l.startFlow(f))
-			t = status.Task(c.World(now), c.Table.Job(k.Job), k)
+			l.queued = append(l.queued, l.startFlow(restart))
+			task = status.Task(c.World(now), c.Table.Job(slot.Job), slot)
 		}
 	})
 
 	l.state.Wake()
-	return rpc.TaskResponse{Task: &t}, err
+	return rpc.TaskResponse{Task: &task}, err
 }

@@ -15,26 +15,27 @@ import (
 // hookOutputLimit is how many trailing bytes of a failed hook's output appear in the error.
 const hookOutputLimit = 200
 
-// runHooks runs the hooks of a task until one fails.
+// runHooks executes a task's hook commands in its container, in order, and stops at the first failure. All hooks share one timeout.
 func (w *worker) runHooks(ctx context.Context, e effect.RunHooks) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Within)
 	defer cancel()
 
-	d := w.state.Drivers[e.Container.Driver]
-	for _, h := range e.Hooks {
-		if err := h.Exec().Validate(); err != nil { // stored jobs are not validated again
+	driver := w.state.Drivers[e.Container.Driver]
+	for _, hook := range e.Hooks {
+		// Validate the hook here, because jobs are not validated again once they are stored.
+		if err := hook.Exec().Validate(); err != nil {
 			return err
 		}
 
 		var out tail
-		end, err := d.Exec(ctx, e.Container.ID, h.Exec(), api.ExecClient{Stdout: &out, Stderr: &out})
+		exit, err := driver.Exec(ctx, e.Container.ID, hook.Exec(), api.ExecClient{Stdout: &out, Stderr: &out})
 		switch {
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return fmt.Errorf("%.80s timed out after %s", h.Command[0], e.Within)
+			return fmt.Errorf("%.80s timed out after %s", hook.Command[0], e.Within)
 		case err != nil:
-			return fmt.Errorf("%.80s: %w", h.Command[0], err)
-		case end.ExitCode != 0:
-			return fmt.Errorf("%.80s exited with code %d: %s", h.Command[0], end.ExitCode, cmp.Or(end.Reason, out.String(), "no output"))
+			return fmt.Errorf("%.80s: %w", hook.Command[0], err)
+		case exit.ExitCode != 0:
+			return fmt.Errorf("%.80s exited with code %d: %s", hook.Command[0], exit.ExitCode, cmp.Or(exit.Reason, out.String(), "no output"))
 		}
 	}
 	return nil
@@ -54,7 +55,7 @@ func (t *tail) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// String returns what t has kept, as one line.
+// String returns the retained output as a single line of valid UTF-8.
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

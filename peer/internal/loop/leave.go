@@ -15,41 +15,42 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// leaveTimeout is how long it may take to say in gossip that this node leaves.
+// leaveTimeout limits how long this node spends announcing its departure in gossip.
 const leaveTimeout = 5 * time.Second
 
-// Depart executes the last steps of leaving the cluster for good. Call it after Run and Finish.
+// Depart executes the last steps of leaving the cluster permanently. Call it after Run and Finish.
 func (l *Loop) Depart() {
 	var run func(context.Context)
 	l.update(func(c *core.Core) { run = l.startFlowIn(context.Background(), c.Departure.Depart()) })
 	run(context.Background())
 }
 
-// endAll stops and removes containers, all at once.
+// endAll stops and removes the given containers concurrently. A container that no longer exists is not an error.
 func (w *worker) endAll(ctx context.Context, e effect.EndAll) error {
 	errs := make([]error, len(e.Containers))
-	var ending sync.WaitGroup
-	for i, h := range e.Containers {
-		ending.Go(func() {
-			d, grace := w.state.Drivers[h.Driver], time.Duration(h.Labels.StopTimeout)
+	var wg sync.WaitGroup
+	for i, container := range e.Containers {
+		wg.Go(func() {
+			driver, grace := w.state.Drivers[container.Driver], time.Duration(container.Labels.StopTimeout)
 			ctx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
 			defer cancel()
 
-			err := d.Stop(ctx, h.ID, grace)
+			err := driver.Stop(ctx, container.ID, grace)
 			if err == nil {
-				err = d.Remove(ctx, h.ID)
+				err = driver.Remove(ctx, container.ID)
 			}
 			if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-				errs[i] = fmt.Errorf("%s: %w", h.Labels.Task(), err)
+				errs[i] = fmt.Errorf("%s: %w", container.Labels.Task(), err)
 			}
 		})
 	}
 
-	ending.Wait()
+	wg.Wait()
 	return errors.Join(errs...)
 }
 
-// withdraw announces in gossip that this node is leaving, and removes the views and the network of its tasks.
+// withdraw announces in gossip that this node is leaving the cluster. It then removes the task network and the volume snapshots that tasks
+// were reading, even if the announcement failed.
 func (w *worker) withdraw(ctx context.Context) error {
 	leaveCtx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
@@ -69,10 +70,10 @@ func (w *worker) withdraw(ctx context.Context) error {
 	return err
 }
 
-// SayGoodbye tells all live nodes that this agent is stopping and expects to return. Lingers means that it keeps proxying connections in
-// the meantime.
-func (l *Loop) SayGoodbye(lingers bool) {
-	req := rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot, Lingers: lingers}
+// SayGoodbye tells all live nodes that this agent is stopping and expects to return, so that they wait before moving its tasks. Set
+// keepsProxying if the agent continues to proxy connections in the meantime.
+func (l *Loop) SayGoodbye(keepsProxying bool) {
+	req := rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot, Lingers: keepsProxying}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 
@@ -97,7 +98,7 @@ func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Em
 		}
 	})
 
-	l.state.Revisions.Bump("") // its tasks may take no more connections
+	l.state.Revisions.Bump("") // the caller's tasks may no longer accept connections
 	l.state.Wake()
 	return rpc.Empty{}, nil
 }

@@ -1,8 +1,8 @@
-// Package loop does what the core of a node decides.
+// Package loop executes the decisions of a node's core.
 //
-// The loop ticks once a second, and soon after a change: it asks the core what to do, and begins that. What takes
-// several steps is a flow of the core, whose effects are executed here, one after the other. The loop also holds
-// auctions and bids in those of other nodes, and tells the core which containers there are. It decides nothing itself.
+// The loop ticks once a second, and soon after a change. On each tick it asks the core for actions and starts them. An action with several
+// steps is a flow: a coroutine of the core that requests I/O steps, called effects, which the loop executes in order. The loop also holds
+// auctions, bids in the auctions of other nodes, and reports the node's containers to the core. It makes no decisions itself.
 package loop
 
 import (
@@ -24,16 +24,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// restartGrace is how long a node that stops asks the others to wait for it before they move its tasks.
+// restartGrace is how long a stopping agent asks the other nodes to wait before they move its tasks.
 const restartGrace = 60 * time.Second
 
-// Network is what the loop needs of package network.
+// Network is the part of package network that the loop uses.
 type Network interface {
-	// Join lets a task that is about to start reach services, by adding to spec.
+	// Join adds the settings to the spec that a starting task needs to reach services.
 	Join(ctx context.Context, job api.Job, spec *runtime.Spec) error
 	// TasksChanged is called after each list of containers.
 	TasksChanged()
-	// FilterFault returns why the driver that has the network of the tasks may start nothing, or nil.
+	// FilterFault returns an error if the driver that provides the task network must not start tasks.
 	FilterFault() error
 
 	state.Services
@@ -42,7 +42,7 @@ type Network interface {
 // Loop executes what the core decides.
 type Loop struct {
 	Auctioneer *auctions.Auctioneer
-	Left       chan struct{} // gets a value when this node is leaving, and no task or volume keeps it any more
+	Left       chan struct{} // signaled when this node is leaving and no task or volume holds it back
 	// BeforeReady is called just before the node becomes ready, and so before its first bid. It has to be set before Run.
 	BeforeReady func(context.Context)
 
@@ -50,26 +50,26 @@ type Loop struct {
 	cfg   *state.Config      // shorthand for state.Config
 	log   logrus.FieldLogger // shorthand for state.Log
 
-	volumes  Volumes        // looks after the data of tasks
+	volumes  Volumes        // manages the data of tasks
 	network  Network        // connects tasks with services
 	images   *images.Images // nil if the node transfers no images
 	auctions *p2p.Server    // answers the auctioneers of other nodes
-	ticks    atomic.Uint64  // how often the loop has ticked
-	relist   chan struct{}  // has a value if containers may have changed
-	recheck  chan struct{}  // has a value if a driver may have begun or ceased to work
+	ticks    atomic.Uint64  // number of completed ticks
+	relist   chan struct{}  // signaled when containers may have changed
+	recheck  chan struct{}  // signaled when a driver may have failed or recovered
 	ops      sync.WaitGroup // goroutines that execute actions
 
-	startSlots chan struct{} // has a value for each start of a task that is under way
-	listAsked  atomic.Uint64 // how many lists of containers were asked for
-	listing    chan struct{} // full while containers are listed; guards the next two
-	listBegun  uint64        // listAsked when the last list began
-	listNext   time.Time     // the next list begins no earlier
+	startSlots chan struct{} // semaphore with one token for each task start in progress
+	listAsked  atomic.Uint64 // number of container listings requested so far
+	listing    chan struct{} // held while containers are listed; guards listBegun and listNext
+	listBegun  uint64        // value of listAsked when the last listing started
+	listNext   time.Time     // earliest start of the next listing
 
 	observedMu sync.Mutex // guards observed; never held for long
 	observed   []func()   // functions for the next tick, see observe
 
-	// The fields below have no mutex of their own: they are used only inside state.Update, since they change in one step with the core.
-	// So the tick that first sees what a queued flow has done to the core also begins that flow.
+	// The fields below are guarded by the core's lock (state.Update), because they must change atomically with the core. As a result, the
+	// first tick that sees a queued flow's changes to the core also runs that flow.
 	queued        []func(context.Context) // flows that were started outside a tick, for the next one to run
 	savingHistory bool                    // earlier versions of jobs are being written to disk
 }
@@ -87,14 +87,16 @@ func New(s *state.State, volumes Volumes, network Network, transfers *images.Ima
 			r.UseLogins(l.login)
 		}
 	}
-	s.Update(l.loadReplaced) // it reads files with the core locked, but nobody else needs the core much yet
+
+	// This reads files with the core locked, which is acceptable because there is little contention at startup.
+	s.Update(l.loadReplaced)
 
 	l.openAuctions()
 	l.registerHandlers()
 	return l
 }
 
-// Run ticks, and watches containers, clocks and clones, until ctx ends or one of these fails.
+// Run runs the tick loop and the background watchers for containers, clocks and clones. It returns when ctx is done or any of them fails.
 func (l *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	for _, f := range []func(context.Context) error{
@@ -105,7 +107,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	return work.Wait()
 }
 
-// Finish waits for the actions that are under way after Run, and tells the core what they have reported.
+// Finish waits for the actions that are still in progress after Run has returned, and delivers their last reports to the core.
 func (l *Loop) Finish() {
 	l.ops.Wait()
 	l.update(func(*core.Core) { l.runObserved() })
@@ -114,7 +116,7 @@ func (l *Loop) Finish() {
 // StopAuctions stops answering the calls for bids and the awards of other nodes.
 func (l *Loop) StopAuctions() { l.auctions.Close() }
 
-// registerHandlers has the loop serve the operations that nodes call for their own work, and those that need its flows.
+// registerHandlers registers the RPC handlers for coordination between nodes, and for requests that need the loop to run a flow.
 func (l *Loop) registerHandlers() {
 	e := l.state.RPC
 	rpc.Time.Handle(e, serveTime)

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// unseal decrypts the secrets that a task gets.
+// unseal decrypts the secrets of a task, and stores the resulting files in the effect.
 func (l *Loop) unseal(e *effect.Unseal) error {
 	for i, f := range e.Files {
 		value, err := l.state.Unseal(f.Secret, e.Sealed[i])
@@ -24,7 +24,7 @@ func (l *Loop) unseal(e *effect.Unseal) error {
 	return nil
 }
 
-// login returns the cluster's login for a registry.
+// login returns the credentials that the cluster stores for an image registry. It returns false if they are missing or unreadable.
 func (l *Loop) login(registry string) (login api.Login, ok bool) {
 	name := api.LoginPrefix + registry
 	var sealed []record.SealedValue

@@ -14,25 +14,26 @@ import (
 // Timing of the ticks.
 const (
 	tickEvery      = time.Second            // the loop ticks at least this often
-	tickDelay      = 100 * time.Millisecond // from a change that gives this node nothing to do until the next tick
+	tickDelay      = 100 * time.Millisecond // delay of the tick after a change that needs no action from this node
 	tickDelayShare = 1000                   // that delay is at least this many times the last tick's duration
-	tickPause      = 10 * time.Millisecond  // between two ticks, so that one sees many changes
+	tickPause      = 10 * time.Millisecond  // pause between ticks, so that one tick handles many changes
 	tickShare      = 10                     // the pause grows by this many times the tick's duration
-	tickPauseMax   = 500 * time.Millisecond // but by no more than this
-	tickPauseMin   = time.Millisecond       // is never skipped, so that the work of the last tick can begin
-	tickCredit     = 40 * time.Millisecond  // of the pauses may be skipped after a quiet time: a new job needs several ticks
+	tickPauseMax   = 500 * time.Millisecond // upper limit of that growth
+	tickPauseMin   = time.Millisecond       // minimum pause, which lets the work of the last tick start
+	tickCredit     = 40 * time.Millisecond  // pause time that may be skipped after idling, since a new job needs several ticks
 )
 
-// runTicks ticks once a second, and soon after a change, until ctx ends.
+// runTicks calls tick once a second, and soon after each change, until ctx is done. It limits the rate with a pause between ticks, which
+// grows with the duration of the last tick.
 func (l *Loop) runTicks(ctx context.Context) error {
-	tick := timing.NewTicker(tickEvery)
-	defer tick.Stop()
+	ticker := timing.NewTicker(tickEvery)
+	defer ticker.Stop()
 
 	var next time.Time // when the next tick may begin
-	var took time.Duration
+	var tickDuration time.Duration
 	var pauseEnds time.Time
-	for l.awaitChange(ctx, tick.C(), max(tickDelay, tickDelayShare*took)) {
-		// The pause comes before a tick and not after the last one, so that it wakes no idle agent.
+	for l.awaitChange(ctx, ticker.C(), max(tickDelay, tickDelayShare*tickDuration)) {
+		// Pause before a tick rather than after it, so that an idle agent is not woken just to finish a pause.
 		if !timing.Sleep(ctx, time.Until(pauseEnds)) {
 			break
 		}
@@ -42,17 +43,18 @@ func (l *Loop) runTicks(ctx context.Context) error {
 		l.tick(ctx, began)
 		l.ticks.Add(1)
 
+		// Schedule the next tick. Idle time, up to tickCredit, is deducted from the pauses, which allows a short burst of ticks.
 		if earliest := began.Add(-tickCredit); next.Before(earliest) {
 			next = earliest
 		}
-		took = time.Since(began)
-		next = next.Add(took + tickPause + min(tickShare*took, tickPauseMax) + l.state.CrowdPause())
+		tickDuration = time.Since(began)
+		next = next.Add(tickDuration + tickPause + min(tickShare*tickDuration, tickPauseMax) + l.state.CrowdPause())
 		pauseEnds = time.Now().Add(max(time.Until(next), tickPauseMin))
 	}
 	return nil
 }
 
-// await waits for the next tick of t. It returns false if ctx is done.
+// await waits for the ticker to fire. It returns false if ctx is done.
 func await(ctx context.Context, t *timing.Ticker) bool {
 	select {
 	case <-ctx.Done():
@@ -61,18 +63,19 @@ func await(ctx context.Context, t *timing.Ticker) bool {
 	return ctx.Err() == nil
 }
 
-// awaitChange waits until the next tick is due, and returns false if ctx is done. A change that requires no action from this node makes
-// the tick due only after delay.
+// awaitChange blocks until the next tick is due, and returns false if ctx is done. A tick is due when the ticker fires or the loop is
+// woken. A nudge, which signals a change that needs no action from this node, makes a tick due only after the delay.
 func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time, delay time.Duration) bool {
-	var late <-chan time.Time
+	var delayElapsed <-chan time.Time
 	for nudged := l.state.Nudged; ; {
 		select {
 		case <-nudged:
-			nudged, late = nil, time.After(delay)
+			// Start the delay, and ignore further nudges so that they cannot extend it.
+			nudged, delayElapsed = nil, time.After(delay)
 			continue
 		case <-ctx.Done():
 		case <-tick:
-		case <-late:
+		case <-delayElapsed:
 		case <-l.state.Woken:
 		}
 		return ctx.Err() == nil
@@ -89,8 +92,8 @@ func (l *Loop) forgetChanges() {
 	}
 }
 
-// tick asks the core what to do, and begins that in other goroutines. It is one update of the core, except when the node is about
-// to become ready: then the membership is stored on disk between two updates.
+// tick runs one pass of the loop: it asks the core for actions, and starts each in its own goroutine. It normally locks the core once. When
+// the node is about to become ready, tick releases the lock midway to store the cluster membership on disk.
 func (l *Loop) tick(ctx context.Context, now time.Time) {
 	var work []func(context.Context)
 	var becomesReady bool
@@ -103,7 +106,8 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 	})
 
 	if becomesReady {
-		storeErr := l.storeMembership(ctx) // the disk may be slow, and others need the core
+		// The disk may be slow, so write without holding the core's lock.
+		storeErr := l.storeMembership(ctx)
 		if storeErr == nil {
 			l.BeforeReady(ctx)
 		}
@@ -123,7 +127,7 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 	}
 }
 
-// storeMembership makes the data directory belong to the cluster, if this node may join it.
+// storeMembership records in the data directory that this node is a member of the cluster. It fails if the node may not join yet.
 func (l *Loop) storeMembership(ctx context.Context) error {
 	if err := l.volumes.MayJoin(ctx); err != nil {
 		return err
@@ -131,34 +135,35 @@ func (l *Loop) storeMembership(ctx context.Context) error {
 	return l.state.StoreMembership()
 }
 
-// begin turns the actions that follow from w into functions that run beside the loop, and tells the core what they work on.
+// begin registers the actions of one tick with the core as in progress, and returns the functions that carry them out. The core must be
+// locked. The caller runs the functions in the background after releasing the lock.
 func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []func(context.Context) {
-	var out []func(context.Context)
+	var work []func(context.Context)
 	for _, a := range actions {
-		var f func(context.Context)
+		var run func(context.Context)
 		switch a := a.(type) {
 		case action.Auction:
-			f = l.beginAuction(c, w, a)
+			run = l.beginAuction(c, w, a)
 		case action.Rewrite:
-			f = l.beginRewrite(c, a)
+			run = l.beginRewrite(c, a)
 		case action.Relist:
 			state.Signal(l.relist)
 		default:
 			if flow := c.Flow(a); flow != nil {
-				f = l.startFlow(flow)
+				run = l.startFlow(flow)
 			}
 		}
 
-		if f != nil {
+		if run != nil {
 			l.log.WithField("action", a.String()).Debug("begin")
-			out = append(out, f)
+			work = append(work, run)
 		}
 	}
-	return out
+	return work
 }
 
-// observe queues a function that tells the core something. The next tick calls the queued functions in order, with the core locked. If
-// each task locked the core itself, the loop would have to wait while hundreds of them start at once.
+// observe queues a callback that reports something to the core. The next tick runs the queued callbacks in order, with the core locked. If
+// each task locked the core itself, hundreds of tasks starting at once would block the loop.
 func (l *Loop) observe(callback func()) {
 	l.observedMu.Lock()
 	l.observed = append(l.observed, callback)
@@ -178,11 +183,12 @@ func (l *Loop) runObserved() {
 	}
 }
 
-// decide has the core decide one tick, and returns the work that follows from it.
+// decide runs one tick of the core, which must be locked. It returns the work to run in the background: the flows queued since the last
+// tick, the new actions, and any pending write of the job history.
 func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)) {
 	l.state.Membership.RequireIsolation(c.Table.Isolated())
 	if tags := c.Publisher.TagsToGossip(now); tags != nil {
-		_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
+		_ = l.state.Membership.SetTags(tags) // on failure, SetTags logs the error and keeps the old tags
 	}
 
 	if w, actions := c.Tick(now); w != nil {
@@ -195,8 +201,8 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 		}
 	}
 
-	if f := l.beginSaveReplaced(c); f != nil {
-		work = append(work, f)
+	if saveHistory := l.beginSaveReplaced(c); saveHistory != nil {
+		work = append(work, saveHistory)
 	}
 	return work
 }

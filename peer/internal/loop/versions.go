@@ -16,15 +16,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
-// The directory identity.Replaced has the earlier versions of jobs, one file for each job. The table has the last one of them too, so
-// little is lost if the agent crashes before it has written a file.
+// This file stores the earlier versions of jobs in the directory identity.Replaced, with one file per job. The table also holds the most
+// recent of these versions, so little is lost if the agent crashes before writing a file.
 
+// replacedPath returns the path of the file that stores the earlier versions of a job.
 func (l *Loop) replacedPath(job string) string {
 	return filepath.Join(l.cfg.Dir.Path, identity.Replaced, job+".json")
 }
 
-// loadReplaced loads the history of each job in the table into the core, and deletes all other files in the directory. Errors are only
-// logged, because a node can run without the history.
+// loadReplaced reads the earlier versions of jobs from disk into the core. It deletes every file in the history directory that does not
+// belong to a job in the table. Errors are only logged, because a node can run without the history.
 func (l *Loop) loadReplaced(c *core.Core) {
 	dir := filepath.Join(l.cfg.Dir.Path, identity.Replaced)
 	files, err := os.ReadDir(dir)
@@ -32,16 +33,17 @@ func (l *Loop) loadReplaced(c *core.Core) {
 		l.log.WithError(err).Warn("failed to read the job history")
 	}
 
-	for _, f := range files {
-		path := filepath.Join(dir, f.Name())
+	for _, file := range files {
+		path := filepath.Join(dir, file.Name())
 		log := l.log.WithField("file", path)
 
-		job, needed := strings.CutSuffix(f.Name(), ".json")
+		// A file that is not named after a job is left over from a crash.
+		job, needed := strings.CutSuffix(file.Name(), ".json")
 		needed = needed && api.ValidJobName(job)
-		if needed { // any other file is left over from a crash
-			b, err := os.ReadFile(path)
+		if needed {
+			data, err := os.ReadFile(path)
 			if err == nil {
-				needed, err = c.Table.LoadHistory(job, b)
+				needed, err = c.Table.LoadHistory(job, data)
 			}
 			if err != nil {
 				log.WithError(err).Warn("some earlier versions of job " + job + " cannot be read")
@@ -57,8 +59,8 @@ func (l *Loop) loadReplaced(c *core.Core) {
 	}
 }
 
-// beginSaveReplaced returns a function that writes the earlier versions of jobs to disk, or nil if there is nothing to write or the last
-// such function is still running.
+// beginSaveReplaced returns a function that writes the changed job histories to disk. It returns nil if no history has changed, or if a
+// previous write is still in progress. The core must be locked.
 func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 	if l.savingHistory {
 		return nil

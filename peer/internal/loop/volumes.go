@@ -10,30 +10,30 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Volumes is what the loop needs of the part of the node that looks after the data of tasks.
+// Volumes is the part of the volume manager that the loop uses.
 type Volumes interface {
 	// MayJoin returns an error while this node must not become a member.
 	MayJoin(ctx context.Context) error
 	// NoteEngine tells the core the id of a driver's container engine.
 	NoteEngine(ctx context.Context, d runtime.VolumeDriver) error
-	// Unmounted returns the argument of [core.Mounts.SetUnmounted].
+	// Unmounted returns the mount points of task data at which nothing is mounted, for [core.Mounts.SetUnmounted].
 	Unmounted() []string
 
-	// BidFacts returns those facts for a bid that are about data.
+	// BidFacts returns the facts about local volumes that the core needs to compute a bid.
 	BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts
-	// RefuseAward says why the tasks of an award must not have their data here, or returns nil.
+	// RefuseAward returns a refusal if the awarded tasks must not use their data on this node, and nil otherwise.
 	RefuseAward(ctx context.Context, job string, aw bidding.Award) *api.Refusal
-	// LostVolumes returns the volumes that the engine should have for slots of a job, and does not.
+	// LostVolumes returns the volumes that are expected for the given slots of a job but are missing from the engine.
 	LostVolumes(ctx context.Context, job string, slots []int) []string
 
 	// MayStart returns an error if a task must not write to its data.
 	MayStart(ctx context.Context, spec runtime.Spec) error
-	// Attach makes the data of a task ready right before its start, after which the caller must call done.
+	// Attach prepares the data of a task just before the task starts. The caller must call done after the start.
 	Attach(ctx context.Context, spec *runtime.Spec) (done func(), err error)
-	// DropViews removes what was kept for tasks that have ended.
+	// DropViews removes the snapshots that were pinned for tasks which have since exited.
 	DropViews(ctx context.Context)
 
-	// BeginFlow returns the function that executes those effects of one flow which the loop does not know, and one to
-	// call when the flow has ended. Progress creates the progress callback for one effect.
+	// BeginFlow returns a function that executes the volume effects of one flow, and a function to call when the flow has finished. The
+	// progress argument creates the progress callback for one effect.
 	BeginFlow(progress func() func(api.TaskState, string)) (execute func(context.Context, effect.Effect) error, end func())
 }

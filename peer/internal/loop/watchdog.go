@@ -7,21 +7,22 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// A node whose loop hangs still looks alive to all others, so the watchdog ends the process. It does not do that if the node is only
-// slow, since its tasks would move to others that may be just as busy.
+// A node whose loop hangs still looks alive to the other nodes, so the watchdog terminates the process. A node that is merely slow is left
+// running, because its tasks would move to nodes that may be just as busy.
 const (
 	stuckAfter = 10 // seconds without a tick, if nobody has locked the core either
 	stillAfter = 60 // seconds without a tick, even if others lock the core
 )
 
-// watchdogState is what the watchdog has seen so far.
+// watchdogState holds the watchdog's counters between checks.
 type watchdogState struct {
 	ticks, locks uint64 // the counts at the last check
-	still, held  int    // checks in a row without a new tick, and without a new lock of the core
+	still, held  int    // consecutive checks without a tick (still), and without a lock acquisition (held)
 }
 
-// check is called once a second with how often the loop has ticked, and how often the core was locked, until now. It reports once that
-// the node is stuck. On an overloaded node, the holder of the lock may only be waiting for a processor, so the longer limit applies.
+// check reports whether the node has just become stuck. It is called once a second with the total numbers of ticks and of acquisitions of
+// the core's lock. The node is stuck if neither number has changed for stuckAfter checks, or if the loop has not ticked for stillAfter
+// checks.
 func (s *watchdogState) check(ticks, locks uint64, overloaded bool) (stuck bool) {
 	if ticks != s.ticks {
 		*s = watchdogState{ticks: ticks, locks: locks}
@@ -30,29 +31,33 @@ func (s *watchdogState) check(ticks, locks uint64, overloaded bool) (stuck bool)
 
 	s.still++
 	s.held++
+
+	// On an overloaded node, the lock holder may just be waiting for CPU time, so only the longer limit applies.
 	if locks != s.locks || overloaded {
 		s.locks, s.held = locks, 0
 	}
 
+	// Compare for equality, so that a hang is reported only once.
 	lockStuck := s.held == stuckAfter
 	loopStuck := s.still == stillAfter && s.held < stuckAfter
 	return lockStuck || loopStuck
 }
 
-// watchdog calls Config.Stuck when the node is stuck, until ctx ends. It counts its own checks and not time: a machine that slept, or has
-// no processor for this process, is not stuck.
+// watchdog calls Config.Stuck if the loop hangs, and runs until ctx is done. It counts its own checks instead of measuring time, so that a
+// suspended host or a process starved of CPU does not count as stuck.
 func (l *Loop) watchdog(ctx context.Context) error {
 	return l.watchTicks(ctx, l.state.Membership.IsOverloaded)
 }
 
-// watchTicks is the watchdog with a given test for overload.
+// watchTicks checks once a second that the loop is making progress, and calls Config.Stuck if the loop hangs. It allows more time while
+// isOverloaded returns true.
 func (l *Loop) watchTicks(ctx context.Context, isOverloaded func() bool) error {
-	seen := watchdogState{ticks: l.ticks.Load(), locks: l.state.LockCount()}
+	counters := watchdogState{ticks: l.ticks.Load(), locks: l.state.LockCount()}
 	tick := timing.NewTicker(time.Second)
 	defer tick.Stop()
 
 	for await(ctx, tick) {
-		if seen.check(l.ticks.Load(), l.state.LockCount(), isOverloaded()) && l.cfg.Stuck != nil {
+		if counters.check(l.ticks.Load(), l.state.LockCount(), isOverloaded()) && l.cfg.Stuck != nil {
 			l.cfg.Stuck()
 		}
 	}
