@@ -14,86 +14,89 @@ import (
 )
 
 const (
-	restoreWait = 24 * time.Hour   // for the data of a large volume
-	undoWait    = 30 * time.Second // to remove a volume that has not got its data
+	restoreWait = 24 * time.Hour   // timeout of a restore, long enough for a large volume
+	undoWait    = 30 * time.Second // timeout for removing the new volume after a failed restore
 )
 
-// addSnapshots queries the nodes for the snapshots of a volume that they can restore, and adds the snapshots to entries.
+// addSnapshots fills in the restorable snapshots of each copy among the entries of a volume, by querying all nodes.
 func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy) {
-	if !slices.ContainsFunc(entries, func(v api.VolumeCopy) bool { return v.Copy }) {
+	if !slices.ContainsFunc(entries, func(entry api.VolumeCopy) bool { return entry.Copy }) {
 		return
 	}
 
 	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
 	for i := range entries {
-		for _, t := range reports {
-			if v := &entries[i]; v.Copy && v.Node == t.Node {
-				v.Past = t.Past
+		for _, report := range reports {
+			if entry := &entries[i]; entry.Copy && entry.Node == report.Node {
+				entry.Past = report.Past
 			}
 		}
 	}
 }
 
-// restoreVolume makes a new volume from a snapshot that a replica of another volume keeps.
-func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
-	copies, err := m.Volume(ctx, v.From)
+// restoreVolume creates a new volume from a snapshot of another volume. Only copies keep snapshots, so the new volume is created on a node
+// that has a copy of the source.
+func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation) ([]api.VolumeCopy, error) {
+	copies, err := m.Volume(ctx, creation.From)
 	if err != nil {
 		return nil, err
 	}
 
 	// A restore must never overwrite an existing volume.
-	if _, err := m.Volume(ctx, v.Name); api.CodeOf(err) != api.VolumeNotFound {
+	if _, err := m.Volume(ctx, creation.Name); api.CodeOf(err) != api.VolumeNotFound {
 		if err == nil {
-			err = api.Errorf(api.VolumeDiffers, "volume %s already exists: choose another name", v.Name)
+			err = api.Errorf(api.VolumeDiffers, "volume %s already exists: choose another name", creation.Name)
 		}
 		return nil, err
 	}
 
-	if v.Node != "" {
-		on, err := m.node(v.Node)
+	// Choose the snapshot. If the user named a node, consider only the copy on that node.
+	if creation.Node != "" {
+		target, err := m.node(creation.Node)
 		if err != nil {
 			return nil, err
 		}
-		copies = slices.DeleteFunc(copies, func(c api.VolumeCopy) bool { return c.Node != on.ID })
+		copies = slices.DeleteFunc(copies, func(c api.VolumeCopy) bool { return c.Node != target.ID })
 	}
-	from, at, oldest := status.SnapshotAt(copies, v.At)
-	if from == "" {
-		return nil, noSnapshot(v, copies, oldest)
+	node, snapshotTime, oldest := status.SnapshotAt(copies, creation.At)
+	if node == "" {
+		return nil, noSnapshot(creation, copies, oldest)
 	}
 
-	req := rpc.RestoreVolumeRequest{From: []string{v.From}, Volume: &api.Volume{Source: v.Name}, At: at}
-	if _, err := rpc.RestoreVolume.Allow(restoreWait).Call(ctx, m.state.RPC, from, req); err != nil {
+	req := rpc.RestoreVolumeRequest{From: []string{creation.From}, Volume: &api.Volume{Source: creation.Name}, At: snapshotTime}
+	if _, err := rpc.RestoreVolume.Allow(restoreWait).Call(ctx, m.state.RPC, node, req); err != nil {
 		// Remove the new volume, so that nobody mistakes partial data for the snapshot.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
 		defer cancel()
-		_, undoErr := m.state.WriteRecords(ctx, "volume "+v.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes.WithdrawVolume(v.Name, now)
+		_, undoErr := m.state.WriteRecords(ctx, "volume "+creation.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+			return c.Volumes.WithdrawVolume(creation.Name, now)
 		})
 		if undoErr != nil {
-			m.log.WithError(undoErr).WithField("volume", v.Name).
+			m.log.WithError(undoErr).WithField("volume", creation.Name).
 				Warn("failed to remove an incompletely restored volume; remove it with orch volume rm")
 		}
 		return nil, err
 	}
 
-	created, err := m.Volume(ctx, v.Name)
+	created, err := m.Volume(ctx, creation.Name)
 	for i := range created {
-		created[i].Shows = &at
+		created[i].Shows = &snapshotTime
 	}
 	return created, err
 }
 
-// noSnapshot returns the error that no node has a snapshot for the time that v names. Oldest is the time of the oldest one, or zero.
-func noSnapshot(v api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
+// noSnapshot builds the error for a restore that found no snapshot at the requested time. The oldest argument is the time of the oldest
+// available snapshot, or zero if the volume has no snapshots.
+func noSnapshot(creation api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
 	if !oldest.IsZero() {
-		return api.Errorf(api.VolumeNotFound, "volume %s has no snapshots before %s", v.From, oldest.UTC().Format(time.RFC3339)).
-			WithHint("to list snapshots, run: orch volume history %s", v.From)
+		return api.Errorf(api.VolumeNotFound, "volume %s has no snapshots before %s", creation.From, oldest.UTC().Format(time.RFC3339)).
+			WithHint("to list snapshots, run: orch volume history %s", creation.From)
 	}
 
-	err := api.Errorf(api.VolumeNotFound, "volume %s has no copy to restore from", v.From)
-	for _, c := range copies {
-		if len(c.Jobs) > 0 && !c.Copy {
-			return err.WithHint("to keep a copy with snapshots from now on, run: orch update %s --copies 1", c.Jobs[0])
+	err := api.Errorf(api.VolumeNotFound, "volume %s has no copy to restore from", creation.From)
+	for _, entry := range copies {
+		if len(entry.Jobs) > 0 && !entry.Copy {
+			return err.WithHint("to keep a copy with snapshots from now on, run: orch update %s --copies 1", entry.Jobs[0])
 		}
 	}
 	return err

@@ -14,8 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
-// VerifyVolume has nodes read their replicas of a volume against the checksums, see api.VolumeVerifier.
-func (m *Manager) VerifyVolume(ctx context.Context, name, node string, each func(api.Verification) error) error {
+// VerifyVolume verifies the copies of a volume against their checksums, in parallel. If a node is given, only its copy is verified.
+// Progress and results are passed to onReport, one call at a time. It implements [api.VolumeVerifier].
+func (m *Manager) VerifyVolume(ctx context.Context, name, node string, onReport func(api.Verification) error) error {
 	copies, err := m.replicasToVerify(ctx, name, node)
 	if err != nil {
 		return err
@@ -23,21 +24,22 @@ func (m *Manager) VerifyVolume(ctx context.Context, name, node string, each func
 
 	var reportMu sync.Mutex
 	work, ctx := errgroup.WithContext(ctx)
-	for _, c := range copies {
+	for _, entry := range copies {
 		report := func(v api.Verification) error {
 			reportMu.Lock()
 			defer reportMu.Unlock()
 			v.Volume = name
-			v.Node = c.Node
-			v.NodeName = c.NodeName
-			return each(v)
+			v.Node = entry.Node
+			v.NodeName = entry.NodeName
+			return onReport(v)
 		}
-		work.Go(func() error { return m.verifyReplica(ctx, c, report) })
+		work.Go(func() error { return m.verifyReplica(ctx, entry, report) })
 	}
 	return work.Wait()
 }
 
-// replicasToVerify returns the replicas of a volume or, if a node is named, the one there. It fails if there is none.
+// replicasToVerify returns the copies of a volume, or only the copy on the given node if node is not empty. It fails if the caller may not
+// access the volume, or if no copy matches.
 func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
 	if err := m.state.Ready(); err != nil {
 		return nil, err
@@ -67,34 +69,37 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 		return entries, nil
 	}
 
-	on, err := m.node(node)
+	target, err := m.node(node)
 	if err != nil {
 		return nil, err
 	}
 
-	engine := m.state.View().Node(on.ID).Engine()
-	entries = slices.DeleteFunc(entries, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine })
+	// Nodes can share a container engine, so also match copies by engine.
+	engine := m.state.View().Node(target.ID).Engine()
+	entries = slices.DeleteFunc(entries, func(c api.VolumeCopy) bool { return c.Node != target.ID && c.Engine != engine })
 	if len(entries) == 0 {
-		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", on.Name, name).WithHint(
+		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", target.Name, name).WithHint(
 			"to list copies, run: orch volume ls")
 	}
 	return entries, nil
 }
 
-// verifyReplica has a node verify and repair its replica, and passes the progress to report. A failure on the node appears in the final
-// report; only errors from report are returned.
-func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, report func(api.Verification) error) error {
+// verifyReplica asks a node to verify and repair its copy of a volume, and passes the progress to the report callback. A failure on the
+// node is described in the final report. Only errors from the callback are returned.
+func (m *Manager) verifyReplica(ctx context.Context, entry api.VolumeCopy, report func(api.Verification) error) error {
 	last := api.Verification{State: api.CopyReading}
 	if err := report(last); err != nil {
 		return err
 	}
 
-	req := rpc.VerifyRequest{Volumes: []string{c.Name}, Repair: true}
-	err := rpc.Verify.Stream(ctx, m.state.RPC, c.Node, req, func(resp rpc.VerifyResponse) error {
+	req := rpc.VerifyRequest{Volumes: []string{entry.Name}, Repair: true}
+	err := rpc.Verify.Stream(ctx, m.state.RPC, entry.Node, req, func(resp rpc.VerifyResponse) error {
 		if resp.Verification == nil {
 			return nil
 		}
 		last = *resp.Verification
+
+		// The final result is reported below, after the stream has closed.
 		if last.State.Final() {
 			return nil
 		}
@@ -104,7 +109,7 @@ func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, report fu
 	switch {
 	case rpc.IsUnknown(err):
 		last.State = api.CopyUnverified
-		last.Reason = fmt.Sprintf("%s runs an older version of orch, which keeps no checksums for copies: upgrade orch on %[1]s", c.NodeName)
+		last.Reason = fmt.Sprintf("%s runs an older version of orch, which keeps no checksums for copies: upgrade orch on %[1]s", entry.NodeName)
 	case err != nil:
 		last.State, last.Reason = api.CopyUnverified, err.Error()
 	case !last.State.Final():
@@ -113,15 +118,16 @@ func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, report fu
 	return report(last)
 }
 
-// unverifiedNote returns a note for the user if a migration to a node with a replica will not verify that replica first, since one of the
-// two nodes runs an earlier release. Otherwise it returns "".
-func (m *Manager) unverifiedNote(ctx context.Context, s volumes.Source, to api.NodeID) string {
-	all, _ := status.Volumes(m.state.View(), s.Volumes[0]) // without the volume, there is no replica either
-	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == m.state.View().Node(to).Engine() }) {
+// unverifiedNote returns a warning if a migration will use the target's existing copy without verifying it first. That happens when the
+// source or the target runs a release that cannot verify copies. Otherwise it returns "".
+func (m *Manager) unverifiedNote(ctx context.Context, source volumes.Source, target api.NodeID) string {
+	entries, _ := status.Volumes(m.state.View(), source.Volumes[0]) // an unknown volume has no copies
+	if !slices.ContainsFunc(entries, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == m.state.View().Node(target).Engine() }) {
 		return ""
 	}
 
-	for _, id := range []api.NodeID{to, s.From} {
+	// Send an empty request, just to find out whether each node knows the operation.
+	for _, id := range []api.NodeID{target, source.From} {
 		if _, err := rpc.Verify.Call(ctx, m.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
 			return fmt.Sprintf(
 				"the copy is not verified first, because %s runs an older version of orch: upgrade orch on %[1]s", m.state.View().NameOf(id))

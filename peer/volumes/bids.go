@@ -13,7 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// BidFacts returns those facts for a bid that are about data. It may ask the engine, so the core must not be locked.
+// BidFacts gathers the facts about local volumes that the core needs to compute a bid. It may query the container engine, so the core must
+// not be locked.
 func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts {
 	facts := core.LocalFacts{Volumes: m.countUnrecordedVolumes(ctx, m.state.Drivers[call.Job.Driver], call)}
 	if name := m.missingReplica(ctx, call); name != "" {
@@ -24,10 +25,10 @@ func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFac
 	return facts
 }
 
-// countUnrecordedVolumes counts the named volumes of a job that the engine has although the table does not know them. After the table
-// was lost, replicas do not count: their primaries are on other nodes.
+// countUnrecordedVolumes counts the named volumes of the auctioned job that exist on this node's engine but have no record in the table. If
+// the table was lost, local copies are not counted, because their primaries are on other nodes.
 func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
-	d, ok := driver.(runtime.VolumeDriver)
+	volumeDriver, ok := driver.(runtime.VolumeDriver)
 	if !ok || len(call.Job.Volumes) == 0 {
 		return 0
 	}
@@ -39,46 +40,47 @@ func (m *Manager) countUnrecordedVolumes(ctx context.Context, driver runtime.Dri
 		return 0
 	}
 
-	lost, err := d.LostVolumes(ctx, names)
+	missing, err := volumeDriver.LostVolumes(ctx, names)
 	if err != nil {
 		return 0
 	}
 	return len(slices.DeleteFunc(names, func(name string) bool {
-		return slices.Contains(lost, name) || tableLost && m.isReplica(ctx, name)
+		return slices.Contains(missing, name) || tableLost && m.isReplica(ctx, name)
 	}))
 }
 
-// missingReplica returns "" if, for at least one slot of the call, this node has complete replicas of all volumes that the slot reads.
-// Otherwise it returns the name of a missing volume.
-func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) (name string) {
+// missingReplica checks whether this node can run an auctioned task that reads from copies of volumes. It returns "" if all copies are
+// complete here for at least one of the offered slots. Otherwise it returns the name of a volume that has no usable copy here.
+func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) (missing string) {
 	for _, slot := range call.Slots {
-		name = ""
+		missing = ""
 		for _, volume := range call.Job.CopiesRead(slot) {
 			if !m.canCopy {
 				return volume
 			}
 			if !m.isReplica(ctx, volume) || m.checkFollows(ctx, volume) != nil {
-				name = volume
+				missing = volume
 			}
 		}
-		if name == "" {
+		if missing == "" {
 			break
 		}
 	}
-	return name
+	return missing
 }
 
-// isReplica reports whether a named volume of the engine is a whole replica of one on another node.
+// isReplica reports whether the named volume on this node is a complete copy of a volume on another node.
 func (m *Manager) isReplica(ctx context.Context, name string) bool {
 	if !m.canCopy {
 		return false
 	}
-	at, err := m.replicator.SnapshotTime(ctx, []string{name})
-	return err == nil && !at.IsZero()
+	snapshotTime, err := m.replicator.SnapshotTime(ctx, []string{name})
+	return err == nil && !snapshotTime.IsZero()
 }
 
-// unfilledVolumes lists the volumes that were taken empty and still have no file, although a slot of the call had data in them.
-// Directories do not count: the engine copies those of an image into an empty volume.
+// unfilledVolumes lists the volumes of the offered slots that are still waiting for their data. Such a volume used to hold data, was empty
+// when this node adopted it, and still contains no files. Directories are ignored, because the engine copies an image's directories into an
+// empty volume.
 func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) (names []string) {
 	if len(call.Job.Volumes) == 0 {
 		return nil
@@ -96,9 +98,9 @@ func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) (names
 	return names
 }
 
-// foundVolumes returns what an earlier cluster has left on this node of the volumes in a call for bids. The caller sets their engine.
-// Writers has the containers that still run with them.
-func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bidding.Found, writers map[string]string) {
+// foundVolumes looks for data that an earlier cluster left on this node in the volumes of an auctioned job. The caller must fill in the
+// engine of each result. The writers map gives, by volume name, a running container that may still write to the volume.
+func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []bidding.Found, writers map[string]string) {
 	if len(call.Job.Volumes) == 0 {
 		return nil, nil
 	}
@@ -112,38 +114,43 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 
 	writers = map[string]string{}
 	for _, name := range names {
-		f, _ := m.find(ctx, name, bidScanLimit)              // after an error, the inspector asks again
-		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
-			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
+		// An error can be ignored, because the inspector repeats the search in the background.
+		leftover, _ := m.find(ctx, name, bidScanLimit)
+
+		// After a loss of the table, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
+		if leftover.Incarnation != 0 && !(leftover.Replica && tableLost) {
+			found = append(found, bidding.Found{Volume: name, Replica: leftover.Replica, Changed: leftover.Changed})
 		}
-		if f.Writer != "" && !tableLost { // else it is a task of this cluster, which ends when its job is created again
-			writers[name] = f.Writer
+
+		// After a loss of the table, the writer is a task of this cluster, which stops when its job is created again.
+		if leftover.Writer != "" && !tableLost {
+			writers[name] = leftover.Writer
 		}
 	}
-	return out, writers
+	return found, writers
 }
 
 // RefuseAward refuses an award whose tasks would mount another cluster's data, so that the tasks wait instead of failing repeatedly.
 // Otherwise it returns nil. The check queries the engine, which is too slow for a bid.
-func (m *Manager) RefuseAward(ctx context.Context, job string, aw bidding.Award) *api.Refusal {
+func (m *Manager) RefuseAward(ctx context.Context, job string, award bidding.Award) *api.Refusal {
 	j := state.Get(m.state, func(c *core.Core) *record.Job { return c.Table.Job(job) })
 	if j == nil || len(j.Spec.Volumes) == 0 {
 		return nil
 	}
 
 	var mounts []api.Volume
-	for _, s := range aw.Slots {
+	for _, s := range award.Slots {
 		mounts = append(mounts, j.Spec.Access().For(s.Slot).Volumes...)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, bidding.AwardTimeout/4)
 	defer cancel()
-	why, _ := m.whyTheirs(ctx, mounts) // the start asks again
+	why, _ := m.whyTheirs(ctx, mounts) // an error is ignored, because the check is repeated when the task starts
 	return core.RefuseInUse(why)
 }
 
-// LostVolumes returns the named volumes that the engine should have for slots of a job, and does
-// not. If it does not answer, nothing counts as lost.
+// LostVolumes returns the named volumes that are expected for the given slots of a job but are missing from this node's engine. If the
+// engine does not respond, no volume is reported as lost.
 func (m *Manager) LostVolumes(ctx context.Context, job string, slots []int) []string {
 	var names []string
 	var j *record.Job

@@ -20,14 +20,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file tells the cluster what becomes of the volumes on this node: diverged data, faults, and events that no record shows.
+// This file reports diverged data, faults and events of this node's volumes to the cluster.
 
-// divergedName returns the name for a new volume that takes the diverged data of a volume.
+// divergedName returns the name for a new volume that will preserve the diverged data of the given volume.
 func (m *Manager) divergedName(volume string) string {
 	return state.Get(m.state, func(c *core.Core) string { return c.Volumes.AsideName(volume, time.Now()) })
 }
 
-// recordDiverged writes the record of a volume that has taken diverged data.
+// recordDiverged writes the table record for a volume that was created to preserve diverged data.
 func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	_, err := m.state.WriteRecords(ctx, "volume "+r.Volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes.NoteAside(r.Volume, r.Made, record.Aside{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
@@ -35,8 +35,9 @@ func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	return err
 }
 
-// serveCheckDiverged lists this node's set-aside volumes that are missing or contain unrecorded data. It changes no record, because the
-// volumes reappear if the engine merely started without its disk.
+// serveCheckDiverged checks this node's set-aside volumes, which preserve data that would otherwise have been overwritten. It lists the
+// volumes that are missing, or that contain data although their record says otherwise. It changes no records, because a missing volume
+// reappears if the engine merely started without its disk.
 func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
 	if !m.canCopy {
 		return resp, nil
@@ -61,19 +62,22 @@ func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc
 	return resp, nil
 }
 
-// noteFault writes into the record of a volume on this node what is wrong with it. It does not wait for the disk, which may be full.
+// noteFault stores the description of a fault in the record of a local volume. It does not wait for the disk, which may be full.
 func (m *Manager) noteFault(volume, text string) {
 	m.state.Update(func(c *core.Core) { c.Volumes.NoteFault(volume, text, time.Now()) })
 }
 
-// announce makes an event about a volume of this node on all nodes that answer. It writes no record, since the disk may be full.
-func (m *Manager) announce(volume string, t api.EventType, text string) {
+// announce adds an event about a local volume to the event logs of this node and all reachable nodes. It sends the event directly instead
+// of writing a record, because the disk may be full.
+func (m *Manager) announce(volume string, eventType api.EventType, text string) {
 	now := time.Now()
-	e := &api.Event{Type: t, Time: now, Message: reason.Cut(fmt.Sprintf("volume %s on %s: %s", volume, m.cfg.Name, text), maxMessage)}
-	e.UID = events.UID(t, m.state.Boot, now.UnixNano(), e.Message)
+	event := &api.Event{
+		Type: eventType, Time: now, Message: reason.Cut(fmt.Sprintf("volume %s on %s: %s", volume, m.cfg.Name, text), maxMessage),
+	}
+	event.UID = events.UID(eventType, m.state.Boot, now.UnixNano(), event.Message)
 
 	m.log.WithField("volume", volume).Warn(text)
-	m.noteEvent(m.state.ID, e)
+	m.noteEvent(m.state.ID, event)
 
 	var others []api.NodeID
 	for id, n := range m.state.View().Nodes {
@@ -81,20 +85,20 @@ func (m *Manager) announce(volume string, t api.EventType, text string) {
 			others = append(others, id)
 		}
 	}
-	callEach(m.state.Ctx, m, rpc.Announce, others, rpc.AnnounceRequest{Event: e})
+	callEach(m.state.Ctx, m, rpc.Announce, others, rpc.AnnounceRequest{Event: event})
 }
 
 // maxMessage bounds the message of an announced event, in bytes.
 const maxMessage = 1000
 
-// noteEvent adds an event that a node has announced to the event log, if it is about a volume.
-func (m *Manager) noteEvent(from api.NodeID, e *api.Event) {
-	if e == nil || !strings.HasPrefix(string(e.Type), "volume.") {
+// noteEvent adds an event that a node has announced to the local event log. It ignores events that are not about volumes.
+func (m *Manager) noteEvent(sender api.NodeID, event *api.Event) {
+	if event == nil || !strings.HasPrefix(string(event.Type), "volume.") {
 		return
 	}
 	m.state.EventLog.Add(time.Now(), api.Event{
-		Type: e.Type, Time: e.Time, UID: reason.Cut(e.UID, maxMessage), Message: reason.Cut(e.Message, maxMessage),
-		Node: from, NodeName: m.state.View().NameOf(from),
+		Type: event.Type, Time: event.Time, UID: reason.Cut(event.UID, maxMessage), Message: reason.Cut(event.Message, maxMessage),
+		Node: sender, NodeName: m.state.View().NameOf(sender),
 	})
 }
 

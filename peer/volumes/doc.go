@@ -1,37 +1,37 @@
 // Package volumes controls the volumes of a node.
 //
 // Package core/volumes decides what happens to volumes, and the packages below this one move their bytes. The
-// [Manager] is between the two: it gathers facts for the first, and calls the others. Work reaches it in four ways:
+// [Manager] connects them: it gathers facts for the decisions, and carries the decisions out. Work reaches it in four ways:
 //
-//   - Flows of the core have effects about volumes: effects.go.
-//   - The loop asks before it bids, accepts an award, or starts a task: bids.go and start.go.
+//   - Flows of the core request I/O on volumes: effects.go.
+//   - The loop consults it before it bids, accepts an award, or starts a task: bids.go and start.go.
 //   - Other nodes call it: manager.go lists the handlers.
 //   - Users call its methods of [api.Service]: the files api*.go and move*.go.
 //
 // # Terms
 //
-// The primary of a volume is the node with its live data. A replica, which messages and the manual call a copy, is one snapshot of that
+// The primary of a volume is the node with its live data. A copy, which identifiers call a replica, is one snapshot of that
 // data on another node. A snapshot is the volume as it was at one instant, and is identified by its snapshot time.
 //
-// A volume group is the volumes that share their snapshots, because the same tasks use them.
-// Promotion makes a replica the primary, and demotion is the reverse. A replica has diverged if it has data
+// A volume group is a set of volumes that share their snapshots, because the same tasks use them.
+// Promotion makes a copy the primary, and demotion is the reverse. A copy has diverged if it has data
 // that its primary lacks. Data that orch would have to overwrite is set aside in a new volume instead.
 //
 // # Packages
 //
-//	migrate            moves a volume to a node that has no replica of it
-//	replicate          sends snapshots to replicas; promotes, demotes and restores them
-//	scrub              verifies replicas against their checksums, on request and weekly
-//	snapshot           a replica on the disk: its current snapshot, and undo records for earlier ones
+//	migrate            moves a volume to a node that has no copy of it
+//	replicate          sends snapshots to copies; promotes, demotes and restores them
+//	scrub              verifies copies against their checksums, on request and weekly
+//	snapshot           a copy on the disk: its current snapshot, and undo records for earlier ones
 //	snapshot/retain    the retention policy for earlier snapshots
 //	snapshot/sstable   the file format of indexes and undo records
-//	aside              moves data to a new volume instead of overwriting them
+//	aside              moves data to a new volume instead of overwriting it
 //	erase              the only package that deletes data, and only for a stated reason
 //	paths              the directories and metadata files next to a volume, and its lock
 //	volumetest         fake engines and connected nodes, for tests
 //	internal/dirsync   finds the blocks and names in which two trees differ, as rsync does
 //	internal/watch     lists changed files with fanotify, which spares dirsync a walk
-//	internal/ancestry  the snapshots and moves from which a volume's data descends; reveals diverged replicas and superseded data
+//	internal/ancestry  the snapshots and moves from which a volume's data descends; reveals diverged copies and superseded data
 //	internal/stream    gob messages to another node
 //	internal/dirtest   mutates and compares trees, for tests
 //
@@ -45,14 +45,14 @@
 //
 // # A round of replication
 //
-//  1. While the tasks run, the primary sends the blocks that have changed since the last snapshot. Each replica appends them to a
-//     delta file, and leaves its own files unchanged. A replica that has no snapshot yet writes them to its files at once.
+//  1. While the tasks run, the primary sends the blocks that have changed since the last snapshot. Each copy appends them to a
+//     delta file, and leaves its own files unchanged. A copy that has no snapshot yet writes them to its files at once.
 //  2. If anything has changed, the primary freezes the containers, reads the last changes into memory, and resumes them. That pause
 //     is the snapshot.
 //  3. The primary adds the snapshot time to its timeline, and sends the last changes, the changed names and the time.
-//  4. Each replica prepares the snapshot: it makes the delta, the new index and an undo record durable. Then its node replies.
+//  4. Each copy prepares the snapshot: it makes the delta, the new index and an undo record durable. Then its node replies.
 //  5. Once all volumes of the group are prepared, that node commits and applies the deltas. After a crash it completes or discards
-//     them, so the replicas of a group always recover to one snapshot.
+//     them, so the copies of a group always recover to one snapshot.
 //
 // # Compatibility
 //

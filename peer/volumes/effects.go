@@ -9,15 +9,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 )
 
-// A worker executes the effects of one flow that are about data, one after the other.
+// A worker executes the volume effects (I/O steps) that one flow requests, in order.
 type worker struct {
 	*Manager
 	progress   func() func(api.TaskState, string) // see BeginFlow
 	migrations migrations                         // volumes on their way to another node
 }
 
-// BeginFlow returns a function that executes the data effects of one flow, and a function to call when the flow has finished. Progress
-// creates the progress callback for one effect.
+// BeginFlow returns a function that executes the volume effects of one flow, and a function to call when the flow has finished. The
+// progress argument creates the progress callback for one effect.
 func (m *Manager) BeginFlow(
 	progress func() func(api.TaskState, string),
 ) (execute func(context.Context, effect.Effect) error, end func()) {
@@ -25,7 +25,7 @@ func (m *Manager) BeginFlow(
 	return w.execute, w.migrations.close
 }
 
-// execute executes one effect. Results beside the error go into the effect.
+// execute performs the I/O that one effect describes. Any results other than the error are stored in the effect's fields.
 func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	switch e := e.(type) {
 	case effect.SaveMounts:
@@ -50,7 +50,7 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	return w.executeCopy(ctx, e)
 }
 
-// executeCopy executes an effect that fails on a node which cannot copy volumes.
+// executeCopy executes the effects that need access to the files of volumes. It fails if this node cannot copy volumes.
 func (w *worker) executeCopy(ctx context.Context, e effect.Effect) error {
 	if !w.canCopy {
 		return errNoVolumes

@@ -13,18 +13,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
-// This file executes the steps of a failover: a node promotes its replicas, and the old primary is demoted to a replica.
+// This file executes the steps of a failover: a node promotes its copies, and the old primary is demoted to a copy.
 
-// askReplicas asks other nodes how recent their replicas of volumes are, and whether they could promote them.
+// askReplicas asks other nodes how recent their copies of the volumes are, and whether they could become the primary. The responses are
+// stored in the effect.
 func (m *Manager) askReplicas(ctx context.Context, e *effect.AskReplicas) error {
 	e.Found = map[api.NodeID]effect.ReplicaState{}
-	for from, resp := range callEach(ctx, m, rpc.ReplicaState, e.At, rpc.VolumesRequest{Volumes: e.Volumes}) {
-		e.Found[from] = resp.Decode()
+	for node, resp := range callEach(ctx, m, rpc.ReplicaState, e.At, rpc.VolumesRequest{Volumes: e.Volumes}) {
+		e.Found[node] = resp.Decode()
 	}
 	return ctx.Err()
 }
 
-// readSnapshotTime finds the snapshot time that this node's replicas of volumes have in common, and whether they are damaged.
+// readSnapshotTime reads the common snapshot time of this node's copies of the volumes, and checks the copies for damage. The results are
+// stored in the effect. A zero time means that there is no complete common snapshot.
 func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime) (err error) {
 	if !m.canCopy {
 		return nil
@@ -37,7 +39,7 @@ func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTi
 	}
 
 	e.Damaged = len(damaged) > 0
-	if errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
+	if errors.Is(err, snapshot.ErrDamaged) { // even the copy's list of files is unreadable
 		e.SnapshotTime = time.Time{}
 		e.Damaged = true
 		err = nil
@@ -45,7 +47,8 @@ func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTi
 	return err
 }
 
-// serveReplicaState says how recent this node's replicas of volumes are, and whether it could promote them or is doing so.
+// serveReplicaState reports whether this node is a candidate for a failover of the requested volumes. The response has the snapshot time of
+// the local copies, whether they are damaged, whether the node has capacity, and whether a promotion is already in progress.
 func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (resp rpc.ReplicaStateResponse, _ error) {
 	if len(req.Volumes) == 0 {
 		return resp, nil
@@ -64,7 +67,8 @@ func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest)
 	return rpc.EncodeReplicaState(found), nil
 }
 
-// promoteReplicas has this node, or the one that e names, make its replicas of volumes the primaries.
+// promoteReplicas turns the copies of the volumes into primaries, and stores their snapshot time in the effect. It acts on the node that
+// the effect names, or on this node by default.
 func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas) (err error) {
 	if e.On != "" {
 		e.SnapshotTime, err = m.promoteOn(ctx, e.On, rpc.PromoteRequest{Volumes: e.Volumes, Damaged: e.Damaged})
@@ -79,7 +83,7 @@ func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas
 	return err
 }
 
-// demote makes replicas of volumes whose primary this node was before a failover.
+// demote turns this node's former primary volumes into copies after a failover.
 func (m *Manager) demote(ctx context.Context, e *effect.DemoteVolumes) (err error) {
 	e.Demoted, err = m.replicator.Demote(ctx, replicate.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent})
 	return err

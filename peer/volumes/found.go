@@ -14,18 +14,21 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// find returns the data that an earlier cluster left on this node in the named volume. It ignores volumes that orch did not create, and
-// fails while the former cluster is running here. It scans at most limit files for the time of the last change.
-func (m *Manager) find(ctx context.Context, name string, limit int) (none foundVolume, err error) {
-	d := state.DriverWith[runtime.FilesDriver](m.state)
-	if d == nil {
+// find describes the data that an earlier cluster left on this node in the named volume. It returns the zero value if there is no such
+// data. It fails if this cluster was restored from a backup and the backed-up cluster still runs here. At most scanLimit files are scanned
+// for the time of the last change.
+func (m *Manager) find(ctx context.Context, name string, scanLimit int) (none foundVolume, err error) {
+	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	if driver == nil {
 		return none, nil
 	}
 
-	files, err := d.VolumeFiles(ctx, name)
+	files, err := driver.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) || errors.As(err, new(runtime.HiddenError)) {
 		return none, nil
 	}
+
+	// Ignore shared storage, and volumes that orch did not create, which have no incarnation.
 	if err != nil || files.Made == 0 || files.Shared {
 		return none, err
 	}
@@ -34,25 +37,27 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none foundV
 	if err := m.checkFormer(ctx); err != nil {
 		return none, err
 	}
-	contents, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
+	contents, err := m.contentsOf(ctx, driver, api.NamedVolume(name, ""))
 	if err != nil || contents == volumes.NoData {
 		return none, err
 	}
 
-	f := foundVolume{Incarnation: files.Made, Replica: contents == volumes.OnlyReplica}
+	found := foundVolume{Incarnation: files.Made, Replica: contents == volumes.OnlyReplica}
 	if len(files.Writers) > 0 {
-		f.Writer = files.Writers[0]
-	}
-	if !f.Replica {
-		f.Changed = lastChange(files.Dir, limit)
-		return f, nil
+		found.Writer = files.Writers[0]
 	}
 
-	f.Changed, err = m.replicator.SnapshotTime(ctx, []string{name})
+	// A plain volume is dated by its files, and a copy by its snapshot.
+	if !found.Replica {
+		found.Changed = lastChange(files.Dir, scanLimit)
+		return found, nil
+	}
+
+	found.Changed, err = m.replicator.SnapshotTime(ctx, []string{name})
 	if err != nil {
 		return none, err
 	}
-	return f, nil
+	return found, nil
 }
 
 // Limits on the number of files that are scanned in a found volume. A bid must be fast.
@@ -61,16 +66,18 @@ const (
 	alertScanLimit = 1_000_000
 )
 
-// lastChange returns when a file below dir was last written, or the zero time if there are more than limit, or one is unreadable.
+// lastChange returns the latest modification time of any file under the directory. It returns the zero time if the number of entries
+// exceeds the limit, or if an entry is unreadable.
 func lastChange(dir string, limit int) (last time.Time) {
 	scanned := 0
-	err := filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		scanned++
 		if err != nil || scanned > limit {
+			// Any error will do to abort the walk.
 			return cmp.Or(err, errors.ErrUnsupported)
 		}
-		info, err := e.Info()
-		if err == nil && !e.IsDir() && info.ModTime().After(last) {
+		info, err := entry.Info()
+		if err == nil && !entry.IsDir() && info.ModTime().After(last) {
 			last = info.ModTime()
 		}
 		return err
@@ -81,7 +88,7 @@ func lastChange(dir string, limit int) (last time.Time) {
 	return last
 }
 
-// hasNoFile reports whether the named volume is known to have nothing but directories.
+// hasNoFile reports whether the named volume contains nothing but directories. It returns false if the volume cannot be inspected.
 func (m *Manager) hasNoFile(ctx context.Context, name string) bool {
 	d := state.DriverWith[runtime.FilesDriver](m.state)
 	if d == nil {
@@ -92,8 +99,9 @@ func (m *Manager) hasNoFile(ctx context.Context, name string) bool {
 		return false
 	}
 
-	err = filepath.WalkDir(files.Dir, func(_ string, e fs.DirEntry, err error) error {
-		if err == nil && !e.IsDir() {
+	err = filepath.WalkDir(files.Dir, func(_ string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			// Stop at the first file.
 			return fs.ErrExist
 		}
 		return err

@@ -15,70 +15,78 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// An inspector looks in the background for faults of data that no record shows: replicas on this node that are old or
-// damaged, and volumes that are gone from its engine or were left there by an earlier cluster. Package alerts says what
-// to look at and what a finding means. The inspector has the timers, which keep the looks cheap.
+// An inspector checks in the background for volume problems that the table does not show: local copies that are stale or damaged, volumes
+// that are missing from the engine, and data left by an earlier cluster. Package alerts decides what to check and what a finding means. The
+// inspector schedules the checks so that they stay cheap.
 type inspector struct {
-	// snapshotTime returns the time of this node's replica of a volume, or the zero time if it is not complete. It is nil if the node
-	// can have no replicas.
+	// snapshotTime returns the snapshot time of the local copy of a volume, or the zero time if the copy is incomplete. It is nil if the
+	// node cannot hold copies.
 	snapshotTime func(ctx context.Context, volume string) (time.Time, error)
-	// damaged reports whether files of that replica are missing or known to differ. It looks at each file, but does not read them.
-	// Its context limits only the wait for the engine.
+	// damaged reports whether files of the local copy are missing or known to differ. It checks every file without reading the contents.
+	// The context limits only the wait for the engine.
 	damaged func(ctx context.Context, volume string) (bool, error)
-	// writers names the running containers that use the volume of that replica. Blocked is told of one for each volume.
+	// writers returns the names of the running containers that use the volume of a local copy.
 	writers func(ctx context.Context, volume string) ([]string, error)
+
+	// blocked receives, for each local copy, the name of one such container, or "".
 	blocked func(by map[string]string)
 
-	// lost returns those of the volumes that this node's engine does not have. It is nil if the node has no volumes.
+	// lost reports which of the volumes are missing from this node's engine. It is nil if the node does not support volumes.
 	lost func(ctx context.Context, volumes []string) ([]string, error)
-	// find returns what an earlier cluster has left on this node's engine under a name. It is nil if the node has no volumes.
+	// find describes the data that an earlier cluster left in a volume. It is nil if the node does not support volumes.
 	find func(ctx context.Context, volume string) (foundVolume, error)
-	// left returns the conditions of this node's unnamed volumes, see [alerts.LeftData]. It is nil if the node has no volumes.
+	// left returns the problems of this node's anonymous volumes (see [alerts.LeftData]). It is nil if the node does not support volumes.
 	left func(ctx context.Context, w *world.World) ([]alerts.Condition, error)
 
 	replicas, volumes, found, unnamed state.Poller
 
 	mu       sync.Mutex // guards suspects
-	suspects []string   // the volumes whose replicas the next round checks for damage
+	suspects []string   // the volumes whose copies the next round checks for damage
 }
 
-// run inspects until ctx ends. A slow look of one kind does not delay the others.
+// run polls for volume problems until ctx is done. It skips the checks that this node does not support. Each check has its own goroutine,
+// so a slow check does not delay the others.
 func (in *inspector) run(ctx context.Context, view func() *world.World) {
 	var work sync.WaitGroup
+
+	// Check for stale or damaged copies.
 	if in.snapshotTime != nil {
-		known := map[string]*seenReplica{}
-		look := func(w *world.World) []alerts.Condition { return in.lookAtReplicas(ctx, w, known) }
-		work.Go(func() { in.replicas.Run(ctx, view, look) })
+		cache := map[string]*seenReplica{}
+		check := func(w *world.World) []alerts.Condition { return in.lookAtReplicas(ctx, w, cache) }
+		work.Go(func() { in.replicas.Run(ctx, view, check) })
 	}
 
+	// Check for volumes that have disappeared from the engine.
 	if in.lost != nil {
-		known := &primaries{}
-		look := func(w *world.World) []alerts.Condition { return in.lookForVolumes(ctx, w, known) }
-		work.Go(func() { in.volumes.Run(ctx, view, look) })
+		cache := &primaries{}
+		check := func(w *world.World) []alerts.Condition { return in.lookForVolumes(ctx, w, cache) }
+		work.Go(func() { in.volumes.Run(ctx, view, check) })
 	}
 
+	// Check for data left by an earlier cluster.
 	if in.find != nil {
-		known := map[string]finding{}
-		look := func(w *world.World) []alerts.Condition { return in.lookForFound(ctx, w, known) }
-		work.Go(func() { in.found.Run(ctx, view, look) })
+		cache := map[string]finding{}
+		check := func(w *world.World) []alerts.Condition { return in.lookForFound(ctx, w, cache) }
+		work.Go(func() { in.found.Run(ctx, view, check) })
 	}
 
+	// Check for data in anonymous volumes that was left behind or is not copied.
 	if in.left != nil {
-		var askAt time.Time
-		look := func(w *world.World) []alerts.Condition { return in.lookForLeft(ctx, w, &askAt) }
-		work.Go(func() { in.unnamed.Run(ctx, view, look) })
+		var nextQuery time.Time
+		check := func(w *world.World) []alerts.Condition { return in.lookForLeft(ctx, w, &nextQuery) }
+		work.Go(func() { in.unnamed.Run(ctx, view, check) })
 	}
 
 	work.Wait()
 }
 
-// Conditions returns what is wrong with the volumes and replicas on this node.
+// Conditions returns the problems that the background checks have found with this node's volumes and copies.
 func (m *Manager) Conditions() []alerts.Condition {
 	in := m.inspector
 	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.found.Conditions(), in.unnamed.Conditions())
 }
 
-// newInspector returns an inspector of those replicas and volumes that this node can have.
+// newInspector returns an inspector with the checks that this node's drivers support.
 func (m *Manager) newInspector() *inspector {
 	in := &inspector{}
 	if m.canCopy {
@@ -89,13 +97,13 @@ func (m *Manager) newInspector() *inspector {
 			files, err := state.DriverWith[runtime.FilesDriver](m.state).VolumeFiles(ctx, volume)
 			return files.Writers, err
 		}
-		in.blocked = func(by map[string]string) { m.state.Update(func(c *core.Core) { c.Volumes.SetBlocked(by) }) }
+		in.blocked = func(writers map[string]string) { m.state.Update(func(c *core.Core) { c.Volumes.SetBlocked(writers) }) }
 		in.damaged = func(ctx context.Context, volume string) (bool, error) {
-			bad, err := m.replicator.Damaged(ctx, []string{volume})
-			if errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
+			damaged, err := m.replicator.Damaged(ctx, []string{volume})
+			if errors.Is(err, snapshot.ErrDamaged) { // even the copy's list of files is unreadable
 				return true, nil
 			}
-			return len(bad) > 0, err
+			return len(damaged) > 0, err
 		}
 	}
 
@@ -109,7 +117,8 @@ func (m *Manager) newInspector() *inspector {
 	return in
 }
 
-// verifyAndTell reads a replica against its checksums, as [replicate.Replicator.Verify] does, and tells the inspector of damage.
+// verifyAndTell verifies the local copy of a volume with [replicate.Replicator.Verify]. If the copy is damaged, it notifies the inspector,
+// which then reports the damage in its next round.
 func (m *Manager) verifyAndTell(ctx context.Context, volume string, progress func(read, size int64) error) ([]string, error) {
 	damaged, err := m.replicator.Verify(ctx, volume, progress)
 	if len(damaged) > 0 {

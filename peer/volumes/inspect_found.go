@@ -16,27 +16,27 @@ const findsPerRound = 100
 // restFactor is the pause after scanning a large volume, as a multiple of the scan's duration.
 const restFactor = 100
 
-// A foundVolume is what an earlier cluster has left on an engine under the name of a volume. The zero value is nothing.
+// A foundVolume describes the data that an earlier cluster left in a volume. The zero value means that no data was found.
 type foundVolume struct {
-	Incarnation int64     // never 0, since orch has made the volume
-	Replica     bool      // the volume is empty, and has a complete replica beside it
+	Incarnation int64     // nonzero if data was found, because only volumes created by orch count
+	Replica     bool      // the volume is empty, and has a complete copy beside it
 	Changed     time.Time // when the data last changed; zero if that is not known
-	Writer      string    // the name of a running container that may write to them, or ""
+	Writer      string    // the name of a running container that may write to the volume, or ""
 }
 
-// finding is the last answer of the engine about one name.
+// A finding is the cached result of searching one volume for leftover data, with the time of the next search.
 type finding struct {
 	foundVolume
 	askAt time.Time
 }
 
-// lookForFound returns a condition for each volume that belongs on another engine but also has data here. Known caches the results by
-// name. Only volumes that were found are checked again, because no new leftovers appear while the agent runs.
-func (in *inspector) lookForFound(ctx context.Context, w *world.World, known map[string]finding) (out []alerts.Condition) {
+// lookForFound reports the volumes that belong on another engine but also have leftover data from an earlier cluster on this node. Results
+// are cached by volume name. Only volumes with leftovers are checked again, because no new leftovers appear while the agent runs.
+func (in *inspector) lookForFound(ctx context.Context, w *world.World, cache map[string]finding) (out []alerts.Condition) {
 	names := alerts.VolumesElsewhere(w)
-	maps.DeleteFunc(known, func(name string, _ finding) bool {
-		_, still := slices.BinarySearch(names, name)
-		return !still
+	maps.DeleteFunc(cache, func(name string, _ finding) bool {
+		_, relevant := slices.BinarySearch(names, name)
+		return !relevant
 	})
 
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
@@ -44,23 +44,25 @@ func (in *inspector) lookForFound(ctx context.Context, w *world.World, known map
 
 	newNames := 0
 	for _, name := range names {
-		f, asked := known[name]
-		if !asked {
+		result, cached := cache[name]
+		if !cached {
 			newNames++
 		}
 
-		recheckDue := f.Incarnation != 0 && !time.Now().Before(f.askAt)
-		firstCheckDue := !asked && newNames <= findsPerRound
+		// A nonzero incarnation means that leftover data was found.
+		recheckDue := result.Incarnation != 0 && !time.Now().Before(result.askAt)
+		firstCheckDue := !cached && newNames <= findsPerRound
 		if recheckDue || firstCheckDue {
 			began := time.Now()
 			if volume, err := in.find(ctx, name); err == nil {
-				f = finding{volume, time.Now().Add(max(askEvery, restFactor*time.Since(began)))}
-				known[name] = f
+				// The longer the scan took, the later it is repeated.
+				result = finding{volume, time.Now().Add(max(askEvery, restFactor*time.Since(began)))}
+				cache[name] = result
 			}
 		}
 
-		if f.Incarnation != 0 {
-			data := alerts.FoundData{Volume: name, Incarnation: f.Incarnation, Replica: f.Replica, Changed: f.Changed}
+		if result.Incarnation != 0 {
+			data := alerts.FoundData{Volume: name, Incarnation: result.Incarnation, Replica: result.Replica, Changed: result.Changed}
 			out = append(out, alerts.Condition{Fact: data})
 		}
 	}

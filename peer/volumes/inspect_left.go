@@ -10,13 +10,13 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// lookForLeft returns the conditions of this node's anonymous volumes. It queries the engine once askAt has passed, and then advances
-// askAt. If the query fails, the previous result stays valid.
-func (in *inspector) lookForLeft(ctx context.Context, w *world.World, askAt *time.Time) []alerts.Condition {
+// lookForLeft reports the anonymous volumes on this node whose data was left behind by a task or is not copied. It queries the engine only
+// once nextQuery has passed, and then advances that time. Between queries, or if a query fails, it returns the previous result.
+func (in *inspector) lookForLeft(ctx context.Context, w *world.World, nextQuery *time.Time) []alerts.Condition {
 	if !alerts.MayHaveLeftData(w) && len(alerts.Uncopied(w)) == 0 {
 		return nil
 	}
-	if time.Now().Before(*askAt) {
+	if time.Now().Before(*nextQuery) {
 		return in.unnamed.Conditions()
 	}
 
@@ -27,11 +27,12 @@ func (in *inspector) lookForLeft(ctx context.Context, w *world.World, askAt *tim
 		return in.unnamed.Conditions()
 	}
 
-	*askAt = time.Now().Add(askEvery)
+	*nextQuery = time.Now().Add(askEvery)
 	return found
 }
 
-// leftData returns a condition for each anonymous volume on this node with files that its task has left behind, or that are not copied.
+// leftData returns a condition for each anonymous volume on this node that is not copied to other nodes, or that its task has left behind.
+// Volumes without files are skipped.
 func (m *Manager) leftData(ctx context.Context, w *world.World) (out []alerts.Condition, err error) {
 	for _, fact := range alerts.Uncopied(w) {
 		if !m.hasNoFile(ctx, fact.Volume) {
@@ -39,8 +40,8 @@ func (m *Manager) leftData(ctx context.Context, w *world.World) (out []alerts.Co
 		}
 	}
 
-	all, err := state.DriverWith[runtime.VolumeDriver](m.state).TaskVolumes(ctx)
-	for _, v := range all {
+	anonymous, err := state.DriverWith[runtime.VolumeDriver](m.state).TaskVolumes(ctx)
+	for _, v := range anonymous {
 		if fact, ok := alerts.LeftIn(w, v); ok && !m.hasNoFile(ctx, v.Name) {
 			out = append(out, alerts.Condition{Fact: fact})
 		}

@@ -11,99 +11,106 @@ import (
 )
 
 const (
-	engineWait = 30 * time.Second // how long the engine may take to say where a replica is
-	checkEvery = time.Hour        // how often a replica in which nothing was found is checked for damage
-	checkShare = 20               // rechecking a damaged replica takes at most 1/checkShare of the time
+	engineWait = 30 * time.Second // timeout for the inspector's calls to the engine
+	checkEvery = time.Hour        // how often a healthy copy is checked for damage
+	checkShare = 20               // rechecking a damaged copy takes at most 1/checkShare of the time
 )
 
-// A seenReplica is what the inspector remembers of one replica on this node.
+// A seenReplica is what the inspector remembers of one copy on this node.
 type seenReplica struct {
 	alerts.Replica
-	seen    time.Time // since when it has had its SnapshotTime; zero until that was read
-	checkAt time.Time // when it is checked for damage next
+	seen    time.Time // when the current snapshot was first seen; zero before the first read
+	checkAt time.Time // when the next check for damage is due
 }
 
-// suspect has the replica of a volume checked for damage in the next round, since a verification has found some.
+// suspect schedules the local copy of a volume for a damage check in the next round. It is called when a verification finds damage.
 func (in *inspector) suspect(volume string) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.suspects = append(in.suspects, volume)
 }
 
-// lookAtReplicas brings known up to date with the replicas on this node, and returns their conditions. A replica that cannot be read
-// stays as it was last seen, and so gets old.
-func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known map[string]*seenReplica) []alerts.Condition {
+// lookAtReplicas inspects the volume copies on this node, updates the cache, and returns the problems found. A copy that cannot be read
+// keeps its cached state, so it is eventually reported as stale.
+func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, cache map[string]*seenReplica) []alerts.Condition {
 	in.mu.Lock()
 	suspects := in.suspects
 	in.suspects = nil
 	in.mu.Unlock()
 
-	maps.DeleteFunc(known, func(name string, _ *seenReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
+	// Forget the copies that this node no longer holds.
+	maps.DeleteFunc(cache, func(name string, _ *seenReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
 
-	found := map[string]alerts.Replica{}
-	blocked := map[string]string{}
+	copies := map[string]alerts.Replica{}
+	writers := map[string]string{}
 	for name := range w.Index.Volumes {
 		if !w.Index.HasReplica(name, w.Engine) {
 			continue
 		}
 
-		if known[name] == nil {
-			known[name] = &seenReplica{}
+		if cache[name] == nil {
+			cache[name] = &seenReplica{}
 		}
-		r := known[name]
+		entry := cache[name]
+
+		// If a verification has found damage, make the damage check due now.
 		if slices.Contains(suspects, name) {
-			r.checkAt = time.Time{}
+			entry.checkAt = time.Time{}
 		}
 
-		in.read(ctx, name, r)
-		if !r.seen.IsZero() {
-			r.Unchanged = time.Since(r.seen)
+		in.read(ctx, name, entry)
+		if !entry.seen.IsZero() {
+			entry.Unchanged = time.Since(entry.seen)
 		}
-		found[name] = r.Replica
-		blocked[name] = r.Writer
+		copies[name] = entry.Replica
+		writers[name] = entry.Writer
 	}
 
-	in.blocked(blocked)
-	return alerts.ReplicaConditions(w, found)
+	// Tell the core which copies are in use by containers, since that blocks a failover.
+	in.blocked(writers)
+	return alerts.ReplicaConditions(w, copies)
 }
 
-// read updates r from the replica of a volume, and checks that for damage if it is due.
-func (in *inspector) read(ctx context.Context, volume string, r *seenReplica) {
+// read refreshes the cached entry for the local copy of a volume. It reads the snapshot time, looks for a container that uses the volume,
+// and checks for damage if that check is due.
+func (in *inspector) read(ctx context.Context, volume string, entry *seenReplica) {
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
 
-	if at, err := in.snapshotTime(ctx, volume); err == nil {
-		r.noteSnapshot(at, time.Now())
+	if snapshotTime, err := in.snapshotTime(ctx, volume); err == nil {
+		entry.noteSnapshot(snapshotTime, time.Now())
 	}
 
-	r.Writer = "" // what is not known must not hold up a failover, which asks the engine itself
+	// If the query fails, assume that there is no writer. Old information must not block a failover, which queries the engine itself.
+	entry.Writer = ""
 	if names, err := in.writers(ctx, volume); err == nil && len(names) > 0 {
-		r.Writer = names[0]
+		entry.Writer = names[0]
 	}
 
 	began := time.Now()
-	if began.Before(r.checkAt) {
+	if began.Before(entry.checkAt) {
 		return
 	}
 	damaged, err := in.damaged(ctx, volume)
 	if err == nil {
-		r.Damaged = damaged
+		entry.Damaged = damaged
 	}
 
-	r.checkAt = began.Add(checkEvery)
-	if r.Damaged || err != nil {
-		r.checkAt = began.Add(checkShare * time.Since(began))
+	// After damage or an error, check again as soon as the cost of the check allows.
+	entry.checkAt = began.Add(checkEvery)
+	if entry.Damaged || err != nil {
+		entry.checkAt = began.Add(checkShare * time.Since(began))
 	}
 }
 
-// noteSnapshot records the replica's snapshot time. The age of the first snapshot is taken from this node's clock, so that a restart
-// does not make an old replica look new. Later snapshots age from when they were first seen.
-func (r *seenReplica) noteSnapshot(at, now time.Time) {
+// noteSnapshot records the copy's snapshot time, and the time from which its age is measured. The first snapshot that the agent sees ages
+// from its own timestamp, so that a restart does not make an old copy look new. Later snapshots age from when they were first seen.
+func (r *seenReplica) noteSnapshot(snapshotTime, now time.Time) {
 	switch {
-	case r.seen.IsZero() && !at.IsZero():
-		r.seen = now.Add(-max(0, now.Sub(at)))
-	case r.seen.IsZero(), !at.Equal(r.SnapshotTime):
+	case r.seen.IsZero() && !snapshotTime.IsZero():
+		r.seen = now.Add(-max(0, now.Sub(snapshotTime)))
+	case r.seen.IsZero(), !snapshotTime.Equal(r.SnapshotTime):
 		r.seen = now
 	}
-	r.SnapshotTime = at
+	r.SnapshotTime = snapshotTime
 }

@@ -9,32 +9,33 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// askEvery is how often the engine is asked for the same idle volumes, while it has them all.
+// askEvery is how often the inspector repeats a query to the engine, such as the check that idle volumes still exist.
 const askEvery = time.Minute
 
-// primaries is what the inspector remembers of the idle volumes on this node.
+// primaries caches the last check of this node's idle volumes: which were checked, which were missing, and when to check again.
 type primaries struct {
 	asked, lost []string
 	askAt       time.Time
 }
 
-// lookForVolumes asks the engine for the idle volumes if that is due, and returns a condition for each that is gone. If the engine does
-// not answer, the last answer holds.
-func (in *inspector) lookForVolumes(ctx context.Context, w *world.World, known *primaries) (out []alerts.Condition) {
+// lookForVolumes reports the idle volumes that have disappeared from this node's engine. A volume is idle if a job needs it but no running
+// task uses it. Between queries, or if the engine does not respond, the cached result is used.
+func (in *inspector) lookForVolumes(ctx context.Context, w *world.World, cache *primaries) (out []alerts.Condition) {
 	idle := alerts.IdleVolumes(w)
 	if len(idle) == 0 {
-		*known = primaries{}
+		*cache = primaries{}
 		return nil
 	}
 
-	checkDue := len(known.lost) > 0 || !slices.Equal(idle, known.asked) || !time.Now().Before(known.askAt)
+	// Query ahead of schedule while a volume is missing, or if the set of idle volumes has changed.
+	checkDue := len(cache.lost) > 0 || !slices.Equal(idle, cache.asked) || !time.Now().Before(cache.askAt)
 	if checkDue {
 		if lost, err := in.lost(ctx, idle); err == nil {
-			*known = primaries{idle, lost, time.Now().Add(askEvery)}
+			*cache = primaries{idle, lost, time.Now().Add(askEvery)}
 		}
 	}
 
-	for _, name := range known.lost {
+	for _, name := range cache.lost {
 		if slices.Contains(idle, name) {
 			out = append(out, alerts.Condition{Fact: alerts.LostVolume{Volume: name}})
 		}

@@ -18,27 +18,28 @@ import (
 
 // This file requests and grants the leases that keep two nodes from writing to one volume. Package core/volumes decides about them.
 
-// callEachWait is how long callEach waits for responses. A voter whose grant of a lease is later is asked again soon.
+// callEachWait is how long callEach waits for responses. A node that grants a lease too late is asked again soon.
 const callEachWait = 2 * time.Second
 
-// requestLeases asks voters to grant this node leases on volumes.
+// requestLeases asks the voting nodes for leases, which allow this node to write to volumes. The grants are stored in the effect.
 func (m *Manager) requestLeases(ctx context.Context, e *effect.RequestLeases) error {
 	e.Granted = map[api.NodeID][]string{}
-	for from, resp := range callEach(ctx, m, rpc.RequestLeases, e.To, rpc.LeasesRequest{Requests: e.Requests}) {
-		e.Granted[from] = resp.Granted
+	for voter, resp := range callEach(ctx, m, rpc.RequestLeases, e.To, rpc.LeasesRequest{Requests: e.Requests}) {
+		e.Granted[voter] = resp.Granted
 	}
 	return ctx.Err()
 }
 
-// callEach sends the same request to several nodes at once, and returns the responses that come within callEachWait.
-func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Resp], to []api.NodeID, req Req) map[api.NodeID]Resp {
+// callEach sends the same request to several nodes concurrently, and returns the responses by node. Nodes that fail or do not respond
+// within callEachWait are omitted.
+func callEach[Req, Resp any](ctx context.Context, m *Manager, op rpc.Op[Req, Resp], nodes []api.NodeID, req Req) map[api.NodeID]Resp {
 	ctx, cancel := context.WithTimeout(ctx, callEachWait)
 	defer cancel()
 
 	var calls sync.WaitGroup
 	var mu sync.Mutex // guards out
 	out := map[api.NodeID]Resp{}
-	for _, id := range to {
+	for _, id := range nodes {
 		calls.Go(func() {
 			resp, err := op.Call(ctx, m.state.RPC, id, req)
 			if err != nil {
@@ -70,7 +71,8 @@ func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest)
 	return rpc.LeasesResponse{Granted: granted}, err
 }
 
-// lease tells the driver until when containers may run. The fence stops them then, even if this agent is dead.
+// lease tells the driver how long the given containers may keep running. At that deadline the driver's fence stops them, even if this agent
+// has died.
 func (m *Manager) lease(ctx context.Context, e action.Lease) error {
 	if d := state.DriverWith[runtime.Leaser](m.state); d != nil {
 		return d.Lease(ctx, e.Containers, e.Until)
@@ -78,7 +80,8 @@ func (m *Manager) lease(ctx context.Context, e action.Lease) error {
 	return nil
 }
 
-// firstLease returns the function for runtime.Spec.Lease, by which a driver learns until when a task that it starts may run.
+// firstLease returns the callback for runtime.Spec.Lease. The driver calls it when starting a task, to learn when the task's initial lease
+// expires.
 func (m *Manager) firstLease(labels runtime.Labels) func() (time.Time, error) {
 	return func() (until time.Time, err error) {
 		m.state.Update(func(c *core.Core) { until, err = c.Volumes.FirstLease(labels, time.Now()) })

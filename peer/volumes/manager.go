@@ -28,27 +28,27 @@ import (
 
 var errNoVolumes = errors.New("no driver on this node supports named volumes")
 
-// An Alerter knows what needs attention in the cluster.
+// An Alerter provides the cluster's alerts.
 type Alerter interface {
 	// Alerts lists the alerts.
 	Alerts(ctx context.Context) ([]api.Alert, error)
-	// Input returns the facts from which they are made.
+	// Input returns the facts from which the alerts are computed.
 	Input() alerts.Input
 }
 
-// A Manager looks after the volumes of one node. It is safe for concurrent use.
+// A Manager manages the volumes of one node. It is safe for concurrent use.
 type Manager struct {
 	state   *state.State
 	cfg     *state.Config      // shorthand for state.Config
 	log     logrus.FieldLogger // shorthand for state.Log
 	alerter Alerter
 
-	// canCopy says that a driver shows the files of volumes, and that there are tunnels through which to send them.
-	// Only such a node has the next three.
+	// canCopy is true if a driver gives access to the files of volumes, and tunnels to other nodes are available. Otherwise migrator,
+	// replicator and scrubber are nil.
 	canCopy    bool
 	migrator   *migrate.Migrator     // moves named volumes from and to other nodes
-	replicator *replicate.Replicator // keeps replicas of named volumes, on and from other nodes
-	scrubber   *scrub.Scrubber       // verifies the replicas on this node
+	replicator *replicate.Replicator // sends and receives copies of named volumes
+	scrubber   *scrub.Scrubber       // verifies the copies on this node
 
 	views     views
 	mounted   atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
@@ -57,11 +57,11 @@ type Manager struct {
 
 	mountsMu     sync.Mutex // held while Mounted is written to disk; taken before the core
 	engineMu     sync.Mutex // held while the id of the container engine is read or written; taken before the core
-	warnOfFormer sync.Once  // see MayJoin
+	warnOfFormer sync.Once  // makes MayJoin log its refusal only once
 }
 
-// New returns the Manager of a node whose table is open, and registers its RPC handlers. Tunnels may be nil in virtual
-// time.
+// New creates a node's Manager and registers its RPC handlers. The node's table must be open. Tests in virtual time may pass nil for
+// tunnels.
 func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	files := state.DriverWith[runtime.FilesDriver](s)
 	m := &Manager{state: s, cfg: &s.Config, log: s.Log, alerter: alerter, canCopy: files != nil && tunnels != nil}
@@ -79,21 +79,21 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	return m
 }
 
-// openCopying begins to accept migrations and replicas of named volumes from other nodes.
+// openCopying sets up the replication, migration and verification of named volumes, and starts accepting volume data from other nodes.
 func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel) {
-	d := paths.Recovering{FilesDriver: driver}
+	engine := paths.Recovering{FilesDriver: driver}
 	locks := &paths.Locks{}
-	saver := &aside.Saver{Engine: d, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
+	saver := &aside.Saver{Engine: engine, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
 
 	m.replicator = replicate.Open(replicate.Config{
-		Engine: d, Freezer: state.DriverWith[runtime.Freezer](m.state), Tunnel: tunnels, Prepare: m.prepareForData,
+		Engine: engine, Freezer: state.DriverWith[runtime.Freezer](m.state), Tunnel: tunnels, Prepare: m.prepareForData,
 		Accepts: m.acceptsReplica, Locks: locks, Log: m.log,
 		Aside: saver, Known: m.volumeFacts, Notify: m.announce, Fault: m.noteFault,
 		Now: m.cfg.Now, Dir: filepath.Join(m.cfg.Dir.Path, "copies"),
 	})
 
 	m.migrator = migrate.Open(migrate.Config{
-		Dir: filepath.Join(m.cfg.Dir.Path, "carried"), Engine: d, Tunnel: tunnels,
+		Dir: filepath.Join(m.cfg.Dir.Path, "carried"), Engine: engine, Tunnel: tunnels,
 		Prepare: m.prepareForData, Removed: m.isRemoved, Locks: locks, MayReplace: m.mayReplace,
 		Aside: saver, Log: m.log,
 		Vacate: m.replicator.Vacate, Left: func(name string) time.Time { return m.volumeFacts(name).Left },
@@ -105,7 +105,7 @@ func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel
 	})
 }
 
-// registerHandlers has this node serve the operations about volumes.
+// registerHandlers registers the RPC handlers for volume operations.
 func (m *Manager) registerHandlers() {
 	e := m.state.RPC
 	rpc.Announce.Handle(e, m.serveAnnounce)
@@ -127,8 +127,8 @@ func (m *Manager) registerHandlers() {
 	rpc.RemoveTaskVolume.Handle(e, m.serveRemoveTaskVolume)
 }
 
-// Run verifies replicas, removes views that no task reads, and tells cloned engines apart, until ctx ends. It returns
-// nil.
+// Run does the manager's background work until ctx is done. It detects cloned engines, inspects volumes, verifies copies, and removes the
+// snapshots that tasks no longer read. It always returns nil.
 func (m *Manager) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	work.Go(func() { m.watchEngine(ctx) })
@@ -141,8 +141,8 @@ func (m *Manager) Run(ctx context.Context) error {
 	return nil
 }
 
-// Close releases what New took. Call it when the flows have stopped, and before the tunnels close. It may be called
-// again.
+// Close releases the manager's resources. Call it after the flows have stopped, and before the tunnels close. It is safe to call more than
+// once.
 func (m *Manager) Close() {
 	if m.canCopy {
 		m.replicator.Close()

@@ -22,7 +22,7 @@ func (m *Manager) isRemoved(name string) bool {
 	})
 }
 
-// migrations are the volumes that one flow sends to another node, by name.
+// migrations holds one flow's open transfers to another node, by volume name.
 type migrations map[string]*migrate.Migration
 
 func (s migrations) close() {
@@ -31,19 +31,21 @@ func (s migrations) close() {
 	}
 }
 
-// migrateVolumes does one round of a migration: it sends volumes to another node or, after the first round, what has changed in them.
+// migrateVolumes runs one round of moving volumes to another node. The first round sends all data, and later rounds send only the changes.
+// The last round completes the transfer. The results are stored in the effect.
 func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) error {
-	to, err := w.state.RPC.PeerID(e.To)
+	target, err := w.state.RPC.PeerID(e.To)
 	if err != nil {
 		return err
 	}
 	if e.HasReplicas {
-		return w.migrateReplicated(ctx, e, to)
+		return w.migrateReplicated(ctx, e, target)
 	}
 
 	report := w.progress()
 	e.Incarnations, e.Existing = map[string]int64{}, nil
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
+		// Open the transfer in the first round, and reuse it in later rounds.
 		migration := w.migrations[name]
 		if migration == nil {
 			v := migrate.Volume{Name: name, Incarnation: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
@@ -51,7 +53,7 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 			v.Unnamed = e.Unnamed[name]
 			v.InUse = slices.Contains(e.InUse, name)
 
-			migration, err = w.migrator.Begin(ctx, to, v)
+			migration, err = w.migrator.Begin(ctx, target, v)
 			e.Unprepared = errors.As(err, new(migrate.UnpreparedError))
 			if err != nil {
 				return err
@@ -78,8 +80,10 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 	return nil
 }
 
-// serveCheckVolumes fails unless this node can take part in a migration of named volumes. As the receiver, it lists those that it has
-// already with other data. As the sender, it lists those that it has lost, and the mount points below the others.
+// serveCheckVolumes checks that this node can take part in a migration of the requested volumes, and fails otherwise.
+//
+// If this node is the receiver, the response lists the volumes that already exist here with other data. If it is the sender (req.Send), the
+// response lists the volumes that it has lost, and the mount points inside the remaining volumes.
 func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesRequest) (resp rpc.CheckVolumesResponse, err error) {
 	if !m.canCopy {
 		return resp, api.Errorf(api.NotMovable, "no driver on node %s supports named volumes", m.cfg.Name)
@@ -94,10 +98,12 @@ func (m *Manager) serveCheckVolumes(ctx context.Context, req rpc.CheckVolumesReq
 		return resp, api.Errorf(api.NotMovable, "node %s cannot copy volumes: %v", m.cfg.Name, err)
 	}
 	if req.Send {
-		found := &effect.InspectVolumes{Volumes: req.Volumes}
-		err = m.inspectVolumes(ctx, found)
-		resp.Mounts = found.AllMounts()
-		names = slices.Concat(names, slices.DeleteFunc(found.Lost, func(name string) bool { return slices.Contains(names, name) }))
+		inspection := &effect.InspectVolumes{Volumes: req.Volumes}
+		err = m.inspectVolumes(ctx, inspection)
+		resp.Mounts = inspection.AllMounts()
+
+		// Add the lost volumes that only the inspection found.
+		names = slices.Concat(names, slices.DeleteFunc(inspection.Lost, func(name string) bool { return slices.Contains(names, name) }))
 	}
 
 	for _, name := range names {

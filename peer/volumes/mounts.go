@@ -15,28 +15,28 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
-// loadMounts loads the stored mount points of task data into the core.
+// loadMounts reads the saved mount points of the disks that hold task data, and passes them to the core. An unreadable file is only logged.
 func (m *Manager) loadMounts() {
 	path := m.cfg.Dir.File(identity.Mounts)
-	b, err := os.ReadFile(path)
+	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 
-	var all map[string]core.Mounted
+	var mounts map[string]core.Mounted
 	if err == nil {
-		err = json.Unmarshal(b, &all)
+		err = json.Unmarshal(data, &mounts)
 	}
 	if err != nil {
 		m.log.WithError(err).WithField("file", path).Warn(
 			"failed to read which disks hold task data; tasks will not wait for their disks to be mounted")
 	}
 
-	m.state.Update(func(c *core.Core) { c.Mounts.SetMounted(all) })
-	m.mounted.Store(&all)
+	m.state.Update(func(c *core.Core) { c.Mounts.SetMounted(mounts) })
+	m.mounted.Store(&mounts)
 }
 
-// findMounts asks a driver on which file systems directories are.
+// findMounts looks up the mount point of the file system that holds each directory, and stores the results in the effect.
 func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	e.At = map[string]string{}
 	if d, ok := m.state.Drivers[e.Driver].(runtime.MountDriver); ok {
@@ -47,20 +47,21 @@ func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	return ctx.Err()
 }
 
-// saveMounts stores the mount points of task data on disk.
+// saveMounts saves the mount points of the disks that hold task data, so that tasks wait for these disks after a restart. It also updates
+// the cached mount points that Unmounted reads.
 func (m *Manager) saveMounts() error {
 	m.mountsMu.Lock()
 	defer m.mountsMu.Unlock()
 
-	var all map[string]core.Mounted
+	var mounts map[string]core.Mounted
 	m.state.Read(func(c *core.Core) {
-		all = c.Mounts.Mounted()
-		m.mounted.Store(&all)
+		mounts = c.Mounts.Mounted()
+		m.mounted.Store(&mounts)
 	})
 
-	b, err := json.Marshal(all)
+	data, err := json.Marshal(mounts)
 	if err == nil {
-		err = atomicfile.Save(m.cfg.Dir.File(identity.Mounts), b)
+		err = atomicfile.Save(m.cfg.Dir.File(identity.Mounts), data)
 	}
 	if err != nil {
 		m.log.WithError(err).Warn("failed to store which disks hold task data; this information will be lost when the agent restarts")
@@ -71,10 +72,10 @@ func (m *Manager) saveMounts() error {
 // Unmounted returns the mount points of task data at which nothing is mounted, for [core.Mounts.SetUnmounted]. Call it outside the
 // core's lock. It does no I/O if all data is on the root file system.
 func (m *Manager) Unmounted() []string {
-	noted := m.mounted.Load()
+	expected := m.mounted.Load()
 	d := state.DriverWith[runtime.MountDriver](m.state)
-	if noted == nil || d == nil {
+	if expected == nil || d == nil {
 		return nil
 	}
-	return core.Unmounted(*noted, d.IsMounted)
+	return core.Unmounted(*expected, d.IsMounted)
 }

@@ -19,49 +19,54 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// MoveTask moves a task with data to another node, see api.Service.
-func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.Task, error) {
+// MoveTask moves a task that has data to another node. It records the move without waiting for the data transfer, and returns the task with
+// a note on what happens to the data. It implements [api.Service].
+func (m *Manager) MoveTask(ctx context.Context, id string, opts api.Moving) (api.Task, error) {
 	if err := m.state.Ready(); err != nil {
 		return api.Task{}, err
 	}
-	t, err := m.state.Task(ctx, id)
+	task, err := m.state.Task(ctx, id)
 	if err != nil {
 		return api.Task{}, err
 	}
 
-	var to api.Node
-	if how.Node != "" {
-		to, err = m.node(how.Node)
+	var target api.Node
+	if opts.Node != "" {
+		target, err = m.node(opts.Node)
 		if err != nil {
 			return api.Task{}, err
 		}
-		if status.IsAway(to.Status) {
-			return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s is %s: %s cannot run there", to.Name, to.Status, t.ID)
+		if status.IsAway(target.Status) {
+			return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s is %s: %s cannot run there", target.Name, target.Status, task.ID)
 		}
 	}
 
-	mv := &move{Manager: m, slot: record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}, to: to, withoutData: how.WithoutData}
-	mv.dryRun = how.DryRun
+	mv := &move{
+		Manager: m, slot: record.SlotKey{Job: task.Job, Incarnation: task.Life, Slot: task.Index}, to: target, withoutData: opts.WithoutData,
+	}
+	mv.dryRun = opts.DryRun
 	if err := mv.run(ctx); err != nil {
 		return api.Task{}, err
 	}
 
-	if to.ID != "" && t.Home == to.ID && m.state.View().Node(to.ID).Moving() {
-		mv.note = reason.Join(mv.note, reason.New(reason.StaysForNow, to.Name).String())
+	if target.ID != "" && task.Home == target.ID && m.state.View().Node(target.ID).Moving() {
+		mv.note = reason.Join(mv.note, reason.New(reason.StaysForNow, target.Name).String())
 	}
 
+	// Report where the task's data will be after the move.
 	if mv.follows && !mv.dryRun {
-		t.Home = status.HomeAfterMove(m.state.View(), t, to.ID)
+		task.Home = status.HomeAfterMove(m.state.View(), task, target.ID)
 	} else if moved, err := m.state.Task(ctx, id); err == nil {
-		t = moved
-	} else { // the move is stored all the same: a slot that its job does not want is found only while it has data
-		t.Home = to.ID
+		task = moved
+	} else {
+		// The move succeeded despite the failed lookup. A slot that its job no longer wants can be found only while it has data.
+		task.Home = target.ID
 	}
-	t.Moves = mv.note
-	return t, nil
+	task.Moves = mv.note
+	return task, nil
 }
 
-// replicaIsDamaged is the warning for a move to a damaged replica.
+// replicaIsDamaged is the warning for a move to a damaged copy.
 const replicaIsDamaged = "the copy has damaged or missing files (to list them, run: orch events)"
 
 // A move is a user's request to run a task with data on another node.
@@ -77,7 +82,8 @@ type move struct {
 	note    string // tells the user what happens to the data
 }
 
-// run chooses how the task gets to its node: with a migration of its volumes, with a replica, or without its data.
+// run validates and carries out the move. Depending on the state of its volumes, the task takes its data along, fails over to a copy, or
+// starts without its data.
 func (mv *move) run(ctx context.Context) error {
 	w := mv.state.View()
 	if err := volumes.RefuseMove(w, mv.slot, mv.to.ID, mv.withoutData); err != nil {
@@ -86,8 +92,8 @@ func (mv *move) run(ctx context.Context) error {
 	if err := mv.checkPaths(ctx, w); err != nil {
 		return err
 	}
-	if set := volumes.OnlyAnonymous(w, mv.slot); set != nil {
-		return mv.withAnonymous(ctx, w, set)
+	if anonymous := volumes.OnlyAnonymous(w, mv.slot); anonymous != nil {
+		return mv.withAnonymous(ctx, w, anonymous)
 	}
 
 	err := mv.withBoundData(ctx, w)
@@ -95,11 +101,13 @@ func (mv *move) run(ctx context.Context) error {
 	return err
 }
 
-// withBoundData moves a task that named volumes or directories bind. Its anonymous volumes follow by themselves.
+// withBoundData moves a task that is tied to a node by named volumes or host directories. Any anonymous volumes follow automatically.
 func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
-	replicas := w.ReplicasOf(mv.slot)
-	if a := policy.Recovery(w).Awaited(w.Job(mv.slot.Job), mv.slot); a != nil {
-		id, err := volumes.TargetOfAwaited(w, mv.slot, a, mv.to.ID, mv.withoutData)
+	copies := w.ReplicasOf(mv.slot)
+
+	// After the cluster was restored from a backup, the task may still be waiting for its data from the backed-up cluster.
+	if awaited := policy.Recovery(w).Awaited(w.Job(mv.slot.Job), mv.slot); awaited != nil {
+		id, err := volumes.TargetOfAwaited(w, mv.slot, awaited, mv.to.ID, mv.withoutData)
 		if err != nil {
 			return err
 		}
@@ -107,45 +115,48 @@ func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
 			mv.to = api.Node{ID: id, Name: w.NameOf(id)}
 		}
 
-		if replicas == nil || replicas.Primary != "" {
+		// Unless a failover to a copy is needed, the task uses whatever data the target has.
+		if copies == nil || copies.Primary != "" {
 			mv.note = "starts with the data that " + mv.to.Name + " has"
 			return mv.record(ctx, mv.to, volumes.Promoted{})
 		}
 	}
-	return mv.fromPrimaries(ctx, w, replicas)
+	return mv.fromPrimaries(ctx, w, copies)
 }
 
-// fromPrimaries chooses how to move the task, depending on which primaries of its volumes are up. Replicas is nil if the volumes are not
-// replicated.
-func (mv *move) fromPrimaries(ctx context.Context, w *world.World, replicas *world.Replicas) error {
-	if up, away := volumes.ByReach(w, mv.slot); len(up) > 0 && len(away) > 0 && !mv.withoutData {
-		return mv.fromBoth(ctx, w, up, away)
+// fromPrimaries chooses how to move the task, depending on whether the primaries of its volumes are reachable. The copies argument is nil
+// if the volumes are not replicated.
+func (mv *move) fromPrimaries(ctx context.Context, w *world.World, copies *world.Replicas) error {
+	if reachable, unreachable := volumes.ByReach(w, mv.slot); len(reachable) > 0 && len(unreachable) > 0 && !mv.withoutData {
+		return mv.fromBoth(ctx, w, reachable, unreachable)
 	}
 
-	primaryUp := replicas != nil && replicas.Primary != ""
-	primaryDown := replicas != nil && replicas.Primary == ""
-	leavesUncopiedData := replicas == nil && mv.withoutData
+	primaryUp := copies != nil && copies.Primary != ""
+	primaryDown := copies != nil && copies.Primary == ""
+	leavesUncopiedData := copies == nil && mv.withoutData
 	switch {
 	case w.AwaitsDisk(mv.slot, mv.to.ID), leavesUncopiedData, primaryUp && mv.to.ID == "":
+		// No data has to be transferred or promoted, so only the placement changes.
 		return mv.record(ctx, mv.to, volumes.Promoted{})
-	case mv.withoutData && (primaryDown || !volumes.OnEngineOf(w, mv.to.ID, replicas.Nodes...) || mv.primaryHasLost(ctx, replicas)):
-		return mv.startWithout(ctx, replicas)
+	case mv.withoutData && (primaryDown || !volumes.OnEngineOf(w, mv.to.ID, copies.Nodes...) || mv.primaryHasLost(ctx, copies)):
+		// The user accepts losing data, and the primary cannot bring a copy on the target up to date.
+		return mv.startWithout(ctx, copies)
 	case primaryDown:
-		return mv.startWithReplica(ctx, replicas)
+		return mv.startWithReplica(ctx, copies)
 	}
-	return mv.withData(ctx, w, replicas)
+	return mv.withData(ctx, w, copies)
 }
 
-// fromBoth moves a task whose volumes have both reachable and unreachable primaries. Volumes with an unreachable primary fail over to
-// their replicas, if they have any.
-func (mv *move) fromBoth(ctx context.Context, w *world.World, up, away []string) error {
+// fromBoth moves a task that has some volumes on reachable primaries and others on unreachable primaries. The unreachable volumes first
+// fail over to their copies, if they have any. The reachable volumes are then migrated to the target.
+func (mv *move) fromBoth(ctx context.Context, w *world.World, reachable, unreachable []string) error {
 	if mv.to.ID == "" {
 		return api.Errorf(api.NotMovable, "%s, and that node is up: specify the node to move %s to",
-			w.DescribeVolume(w.PrimaryOf(up[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
+			w.DescribeVolume(w.PrimaryOf(reachable[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
 	}
 
-	nodes := volumes.ReplicaNodes(w, away)
-	if len(nodes) == 0 {
+	copyNodes := volumes.ReplicaNodes(w, unreachable)
+	if len(copyNodes) == 0 {
 		return mv.withData(ctx, w, nil)
 	}
 
@@ -154,51 +165,57 @@ func (mv *move) fromBoth(ctx context.Context, w *world.World, up, away []string)
 		return err
 	}
 
-	mv.keep = up
-	if err := mv.startWithReplica(ctx, &world.Replicas{Volumes: away, Nodes: nodes}); err != nil {
+	mv.keep = reachable
+	if err := mv.startWithReplica(ctx, &world.Replicas{Volumes: unreachable, Nodes: copyNodes}); err != nil {
 		return err
 	}
 
-	if mv.dryRun { // the rest would need the records of the first part
-		mv.note = reason.Join(mv.note, "copies the data that "+mv.to.Name+" is missing from "+strings.Join(up, ", "))
+	// A dry run cannot plan the migration, because it has not written the records of the failover.
+	if mv.dryRun {
+		mv.note = reason.Join(mv.note, "copies the data that "+mv.to.Name+" is missing from "+strings.Join(reachable, ", "))
 		return nil
 	}
 	return mv.withData(ctx, mv.state.View(), nil)
 }
 
-// primaryHasLost reports whether the primary of the volumes says that it has lost one of them.
+// primaryHasLost asks the primary node whether any of the replicated volumes is missing there. It returns false if the query fails.
 func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bool {
 	lost, _, err := mv.checkVolumes(ctx, replicas.Primary, rpc.CheckVolumesRequest{Volumes: replicas.Volumes, Send: true})
 	return err == nil && len(lost) > 0
 }
 
-// record writes the records that tie the task to the node on, and have it use the volumes that are there.
-func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted) error {
-	taken.Written = map[string]int{}
-	taken.Keep = mv.keep
-	if w := mv.state.View(); mv.withoutData && on.ID == mv.to.ID {
-		taken.Present = mv.present(ctx, w, volumes.MigrationOf(w, mv.slot, on.ID).There)
+// record writes the records that bind the task to the given node and make it use the volumes there. The promoted argument describes the
+// copies, if any, that became primaries for this move.
+func (mv *move) record(ctx context.Context, node api.Node, promoted volumes.Promoted) error {
+	// Retries of the write share this map, so that a retry does not count as a second move.
+	promoted.Written = map[string]int{}
+	promoted.Keep = mv.keep
+
+	// Even in a move without data, volumes that exist on the target must not be marked as possibly empty.
+	if w := mv.state.View(); mv.withoutData && node.ID == mv.to.ID {
+		promoted.Present = mv.present(ctx, w, volumes.MigrationOf(w, mv.slot, node.ID).There)
 	}
 	if mv.note == "" {
-		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, on.ID, mv.keep)
+		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, node.ID, mv.keep)
 	}
 
 	return mv.write(ctx, "the placement of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes.MoveToReplica(mv.slot, on, taken, now)
+		return c.Volumes.MoveToReplica(mv.slot, node, promoted, now)
 	})
 }
 
-// write stores the records that next returns. A dry run only finds out whether next fails.
-func (mv *move) write(ctx context.Context, what string, next func(*core.Core, time.Time) ([]gossip.Record, error)) (err error) {
+// write stores the records that the build function returns. A dry run only calls the function to check for errors.
+func (mv *move) write(ctx context.Context, subject string, build func(*core.Core, time.Time) ([]gossip.Record, error)) (err error) {
 	if mv.dryRun {
-		mv.state.Update(func(c *core.Core) { _, err = next(c, time.Now()) })
+		mv.state.Update(func(c *core.Core) { _, err = build(c, time.Now()) })
 		return err
 	}
-	_, err = mv.state.WriteRecords(ctx, what, next)
+	_, err = mv.state.WriteRecords(ctx, subject, build)
 	return err
 }
 
-// stay keeps the task on its primary with the current data, even if the replicas differ.
+// stay handles a move to the node that is already the primary. The task keeps that node's data, even if the copies differ from it. It fails
+// if the primary has lost a volume.
 func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
 	lost, _, err := mv.checkVolumes(ctx, replicas.Primary, rpc.CheckVolumesRequest{Volumes: replicas.Volumes, Send: true})
 	if err != nil {
@@ -214,95 +231,100 @@ func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
 	})
 }
 
-// startWithReplica fails the task over to the best replica of its volumes, whose primary is unreachable.
-func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) error {
-	found := mv.replicaStates(ctx, replicas.Nodes, replicas.Volumes)
+// startWithReplica fails the task over to the best copy of its volumes when their primary is unreachable. If that copy is not on the
+// requested node, the data is migrated there afterward.
+func (mv *move) startWithReplica(ctx context.Context, copies *world.Replicas) error {
+	states := mv.replicaStates(ctx, copies.Nodes, copies.Volumes)
 	w := mv.state.View()
-	id, err := volumes.PickReplica(w, mv.slot, replicas, found, mv.to.ID)
+	id, err := volumes.PickReplica(w, mv.slot, copies, states, mv.to.ID)
 	if err != nil {
 		return err
 	}
 
-	on := api.Node{ID: id, Name: w.NameOf(id)}
-	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
-	if err := mv.promote(ctx, on, replicas.Volumes, found[id].Damaged, taken); err != nil {
+	newPrimary := api.Node{ID: id, Name: w.NameOf(id)}
+	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	if err := mv.promote(ctx, newPrimary, copies.Volumes, states[id].Damaged, promoted); err != nil {
 		return err
 	}
 
 	mv.follows = mv.to.ID != "" && id != mv.to.ID
 	if mv.follows {
-		then := "then copies the data to " + mv.to.Name
+		nextStep := "then copies the data to " + mv.to.Name
 		// An error is ignored here: the new primary reports it if the migration fails.
-		if there, _, _ := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: replicas.Volumes}); len(there) > 0 {
-			then = mv.to.Name + " already has volume " + strings.Join(there, ", ") + ": the task uses the existing data there"
+		if existing, _, _ := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: copies.Volumes}); len(existing) > 0 {
+			nextStep = mv.to.Name + " already has volume " + strings.Join(existing, ", ") + ": the task uses the existing data there"
 		}
-		taken.Then, mv.note = mv.to.ID, reason.Join(mv.note, then)
+		promoted.Then, mv.note = mv.to.ID, reason.Join(mv.note, nextStep)
 	}
 
-	if found[id].Damaged {
+	if states[id].Damaged {
 		mv.note = reason.Join(mv.note, replicaIsDamaged)
 	}
 	mv.note = reason.Join(mv.note, volumes.MountsLeftOutOf(w, mv.slot))
-	return mv.record(ctx, on, taken)
+	return mv.record(ctx, newPrimary, promoted)
 }
 
-// startWithout has the task start with those replicas that its new node has, and with empty volumes for the rest.
-func (mv *move) startWithout(ctx context.Context, replicas *world.Replicas) error {
+// startWithout moves a task with replicated volumes without transferring any data. The task uses the complete copies that its new node
+// already has, even damaged ones. The remaining volumes start empty.
+func (mv *move) startWithout(ctx context.Context, copies *world.Replicas) error {
 	w := mv.state.View()
-	on := mv.to
-	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
-	if on.ID == "" {
+	target := mv.to
+	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	if target.ID == "" {
 		id, err := volumes.NodeWithoutData(w, mv.slot)
 		if err != nil {
 			return err
 		}
-		on = api.Node{ID: id, Name: w.NameOf(id)}
+		target = api.Node{ID: id, Name: w.NameOf(id)}
 	}
 
-	mv.note = "starts with the data that " + on.Name + " has, or with empty volumes; the data of the copies is set aside"
-	if !volumes.OnEngineOf(w, on.ID, replicas.Nodes...) {
-		return mv.record(ctx, on, taken)
+	mv.note = "starts with the data that " + target.Name + " has, or with empty volumes; the data of the copies is set aside"
+	if !volumes.OnEngineOf(w, target.ID, copies.Nodes...) {
+		return mv.record(ctx, target, promoted)
 	}
 
 	damaged := false
-	for _, name := range replicas.Volumes {
-		replica, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
+	for _, name := range copies.Volumes {
+		copyState, answered := mv.replicaStates(ctx, []api.NodeID{target.ID}, []string{name})[target.ID]
 		if !answered { // the node may have a complete copy, which must not be passed over for an empty volume
-			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of %s is complete", on.Name, name)
+			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of %s is complete", target.Name, name)
 		}
-		if replica.SnapshotTime.IsZero() {
+
+		// An incomplete copy has no snapshot time, and cannot be promoted.
+		if copyState.SnapshotTime.IsZero() {
 			continue
 		}
 
-		if err := mv.promote(ctx, on, []string{name}, true, taken); err != nil {
+		if err := mv.promote(ctx, target, []string{name}, true, promoted); err != nil {
 			return err
 		}
-		damaged = damaged || replica.Damaged
+		damaged = damaged || copyState.Damaged
 	}
 
 	if damaged {
 		mv.note = reason.Join(mv.note, replicaIsDamaged)
 	}
-	return mv.record(ctx, on, taken)
+	return mv.record(ctx, target, promoted)
 }
 
-// checkReplica fails if the volumes of slot k are replicated, but no replica of the lost volumes lets the task run on the target node.
-// It reports whether the best replica is damaged.
-func (m *Manager) checkReplica(ctx context.Context, k record.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
-	replicas := m.state.View().ReplicasOf(k)
-	if replicas == nil {
+// checkReplica checks that a task whose primary has lost volumes can fail over to a copy and then run on the target node. It reports
+// whether the best copy is damaged, and fails if no copy is usable. It does nothing if the slot's volumes are not replicated.
+func (m *Manager) checkReplica(ctx context.Context, slot record.SlotKey, lost []string, target api.NodeID) (damaged bool, err error) {
+	copies := m.state.View().ReplicasOf(slot)
+	if copies == nil {
 		return false, nil
 	}
 
-	replicas.Volumes = lost
-	found := m.replicaStates(ctx, replicas.Nodes, lost)
-	id, err := volumes.PickReplica(m.state.View(), k, replicas, found, to)
-	return found[id].Damaged, err
+	copies.Volumes = lost
+	states := m.replicaStates(ctx, copies.Nodes, lost)
+	best, err := volumes.PickReplica(m.state.View(), slot, copies, states, target)
+	return states[best].Damaged, err
 }
 
-// replicaStates asks nodes, one after the other, how recent their replicas of volumes are. Those that do not respond are left out.
+// replicaStates queries the given nodes in turn for the state of their copies of the volumes. Nodes that are down or do not respond are
+// omitted from the result.
 func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]effect.ReplicaState {
-	found := map[api.NodeID]effect.ReplicaState{}
+	states := map[api.NodeID]effect.ReplicaState{}
 	w := m.state.View()
 	for _, id := range nodes {
 		if !w.Node(id).Up() {
@@ -313,32 +335,35 @@ func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, volumes
 			m.log.WithError(err).WithField("node", id).Debug("failed to get the state of a node's copies")
 			continue
 		}
-		found[id] = resp.Decode()
+		states[id] = resp.Decode()
 	}
-	return found
+	return states
 }
 
-// promote has a node make its replicas of volumes the primaries, and adds their snapshot time to taken.
-func (mv *move) promote(ctx context.Context, on api.Node, names []string, damaged bool, taken volumes.Promoted) error {
-	note := func(snapshot time.Time) {
+// promote asks a node to turn its copies of the named volumes into primaries. It records their snapshot time in the result and in the note
+// for the user. A dry run only queries the snapshot time.
+func (mv *move) promote(ctx context.Context, node api.Node, names []string, allowDamaged bool, result volumes.Promoted) error {
+	recordSnapshot := func(snapshot time.Time) {
 		for _, name := range names {
-			taken.SnapshotTimes[name] = snapshot
+			result.SnapshotTimes[name] = snapshot
 		}
-		mv.note = "starts from the snapshot of " + snapshot.Format(time.RFC3339) + " in the copy on " + on.Name
+		mv.note = "starts from the snapshot of " + snapshot.Format(time.RFC3339) + " in the copy on " + node.Name
 	}
 
 	if mv.dryRun {
-		replica, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, names)[on.ID]
+		copyState, answered := mv.replicaStates(ctx, []api.NodeID{node.ID}, names)[node.ID]
 		if !answered {
-			return api.Errorf(api.NodeUnreachable, "node %s did not report the age of its copy", on.Name)
+			return api.Errorf(api.NodeUnreachable, "node %s did not report the age of its copy", node.Name)
 		}
-		note(replica.SnapshotTime)
+		recordSnapshot(copyState.SnapshotTime)
 		return nil
 	}
 
-	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, mv.state.RPC, on.ID, rpc.PromoteRequest{Volumes: names, Damaged: damaged})
+	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, mv.state.RPC, node.ID, rpc.PromoteRequest{
+		Volumes: names, Damaged: allowDamaged,
+	})
 	for _, v := range resp.Volumes {
-		note(*v.Shows)
+		recordSnapshot(*v.Shows)
 	}
 	return err
 }

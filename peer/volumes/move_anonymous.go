@@ -16,12 +16,12 @@ import (
 
 // withAnonymous moves a task whose only data is in the given anonymous volumes.
 func (mv *move) withAnonymous(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
-	paths, from := reason.List(set.Paths()), w.NameOf(set.Node)
+	paths, sourceName := reason.List(set.Paths()), w.NameOf(set.Node)
 	switch {
 	case mv.to.ID == set.Node:
-		mv.note = "stays on " + from
+		mv.note = "stays on " + sourceName
 	case mv.withoutData:
-		mv.note = reason.New(reason.MovesWithout, paths, from).String()
+		mv.note = reason.New(reason.MovesWithout, paths, sourceName).String()
 	default:
 		mv.note = reason.New(reason.AnonymousCopied, paths, mv.to.Name).String()
 		if err := mv.checkCanCopy(ctx, w, set); err != nil {
@@ -35,8 +35,10 @@ func (mv *move) withAnonymous(ctx context.Context, w *world.World, set *record.A
 	})
 }
 
-// checkCanCopy fails if the node of set or the target cannot read and write the files of volumes, as with rootless Docker.
+// checkCanCopy checks that a task's anonymous volumes can be transferred. It fails if their current node or the target cannot access the
+// files of volumes, as with rootless Docker.
 func (mv *move) checkCanCopy(ctx context.Context, w *world.World, set *record.AnonymousSet) error {
+	// Checking one volume is enough. Skip the check if its name or the target is unknown, or if both nodes share an engine.
 	name := set.Volumes[0].Name
 	if name == "" || mv.to.ID == "" || volumes.OnEngineOf(w, mv.to.ID, set.Node) {
 		return nil

@@ -14,23 +14,24 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file keeps a node from the volumes and directories that other clusters use on its engine.
+// This file prevents a node from using volumes and directories that belong to other clusters on the same container engine.
 
-// whyTheirs returns the reason why one of the mounts belongs to another cluster, or nil.
+// whyTheirs checks whether another cluster on this node's container engine uses any of the mounts. It returns a description of the first
+// conflict, or nil if there is no conflict.
 func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
-	d := state.DriverWith[runtime.SharedDriver](m.state)
+	driver := state.DriverWith[runtime.SharedDriver](m.state)
 	mounts = volumes.Exclusive(mounts)
-	if d == nil || len(mounts) == 0 {
+	if driver == nil || len(mounts) == 0 {
 		return nil, nil
 	}
 
-	others, err := m.findOthers(ctx, d)
+	others, err := m.findOthers(ctx, driver)
 	if err != nil || len(others.Containers)+len(others.Agents) == 0 {
 		return nil, err
 	}
 
 	for _, v := range mounts {
-		mount, err := d.Resolve(ctx, v)
+		mount, err := driver.Resolve(ctx, v)
 		if err != nil {
 			return nil, err
 		}
@@ -42,7 +43,8 @@ func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reas
 	return why, nil
 }
 
-// findOthers asks the engine what other clusters have there.
+// findOthers lists the containers of other clusters on this node's engine. If this cluster was restored from a backup, it also lists the
+// agents of other clusters that are running or may start again.
 func (m *Manager) findOthers(ctx context.Context, d runtime.SharedDriver) (others volumes.Others, err error) {
 	others.Containers, err = d.OtherContainers(ctx)
 	if err != nil || !m.isRestored() {
@@ -54,13 +56,14 @@ func (m *Manager) findOthers(ctx context.Context, d runtime.SharedDriver) (other
 	return others, err
 }
 
-// isStillMember reports whether the data directory of n belongs to its cluster, so that its agent may start again.
-func isStillMember(n runtime.OtherNode) bool {
-	secret, isMember, _ := identity.ReadSecret(n.DataDir) // one that cannot be read counts by its lock
-	return isMember && secret.ClusterID() == n.Cluster
+// isStillMember reports whether another node's data directory still belongs to that node's cluster, in which case its agent may start
+// again.
+func isStillMember(node runtime.OtherNode) bool {
+	secret, isMember, _ := identity.ReadSecret(node.DataDir) // if the secret is unreadable, the caller relies on the lock file alone
+	return isMember && secret.ClusterID() == node.Cluster
 }
 
-// otherAgentRuns reports whether an agent other than this one runs with that data directory.
+// otherAgentRuns reports whether another agent is running with the given data directory, judging by the directory's lock file.
 func (m *Manager) otherAgentRuns(dir string) bool {
 	return dir != m.cfg.Dir.Path && !identity.LockFree(filepath.Join(dir, filepath.Base(m.cfg.Dir.LockPath())))
 }

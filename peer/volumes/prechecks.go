@@ -13,17 +13,18 @@ import (
 
 // This file gathers the facts for the rules of package core/volumes that protect data.
 
-// local returns what the table says about the name of a volume on this node.
+// local gathers what the table knows about the named volume on this node, as input for the rules that protect data.
 func (m *Manager) local(name string) volumes.Local {
-	l := volumes.Local{Name: name, Node: m.cfg.Name, Restored: m.isRestored()}
+	facts := volumes.Local{Name: name, Node: m.cfg.Name, Restored: m.isRestored()}
 	m.state.Read(func(c *core.Core) {
-		l.Record = c.Volumes.OwnRecord(name)
-		l.TableLost = c.Table.Loss() != nil
+		facts.Record = c.Volumes.OwnRecord(name)
+		facts.TableLost = c.Table.Loss() != nil
 	})
-	return l
+	return facts
 }
 
-// mayTouchData applies [volumes.MayTouchData] to this node's engine, and to the data of the mounts.
+// mayTouchData returns an error unless it is certain that no other cluster uses the mounts. If this cluster was restored from a backup, it
+// also fails while the backed-up cluster still uses this node's engine. See [volumes.MayTouchData].
 func (m *Manager) mayTouchData(ctx context.Context, mounts ...api.Volume) error {
 	use := volumes.Use{Former: m.checkFormer(ctx)}
 	if use.Former == nil {
@@ -32,13 +33,15 @@ func (m *Manager) mayTouchData(ctx context.Context, mounts ...api.Volume) error 
 	return volumes.MayTouchData(m.cfg.Name, use)
 }
 
-// checkOthers applies [volumes.MayTouchData] only to the data of the mounts.
+// checkOthers returns an error unless it is certain that no other cluster uses the mounts. Unlike mayTouchData, it does not check whether a
+// backed-up cluster still uses the engine.
 func (m *Manager) checkOthers(ctx context.Context, mounts ...api.Volume) error {
 	why, err := m.whyTheirs(ctx, mounts)
 	return volumes.MayTouchData(m.cfg.Name, volumes.Use{Theirs: why, Unknown: err})
 }
 
-// mayReplace applies [volumes.Local.MayReplace] to a volume that migrates to this node.
+// mayReplace returns an error if migrating the named volume to this node would overwrite data of the former cluster, from whose backup this
+// cluster was restored. See [volumes.Local.MayReplace].
 func (m *Manager) mayReplace(ctx context.Context, name string) error {
 	local := m.local(name)
 	if !local.MayBeFormer() {
@@ -52,7 +55,8 @@ func (m *Manager) mayReplace(ctx context.Context, name string) error {
 	return local.MayReplace(contents)
 }
 
-// mayAdopt applies [volumes.Local.MayAdopt] to a volume that a user wants on this node.
+// mayAdopt checks a volume that a user wants to create or adopt on this node. It returns an error if this cluster's tasks would become a
+// second writer of the volume. See [volumes.Local.MayAdopt].
 func (m *Manager) mayAdopt(ctx context.Context, v api.Volume) error {
 	var use volumes.Use
 	use.Theirs, use.Unknown = m.whyTheirs(ctx, []api.Volume{v})
@@ -60,21 +64,24 @@ func (m *Manager) mayAdopt(ctx context.Context, v api.Volume) error {
 		use.Former = m.checkFormer(ctx)
 	}
 
+	// A volume without a record may be left over from an earlier cluster, whose container may still be writing to it.
 	local := m.local(v.Source)
 	var writer string
 	if local.MayBeFound() {
-		found, _ := m.find(ctx, v.Source, 0) // the next step fails too if the engine does not answer
+		// Only the writer matters, so scan no files. Ignore errors: if the engine does not respond, the caller's next step fails too.
+		found, _ := m.find(ctx, v.Source, 0)
 		writer = found.Writer
 	}
 
 	return local.MayAdopt(use, writer)
 }
 
-// revive fills an empty volume from the replica stored beside it, if [volumes.Local.Revives] allows.
+// revive fills an empty primary volume from the copy stored beside it, if [volumes.Local.Revives] allows that. This recovers a node whose
+// disk was rolled back to a time when it held only a copy.
 func (m *Manager) revive(ctx context.Context, name string) error {
-	whole, damaged := m.local(name).Revives()
-	if !m.canCopy || !whole {
+	allowed, allowDamaged := m.local(name).Revives()
+	if !m.canCopy || !allowed {
 		return nil
 	}
-	return m.replicator.Revive(ctx, name, replicate.PromoteOptions{Damaged: damaged})
+	return m.replicator.Revive(ctx, name, replicate.PromoteOptions{Damaged: allowDamaged})
 }

@@ -25,13 +25,14 @@ const (
 // volumeSizes caches the sizes of this node's volumes. They are measured only on request.
 type volumeSizes struct {
 	mu       sync.Mutex
-	names    []string             // of the volumes in the last measurement
-	bytes    map[string]api.Bytes // replaced, and never changed
+	names    []string             // the volumes in the last measurement
+	bytes    map[string]api.Bytes // replaced as a whole, never modified in place
 	measured time.Time
-	done     chan struct{} // closed at the end of the measurement that is under way; nil if there is none
+	done     chan struct{} // closed when the running measurement finishes; nil if none is running
 }
 
-// VolumeSizes returns the disk space of the named volumes that a node uses. Large volumes may be missing until a later call.
+// VolumeSizes returns the disk usage of the named volumes on a node. Measuring takes time, so large volumes may appear only in a later
+// call.
 func (m *Manager) VolumeSizes(ctx context.Context, node api.NodeID) (map[string]api.Bytes, error) {
 	if !m.state.View().Node(node).Alive {
 		return nil, api.Errorf(api.NodeUnreachable, "node %s is down", m.state.NameOf(node))
@@ -40,6 +41,8 @@ func (m *Manager) VolumeSizes(ctx context.Context, node api.NodeID) (map[string]
 	return resp.Sizes, err
 }
 
+// serveVolumeSizes returns the cached disk usage of this node's named volumes, excluding copies and shared storage. If the cache is stale,
+// it starts a new measurement and waits up to sizesWait for the result.
 func (m *Manager) serveVolumeSizes(ctx context.Context, _ rpc.Empty) (resp rpc.VolumeSizesResponse, _ error) {
 	all, err := status.Volumes(m.state.View(), "")
 	if err != nil || !m.canCopy {
@@ -65,32 +68,32 @@ func (m *Manager) serveVolumeSizes(ctx context.Context, _ rpc.Empty) (resp rpc.V
 	return rpc.VolumeSizesResponse{Sizes: m.sizes.bytes}, nil
 }
 
-// beginMeasuring measures the named volumes in the background, and returns a channel that is closed afterwards. It returns nil if their
-// sizes are fresh, or if a measurement is under way.
+// beginMeasuring starts measuring the named volumes in the background, and returns a channel that is closed when it has finished. It
+// returns nil if the cached sizes are still fresh, or if a measurement is already running.
 func (m *Manager) beginMeasuring(names []string) <-chan struct{} {
-	s := &m.sizes
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.done != nil || time.Since(s.measured) < sizesTTL && slices.Equal(names, s.names) {
+	cache := &m.sizes
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if cache.done != nil || time.Since(cache.measured) < sizesTTL && slices.Equal(names, cache.names) {
 		return nil
 	}
 
-	s.names = names
-	s.done = make(chan struct{})
+	cache.names = names
+	cache.done = make(chan struct{})
 	go func() {
 		bytes := m.measureVolumes(m.state.Ctx, names)
 
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.bytes = bytes
-		s.measured = time.Now()
-		close(s.done)
-		s.done = nil
+		cache.mu.Lock()
+		defer cache.mu.Unlock()
+		cache.bytes = bytes
+		cache.measured = time.Now()
+		close(cache.done)
+		cache.done = nil
 	}()
-	return s.done
+	return cache.done
 }
 
-// measureVolumes returns the disk space of those of the named volumes that can be read.
+// measureVolumes returns the disk usage of each named volume. Unreadable volumes are omitted.
 func (m *Manager) measureVolumes(ctx context.Context, names []string) map[string]api.Bytes {
 	sizes := map[string]api.Bytes{}
 	for _, name := range names {
@@ -105,11 +108,12 @@ func (m *Manager) measureVolumes(ctx context.Context, names []string) map[string
 	return sizes
 }
 
-// diskUsage returns the disk space of the files below dir. Hard links share the space of their file.
+// diskUsage returns the disk space allocated to the regular files under a directory. The space of a file with several hard links is divided
+// among the links.
 func diskUsage(ctx context.Context, dir string) (size api.Bytes, err error) {
 	const blockSize = 512
 	err = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
-		if errors.Is(err, fs.ErrNotExist) { // tasks keep writing
+		if errors.Is(err, fs.ErrNotExist) { // a running task may delete files during the walk
 			return nil
 		}
 		if err != nil {

@@ -7,9 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
-// This file serves requests about the earlier snapshots that the replicas on this node keep.
+// This file serves requests about the earlier snapshots that the copies on this node keep.
 
-// serveListSnapshots lists the snapshots from which this node's replica of one volume can be restored.
+// serveListSnapshots lists the restorable snapshots in this node's copy of a volume. The request must name exactly one volume.
 func (m *Manager) serveListSnapshots(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
 	if !m.canCopy || len(req.Volumes) != 1 {
 		return resp, nil
@@ -22,7 +22,8 @@ func (m *Manager) serveListSnapshots(ctx context.Context, req rpc.VolumesRequest
 	return rpc.VolumesResponse{Volumes: []api.VolumeCopy{{Name: req.Volumes[0], Node: m.state.ID, Past: snapshots}}}, nil
 }
 
-// serveRestoreVolume makes a new volume on this node, and fills it from a snapshot of this node's replica of another volume.
+// serveRestoreVolume creates a new volume on this node, and fills it from a snapshot in the local copy of another volume. The new volume is
+// placed on the same disk as the copy.
 func (m *Manager) serveRestoreVolume(ctx context.Context, req rpc.RestoreVolumeRequest) (none rpc.Empty, _ error) {
 	if !m.canCopy || req.Volume == nil || len(req.From) != 1 {
 		return none, errNoVolumes

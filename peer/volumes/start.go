@@ -8,8 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// MayStart returns an error if a task must not write to its data.
+// MayStart returns an error if it is not yet safe for a task to write to its volumes.
 func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
+	// After a restore from a backup, tasks that write data must wait until the backed-up cluster has stopped using the engine.
 	mounts := spec.Access.Volumes
 	if volumes.WaitsForFormer(mounts) {
 		if err := m.mayTouchData(ctx); err != nil {
@@ -18,14 +19,15 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 	}
 
 	// The records that locate the data must be on disk first, or a restart could lose track of what the task writes.
-	full := m.state.Table.DiskFull()
-	if full != nil && slices.ContainsFunc(volumes.DataRecords(spec.Labels, mounts), m.state.Table.Unwritten) {
-		return full
+	diskFullErr := m.state.Table.DiskFull()
+	if diskFullErr != nil && slices.ContainsFunc(volumes.DataRecords(spec.Labels, mounts), m.state.Table.Unwritten) {
+		return diskFullErr
 	}
 	return nil
 }
 
-// Attach prepares the data of a task just before its start, and sets the view and the lease in spec. Call done after the start.
+// Attach prepares the volumes of a task just before the task starts, and fails if another cluster uses them. It adds two callbacks to the
+// spec: one pins the snapshots that the task reads, and the other provides its first lease. The caller must call done after the start.
 func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (done func(), err error) {
 	if err := m.checkOthers(ctx, spec.Access.Volumes...); err != nil {
 		return nil, err

@@ -15,14 +15,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// The unnamed volumes of tasks, such as those for the VOLUME lines of images, have no volume records in the table. Each node asks its
-// engine for them.
+// This file handles the anonymous volumes of tasks, which come from the VOLUME lines of images, for example. They have no volume records in
+// the table, so each node queries its engine for them.
 
-// taskExitTimeout is how long a node waits for the end of a task whose volume it is to delete.
+// taskExitTimeout is how long a node waits for a task to exit so that the task's volume can be deleted.
 const taskExitTimeout = time.Minute
 
-// taskVolumes asks all nodes for the anonymous volumes of their tasks, or with a name for that one. Nodes that do not respond, and those
-// of earlier releases, have none.
+// taskVolumes lists the anonymous volumes on all nodes, sorted by name and node. A nonempty name limits the list to that volume. Nodes that
+// do not respond or run an older release are skipped.
 func (m *Manager) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
 	out := state.ListFromAll(ctx, m.state, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
 		return slices.DeleteFunc(resp.Volumes, func(v api.VolumeCopy) bool { return name != "" && v.Name != name })
@@ -44,27 +44,27 @@ func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.V
 
 	w := m.state.View()
 	for _, v := range all {
-		if !w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: w.Engine}).Exists() { // else a job has mounted it by name since
+		// Skip a volume that has a record: a job has since mounted it by name, so it is no longer anonymous.
+		if !w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: w.Engine}).Exists() {
 			resp.Volumes = append(resp.Volumes, status.TaskVolume(w, v))
 		}
 	}
 	return resp, nil
 }
 
-// removeTaskVolume has the nodes with an anonymous volume of that name delete it, or only the node from unless that is "". It returns
-// what was deleted.
-func (m *Manager) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
-	all := slices.DeleteFunc(m.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
-	for _, v := range all {
+// removeTaskVolume deletes an anonymous volume from the given node, or from all nodes if node is empty. It returns the deleted entries.
+func (m *Manager) removeTaskVolume(ctx context.Context, name string, node api.NodeID) ([]api.VolumeCopy, error) {
+	entries := slices.DeleteFunc(m.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return node != "" && v.Node != node })
+	for _, v := range entries {
 		if _, err := rpc.RemoveTaskVolume.Allow(taskExitTimeout).Call(ctx, m.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
 			return nil, err
 		}
 	}
-	return all, nil
+	return entries, nil
 }
 
-// serveRemoveTaskVolume deletes an anonymous volume of this node, unless a task uses it. A task that is being stopped may still have it
-// mounted, so it tries for taskExitTimeout.
+// serveRemoveTaskVolume deletes an anonymous volume on this node, unless a task uses it. A stopping task may still have the volume mounted,
+// so the deletion is retried for up to taskExitTimeout.
 func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (none rpc.Empty, _ error) {
 	own, err := m.serveTaskVolumes(ctx, none)
 	i := slices.IndexFunc(own.Volumes, func(v api.VolumeCopy) bool { return v.Name == req.Name })

@@ -16,9 +16,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/scrub"
 )
 
-// This file has replicas of volumes read against their checksums and repaired: see package scrub.
+// This file verifies the copies of volumes against their checksums, and repairs them. See package scrub.
 
-// serveVerify reads this node's replica of one volume against its checksums. It sends its progress, and returns what it has found.
+// serveVerify verifies this node's copy of one volume against its checksums, and repairs the copy if requested. It streams progress reports
+// to the caller, and returns the final result.
 func (m *Manager) serveVerify(
 	ctx context.Context, req rpc.VerifyRequest, send func(rpc.VerifyResponse) error,
 ) (resp rpc.VerifyResponse, _ error) {
@@ -27,19 +28,20 @@ func (m *Manager) serveVerify(
 	}
 
 	progress := func(v api.Verification) error { return send(rpc.VerifyResponse{Verification: &v}) }
-	found, err := m.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
+	result, err := m.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
 	if errors.Is(err, replicate.ErrNoReplica) {
+		// Prefer a specific explanation of why there is no usable copy.
 		if why := m.replicator.CheckPromotable(ctx, req.Volumes); why != nil {
 			return resp, api.Errorf(api.VolumeNotFound, "node %s: %v", m.cfg.Name, why)
 		}
 		return resp, api.Errorf(api.VolumeNotFound, "node %s has no complete copy yet", m.cfg.Name)
 	}
 
-	found.Reason = reason.Join(found.Reason, m.replicator.LostHistory(ctx, req.Volumes[0]))
-	return rpc.VerifyResponse{Verification: &found}, nil
+	result.Reason = reason.Join(result.Reason, m.replicator.LostHistory(ctx, req.Volumes[0]))
+	return rpc.VerifyResponse{Verification: &result}, nil
 }
 
-// askForUpdate asks the primary of a volume to update this node's replica now, since the scrubber has found damaged files in it.
+// askForUpdate asks the primary of a volume to update this node's copy immediately. The scrubber calls it to repair damaged files.
 func (m *Manager) askForUpdate(ctx context.Context, volume string) (scrub.PrimaryStatus, error) {
 	w := m.state.View()
 	primary := volumes.PrimaryNode(w, volume)
@@ -55,18 +57,19 @@ func (m *Manager) askForUpdate(ctx context.Context, volume string) (scrub.Primar
 	return scrub.PrimaryStatus{Busy: resp.Busy, Fault: resp.Fault}, err
 }
 
-// serveReplicateNow has the next tick update the replicas of a volume, since the calling node has found its replica damaged.
+// serveReplicateNow schedules an update of a volume's copies for the next tick. Another node requests this from the primary after finding
+// damage in its own copy.
 func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest) (rpc.ReplicateNowResponse, error) {
 	var resp rpc.ReplicateNowResponse
 	if len(req.Volumes) != 1 {
 		return resp, api.Errorf(api.Invalid, "the request must specify exactly one volume")
 	}
 
-	var kept bool
+	var replicating bool
 	m.state.Update(func(c *core.Core) {
-		kept, resp.Busy, resp.Fault = c.Volumes.ReplicateNow(req.Volumes[0], rpc.From(ctx), time.Now())
+		replicating, resp.Busy, resp.Fault = c.Volumes.ReplicateNow(req.Volumes[0], rpc.From(ctx), time.Now())
 	})
-	if !kept {
+	if !replicating {
 		return rpc.ReplicateNowResponse{}, api.Errorf(api.NotReady,
 			"the primary, %s, is not updating its copies: updates require a job with --copies that is not being moved", m.cfg.Name)
 	}
@@ -75,35 +78,38 @@ func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest)
 	return resp, nil
 }
 
-// maxRepairs is how often a migration tries to repair a replica on its target. The first update may only learn of the damage.
+// maxRepairs is how many times a migration tries to repair the copy on its target. One attempt is not enough, because the first update may
+// only discover the damage.
 const maxRepairs = 2
 
-// repairReplicas has the target of the update u read its replicas against their checksums, and sends what differs. It returns nil once
-// they match, or if there is nothing to verify.
-func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, u replicate.Update) error {
-	for _, volume := range u.Volumes {
+// repairReplicas makes sure that the copies on a migration's target node are intact. The node verifies each copy against its checksums.
+// While a copy is damaged, the update is sent again, up to maxRepairs times. It returns nil if all copies match or there is nothing to
+// verify.
+func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, update replicate.Update) error {
+	for _, volume := range update.Volumes {
 		var updateErr error
 		for repairs := 0; ; repairs++ {
-			found, err := w.verifyAt(ctx, node, volume, u.Progress)
+			result, err := w.verifyAt(ctx, node, volume, update.Progress)
 			if err != nil {
 				return fmt.Errorf("cannot verify the target node's copy of %s: %w", volume, err)
 			}
-			if found.State != api.CopyDamaged {
+			if result.State != api.CopyDamaged {
 				break
 			}
 			if repairs == maxRepairs {
 				return fmt.Errorf("the target node's copy of %s is still damaged: %w", volume, cmp.Or(updateErr, errors.New("its disk may be failing")))
 			}
 
-			updated, err := w.replicator.Update(ctx, u)
-			updateErr = cmp.Or(err, updated.Failed[u.To[0]])
+			// A failed update matters only if the copy is still damaged after the last attempt.
+			updated, err := w.replicator.Update(ctx, update)
+			updateErr = cmp.Or(err, updated.Failed[update.To[0]])
 		}
 	}
 	return nil
 }
 
-// verifyAt has a node verify its replica of a volume. The result has no state if the node's version keeps no checksums, or if the
-// replica is incomplete, in which case the next update reads all of it anyway.
+// verifyAt asks a node to verify its copy of a volume, and passes progress messages to the report callback. It returns an empty result and
+// no error if the node's release keeps no checksums, or if the copy is incomplete. The next update reads an incomplete copy in full anyway.
 func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, report func(string)) (found api.Verification, err error) {
 	err = rpc.Verify.Stream(ctx, w.state.RPC, node, rpc.VerifyRequest{Volumes: []string{volume}}, func(resp rpc.VerifyResponse) error {
 		if resp.Verification != nil {

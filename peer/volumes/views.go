@@ -17,19 +17,20 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// This file gives tasks views, which are fixed snapshots of replicas to read, and removes them when the tasks have ended.
+// This file manages views. A view is a pinned snapshot of a volume's copy, which a task mounts for reading. It is removed after the task
+// exits.
 
 const (
-	viewPause      = 10 * time.Second    // between two checks for views that no task reads any more
+	viewPause      = 10 * time.Second    // how often to check for unused views
 	foreignViewTTL = 30 * 24 * time.Hour // how long the views of another agent on the same engine are left alone
-	readerGrace    = 5 * time.Second     // for a task to end, when the replica that it reads is about to be promoted
+	readerGrace    = 5 * time.Second     // stop timeout for a task that reads a copy which is about to be promoted
 )
 
-// views tracks the views of this node's tasks: fixed snapshots of replicas that tasks mount to read. They are on the disk of the engine,
-// so that tasks outlive this agent.
+// views tracks the pinned snapshots that this node's tasks mount for reading. The snapshots are stored on the engine's disk, so that the
+// tasks can outlive this agent.
 type views struct {
 	mu      sync.Mutex           // guards the fields below
-	starts  map[string]time.Time // when the start of a task was over, by viewName; zero while it is under way
+	starts  map[string]time.Time // when each task finished starting, by viewName; zero while it is starting
 	cleared bool                 // no view is left on the disk
 }
 
@@ -38,16 +39,16 @@ func viewName(l runtime.Labels) string {
 	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Incarnation, l.Slot, l.Epoch)
 }
 
-// view returns the function for runtime.Spec.View, which pins the snapshots that a task reads, or nil if the task reads no replica. Call
-// done after the start of the task.
+// view returns the callback for runtime.Spec.View, which pins a snapshot of each volume copy that the task reads. The callback is nil if
+// the task reads no copies. The caller must call done after starting the task.
 func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[string]string, error), done func()) {
-	var names []string
+	var volumeNames []string
 	for _, v := range spec.Access.Volumes {
 		if v.OfCopy() {
-			names = append(names, v.Source)
+			volumeNames = append(volumeNames, v.Source)
 		}
 	}
-	if len(names) == 0 || !m.canCopy {
+	if len(volumeNames) == 0 || !m.canCopy {
 		return nil, func() {}
 	}
 
@@ -60,29 +61,32 @@ func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[strin
 		}
 		m.views.starts[name], m.views.cleared = at, false
 	}
+
+	// The zero time marks the task as starting, which keeps DropViews from removing its snapshots.
 	setStartTime(time.Time{})
 
 	return func(ctx context.Context) (map[string]string, error) {
-		k := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Incarnation, Slot: spec.Labels.Slot}
-		if err := policy.Replicas(m.state.View()).CheckReplicas(k); err != nil {
+		slot := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Incarnation, Slot: spec.Labels.Slot}
+		if err := policy.Replicas(m.state.View()).CheckReplicas(slot); err != nil {
 			return nil, err
 		}
-		if err := m.checkCurrent(ctx, names); err != nil {
+		if err := m.checkCurrent(ctx, volumeNames); err != nil {
 			return nil, err
 		}
-		return m.replicator.View(ctx, name, names)
+		return m.replicator.View(ctx, name, volumeNames)
 	}, func() { setStartTime(time.Now()) }
 }
 
-// checkCurrent fails if this node's replica of one of the volumes is old, so that no backup succeeds with stale data.
+// checkCurrent returns an error if this node's copy of any of the volumes is out of date. This keeps a backup task from succeeding with
+// stale data.
 func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 	for _, name := range volumes {
-		at, err := m.replicator.SnapshotTime(ctx, []string{name})
+		snapshotTime, err := m.replicator.SnapshotTime(ctx, []string{name})
 		if err != nil {
 			return err
 		}
 
-		if why := policy.Replicas(m.state.View()).WhyTooOld(name, at); why != nil && !at.IsZero() {
+		if why := policy.Replicas(m.state.View()).WhyTooOld(name, snapshotTime); why != nil && !snapshotTime.IsZero() {
 			return why.Err()
 		}
 		if err := m.checkFollows(ctx, name); err != nil {
@@ -92,8 +96,8 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 	return nil
 }
 
-// checkFollows fails if this node's replica is a former primary that the new primary has not updated yet. Its data may be recent, but is
-// not the data that the tasks continued with.
+// checkFollows returns an error if this node's copy of a volume used to be the primary, and is still waiting for its first update from the
+// new primary. Such a copy may be recent, but it does not hold the data that the tasks have used since the failover.
 func (m *Manager) checkFollows(ctx context.Context, name string) error {
 	unproven, err := m.replicator.IsUnproven(ctx, name)
 	if unproven && policy.Replicas(m.state.View()).CanUpdate(name) {
@@ -102,19 +106,20 @@ func (m *Manager) checkFollows(ctx context.Context, name string) error {
 	return err
 }
 
-// watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.
+// watchViews periodically removes the pinned snapshots that tasks no longer read, until ctx is done.
 func (m *Manager) watchViews(ctx context.Context) {
 	for timing.Sleep(ctx, timing.OnGrid(viewPause)) {
 		m.DropViews(ctx)
 	}
 }
 
-// DropViews removes the snapshots of replicas that were made for tasks which have ended, also for those of an earlier agent.
+// DropViews removes the views (pinned snapshots of volume copies) of tasks that have exited, including tasks from an earlier run of the
+// agent.
 func (m *Manager) DropViews(ctx context.Context) {
 	list := m.state.Listing()
 	inUse := map[string]bool{}
-	for _, h := range list.Containers {
-		inUse[viewName(h.Labels)] = h.State != runtime.Exited
+	for _, container := range list.Containers {
+		inUse[viewName(container.Labels)] = container.State != runtime.Exited
 	}
 
 	// A task that is starting may be missing from the list, but needs its view.
@@ -135,9 +140,10 @@ func (m *Manager) DropViews(ctx context.Context) {
 		return
 	}
 
-	anyLeft, err := m.replicator.DropViews(ctx, func(name string, made time.Time) bool {
+	// The callback selects the views to keep. Views of other nodes on the same engine are kept until they expire.
+	anyLeft, err := m.replicator.DropViews(ctx, func(name string, createdAt time.Time) bool {
 		own := strings.HasPrefix(name, string(m.state.ID)+".")
-		return inUse[name] || !own && time.Since(made) < foreignViewTTL
+		return inUse[name] || !own && time.Since(createdAt) < foreignViewTTL
 	})
 	if err != nil {
 		m.log.WithError(err).Debug("failed to remove the snapshots that finished tasks were reading")
@@ -148,8 +154,8 @@ func (m *Manager) DropViews(ctx context.Context) {
 	m.views.cleared = !anyLeft && len(m.views.starts) == 0
 }
 
-// endReaders stops the tasks that read replicas which are about to be promoted. If a task cannot be stopped, the promoted volume gets
-// separate files, so the task's view does not change.
+// endReaders stops the tasks that read this node's copies of the volumes, before the copies are promoted to primaries. Failing to stop a
+// task is safe: the promoted volume then gets separate files, so the snapshot that the task reads does not change.
 func (m *Manager) endReaders(ctx context.Context, volumes []string) {
 	var readers []action.Container
 	m.state.Update(func(c *core.Core) { readers = c.Tasks.EndReaders(volumes, time.Now()) })
@@ -157,18 +163,19 @@ func (m *Manager) endReaders(ctx context.Context, volumes []string) {
 		return
 	}
 
-	var ending sync.WaitGroup
-	for _, h := range readers {
-		ending.Go(func() {
-			if err := m.state.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
-				m.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn(
+	var wg sync.WaitGroup
+	for _, container := range readers {
+		wg.Go(func() {
+			if err := m.state.Drivers[container.Driver].Stop(ctx, container.ID, readerGrace); err != nil {
+				m.log.WithError(err).WithField("task", container.Labels.Task().String()).Warn(
 					"failed to stop a task that reads a copy of a volume")
 			}
 		})
 	}
-	ending.Wait()
+	wg.Wait()
 
-	_ = m.state.AskLoop(ctx, func(loop state.Executor) error { // without a new list, the views only stay longer
+	// Refresh the container list, so that DropViews sees that the tasks have exited. If this fails, their snapshots are removed later.
+	_ = m.state.AskLoop(ctx, func(loop state.Executor) error {
 		loop.ListContainers(ctx)
 		return nil
 	})

@@ -18,19 +18,19 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// NoteEngine asks the container engine for its id, and stores that. If the engine has lost the id,
-// as when somebody has pruned its volumes, it gets it back.
-func (m *Manager) NoteEngine(ctx context.Context, d runtime.VolumeDriver) error {
+// NoteEngine reads the id of the container engine, saves it in the data directory, and passes it to the core. If the engine has lost its
+// id, for example because its volumes were pruned, the saved id is restored.
+func (m *Manager) NoteEngine(ctx context.Context, driver runtime.VolumeDriver) error {
 	m.engineMu.Lock()
 	defer m.engineMu.Unlock()
 
-	known := m.cfg.Dir.Engine(m.log)
-	id, err := d.EngineID(ctx, known)
+	savedID := m.cfg.Dir.Engine(m.log)
+	id, err := driver.EngineID(ctx, savedID)
 	if err != nil {
 		return err
 	}
 
-	if id != known {
+	if id != savedID {
 		if err := m.cfg.Dir.SetEngine(id); err != nil {
 			return err
 		}
@@ -39,23 +39,24 @@ func (m *Manager) NoteEngine(ctx context.Context, d runtime.VolumeDriver) error 
 	return nil
 }
 
-// executeVolume executes an effect about named volumes.
+// executeVolume executes an effect that identifies the engine, or that finds, creates or deletes named volumes. Any results are stored in
+// the effect.
 func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error) {
-	d := state.DriverWith[runtime.VolumeDriver](m.state)
-	if d == nil {
+	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	if driver == nil {
 		return errNoVolumes
 	}
 
 	switch e := e.(type) {
 	case effect.AskEngine:
-		err = m.NoteEngine(ctx, d)
+		err = m.NoteEngine(ctx, driver)
 	case *effect.FindVolumes:
-		e.Lost, err = d.LostVolumes(ctx, e.Names)
+		e.Lost, err = driver.LostVolumes(ctx, e.Names)
 	case *effect.MakeVolume:
 		if err := m.mayTouchData(ctx, e.Volume); err != nil {
 			return err
 		}
-		e.Made, err = d.MakeVolume(ctx, e.Volume, e.Incarnation)
+		e.Made, err = driver.MakeVolume(ctx, e.Volume, e.Incarnation)
 		if err == nil {
 			err = m.revive(ctx, e.Volume.Source)
 		}
@@ -72,15 +73,17 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error
 			why = erase.Unfinished
 		}
 
-		if !m.canCopy { // the driver does not show the files
-			return erase.Do(why, e.Name, func() error { return d.RemoveVolume(deleteCtx, e.Name, e.Incarnation) })
+		// Without access to the volume's files, leave the deletion to the driver.
+		if !m.canCopy {
+			return erase.Do(why, e.Name, func() error { return driver.RemoveVolume(deleteCtx, e.Name, e.Incarnation) })
 		}
 		err = m.replicator.Delete(deleteCtx, e.Name, e.Incarnation, why)
 	}
 	return err
 }
 
-// serveCreateVolume makes a named volume on this node, or adopts one that its engine has, and writes its record.
+// serveCreateVolume creates a named volume on this node, or adopts the volume if it already exists on the engine. It then writes the
+// volume's record.
 func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeRequest) (none rpc.Empty, err error) {
 	d := state.DriverWith[runtime.VolumeDriver](m.state)
 	if req.Volume == nil || d == nil {
@@ -112,42 +115,42 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	return none, err
 }
 
-// makeOrTake takes the volume of req if it is awaited or lost, and otherwise runs the flow that makes it. Missing says
-// that the engine does not have it.
+// makeOrTake creates the requested volume. If the cluster has lost a volume of that name, or expects one after a restore from a backup, it
+// adopts the local volume as the replacement instead. The missing flag means that the volume does not exist on the engine.
 func (m *Manager) makeOrTake(
 	ctx context.Context, loop state.Executor, d runtime.VolumeDriver, req rpc.CreateVolumeRequest, missing bool,
 ) (err error) {
-	v := *req.Volume
-	var lost, take bool
+	volume := *req.Volume
+	var lost, adopt bool
 	loop.RunFlow(ctx, func(c *core.Core) *flow.Flow {
-		lost = c.Volumes.Replaces(v.Source, missing, time.Now())
-		take = lost || c.Volumes.Awaits(v.Source)
-		if take {
-			v = c.Volumes.AsBefore(v)
+		lost = c.Volumes.Replaces(volume.Source, missing, time.Now())
+		adopt = lost || c.Volumes.Awaits(volume.Source)
+		if adopt {
+			volume = c.Volumes.AsBefore(volume)
 			return nil
 		}
-		return c.Volumes.CreateVolume("docker", v, req.Project, func(fault error) { err = fault })
+		return c.Volumes.CreateVolume("docker", volume, req.Project, func(fault error) { err = fault })
 	})
-	if take {
-		return m.takeVolume(ctx, d, v, lost)
+	if adopt {
+		return m.takeVolume(ctx, d, volume, lost)
 	}
 	return err
 }
 
-// serveFindVolumes lists those of the named volumes that tasks would find on the engine of this node.
+// serveFindVolumes reports which of the requested volumes exist on this node's engine.
 func (m *Manager) serveFindVolumes(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
 	d := state.DriverWith[runtime.VolumeDriver](m.state)
 	if d == nil {
 		return resp, nil
 	}
 
-	lost, err := d.LostVolumes(ctx, req.Volumes)
+	missing, err := d.LostVolumes(ctx, req.Volumes)
 	if err != nil {
 		return resp, err
 	}
 
 	for _, name := range req.Volumes {
-		if !slices.Contains(lost, name) {
+		if !slices.Contains(missing, name) {
 			resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: name})
 		}
 	}
