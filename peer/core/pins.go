@@ -124,7 +124,9 @@ func (f *taskFlow) claimPin(driver string, k record.SlotKey, epoch uint64) error
 			return err
 		}
 	}
-	return nil
+
+	// Without a pin, the task's data would be left behind at its next move.
+	return errors.New("cannot record the location of the task's data, because other nodes keep overwriting the record")
 }
 
 // liftFences removes single-writer volumes from this node's pins once their job incarnation has ended and its containers have exited.

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -111,4 +112,37 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 		c.Table.Apply(now, table.Load(now, c.Table.Outbox()...).Changed, nil)
 	}
 	t.Error("the node does not record that it has the data")
+}
+
+func TestTaskDoesNotStartWithoutItsPin(t *testing.T) {
+	for _, superseded := range []bool{false, true} {
+		v := nodetest.NewVolumeNode(t)
+		spec := api.NewJob()
+		spec.Name = "files"
+		spec.Driver = "fake"
+		spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv/files", Target: "/files"}}
+		v.JobRecord = nodetest.Create(t, v.Core, v.Replica, spec, v.Now)
+		if refusal := v.Award(1); refusal != nil {
+			t.Fatalf("got the refusal %v, want the award accepted", refusal)
+		}
+
+		started := false
+		f := v.Flow(action.Start{Key: v.Table.Job("files").Slot(0), Epoch: 1})
+		for e := f.Resume(nil, v.Now); e != nil; e = f.Resume(nil, v.Now) {
+			switch e := e.(type) {
+			case *effect.Store:
+				if superseded {
+					e.Greater = e.Records
+				} else {
+					v.Take(e.Records...)
+				}
+			case *effect.Run:
+				started = true
+			}
+		}
+
+		if want := !superseded; started != want {
+			t.Errorf("every write of the pin is superseded: %t; got started %t, want %t", superseded, started, want)
+		}
+	}
 }
