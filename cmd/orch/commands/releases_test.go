@@ -216,7 +216,7 @@ func TestRollbackEndsAFailingMigration(t *testing.T) {
 		r.do("TAG=2 deploy", exit.Done)
 		r.wantImages("app:2 app:2 app:2")
 		r.do("TAG=typo deploy --timeout 5s", exit.Waiting)
-		r.do("TAG=2 deploy", exit.Done, "release 6 (rollback to 4)", "To undo: orch rollback -p shop 3")
+		r.do("TAG=2 deploy", exit.Done, "release 6 (rollback to 4)", "To roll back further: orch rollback -p shop 3")
 	})
 }
 

@@ -62,6 +62,7 @@ func (a *applier) apply(ctx context.Context, c console.Client) error {
 	}
 
 	result := PlanApplied{Project: a.plan.Project, Services: len(a.rollouts), NewPasswords: a.plan.newPasswords}
+	result.Rollback = a.plan.target != nil
 	for _, s := range a.rollouts {
 		if s.changed {
 			result.Changed++

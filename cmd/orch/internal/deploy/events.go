@@ -55,6 +55,7 @@ type (
 		Project           string
 		Changed, Services int
 		NewPasswords      bool // a domain has got other passwords, which changes no job
+		Rollback          bool // the plan has restored an earlier release
 	}
 
 	// CanariesWaiting means that the updates of jobs are paused until they are promoted.

@@ -61,7 +61,7 @@ func TestDeployAndRollBackWithValues(t *testing.T) {
 			deploy.PlanApplied{Project: "shop", Changed: 2, Services: 2}, deploy.Summary{Current: 1},
 			deploy.PlanApplied{Project: "shop", Changed: 1, Services: 2}, deploy.Summary{Current: 2, WayBack: 1},
 			deploy.RollbackStarted{Project: "shop", Release: 1},
-			deploy.PlanApplied{Project: "shop", Changed: 1, Services: 2}, deploy.Summary{Current: 3},
+			deploy.PlanApplied{Project: "shop", Changed: 1, Services: 2, Rollback: true}, deploy.Summary{Current: 3},
 		}
 		if !reflect.DeepEqual(log.events, want) || printed.Len() > 0 {
 			t.Errorf("got %+v and the output %q, want %+v and none", log.events, &printed, want)

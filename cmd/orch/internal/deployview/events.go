@@ -17,14 +17,13 @@ func (v *view) reportRelease(event deploy.Event) {
 		report.Notef("Timed out after %s waiting for the other deploy; nothing was changed. For details: orch history -p %s",
 			e.After, e.Project)
 	case deploy.PlanApplied:
-		if e.Changed == 0 && !e.NewPasswords {
+		if e.Changed == 0 && !e.NewPasswords && !e.Rollback {
 			report.Notef("%s is up to date", e.Project)
 		} else {
 			report.Notef("%s: %d of %s changed", e.Project, e.Changed, output.Count(e.Services, "service"))
 		}
 	case deploy.CanariesWaiting:
-		report.Notef("Canaries: %s. To compare versions: orch stats -p %s · To undo: orch rollback -p %[2]s",
-			strings.Join(e.Jobs, ", "), e.Project)
+		report.Notef("Canaries: %s. To compare versions: orch stats -p %s", strings.Join(e.Jobs, ", "), e.Project)
 	case deploy.AtomicDeployFailed:
 		if e.CanUndo {
 			report.Notef("--atomic: the deploy failed")

@@ -73,7 +73,7 @@ func serviceText(s deploy.ServiceState) string {
 	return fmt.Sprintf("%s (%s)", s.Name, s.Caveat)
 }
 
-// reportWayBack prints the command that undoes the newest release, if there is one.
+// reportWayBack prints the command that undoes the newest release. If that release is a rollback, the command continues it.
 func reportWayBack(report output.Reporter, s deploy.Summary) {
 	isFailedRollback := s.Newest.State == api.ReleaseFailed && s.Newest.BackTo != 0
 	switch {
@@ -84,6 +84,12 @@ func reportWayBack(report output.Reporter, s deploy.Summary) {
 		report.Notef("To undo, restore the previous files and run: orch deploy")
 	case isFailedRollback && s.Current != 0 && s.Current != s.WayBack:
 		report.Notef("To retry: orch rollback -p %s %d · To undo: orch rollback -p %[1]s %[3]d", s.Project, s.WayBack, s.Current)
+	case isFailedRollback:
+		report.Notef("To retry: orch rollback -p %s %d", s.Project, s.WayBack)
+	case s.WayBack != 0 && s.Newest.BackTo != 0 && s.Newest.State.Good():
+		report.Notef("To roll back further: orch rollback -p %s %d", s.Project, s.WayBack)
+	case s.WayBack != 0 && s.Newest.BackTo != 0:
+		report.Notef("To complete the rollback: orch rollback -p %s %d", s.Project, s.WayBack)
 	case s.WayBack != 0:
 		report.Notef("To undo: orch rollback -p %s %d", s.Project, s.WayBack)
 	}
