@@ -49,7 +49,7 @@ const (
 	foundReplica = "has only a copy of volume %s from a previous cluster%s; " +
 		"to start from the copy and discard its snapshots, run for that node: orch volume create %[1]s --node NODE"
 	foundElsewhere = "lacks volume %s, which another node has from a previous cluster; " +
-		"to start here without that data, run: orch volume create %[1]s --node NODE"
+		"to start without that data, run for the node that lacks it: orch volume create %[1]s --node NODE"
 )
 
 // barByFound keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster. If a single engine has

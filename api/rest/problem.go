@@ -37,7 +37,7 @@ var kinds = map[api.Code]struct {
 	api.RelayInUse:      {http.StatusConflict, "the node is the only relay for some nodes"},
 	api.VolumeInUse:     {http.StatusConflict, "the volume is in use"},
 	api.SecretNotFound:  {http.StatusNotFound, "no such secret"},
-	api.VolumeDiffers:   {http.StatusConflict, "the volume already exists with different settings"},
+	api.VolumeDiffers:   {http.StatusConflict, "the volume conflicts with an existing volume or its data"},
 	api.PortTaken:       {http.StatusConflict, "the port is taken"},
 	api.SecretInUse:     {http.StatusConflict, "the secret is in use"},
 	api.TokenExists:     {http.StatusConflict, "the token already exists"},

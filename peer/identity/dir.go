@@ -128,7 +128,7 @@ func (d *Dir) loadKey() error {
 	default:
 		d.Key, err = crypto.UnmarshalPrivateKey(b)
 		if err != nil {
-			return fmt.Errorf("read the key %s: %w (restore the file, or move the whole data directory to start as a new node)", path, err)
+			return fmt.Errorf("read the key %s: %w (restore the file, or move the whole data directory aside to start as a new node)", path, err)
 		}
 	}
 	id, err := peer.IDFromPrivateKey(d.Key)

@@ -172,7 +172,7 @@ func (mv *move) fromBoth(ctx context.Context, w *world.World, reachable, unreach
 
 	// A dry run cannot plan the migration, because it has not written the records of the failover.
 	if mv.dryRun {
-		mv.note = reason.Join(mv.note, "copies the data that "+mv.to.Name+" is missing from "+strings.Join(reachable, ", "))
+		mv.note = reason.Join(mv.note, "copies any missing data of volume "+strings.Join(reachable, ", ")+" to "+mv.to.Name)
 		return nil
 	}
 	return mv.withData(ctx, mv.state.View(), nil)

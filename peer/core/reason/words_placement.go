@@ -69,7 +69,7 @@ const (
 	OnlyOldData  Code = "%s; to start with that data, run: orch move %s %s"
 	StartsOld    Code = "to start with that data, run: orch move %s %s; %s"
 	StartsFree   Code = "to start without the data, run: orch move %s %s"
-	DeleteVolume Code = "to start without the data, first delete it: orch volume rm %s --node %s"
+	DeleteVolume Code = "to start without the data, first delete that old copy: orch volume rm %s --node %s"
 	DeletePaths  Code = "to start without the data, first move %s on %s elsewhere"
 
 	AwarderLeft Code = "the task runs at most once, and the node that scheduled it has left: " +
@@ -194,7 +194,7 @@ const (
 	LossNoPlace     Code = "on every other eligible node, the port is in use or the per-node task limit is reached"
 	LossFrozen      Code = "with --on-partition freeze, the task is not replaced until you run: orch node rm %s"
 	LossNoCopy      Code = "%s, and no reachable node has a copy to fail over to"
-	LossNoVotes     Code = "too few nodes would remain for an automatic failover; to fail over manually, run: orch move %s NODE"
+	LossNoVotes     Code = "too few nodes would remain for an automatic failover; after such a failure, you could start from a copy with: orch move %s NODE"
 	LossNoLease     Code = "%s would stop the task: too few nodes would remain to confirm that it is the only writer of %s"
 	LossNoImage     Code = "image %s was not found on any other node or in a registry"
 	LossNoOwner     Code = "the task needs the network of %s"

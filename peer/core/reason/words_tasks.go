@@ -119,7 +119,7 @@ const (
 
 // Why a service is down. The facts are its job, and that of the last step of its pre_start.
 const (
-	AwaitsPreStart     Code = "%s is stopped until its pre_start finishes; to check progress, run: orch logs %s"
+	AwaitsPreStart     Code = "%s was stopped for its pre_start, which is still running; to check progress, run: orch logs %s"
 	StoppedForPreStart Code = "%s was stopped for its pre_start (%s), and the deploy did not continue; " +
 		"to start the existing version on the current data, run: orch restart %[1]s"
 )

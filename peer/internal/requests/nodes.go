@@ -101,7 +101,7 @@ func (rq *Requests) Leave(_ context.Context, force bool) (err error) {
 		return api.Errorf(api.RelayInUse, "node %s is the only relay between %s, which would be permanently partitioned and run tasks twice",
 			rq.cfg.Name, names).
 			WithHint(
-				"first add a node that all of them can reach, or remove the nodes of all but one site; to leave anyway, run: orch leave --force")
+				"first add a node that all of them can reach, or run orch leave on the nodes of all but one site; to leave anyway, run: orch leave --force")
 	}
 	rq.state.Update(func(c *core.Core) { err = c.Departure.Leave(force) })
 	if err != nil {

@@ -42,5 +42,5 @@ func (s *State) noteQuarantine(a replica.Quarantine) {
 		}
 	}
 	s.addAlarmEvent(alerts.CauseQuarantine,
-		fmt.Sprintf("%d records unknown to the other nodes were set aside in %s; to restore them, run: orch recover", len(a.Records), a.File))
+		fmt.Sprintf("%d records unknown to the other nodes were set aside in %s; to list the jobs that can be restored, run: orch recover", len(a.Records), a.File))
 }

@@ -25,8 +25,8 @@ func NewLeaveCommand(env *console.Env) *cobra.Command {
 notifies the other nodes, deletes its cluster secret and cluster state, and exits. The node's
 key is kept.
 
-Named volumes move with their tasks. Tasks that write to host directories do not move, nor do
-the volumes of jobs that are not running. The command lists them, explains how to move them, and
+Named volumes move to other nodes, including those of jobs that are not running. Tasks that
+write to host directories do not move. The command lists them, explains how to move them, and
 exits with code 5. Volumes that no job mounts stay on the host.
 
 If the node is the only relay between nodes behind NAT, --force is required.

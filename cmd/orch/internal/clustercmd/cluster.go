@@ -187,7 +187,7 @@ A host from the original cluster can join only after its old containers have sto
 			if f.dataDir != cli.DefaultDataDir(env) { // the usual ports may be those of the live cluster
 				start = []string{
 					"To start the agent: orch start --data-dir " + f.dataDir + " --name rehearsal --ports 7170 --api 127.0.0.1:7170",
-					"To use the restored cluster, in another shell: export ORCH_API=127.0.0.1:7170",
+					"To send commands to the restored cluster and not the original, in another shell: export ORCH_API=127.0.0.1:7170",
 				}
 			}
 			printRestore(env.Stdout, cluster, b, report, start)

@@ -187,7 +187,7 @@ func setAddresses(c *contexts.Context, addresses []string, isTokenNew bool) erro
 	stays := func(address string) bool { return slices.Contains(addresses, address) }
 	allNew := !slices.ContainsFunc(c.Addresses, stays)
 	if c.Token != "" && !isTokenNew && allNew {
-		return &exit.UsageError{Text: "context " + c.Name + " has a token that may not belong to the new addresses",
+		return &exit.UsageError{Text: "context " + c.Name + " has a token that would be sent to the new addresses, which may belong to another cluster",
 			Hint: "add --token-file FILE with a token for the new addresses, or --no-token"}
 	}
 	c.Addresses = addresses

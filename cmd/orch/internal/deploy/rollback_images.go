@@ -159,7 +159,7 @@ func (rp *rollbackPlanner) checkImagesOfData() error {
 	if takesOverData || len(rp.keptImages) > 0 && !hasChanges {
 		return api.Errorf(api.VolumeDiffers,
 			"an older image may be unable to read the newer data of %s", strings.Join(rp.keptImages, ", ")).
-			WithHint("to roll back anyway, run: %s", rp.withImageCommand(rp.keptImages))
+			WithHint("if the older image can read the data, run: %s", rp.withImageCommand(rp.keptImages))
 	}
 	return nil
 }

@@ -64,8 +64,8 @@ settings are reported with their line numbers. If the project would not work, no
 A new service is refused if it would write to the same data as docker compose, or as a service that
 is no longer in the file. The error explains how to stop the other writer.
 
-Each deploy that changes something creates a release. List releases with orch history -p, and undo
-one with orch rollback -p. Deploys of the same project run one at a time.
+Each deploy that changes something creates a release. List releases with orch history -p, and return
+to an earlier one with orch rollback -p. Deploys of the same project run one at a time.
 
 If a service fails or no node has capacity for it, the services that depend on it are not changed.
 Exit codes are the same as for orch run.`,

@@ -78,7 +78,7 @@ func reportWayBack(report output.Reporter, s deploy.Summary) {
 	isFailedRollback := s.Newest.State == api.ReleaseFailed && s.Newest.BackTo != 0
 	switch {
 	case len(s.KeptImages.Services) > 0:
-		report.Warnf("not rolled back, because an older image may be unable to read newer data: %s. To roll back anyway: %s",
+		report.Warnf("not rolled back, because an older image may be unable to read newer data: %s. If the older image can read the data, run: %s",
 			strings.Join(s.KeptImages.Services, ", "), s.KeptImages.Command)
 	case s.FilesStay:
 		report.Notef("To undo, restore the previous files and run: orch deploy")

@@ -21,7 +21,7 @@ func checkUninstall(all []machine.Facts) console.ErrorList {
 		}
 		aside := fmt.Sprintf("If the agent cannot be repaired, run on the host: "+
 			"systemctl stop orch && docker ps -q -f label=orch.lock=%s/lock | xargs -r docker stop && "+
-			"mv -T %[1]s %[1]s.old; a minute later, remove the node from another node with orch node rm", f.DataDir)
+			"mv -T %[1]s %[1]s.old (a minute later, run on another node: orch node rm NODE)", f.DataDir)
 		switch {
 		case f.OS != "linux":
 			refuse("run orch leave on the host, then delete the binary", "unsupported operating system %s: expected Linux", f.OS)

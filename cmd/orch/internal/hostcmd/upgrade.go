@@ -181,7 +181,7 @@ func (c *upgradeCommand) upgrade(ctx context.Context, m *machine.Machine, ids []
 	}
 	if err := watch(ctx, m, before); err != nil {
 		return "", m.Fail(fmt.Errorf("the new agent started, but %w", err),
-			"check orch ps and journalctl -u orch on the host; to continue with the next host, run orch upgrade again")
+			"check orch ps and journalctl -u orch on the host; if the node and its tasks are healthy, run orch upgrade again to continue with the next host")
 	}
 	return fmt.Sprintf("now runs orch %s (was %s)", machine.Describe(m.Agent.Version), machine.Describe(old)), nil
 }

@@ -28,8 +28,8 @@ and waits for capacity. When --timeout expires, the command stops waiting but th
 continues.
 
 Named volumes move with their tasks: the data is copied first, and the task is unavailable while
-the last changes are copied. Tasks that write to host directories do not move, nor do the
-volumes of stopped, scheduled or completed jobs. The command lists them and exits with code 5.
+the last changes are copied. The volumes of stopped, scheduled or completed jobs move too.
+Tasks that write to host directories do not move: the command lists them and exits with code 5.
 With --force, data that has not moved stays on the node.
 
 Anonymous volumes, including each VOLUME of an image, are copied in the same way. If that is not
