@@ -67,7 +67,7 @@ type Verdict struct {
 // stopsHere reports whether this node must stop an old instance or preempt tasks before the new task can start.
 func (v Verdict) stopsHere() bool { return v.StopFirst || len(v.Victims) > 0 }
 
-// Consider decides whether the bidder accepts one slot of an award. The order of the checks is part of the protocol, because the
+// DecideAward decides whether the bidder accepts one slot of an award. The order of the checks is part of the protocol, because the
 // auctioneer acts on the first reason for a refusal:
 //
 //   - Is this the latest award that the auctioneer has sent for the slot?
@@ -78,7 +78,7 @@ func (v Verdict) stopsHere() bool { return v.StopFirst || len(v.Victims) > 0 }
 //
 // If the slot is accepted, the caller must store the slot's record and the job's record together before it responds. It must also hold
 // the lock described at [SlotView] until the ledger includes the slot.
-func Consider(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
+func DecideAward(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 	if refusal := CheckWire(award.Wire); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
@@ -116,7 +116,7 @@ func Consider(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 		return Verdict{Refusal: refuseFor(time.Second, CodeRival, format, view.Rival.Short(), taskName(view, slot))}
 	}
 
-	if refusal := b.whyNot(view.Job); refusal != nil {
+	if refusal := b.whyIneligible(view.Job); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
 
@@ -138,7 +138,7 @@ func Consider(award Award, slot AwardSlot, view SlotView, b Bidder) Verdict {
 }
 
 // decideByEpoch decides the awards that the slot's history alone settles. It refuses a stale epoch and a slot that must not run again,
-// and confirms an award that this node has already accepted. In all other cases decided is false, and [Consider] continues with its
+// and confirms an award that this node has already accepted. In all other cases decided is false, and [DecideAward] continues with its
 // checks.
 func decideByEpoch(slot AwardSlot, view SlotView, self api.NodeID) (v Verdict, decided bool) {
 	// Container labels can show a later epoch than the record, for example after a lost disk.
@@ -197,24 +197,24 @@ func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
 
 	switch {
 	case beside.Accept && !st.RunsOldInstance:
-		return decideByUse(slot, b)
+		return decideByMemoryUse(slot, b)
 	case beside.Accept:
 		// The task fits next to its old instance.
 	case st.RunsOldInstance && slot.StopFirst:
 		return verdictFor(withoutOld, true)
-	case !st.RunsOldInstance && slot.MayPreempt && len(b.Kept.against(slot.After)) == 0:
-		return decideByVictims(claim, b, beside)
+	case !st.RunsOldInstance && slot.MayPreempt && len(b.Kept.applicableTo(slot.After)) == 0:
+		return decideByPreemption(claim, b, beside)
 	}
 	return beside
 }
 
-// decideByUse is the last check for a task whose reservation fits. It refuses the slot if the bidder's spare memory or headroom has
+// decideByMemoryUse is the last check for a task whose reservation fits. It refuses the slot if the bidder's spare memory or headroom has
 // dropped below the minimum in the award, so that the auctioneer can rank the bids again.
-func decideByUse(slot AwardSlot, b Bidder) Verdict {
+func decideByMemoryUse(slot AwardSlot, b Bidder) Verdict {
 	switch {
-	case slot.IfSpare > b.spare():
+	case slot.IfSpare > b.spareMemory():
 		const format = "now has only %s of memory available, but the task needs %s"
-		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, b.spare(), slot.IfSpare)}
+		return Verdict{Refusal: refuseFor(time.Second, CodeOverfills, format, b.spareMemory(), slot.IfSpare)}
 	case slot.IfHeadroom > b.Headroom():
 		return Verdict{Refusal: refuseFor(time.Second, CodeOutbid, "has less free capacity than when it bid")}
 	}

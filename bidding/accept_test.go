@@ -173,7 +173,7 @@ func TestConsider(t *testing.T) {
 				b:     node("me", capacity),
 			}
 			test.change(&s)
-			got := bidding.Consider(s.award, s.slot, s.st, s.b)
+			got := bidding.DecideAward(s.award, s.slot, s.st, s.b)
 			code := ""
 			if got.Refusal != nil {
 				code = got.Refusal.Code

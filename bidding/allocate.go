@@ -67,7 +67,7 @@ func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 	// Prefer the nodes that need not stop an old instance.
 	var unplaced []int
 	for _, slot := range slots {
-		if p, ok := a.placeBeside(slot, a.stopFirstOffers[slot]); ok {
+		if p, ok := a.placeWithoutStopping(slot, a.stopFirstOffers[slot]); ok {
 			placed = append(placed, p)
 		} else {
 			unplaced = append(unplaced, slot)
@@ -77,7 +77,7 @@ func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 	// Next, try to place the task beside its old instance.
 	var needStop []int
 	for _, slot := range unplaced {
-		if p, ok := a.placeBeside(slot, nil); ok {
+		if p, ok := a.placeWithoutStopping(slot, nil); ok {
 			placed = append(placed, p)
 		} else {
 			needStop = append(needStop, slot)
@@ -169,7 +169,7 @@ func newAllocation(curves []Curve, rules Rules) *allocation {
 				byName[c.Zone], a.zones = z, append(a.zones, z)
 			}
 			first := offer{node: c.Node, score: c.Scores[0], tie: tie, volumes: c.Volumes, shortfall: Shortfall(rules.Size, c.Spare)}
-			first.luck = rules.luck(tie)
+			first.luck = rules.tieBreakBonus(tie)
 			z.curves = append(z.curves, &curveHead{offer: first, rest: c.Scores[1:], spare: c.Spare})
 		}
 
@@ -193,9 +193,9 @@ func (z *zoneOffers) before(other *zoneOffers) bool {
 	return z.curves[0].compare(other.curves[0].offer) < 0
 }
 
-// placeBeside assigns the slot to the best node that can run one more instance without stopping anything. It skips the nodes that the
-// rules exclude for the slot, and the nodes of the avoided offers. It returns false if no node remains.
-func (a *allocation) placeBeside(slot int, avoided []offer) (Placement, bool) {
+// placeWithoutStopping assigns the slot to the best node that can run one more instance without stopping anything. It skips the nodes that
+// the rules exclude for the slot, and the nodes of the avoided offers. It returns false if no node remains.
+func (a *allocation) placeWithoutStopping(slot int, avoided []offer) (Placement, bool) {
 	barred := a.rules.Barred[slot]
 	isExcluded := func(node api.NodeID) bool {
 		return slices.Contains(barred, node) || slices.ContainsFunc(avoided, func(o offer) bool { return o.node == node })
@@ -239,7 +239,7 @@ func (a *allocation) placeBeside(slot int, avoided []offer) (Placement, bool) {
 	return p, true
 }
 
-// restore pushes the curves that placeBeside set aside back onto their heaps.
+// restore pushes the curves that placeWithoutStopping set aside back onto their heaps.
 func (a *allocation) restore() {
 	for _, z := range a.zones {
 		for _, h := range z.passed {

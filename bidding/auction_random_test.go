@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 )
 
-// A simulation is one auction among bidders that decide with MakeBid and Consider. Its
+// A simulation is one auction among bidders that decide with MakeBid and DecideAward. Its
 // network loses, delays, repeats and reorders messages, in virtual time.
 type simulation struct {
 	t       *rapid.T
@@ -173,7 +173,7 @@ func (m *simulation) decide(n *simBidder, aw bidding.Award) []bidding.Outcome {
 		}
 		_, st.Served = n.held[s.Slot]
 		st.Served = st.Served && st.Owner == n.ID
-		v := bidding.Consider(aw, s, st, n.Bidder)
+		v := bidding.DecideAward(aw, s, st, n.Bidder)
 		if v.Accept && !v.Already {
 			claim := claim(s.Slot, s.Epoch, m.lot.Call.Job.Resources)
 			if refusal := n.Ledger.Fits(claim); refusal != nil {

@@ -26,7 +26,7 @@ func (a *Auction) advance(now time.Time) []Effect {
 		a.biddingClosed = now
 	}
 
-	a.barByFound()
+	a.excludeByFoundVolumes()
 	effects := a.award(a.allocate(), now)
 	if len(a.unsettled) > 0 {
 		return effects
@@ -142,7 +142,7 @@ func (b *bidder) remaining(size api.Bytes) Curve {
 
 	// The scores for additional instances come first, followed by one score for each stop-first slot.
 	beside := len(b.bid.Scores) - len(b.bid.StopFirst)
-	c.Scores = b.lowered(b.bid.Scores[min(b.usedBeside, beside):beside])
+	c.Scores = b.adjustedScores(b.bid.Scores[min(b.usedBeside, beside):beside])
 	for i, slot := range b.bid.StopFirst {
 		if !b.usedStopFirst[slot] {
 			c.StopFirst = append(c.StopFirst, SlotScore{Slot: slot, Score: b.bid.Scores[beside+i]})
@@ -193,7 +193,7 @@ func (a *Auction) award(placements []Placement, now time.Time) []Effect {
 	// Consume the winning offers, and group the slots by node.
 	for i, p := range placements {
 		placed[p.Slot] = true
-		sent := sentSlot{Placement: p, row: len(a.rows), after: awardedBefore + i, ifHeadroom: a.reliesOnHeadroom(p)}
+		sent := sentSlot{Placement: p, row: len(a.rows), after: awardedBefore + i, ifHeadroom: a.requiredHeadroom(p)}
 		a.bidders[p.Node].use(p)
 		if byNode[p.Node] == nil {
 			nodes = append(nodes, p.Node)
@@ -234,7 +234,7 @@ func (a *Auction) send(pending *sentAward, now time.Time) Effect {
 			Slot: p.Slot, Epoch: slot.Epoch, Failures: slot.Failures, Record: slot.Record,
 			Pin: slot.Pin, Reason: slot.Reason, ReasonCode: slot.ReasonCode,
 			Won: explainWin(a.rows[p.row]), StopFirst: p.StopFirst, MayPreempt: p.Preemption != nil, After: p.after,
-			IfSpare: a.reliesOnSpare(p.Placement), IfHeadroom: p.ifHeadroom,
+			IfSpare: a.requiredSpareMemory(p.Placement), IfHeadroom: p.ifHeadroom,
 		})
 	}
 
@@ -283,7 +283,7 @@ func (a *Auction) settleSlot(sent sentSlot, outcome Outcome, took time.Duration)
 	case epochTaken:
 		// The epoch has been used, but no task runs under it. Retry with the next epoch.
 		slot.Epoch, slot.epochRaises = outcome.Epoch+1, slot.epochRaises+1
-	case refusal.Code == CodeOverfills && a.reliesOnSpare(sent.Placement) > 0:
+	case refusal.Code == CodeOverfills && a.requiredSpareMemory(sent.Placement) > 0:
 		// Record less memory than one task needs. Later awards to the node then skip this check, so the auction terminates.
 		spare := min(outcome.Spare, a.lot.Call.Size-1)
 		node.spareLeft = &spare

@@ -42,7 +42,7 @@ type Bidder struct {
 	Taken        map[int]uint64 // as in [Bid]
 	Found        []Found        // as in [Bid]
 	Ledger       Ledger
-	Kept         KeptRoom
+	Kept         WithheldCapacity
 	Victims      func() []Victim // lists the preemptible tasks; called only when capacity is short; may be nil
 	Use          Use
 }
@@ -70,28 +70,28 @@ func MakeBid(call Call, b Bidder) Bid {
 	if bid.Refusal != nil {
 		return bid
 	}
-	bid.Refusal = b.whyNot(call.Job)
+	bid.Refusal = b.whyIneligible(call.Job)
 	if bid.Refusal != nil {
 		return bid
 	}
 
 	// A call without a task size is scored by reservations alone.
 	if call.Size > 0 {
-		bid.Spare = b.spareFor(&call)
+		bid.Spare = b.spareMemoryFor(&call)
 	} else {
 		b.Use = Use{}
 	}
 
 	builder := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
-	builder.addBeside()
+	builder.addWithoutStopping()
 	builder.bid.Contested = builder.instances > 0 && b.Kept.refusal(call.Job.Resources, bid.Free, 1) != nil
 	builder.bid.Preemptions = builder.preemptions()
 	builder.addStopFirst()
 	return builder.bid
 }
 
-// whyNot returns why the node refuses the job regardless of free capacity, or nil if the node is eligible.
-func (b Bidder) whyNot(job api.Job) *api.Refusal {
+// whyIneligible returns why the node refuses the job regardless of free capacity, or nil if the node is eligible.
+func (b Bidder) whyIneligible(job api.Job) *api.Refusal {
 	if b.NotAccepting != nil {
 		return b.NotAccepting
 	}
@@ -143,10 +143,10 @@ type bidBuilder struct {
 	instances int           // how many the bid has scores for so far
 }
 
-// addBeside adds a score for each new instance that fits on the node without stopping anything. If fewer instances fit than the call
-// asks for, it records the reason in the bid. All instances are the same size, so it keeps a running total instead of adding them to a
+// addWithoutStopping adds a score for each new instance that fits on the node without stopping anything. If fewer instances fit than the
+// call asks for, it records the reason in the bid. All instances are the same size, so it keeps a running total instead of adding them to a
 // ledger.
-func (c *bidBuilder) addBeside() {
+func (c *bidBuilder) addWithoutStopping() {
 	wanted := len(c.call.Slots)
 	if c.call.Job.StopFirst() {
 		// These slots cannot run next to their old instances. addStopFirst scores them.
@@ -192,7 +192,7 @@ func (c *bidBuilder) addStopFirst() {
 		return
 	}
 
-	// Account for the instances that addBeside offered. Negative slot numbers cannot collide with real claims.
+	// Account for the instances that addWithoutStopping offered. Negative slot numbers cannot collide with real claims.
 	ledger := c.bidder.Ledger
 	added := make([]Claim, c.instances) // placeholders
 	for i := range added {
@@ -257,7 +257,7 @@ func (c *bidBuilder) addScore() []api.Term {
 		weights:    call.Weights,
 		capacity:   b.Ledger.capacity,
 		used:       c.used,
-		unreserved: b.Use.total() + b.presumed() + api.Bytes(added)*call.excess(),
+		unreserved: b.Use.total() + b.presumedMemory() + api.Bytes(added)*call.excess(),
 		busy:       b.Use.CPUs,
 		siblings:   call.Siblings[b.ID] + c.instances,
 		zone:       b.Zone,

@@ -5,7 +5,7 @@
 //	  [Shortlist], then a Call to each     →   [MakeBid] scores the 1st, 2nd … k-th instance
 //	  wait for the bids, then              ←   Bid
 //	  [Allocate] slots to the best scores
-//	  Award{slots, epochs, records}        →   [Consider] checks again, accepts or refuses
+//	  Award{slots, epochs, records}        →   [DecideAward] checks again, accepts or refuses
 //	  next slot, next best, or give up     ←   Answer{current records}
 //
 // Every node can be the auctioneer, and several can hold auctions at the same time.
@@ -46,7 +46,7 @@
 //
 // A full node may offer to stop lower-priority tasks ([Preemption], [ChooseVictims]). These offers are used only if no round of bidding
 // has found free capacity. The winner accepts the slot immediately, and starts the task once the victims have exited. A node also
-// withholds free capacity that a waiting task of another job needs more urgently ([KeptRoom]).
+// withholds free capacity that a waiting task of another job needs more urgently ([WithheldCapacity]).
 //
 // # A job can say where its tasks run
 //

@@ -52,10 +52,10 @@ const (
 		"to start without that data, run for the node that lacks it: orch volume create %[1]s --node NODE"
 )
 
-// barByFound keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster. If a single engine has
-// the volumes of an open slot, all nodes on other engines are excluded from the slot. If several engines have them, or one has a copy,
-// every node is excluded until a user chooses.
-func (a *Auction) barByFound() {
+// excludeByFoundVolumes keeps tasks from starting on the wrong data when bidders report volumes left by a previous cluster. If a single
+// engine has the volumes of an open slot, all nodes on other engines are excluded from the slot. If several engines have them, or one has a
+// copy, every node is excluded until a user chooses.
+func (a *Auction) excludeByFoundVolumes() {
 	withVolumes := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool { return len(b.bid.Found) == 0 })
 	if len(withVolumes) == 0 {
 		return
@@ -67,7 +67,7 @@ func (a *Auction) barByFound() {
 		names := a.lot.Call.Job.BindingVolumes(slot)
 		var found []Found
 		for _, b := range withVolumes {
-			found = append(found, b.foundOf(names)...)
+			found = append(found, b.foundVolumesNamed(names)...)
 		}
 		if len(found) == 0 {
 			continue
@@ -77,7 +77,7 @@ func (a *Auction) barByFound() {
 
 		// Visit the nodes with data first, so that their refusals come first in the message for users.
 		for _, b := range slices.Concat(withVolumes, a.order) {
-			if why := b.refuseByFound(names, found[0].Volume, engine); why != nil && !slices.Contains(state.Barred, b.ID) {
+			if why := b.refuseForFoundVolumes(names, found[0].Volume, engine); why != nil && !slices.Contains(state.Barred, b.ID) {
 				state.Barred = append(state.Barred, b.ID)
 				state.refuse(b.ID, why)
 			}
@@ -85,8 +85,8 @@ func (a *Auction) barByFound() {
 	}
 }
 
-// foundOf returns the bidder's leftover volumes that have one of the given names.
-func (b *bidder) foundOf(names []string) []Found {
+// foundVolumesNamed returns the bidder's leftover volumes that have one of the given names.
+func (b *bidder) foundVolumesNamed(names []string) []Found {
 	return slices.DeleteFunc(slices.Clone(b.bid.Found), func(f Found) bool { return !slices.Contains(names, f.Volume) })
 }
 
@@ -99,11 +99,11 @@ func onlyEngine(found []Found) string {
 	return found[0].Engine
 }
 
-// refuseByFound returns why the bidder must not get a slot that needs the named volumes, some of which a previous cluster left behind.
-// It returns nil if the bidder has the data on the chosen engine, which is "" if a user must choose. The example volume is named in the
-// refusal of a bidder that has no data.
-func (b *bidder) refuseByFound(names []string, exampleVolume, chosenEngine string) *api.Refusal {
-	own := b.foundOf(names)
+// refuseForFoundVolumes returns why the bidder must not get a slot that needs the named volumes, some of which a previous cluster left
+// behind. It returns nil if the bidder has the data on the chosen engine, which is "" if a user must choose. The example volume is named in
+// the refusal of a bidder that has no data.
+func (b *bidder) refuseForFoundVolumes(names []string, exampleVolume, chosenEngine string) *api.Refusal {
+	own := b.foundVolumesNamed(names)
 	copyIndex := slices.IndexFunc(own, func(f Found) bool { return f.Replica })
 	switch {
 	case len(own) == 0:

@@ -15,7 +15,7 @@ const headroomTolerance = 1.0 / 32
 
 // Headroom returns the free fraction of the node's scarcer resource, as the score term "fit" measures it before any new task is added.
 func (b *Bidder) Headroom() float64 {
-	in := fitnessInput{capacity: b.Ledger.capacity, used: b.Ledger.used, unreserved: b.Use.total() + b.presumed(), busy: b.Use.CPUs}
+	in := fitnessInput{capacity: b.Ledger.capacity, used: b.Ledger.used, unreserved: b.Use.total() + b.presumedMemory(), busy: b.Use.CPUs}
 	return round4(in.headroom())
 }
 
@@ -34,13 +34,13 @@ func (b *Bid) fitShare() float64 {
 	return fraction(fit, all)
 }
 
-// reliesOnHeadroom returns the minimum headroom (free fraction of capacity) that the winner of a placement needs to keep its lead over
+// requiredHeadroom returns the minimum headroom (free fraction of capacity) that the winner of a placement needs to keep its lead over
 // the runner-up, or 0 if no check is needed. See [AwardSlot.IfHeadroom]. Call it before the placement is awarded. Only a node's first
 // slot is checked, because that slot itself reduces the headroom.
-func (a *Auction) reliesOnHeadroom(p Placement) float64 {
+func (a *Auction) requiredHeadroom(p Placement) float64 {
 	b := a.bidders[p.Node]
 	share := b.bid.fitShare()
-	if a.reliesOnSpare(p) == 0 || a.lot.Call.Job.Pack || b.awarded() > 0 || share == 0 {
+	if a.requiredSpareMemory(p) == 0 || a.lot.Call.Job.Pack || b.awarded() > 0 || share == 0 {
 		return 0
 	}
 
@@ -59,8 +59,9 @@ func (a *Auction) noteOutbid(b *bidder, remaining float64) {
 	a.nearTie = headroomTolerance * b.bid.fitShare()
 }
 
-// lowered returns the scores, reduced to reflect the headroom that the bidder has lost since its bid. It does not modify its argument.
-func (b *bidder) lowered(scores []float64) []float64 {
+// adjustedScores returns the scores, reduced to reflect the headroom that the bidder has lost since its bid. It does not modify its
+// argument.
+func (b *bidder) adjustedScores(scores []float64) []float64 {
 	if b.headroomLost == 0 {
 		return scores
 	}
@@ -73,5 +74,5 @@ func (b *bidder) lowered(scores []float64) []float64 {
 	return scores
 }
 
-// luck scales a node's [tieBreak] value to a score bonus between 0 and NearTie.
-func (r Rules) luck(tie uint64) float64 { return r.NearTie * float64(tie) / math.MaxUint64 }
+// tieBreakBonus scales a node's [tieBreak] value to a score bonus between 0 and NearTie.
+func (r Rules) tieBreakBonus(tie uint64) float64 { return r.NearTie * float64(tie) / math.MaxUint64 }

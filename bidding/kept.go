@@ -6,12 +6,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// KeptRoom is the capacity that a node withholds from a job because waiting tasks of other jobs need it more urgently. It does not
+// WithheldCapacity is the capacity that a node withholds from a job because waiting tasks of other jobs need it more urgently. It does not
 // affect scores.
-type KeptRoom []Kept
+type WithheldCapacity []Withholding
 
-// Kept is the capacity withheld for one waiting task.
-type Kept struct {
+// Withholding is the capacity withheld for one waiting task.
+type Withholding struct {
 	Task      string
 	Why       string // why that task comes first, for display
 	Resources api.Resources
@@ -26,18 +26,18 @@ func (a *Auction) isLastResort(c Curve) bool {
 	return a.bidders[c.Node].bid.Contested && c.Volumes == 0
 }
 
-// against returns the reservations that a new instance must respect, given the number of new instances that precede it.
-func (r KeptRoom) against(preceding int) KeptRoom {
+// applicableTo returns the reservations that a new instance must respect, given the number of new instances that precede it.
+func (r WithheldCapacity) applicableTo(preceding int) WithheldCapacity {
 	if preceding > 0 {
 		return r
 	}
-	return slices.DeleteFunc(slices.Clone(r), func(k Kept) bool { return k.ExceptFirst })
+	return slices.DeleteFunc(slices.Clone(r), func(k Withholding) bool { return k.ExceptFirst })
 }
 
 // refusal returns a refusal if a new instance would need capacity that is withheld for a waiting task, and nil otherwise. The last
 // argument is the number of new instances that precede this one.
-func (r KeptRoom) refusal(need, free api.Resources, preceding int) *api.Refusal {
-	for _, k := range r.against(preceding) {
+func (r WithheldCapacity) refusal(need, free api.Resources, preceding int) *api.Refusal {
+	for _, k := range r.applicableTo(preceding) {
 		free = free.Sub(k.Resources).Max(api.Resources{})
 		if !need.Fits(free) {
 			return refuse(CodeRoomKept, RetryCapacity, "is reserving capacity for %s, %s", k.Task, k.Why)

@@ -48,7 +48,8 @@ type Bid struct {
 	Preemptions []Preemption `json:"preemptions,omitempty"`
 	// Spare is the memory of the node that is neither reserved nor in use. It is set only if the call has a size.
 	Spare api.Bytes `json:"spare,omitempty"`
-	// Contested reports that the first instance would use capacity that another service needs just as urgently. See [Kept.ExceptFirst].
+	// Contested reports that the first instance would use capacity that another service needs just as urgently. See
+	// [Withholding.ExceptFirst].
 	Contested bool `json:"contested,omitempty"`
 	// Headroom is [Bidder.Headroom]. It is set only if the memory in use has a part in the scores of some node.
 	Headroom float64 `json:"headroom,omitempty"`
@@ -92,7 +93,7 @@ type AwardSlot struct {
 	// ReasonCode is the host-readable form of Reason. Most reasons have no code, and releases up to 0.3.0 never send one.
 	ReasonCode string `json:"reason_code,omitempty"`
 	// After is the number of other slots in the auction that had been awarded and not refused when this slot was awarded. It ensures
-	// that only one node treats its slot as the first task of a service. See [Kept].
+	// that only one node treats its slot as the first task of a service. See [Withholding].
 	After int `json:"after,omitempty"`
 	// MayPreempt allows the node to stop tasks of a lower priority. It is set when no node has capacity for the slot.
 	MayPreempt bool `json:"may_preempt,omitempty"`

@@ -89,16 +89,16 @@ func (p Preemption) compareLoss(q Preemption) (order int, why string) {
 	return 0, ""
 }
 
-// lacksOnlyRoom reports whether nothing but CPU or memory could keep the node from taking the claim, so that preemption would help. The
+// lacksOnlyCapacity reports whether nothing but CPU or memory could keep the node from taking the claim, so that preemption would help. The
 // last argument is the number of new instances that precede this one. A node never preempts to free a port, or while it withholds
 // capacity for a more urgent task.
-func (b Bidder) lacksOnlyRoom(claim Claim, preceding int) bool {
+func (b Bidder) lacksOnlyCapacity(claim Claim, preceding int) bool {
 	portTaken := preceding > 0 && len(claim.Ports) > 0
 	tooMany := claim.MaxPerNode > 0 && b.Ledger.count(claim)+preceding >= claim.MaxPerNode
 
 	// With the resources cleared, Fits checks only ports and the per-node limit.
 	claim.Resources = api.Resources{}
-	return !portTaken && !tooMany && len(b.Kept.against(preceding)) == 0 && b.Ledger.Fits(claim) == nil
+	return !portTaken && !tooMany && len(b.Kept.applicableTo(preceding)) == 0 && b.Ledger.Fits(claim) == nil
 }
 
 // victims returns the tasks that the node may preempt for the job.
@@ -123,7 +123,7 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 	claim := c.claim(c.call.Slots[0])
 	candidates := c.bidder.victims()
 	wanted := min(len(c.call.Slots)-len(c.ownOldSlots()), c.instances+maxPreemptions)
-	for c.instances < wanted && c.bidder.lacksOnlyRoom(claim, c.instances) {
+	for c.instances < wanted && c.bidder.lacksOnlyCapacity(claim, c.instances) {
 		c.used = c.used.Add(claim.Resources)
 		chosen, rest, ok := ChooseVictims(c.used.Sub(c.bidder.Ledger.capacity), candidates)
 		if !ok {
@@ -131,7 +131,7 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 		}
 
 		candidates = rest
-		c.used = c.used.Sub(RoomOf(chosen...))
+		c.used = c.used.Sub(TotalReserved(chosen...))
 		terms := c.addScore()
 
 		p := PreemptionOf(chosen)
@@ -146,10 +146,10 @@ func (c bidBuilder) preemptions() (offers []Preemption) {
 	return offers
 }
 
-// decideByVictims accepts a claim that does not fit, provided that the node can preempt enough tasks for it. Otherwise it returns the
+// decideByPreemption accepts a claim that does not fit, provided that the node can preempt enough tasks for it. Otherwise it returns the
 // given refusal.
-func decideByVictims(claim Claim, b Bidder, refusal Verdict) Verdict {
-	if !b.lacksOnlyRoom(claim, 0) {
+func decideByPreemption(claim Claim, b Bidder, refusal Verdict) Verdict {
+	if !b.lacksOnlyCapacity(claim, 0) {
 		return refusal
 	}
 	chosen, _, ok := ChooseVictims(b.Ledger.used.Add(claim.Resources).Sub(b.Ledger.capacity), b.victims())

@@ -51,7 +51,7 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	ask, notAsked = make([]Candidate, 0, len(all)), make([]api.NotAsked, 0, len(all))
 	for i := range all {
 		c := &all[i]
-		if why := c.whyNot(&call.Job, needs); why != "" {
+		if why := c.whyIneligible(&call.Job, needs); why != "" {
 			notAsked = append(notAsked, c.notAsked(why))
 		} else if why := c.tooSmall(&call.Job); why != "" {
 			small := c.notAsked(why)
@@ -152,8 +152,9 @@ func needsAddress(job api.Job) bool {
 	})
 }
 
-// whyNot returns why the candidate cannot take a task of the job, or "" if it can. The privileges are the ones that the job requires.
-func (c *Candidate) whyNot(job *api.Job, privileges []string) string {
+// whyIneligible returns why the candidate cannot take a task of the job, or "" if it can. The privileges are the ones that the job
+// requires.
+func (c *Candidate) whyIneligible(job *api.Job, privileges []string) string {
 	lacks := api.Lacks(privileges, c.Allow)
 	switch {
 	case !c.Alive:
@@ -200,7 +201,7 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 	}
 
 	s := fitnessInput{job: &call.Job, capacity: c.Capacity, used: used, siblings: call.Siblings[c.ID]}
-	if short := Shortfall(call.Size, c.spare()); short > 0 {
+	if short := Shortfall(call.Size, c.spareMemory()); short > 0 {
 		return -float64(short) / float64(2*call.Size)
 	}
 	if call.Size > 0 {

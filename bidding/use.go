@@ -37,29 +37,29 @@ func Shortfall(size, spare api.Bytes) api.Bytes { return max(0, size-max(0, spar
 // excess returns by how much a task of the call is expected to exceed its reservation.
 func (c *Call) excess() api.Bytes { return max(0, c.Size-c.Job.Resources.Memory) }
 
-// spare returns the node's memory that is neither reserved nor in use.
-func (b *Bidder) spare() api.Bytes { return b.Use.Spare(b.Ledger.Free()) }
+// spareMemory returns the node's memory that is neither reserved nor in use.
+func (b *Bidder) spareMemory() api.Bytes { return b.Use.Spare(b.Ledger.Free()) }
 
-// presumed estimates the memory that the node's new tasks of unknown size will use. The estimate affects only the score. Without it,
+// presumedMemory estimates the memory that the node's new tasks of unknown size will use. The estimate affects only the score. Without it,
 // all jobs of a new project would go to the least loaded node.
-func (b *Bidder) presumed() api.Bytes {
+func (b *Bidder) presumedMemory() api.Bytes {
 	left := math.Pow(1-presumedShare, float64(b.Use.Unsized))
-	return api.Bytes(float64(b.spare()) * (1 - left))
+	return api.Bytes(float64(b.spareMemory()) * (1 - left))
 }
 
-// spareFor returns the spare memory to report in a bid. If the task replaces an instance on this node, any shortage lasts only until
+// spareMemoryFor returns the spare memory to report in a bid. If the task replaces an instance on this node, any shortage lasts only until
 // the old instance stops. The node then reports a shortage of at most one byte, which ranks it below nodes with enough memory but above
 // nodes with a lasting shortage.
-func (b *Bidder) spareFor(call *Call) api.Bytes {
-	spare := b.spare()
+func (b *Bidder) spareMemoryFor(call *Call) api.Bytes {
+	spare := b.spareMemory()
 	if spare > 0 && len(b.OldInstances) > 0 {
 		return max(spare, call.Size-1)
 	}
 	return spare
 }
 
-// spare estimates the candidate's memory that is neither reserved nor in use.
-func (c *Candidate) spare() api.Bytes { return c.Use.Spare(c.Free) }
+// spareMemory estimates the candidate's memory that is neither reserved nor in use.
+func (c *Candidate) spareMemory() api.Bytes { return c.Use.Spare(c.Free) }
 
 // estimateFitting estimates how many of the call's slots fit on the candidate, considering both reservations and actual memory use.
 func (c *Candidate) estimateFitting(call *Call) int {
@@ -67,7 +67,7 @@ func (c *Candidate) estimateFitting(call *Call) int {
 	if call.Size == 0 {
 		return n
 	}
-	return int(min(api.Bytes(n), c.spare()/call.Size))
+	return int(min(api.Bytes(n), c.spareMemory()/call.Size))
 }
 
 // describeUse describes for users the measured memory and CPU use behind the score term "fit". It returns "" if only reservations
@@ -87,7 +87,7 @@ func (b *Bidder) describeUse(call *Call) string {
 
 // describeMemory is the part of [Bidder.describeUse] about memory.
 func (b *Bidder) describeMemory(call *Call) string {
-	if b.Use.total()+b.presumed()+call.excess() == 0 {
+	if b.Use.total()+b.presumedMemory()+call.excess() == 0 {
 		return ""
 	}
 
@@ -95,12 +95,12 @@ func (b *Bidder) describeMemory(call *Call) string {
 	if b.Use.Other > 0 {
 		note += fmt.Sprintf(" (%s outside orch)", b.Use.Other)
 	}
-	if presumed := b.presumed(); presumed > 0 {
+	if presumed := b.presumedMemory(); presumed > 0 {
 		note += fmt.Sprintf(", %s estimated for new tasks", presumed)
 	}
 
 	switch {
-	case call.Size > b.spare():
+	case call.Size > b.spareMemory():
 		note += fmt.Sprintf(", not enough for a task of %s", call.Size)
 	case call.excess() > 0:
 		note += fmt.Sprintf(", the task counts as %s", call.Size)
@@ -116,10 +116,10 @@ func (a *Auction) awaitsBetterFit(placements []Placement) bool {
 	return slices.ContainsFunc(placements, overfills) && slices.ContainsFunc(a.order, mayFit)
 }
 
-// reliesOnSpare returns the spare memory that the winner of a placement must still have when the award arrives, or 0 for no check.
+// requiredSpareMemory returns the spare memory that the winner of a placement must still have when the award arrives, or 0 for no check.
 // Concurrent auctions are all offered the same spare memory, so the winner has to check it again. The check is skipped if there is no
 // runner-up, or if losing a second award would freeze the slot.
-func (a *Auction) reliesOnSpare(p Placement) api.Bytes {
+func (a *Auction) requiredSpareMemory(p Placement) api.Bytes {
 	fitsBeside := !p.Overfills && !p.StopFirst && p.Preemption == nil
 	if !fitsBeside || p.RunnerUp == "" || a.lot.Frozen {
 		return 0

@@ -17,8 +17,8 @@ type Victim struct {
 	Repeats  int  // how often one of the tasks has been preempted recently
 }
 
-// RoomOf returns the total resources that the victims have reserved.
-func RoomOf(victims ...Victim) (sum api.Resources) {
+// TotalReserved returns the total resources that the victims have reserved.
+func TotalReserved(victims ...Victim) (sum api.Resources) {
 	for _, v := range victims {
 		for _, t := range v.Tasks {
 			sum = sum.Add(t.Resources)
@@ -56,7 +56,7 @@ func FalseFirst(a, b bool) int {
 // the last task of a service, and then recently preempted tasks. Among equals it prefers the victim that covers most of the shortage,
 // then the smallest, then the first. Every chosen victim is necessary.
 func ChooseVictims(shortage api.Resources, candidates []Victim) (chosen, rest []Victim, ok bool) {
-	if !shortage.Fits(RoomOf(candidates...)) {
+	if !shortage.Fits(TotalReserved(candidates...)) {
 		return nil, candidates, false
 	}
 
@@ -65,36 +65,36 @@ func ChooseVictims(shortage api.Resources, candidates []Victim) (chosen, rest []
 	for len(remaining) > 0 {
 		at, _ := slices.BinarySearchFunc(remaining, remaining[len(remaining)-1], compareLoss)
 		cheaper, costliest := remaining[:at], remaining[at:]
-		needed, spared := fewest(shortage.Sub(RoomOf(cheaper...)), costliest)
+		needed, spared := smallestCover(shortage.Sub(TotalReserved(cheaper...)), costliest)
 		chosen = append(chosen, needed...)
 		rest = append(rest, spared...)
-		shortage = shortage.Sub(RoomOf(needed...))
+		shortage = shortage.Sub(TotalReserved(needed...))
 		remaining = cheaper
 	}
 	return chosen, rest, true
 }
 
-// fewest greedily picks a small set of victims that covers the shortage, and also returns the rest. The caller must ensure that all
+// smallestCover greedily picks a small set of victims that covers the shortage, and also returns the rest. The caller must ensure that all
 // victims together cover it.
-func fewest(shortage api.Resources, victims []Victim) (chosen, rest []Victim) {
+func smallestCover(shortage api.Resources, victims []Victim) (chosen, rest []Victim) {
 	rest = slices.Clone(victims)
 
 	// Pick until neither resource is short.
 	for !shortage.Fits(api.Resources{}) {
 		best := 0
 		for i := range rest {
-			if compareYield(shortage, RoomOf(rest[i]), RoomOf(rest[best])) < 0 {
+			if compareFreed(shortage, TotalReserved(rest[i]), TotalReserved(rest[best])) < 0 {
 				best = i
 			}
 		}
 		chosen = append(chosen, rest[best])
-		shortage = shortage.Sub(RoomOf(rest[best]))
+		shortage = shortage.Sub(TotalReserved(rest[best]))
 		rest = slices.Delete(rest, best, best+1)
 	}
 
 	// With two resources, later picks can make an earlier pick unnecessary.
 	for i := len(chosen) - 1; i >= 0; i-- {
-		if without := shortage.Add(RoomOf(chosen[i])); without.Fits(api.Resources{}) {
+		if without := shortage.Add(TotalReserved(chosen[i])); without.Fits(api.Resources{}) {
 			shortage = without
 			rest = append(rest, chosen[i])
 			chosen = slices.Delete(chosen, i, i+1)
@@ -103,15 +103,16 @@ func fewest(shortage api.Resources, victims []Victim) (chosen, rest []Victim) {
 	return chosen, rest
 }
 
-// compareYield orders two amounts of freed resources. The one that covers more of the shortage comes first, and the smaller one wins a
+// compareFreed orders two amounts of freed resources. The one that covers more of the shortage comes first, and the smaller one wins a
 // tie.
-func compareYield(shortage, a, b api.Resources) int {
-	return cmp.Or(cmp.Compare(Covered(shortage, b), Covered(shortage, a)), cmp.Compare(a.Memory, b.Memory), cmp.Compare(a.CPUs, b.CPUs))
+func compareFreed(shortage, a, b api.Resources) int {
+	return cmp.Or(cmp.Compare(CoveredFraction(shortage, b), CoveredFraction(shortage, a)),
+		cmp.Compare(a.Memory, b.Memory), cmp.Compare(a.CPUs, b.CPUs))
 }
 
-// Covered returns the fraction of the needed resources that is available. It is the mean of the fractions for CPU and memory, each
+// CoveredFraction returns the fraction of the needed resources that is available. It is the mean of the fractions for CPU and memory, each
 // capped at 1.
-func Covered(need, available api.Resources) float64 {
+func CoveredFraction(need, available api.Resources) float64 {
 	part := func(need, has float64) float64 {
 		if need <= 0 {
 			return 1

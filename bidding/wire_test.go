@@ -142,7 +142,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		if m, err := bidding.Decode[bidding.Award](b); err == nil {
 			for _, s := range m.Slots {
-				bidding.Consider(m, s, bidding.SlotView{Job: process("web", mem(1)), SameJob: true, Wanted: true}, node("n1", mem(100)))
+				bidding.DecideAward(m, s, bidding.SlotView{Job: process("web", mem(1)), SameJob: true, Wanted: true}, node("n1", mem(100)))
 			}
 			again(t, m)
 		}

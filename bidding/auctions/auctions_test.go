@@ -112,7 +112,7 @@ func (s *testNode) award(_ context.Context, from api.NodeID, aw bidding.Award) b
 		}
 		v := bidding.Verdict{Refusal: s.refuse}
 		if s.refuse == nil {
-			v = bidding.Consider(aw, slot, st, s.bidder)
+			v = bidding.DecideAward(aw, slot, st, s.bidder)
 		}
 		as := bidding.AnswerSlot{Slot: slot.Slot, Refusal: v.Refusal}
 		if v.Accept {

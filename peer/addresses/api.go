@@ -59,7 +59,7 @@ func (k *Keeper) AddAddress(ctx context.Context, req api.AddressRequest) (api.Fl
 	if err != nil {
 		return api.FloatingAddress{}, err
 	}
-	roles := k.await(ctx, added, func(r addresses.Roles) bool { return !r.ArePending() && (r.AreUnable() || r.Check(ip) == nil) })
+	roles := k.await(ctx, added, func(r addresses.Roles) bool { return !r.ArePending() && (r.NoneCanHold() || r.Check(ip) == nil) })
 	fault := cmp.Or(ctx.Err(), roles.Check(ip))
 	if fault == nil {
 		return roles.Show(added, time.Now()), nil
@@ -91,7 +91,7 @@ func (k *Keeper) RemoveAddress(ctx context.Context, address string) (api.Floatin
 		return api.FloatingAddress{}, err
 	}
 	shown := before.about(was).Show(was, time.Now())
-	if holders := k.await(ctx, was, addresses.Roles.AreUnable).In(api.AddressHolds); len(holders) > 0 {
+	if holders := k.await(ctx, was, addresses.Roles.NoneCanHold).In(api.AddressHolds); len(holders) > 0 {
 		return shown, api.Errorf(api.NodeUnreachable, "%s is removed, but still held by %s", address, holders.Names())
 	}
 	return shown, nil

@@ -100,7 +100,7 @@ func (r *rebuild) addPins() {
 // describePin adds to the report the data for which a task of spec waits because of its pin.
 func (r *rebuild) describePin(spec *api.Job, pin *record.Pin) {
 	task := api.TaskID{Job: pin.Key.Job, Index: pin.Key.Slot}.Slot()
-	for _, path := range pin.Holds(spec) {
+	for _, path := range pin.PinnedPaths(spec) {
 		data := Data{Name: path, Task: task, Node: pin.NodeName}
 		if slices.Contains(pin.Sources, path) {
 			r.report.Dirs = append(r.report.Dirs, data)

@@ -29,7 +29,7 @@ func (bd *Bidder) Accept(
 	w := bd.view(now)
 	refusals := make([]*api.Refusal, len(award.Slots))
 	var out []gossip.Record
-	var kept bidding.KeptRoom
+	var kept bidding.WithheldCapacity
 	for i, s := range award.Slots {
 		k, ok := awardKey(job, s.Slot)
 		if !ok {
@@ -51,7 +51,7 @@ func (bd *Bidder) Accept(
 		j := bd.table.jobFor(k)
 		if i == 0 {
 			// The capacity withheld for other jobs is the same for all slots of the award.
-			kept = bd.keptFrom(w, &view.Job, k)
+			kept = bd.withheldFrom(w, &view.Job, k)
 		}
 		b := bd.stateFor(w, view.Job, k.Incarnation, hashOf(j), []int{s.Slot})
 		b.Kept = kept
@@ -61,7 +61,7 @@ func (bd *Bidder) Accept(
 			b.Use = bd.usage.useInScores(now)
 		}
 
-		verdict := bidding.Consider(award, s, view, b)
+		verdict := bidding.DecideAward(award, s, view, b)
 		refusals[i] = verdict.Refusal
 
 		// A declined slot is awarded again. That is safe only if no container shows that this attempt has started.
@@ -109,7 +109,7 @@ func (bd *Bidder) acceptedRecord(
 	a.SetReason(reason.FromText(slot.Reason))
 	if len(verdict.Victims) > 0 {
 		p := bidding.PreemptionOf(verdict.Victims)
-		a.SetReason(reason.New(reason.AwaitsRoom, p))
+		a.SetReason(reason.New(reason.AwaitsPreemption, p))
 		a.WinReason = reason.New(reason.WonByPreempting, p).String()
 	}
 
@@ -118,7 +118,7 @@ func (bd *Bidder) acceptedRecord(
 	a.Since = slot.Epoch
 	if old != nil && old.Owner() == bd.cfg.ID && !old.Declined {
 		// The slot stays on this node. Keep track of its anonymous volumes even if this attempt never runs.
-		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran())
+		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.RunEpoch())
 	}
 	if old != nil && old.Hash == j.Hash && (old.State == api.Failed || w.Now.Sub(old.Crashes.Last) < record.SteadyAfter) {
 		a.Crashes = old.Crashes
@@ -136,7 +136,7 @@ func (bd *Bidder) acceptedRecord(
 	}
 
 	inheritPorts(w, j, a, old)
-	a.Replaces = replaces(j, old, a.RequiresPorts() && !a.PortsDeferred)
+	a.Replaces = replacedTemplate(j, old, a.RequiresPorts() && !a.PortsDeferred)
 	if a.AuctionKind == reason.KindRebalanced && w.Bug != planted.RebalancesUnproven {
 		// Monitor a rebalanced task like an update, since the old instance can keep serving. Only the simulator sets the planted bug.
 		a.Replaces = j.Hash
@@ -144,10 +144,10 @@ func (bd *Bidder) acceptedRecord(
 	return a.Record(w.Now)
 }
 
-// replaces returns the template hash that last worked in a slot, for the Replaces field of a new attempt. Setting that field means that
-// the new task is monitored before it counts as good. The result is "" if no monitoring is needed. After a rollback, the restored
+// replacedTemplate returns the template hash that last worked in a slot, for the Replaces field of a new attempt. Setting that field means
+// that the new task is monitored before it counts as good. The result is "" if no monitoring is needed. After a rollback, the restored
 // version is monitored again. The old assignment may be nil, and needsPorts tells whether the attempt must open ports.
-func replaces(j *record.Job, old *record.Assignment, needsPorts bool) string {
+func replacedTemplate(j *record.Job, old *record.Assignment, needsPorts bool) string {
 	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && !needsPorts {
 		return ""
 	}
@@ -214,7 +214,7 @@ func (bd *Bidder) viewContainers(view *bidding.SlotView, k record.SlotKey) {
 		view.LabelEpoch = max(view.LabelEpoch, container.Labels.Epoch)
 		if container.State != runtime.Exited {
 			view.RunsOldInstance = true
-			if a != nil && a.Owner() == bd.cfg.ID && endsFirst(view.Job, &container) {
+			if a != nil && a.Owner() == bd.cfg.ID && mustStopFirst(view.Job, &container) {
 				view.Job.Update.Order = api.StopFirst
 			}
 			view.CanKeep = view.CanKeep || container.State == runtime.Running && container.Labels.TemplateHash == hashOf(j)
@@ -312,19 +312,19 @@ func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.R
 	return recs, nil
 }
 
-// caller is an auctioneer that has called for bids for a job whose tasks must not run twice.
-type caller struct {
+// recentAuctioneer is an auctioneer that has called for bids for a job whose tasks must not run twice.
+type recentAuctioneer struct {
 	job         string
 	incarnation int64
 	from        api.NodeID
 }
 
-// noteCall remembers for spreadTime which auctioneer called for bids on a job whose tasks must not run twice. This lets the node detect
-// two auctioneers that schedule the same job at once.
+// noteCall remembers for propagationTime which auctioneer called for bids on a job whose tasks must not run twice. This lets the node
+// detect two auctioneers that schedule the same job at once.
 func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Time) {
-	maps.DeleteFunc(bd.callers, func(_ caller, at time.Time) bool { return now.Sub(at) >= spreadTime })
+	maps.DeleteFunc(bd.callers, func(_ recentAuctioneer, at time.Time) bool { return now.Sub(at) >= propagationTime })
 	if record.IsExclusive(call.Job) && !call.Dry {
-		bd.callers[caller{call.Job.Name, call.Incarnation, auctioneer}] = now
+		bd.callers[recentAuctioneer{call.Job.Name, call.Incarnation, auctioneer}] = now
 	}
 }
 
@@ -334,7 +334,7 @@ func (bd *Bidder) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) 
 	highest := auctioneer
 	for call, calledAt := range bd.callers {
 		sameJob := call.job == k.Job && call.incarnation == k.Incarnation
-		recent := now.Sub(calledAt) < spreadTime
+		recent := now.Sub(calledAt) < propagationTime
 		if sameJob && recent && world.Rendezvous(k.Job, call.from) > world.Rendezvous(k.Job, highest) {
 			highest = call.from
 		}

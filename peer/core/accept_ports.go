@@ -16,7 +16,7 @@ import (
 // inheritPorts records in a new assignment the ports that its task must open, because clients use them on the old instance. The old
 // assignment may be nil.
 func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
-	a.DomainPort = domains.KeptPort(w, j)
+	a.DomainPort = domains.InheritedPort(w, j)
 	if old == nil {
 		return
 	}
@@ -24,7 +24,7 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 	a.DomainPort = cmp.Or(a.DomainPort, old.DomainPort)
 	deferred := j.Spec.StopFirst() || a.OwnsNetwork
 	hash, listens, ok := servingInstance(old)
-	if !ok || old.OwesPort(j) {
+	if !ok || old.AwaitsRequiredPort(j) {
 		// No working instance shows which ports are needed, so carry over the previous attempt's requirements.
 		a.RequiredPorts, a.RequiredTargets = old.RequiredPorts, old.RequiredTargets
 		a.RequireAuth(w.Index.AuthPorts(j), old.RequiredAuth)
@@ -44,7 +44,7 @@ func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
 func (t *Table) settlePorts(old, updated *record.Assignment) {
 	j := t.index.Jobs[updated.Key.Job]
 	switch {
-	case j == nil || updated.OwesPort(j):
+	case j == nil || updated.AwaitsRequiredPort(j):
 		// The job is unknown, or a required port is not open yet. Keep the requirements.
 	case updated.Good() || updated.State == api.Complete:
 		updated.RequiredPorts, updated.RequiredTargets = "", ""

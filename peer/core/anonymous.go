@@ -14,7 +14,7 @@ import (
 
 // keepsImageVolumes reports whether the anonymous volumes for the image's VOLUME paths outlive the task's container.
 func keepsImageVolumes(spec *api.Job) bool {
-	return !record.LifecycleOf(spec).Batch || world.IsStep(spec) && spec.Labels[api.LabelPreStartImage] != ""
+	return !record.LifecycleOf(spec).Batch || world.IsPreStartStep(spec) && spec.Labels[api.LabelPreStartImage] != ""
 }
 
 // mountAnonymous adds a starting task's anonymous volumes to the specification for the driver. It also prevents the reuse of an old

@@ -103,12 +103,12 @@ func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, auction action.Auc
 	}
 
 	holders := w.PreferredNodesOf(j, auction.Slots)
-	eligible, lacking := w.OnlyHolders(j, auction.Slots, holders, all)
+	eligible, lacking := w.RestrictToHolders(j, auction.Slots, holders, all)
 	var ask, more []bidding.Candidate
 	var notAsked []api.NotAsked
 	if len(holders) == 0 {
 		w.AnnotateCandidates(j, auction.Slots, eligible)
-		onlyChosen(w, auction, eligible)
+		restrictToTarget(w, auction, eligible)
 		ask, notAsked, more = bidding.Shortlist(call, eligible, au.cfg.Random)
 	}
 

@@ -20,12 +20,12 @@ type Auctioneer struct {
 	peers *Peers
 	view  viewFunc
 
-	memory    map[record.SlotKey]*world.Memory // what auctions have shown about each slot; shared with Worlds until it is written
-	auctions  map[string]bool                  // jobs with an auction of this node in progress; shared like memory
-	waiting   waiting                          // the tasks that wait for a node
-	empty     emptyNodes                       // the nodes that have no tasks
-	steady    plan.Steady                      // the jobs that a tick need not examine
-	rankCache world.RankCache                  // the order in which nodes coordinate each job
+	memory    map[record.SlotKey]*world.SlotMemory // what auctions have shown about each slot; shared with Worlds until it is written
+	auctions  map[string]bool                      // jobs with an auction of this node in progress; shared like memory
+	waiting   waiting                              // the tasks that wait for a node
+	empty     emptyNodes                           // the nodes that have no tasks
+	steady    plan.Steady                          // the jobs that a tick need not examine
+	rankCache world.RankCache                      // the order in which nodes coordinate each job
 }
 
 // plan updates the vacant slots and the queue of waiting tasks, runs the scheduler, and returns its actions in queue order. Jobs that
@@ -46,7 +46,7 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	w.Memory = au.memory
 
 	queue := au.noteQueue(w)
-	au.noteRoom(w, queue)
+	au.noteFreedCapacity(w, queue)
 	w.Memory = au.memory
 
 	actions := au.inQueueOrder(w, queue, plan.Plan(w))
@@ -56,13 +56,13 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 
 // memoryOf returns a writable version of the scheduler's state for a slot, creating it if necessary. The state is copied first if a
 // snapshot may share it. The slot's job is examined again at the next tick.
-func (au *Auctioneer) memoryOf(k record.SlotKey) *world.Memory {
+func (au *Auctioneer) memoryOf(k record.SlotKey) *world.SlotMemory {
 	au.steady.Forget(k.Job)
 	all := index.Own(au.index.Owned, &au.memory)
 	m := all[k]
 	switch {
 	case m == nil:
-		all[k] = &world.Memory{}
+		all[k] = &world.SlotMemory{}
 	case !au.index.Owned[k]:
 		next := *m
 		if m.Vacancy != nil {
@@ -76,8 +76,8 @@ func (au *Auctioneer) memoryOf(k record.SlotKey) *world.Memory {
 	return all[k]
 }
 
-// endPauses clears the slot's backoff, so that it can be auctioned again immediately.
-func (au *Auctioneer) endPauses(k record.SlotKey) {
+// clearBackoff clears the slot's backoff, so that it can be auctioned again immediately.
+func (au *Auctioneer) clearBackoff(k record.SlotKey) {
 	if au.memory[k] == nil {
 		return
 	}
@@ -104,7 +104,7 @@ func (au *Auctioneer) noteJobChange(old, next *record.Job) {
 	}
 
 	for i := range au.index.PossibleSlots(old) {
-		au.endPauses(next.Slot(i))
+		au.clearBackoff(next.Slot(i))
 	}
 }
 

@@ -44,8 +44,8 @@ type Bidder struct {
 	waitingJobs    func() []string       // the jobs for which capacity may have to be withheld
 	wasUncontested func(job string) bool // whether nothing had to be withheld from the job at the last tick
 
-	awards  *bidding.LatestSeq   // the latest awards that this node has received
-	callers map[caller]time.Time // when each auctioneer last called for bids for a job that must not run twice
+	awards  *bidding.LatestSeq             // the latest awards that this node has received
+	callers map[recentAuctioneer]time.Time // when each auctioneer last called for bids for a job that must not run twice
 }
 
 // LocalFacts describes the image and volumes of a job that already exist on this host. The caller queries the engine for them before
@@ -54,14 +54,14 @@ type LocalFacts struct {
 	Image   bool // the engine has the job's image
 	Volumes int  // how many of [volumes.Manager.NewVolumes] exist on the engine
 
-	Found []bidding.Found // the [volumes.Manager.Unrecorded] volumes left by a previous cluster; Engine is not set
-	Seen  policy.Seen     // input for [policy.Gate]
+	Found []bidding.Found       // the [volumes.Manager.Unrecorded] volumes left by a previous cluster; Engine is not set
+	Seen  policy.EngineFindings // input for [policy.Gate]
 }
 
 // Bid returns this node's response to an auctioneer's call for bids. It does not reserve any capacity.
 func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts, now time.Time) bidding.Bid {
 	call.Job = bd.machine.withAddresses(call.Job)
-	if bd.endsAnyFirst(call) {
+	if bd.anyMustStopFirst(call) {
 		call.Job.Update.Order = api.StopFirst
 	}
 
@@ -92,7 +92,7 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 	// Withhold capacity for more urgent tasks. Skip this if the job had no competition at the last tick: computing the queue for every
 	// bid would be a third of the work of a large recovery. The award always checks the current queue.
 	if !call.Dry && len(call.Slots) > 0 && !bd.wasUncontested(call.Job.Name) {
-		b.Kept = bd.keptFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
+		b.Kept = bd.withheldFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
 	}
 
 	b.HasImage = facts.Image
@@ -123,8 +123,8 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, templat
 	// A node that has a slot's data ignores most reasons to refuse, because no other node can run the task. This exception ends when
 	// the node's drain deadline passes.
 	holdsData := !bd.phase.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(bd.index.Jobs[j.Name], slots), bd.cfg.ID)
-	b.NotAccepting = bd.whyClosed(holdsData)
-	b.MaxPerNode, b.Misfit = j.MaxPerNode, bd.misfit(j)
+	b.NotAccepting = bd.whyAcceptsNoTasks(holdsData)
+	b.MaxPerNode, b.Misfit = j.MaxPerNode, bd.constraintRefusal(j)
 	b.RecentFailures, b.Excluded = bd.failures.excluded(j.Name, templateHash, w.Now)
 	if holdsData {
 		b.Excluded = nil
@@ -133,7 +133,7 @@ func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, templat
 	}
 
 	if b.Misfit == nil {
-		b.Misfit = cmp.Or(bd.failures.absentImage(j.PinnedImage(), w.Now), bd.ingressTaken(j))
+		b.Misfit = cmp.Or(bd.failures.platformRefusal(j.PinnedImage(), w.Now), bd.ingressTaken(j))
 	}
 	if !j.GPUs.IsZero() {
 		b.GPUs, b.UsingGPUs = bd.cfg.GPUs, bd.machine.usingGPUs()
@@ -179,7 +179,7 @@ func (bd *Bidder) refusalWithData(j *record.Job, slot int, now time.Time) *api.R
 	b := bd.stateFor(bd.view(now), call.Job, call.Incarnation, j.Hash, call.Slots)
 
 	// A node with the data ignores drains and cordons, recent failures, and the per-node limit.
-	b.NotAccepting = bd.whyClosed(true)
+	b.NotAccepting = bd.whyAcceptsNoTasks(true)
 	b.Excluded = nil
 	b.MaxPerNode = 0
 
@@ -203,12 +203,12 @@ func refuseMisplacedData(w *world.World, j *record.Job, slots []int) *api.Refusa
 	return nil
 }
 
-// whyClosed returns why this node accepts no tasks at all, or nil. A node that holds a task's data ignores a drain or cordon, because no
-// other node could run the task.
-func (bd *Bidder) whyClosed(holdsData bool) *api.Refusal {
+// whyAcceptsNoTasks returns why this node accepts no tasks at all, or nil. A node that holds a task's data ignores a drain or cordon,
+// because no other node could run the task.
+func (bd *Bidder) whyAcceptsNoTasks(holdsData bool) *api.Refusal {
 	m, state := bd.index.Members[bd.cfg.ID], bd.phase.state()
 	switch {
-	case !bd.phase.acts():
+	case !bd.phase.isOperating():
 		return &api.Refusal{
 			Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: bd.phase.notReady.String(),
 		}
@@ -224,8 +224,8 @@ func (bd *Bidder) whyClosed(holdsData bool) *api.Refusal {
 	return nil
 }
 
-// misfit returns a refusal if this node fails the job's placement constraints, and nil otherwise.
-func (bd *Bidder) misfit(j api.Job) *api.Refusal {
+// constraintRefusal returns a refusal if this node fails the job's placement constraints, and nil otherwise.
+func (bd *Bidder) constraintRefusal(j api.Job) *api.Refusal {
 	if j.Anywhere() {
 		return nil
 	}
@@ -258,7 +258,7 @@ func (bd *Bidder) ingressTaken(spec api.Job) *api.Refusal {
 		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, collides) {
 			return &api.Refusal{
 				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
-				Reason: reason.New(reason.PortLeads, p.Published, j.Spec.Name).String(),
+				Reason: reason.New(reason.PortForwarded, p.Published, j.Spec.Name).String(),
 			}
 		}
 	}
@@ -279,17 +279,17 @@ func (bd *Bidder) refuseIfFull() *api.Refusal {
 	}
 }
 
-// endsAnyFirst reports whether any slot in the call has a container on this node that must stop before its replacement can start here.
-func (bd *Bidder) endsAnyFirst(call bidding.Call) bool {
+// anyMustStopFirst reports whether any slot in the call has a container on this node that must stop before its replacement can start here.
+func (bd *Bidder) anyMustStopFirst(call bidding.Call) bool {
 	return slices.ContainsFunc(bd.machine.listing.Containers, func(container action.Container) bool {
 		ofJob := container.Labels.Job == call.Job.Name && container.Labels.Incarnation == call.Incarnation
 		inCall := ofJob && slices.Contains(call.Slots, container.Labels.Slot)
-		return inCall && container.State != runtime.Exited && endsFirst(call.Job, &container)
+		return inCall && container.State != runtime.Exited && mustStopFirst(call.Job, &container)
 	})
 }
 
-// endsFirst reports whether a container must stop before its replacement starts on the same node. This is required if the replacement
+// mustStopFirst reports whether a container must stop before its replacement starts on the same node. This is required if the replacement
 // inherits its anonymous volumes, or would listen on the same ports in a shared network namespace.
-func endsFirst(j api.Job, container *action.Container) bool {
+func mustStopFirst(j api.Job, container *action.Container) bool {
 	return len(container.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")
 }

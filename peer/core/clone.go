@@ -76,7 +76,7 @@ func (c *CloneCheck) SetOrigin(origin Origin) {
 	recorded := c.recordedAddress()
 	switch {
 	case origin.Clone:
-		c.standAs(members.Clone)
+		c.setStanding(members.Clone)
 	case recorded != "" && recorded != origin.Address:
 		c.Begin(nil, c.cfg.Started)
 
@@ -98,11 +98,11 @@ func (c *CloneCheck) Begin(peers []string, now time.Time) {
 	if recorded := c.recordedAddress(); recorded != "" && recorded != s.Address {
 		s.calls, s.moved = append(s.calls, recorded), true
 	}
-	c.standAs(members.Checking)
+	c.setStanding(members.Checking)
 }
 
-// standAs sets whether this agent is the original, a clone, or still checking. The last two make the node unready.
-func (c *CloneCheck) standAs(s members.Standing) {
+// setStanding sets whether this agent is the original, a clone, or still checking. The last two make the node unready.
+func (c *CloneCheck) setStanding(s members.Standing) {
 	c.standing.is = s
 	if s.Excluded() {
 		c.phase.notReady = c.whyCloneMustWait()
@@ -153,7 +153,7 @@ func (c *CloneCheck) JudgeTwins(twins []members.Twin, dialed []string, now time.
 	for _, t := range twins {
 		if s.is != members.Clone && c.yieldsTo(t.Member, now) {
 			s.Original = t.GossipAddr().String()
-			c.standAs(members.Clone)
+			c.setStanding(members.Clone)
 		}
 	}
 
@@ -161,13 +161,13 @@ func (c *CloneCheck) JudgeTwins(twins []members.Twin, dialed []string, now time.
 	olderTwinChecking := slices.ContainsFunc(twins, func(t members.Twin) bool {
 		return t.Standing == members.Checking && c.startedAfter(t.Member)
 	})
-	if s.is == members.Checking && !olderTwinChecking && slices.Equal(dialed, s.calls) && c.checked(now) {
-		c.standAs(members.Original)
+	if s.is == members.Checking && !olderTwinChecking && slices.Equal(dialed, s.calls) && c.searchedLongEnough(now) {
+		c.setStanding(members.Original)
 	}
 }
 
-// checked reports whether this agent has searched for an original long enough to conclude that it is not a clone.
-func (c *CloneCheck) checked(now time.Time) bool {
+// searchedLongEnough reports whether this agent has searched for an original long enough to conclude that it is not a clone.
+func (c *CloneCheck) searchedLongEnough(now time.Time) bool {
 	waited := now.Sub(c.standing.since)
 	if c.standing.Foreign && waited < originalWait {
 		return false
@@ -200,7 +200,7 @@ func (c *CloneCheck) yieldsTo(twin members.Member, now time.Time) bool {
 func (c *CloneCheck) losesAgainst(twin members.Member, now time.Time) bool {
 	s := &c.standing
 	twinReady := twin.Tags[world.TagState] != world.StateStarting
-	yieldsFirst := twinReady && !c.phase.acts() || twinReady == c.phase.acts() && c.startedAfter(twin)
+	yieldsFirst := twinReady && !c.phase.isOperating() || twinReady == c.phase.isOperating() && c.startedAfter(twin)
 	twinAddress := twin.GossipAddr().String()
 	recorded := c.recordedAddress()
 
@@ -270,16 +270,17 @@ func (c *CloneCheck) twin() (members.Member, bool) {
 	return members.Member{}, false
 }
 
-// whyTwinned returns a reason while another live agent has this node's key and the original is not yet known. Otherwise it returns nil.
-func (c *CloneCheck) whyTwinned() *reason.Reason {
+// whyDuplicateKey returns a reason while another live agent has this node's key and the original is not yet known. Otherwise it returns
+// nil.
+func (c *CloneCheck) whyDuplicateKey() *reason.Reason {
 	if c.standing.sameAddress {
-		return reason.New(reason.HasTwin, c.standing.Address)
+		return reason.New(reason.DuplicateKey, c.standing.Address)
 	}
 	t, ok := c.twin()
 	if !ok || c.recordedAddress() == c.cfg.Cluster.Address() && (c.cfg.Fresh || c.cfg.Cluster.EverSynced()) {
 		return nil
 	}
-	return reason.New(reason.HasTwin, t.GossipAddr())
+	return reason.New(reason.DuplicateKey, t.GossipAddr())
 }
 
 // addressToRecord returns the address to store in this node's member record, given the currently recorded one. Recording a new address

@@ -198,7 +198,7 @@ func (c *Core) makeMemberParts() {
 func (c *Core) makeSchedulingParts() {
 	c.Auctioneer = &Auctioneer{
 		basis: c.basis, table: c.Table, phase: c.Phase, flows: c.flows, peers: c.Peers, view: c.view,
-		memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
+		memory: map[record.SlotKey]*world.SlotMemory{}, auctions: map[string]bool{},
 	}
 
 	c.Prefetcher = &Prefetcher{
@@ -210,7 +210,7 @@ func (c *Core) makeSchedulingParts() {
 		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, failures: c.failures, ledger: c.Ledger,
 		mounts: c.Mounts, usage: c.Usage, prefetcher: c.Prefetcher, volumes: c.Volumes, view: c.view,
 		waitingJobs: c.Auctioneer.waitingJobs, wasUncontested: c.Auctioneer.wasUncontested,
-		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
+		awards: bidding.NewLatestSeq(awardedSlots), callers: map[recentAuctioneer]time.Time{},
 	}
 
 	c.Tasks = &Tasks{

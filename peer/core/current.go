@@ -23,7 +23,7 @@ const (
 	// a minute to return, and the members behind it then need time to reconnect.
 	catchUpPatience = time.Minute + relayGrace
 	// catchUpLimit bounds the total wait for all expected members.
-	catchUpLimit = longestGoodbye
+	catchUpLimit = maxRestartWait
 
 	// A stall shorter than lagLimit is a lag, which is typical of a busy host where extra syncs would be slow and add load. Members
 	// that considered the node dead have disconnected, so the node has caught up if a connection is still open shortly afterward.
@@ -34,7 +34,7 @@ const (
 
 	// witnessAfter is how long a member must report a current view before it is believed. It may have stalled too, without gossip
 	// showing it yet.
-	witnessAfter = NewFor
+	witnessAfter = NewNodeGrace
 	// meetAfterWitness is how long a node with a witness keeps waiting for members that it would otherwise consider dead. Members do
 	// not all respond at once when a network recovers.
 	meetAfterWitness = 20 * time.Second
@@ -45,9 +45,9 @@ const (
 	// syncPause is the pause before a node that catches up begins more syncs.
 	syncPause = time.Second
 
-	// offAfter is how long a member must be down before it is no longer expected. The delay is needed because agents that are killed
+	// knownDownAfter is how long a member must be down before it is no longer expected. The delay is needed because agents that are killed
 	// together see each other die.
-	offAfter = 5 * time.Second
+	knownDownAfter = 5 * time.Second
 
 	// reclaimTime is how long a node that has returned gets to take back the slots whose tasks it still runs.
 	reclaimTime = 5 * time.Second
@@ -96,7 +96,7 @@ type Freshness struct {
 func (f *Freshness) catchUpAt(now time.Time) *catchUp {
 	stall := f.stallBefore(now)
 	switch {
-	case !f.phase.acts() || stall == 0 || f.faults.Bug == planted.ActsAfterSleep:
+	case !f.phase.isOperating() || stall == 0 || f.faults.Bug == planted.ActsAfterSleep:
 		// There is no new stall to react to. Only the simulator sets the planted bug.
 	case stall >= sleepAfter:
 		return newCatchUp(slept, now, catchUpPatience)
@@ -114,14 +114,14 @@ func (f *Freshness) catchUpAt(now time.Time) *catchUp {
 // of them is a witness, meaning that its own view is current. The catch-up ends when no member is left to wait for.
 func (f *Freshness) noteSyncs(now time.Time) {
 	wait := f.catchUp
-	if wait == nil || !f.phase.acts() {
+	if wait == nil || !f.phase.isOperating() {
 		return
 	}
 
 	nodes := f.peers.nodes(now)
 	hasWitness := false
 	for id, n := range nodes {
-		if id == f.cfg.ID || !f.hasMet(wait, n, now) {
+		if id == f.cfg.ID || !f.hasSyncedWith(wait, n, now) {
 			continue
 		}
 
@@ -140,7 +140,7 @@ func (f *Freshness) noteSyncs(now time.Time) {
 	} else {
 		wait.witnessAt = time.Time{}
 	}
-	if len(f.awaited(wait, nodes, now)) > 0 {
+	if len(f.membersToSync(wait, nodes, now)) > 0 {
 		return
 	}
 
@@ -150,16 +150,17 @@ func (f *Freshness) noteSyncs(now time.Time) {
 	f.catchUp = nil
 }
 
-// hasMet reports whether this node has synced with the given node since its boot or stall. An already synced connection is enough after
-// a boot, or if it has survived a brief lag. After a longer stall the connection may only appear to be open, so a new sync is required.
-func (f *Freshness) hasMet(wait *catchUp, n *world.Node, now time.Time) bool {
-	trustsConnection := wait.after == booted || wait.after == lagged && now.Sub(wait.since) >= NewFor
+// hasSyncedWith reports whether this node has synced with the given node since its boot or stall. An already synced connection is enough
+// after a boot, or if it has survived a brief lag. After a longer stall the connection may only appear to be open, so a new sync is
+// required.
+func (f *Freshness) hasSyncedWith(wait *catchUp, n *world.Node, now time.Time) bool {
+	trustsConnection := wait.after == booted || wait.after == lagged && now.Sub(wait.since) >= NewNodeGrace
 	return wait.met[n.ID] || trustsConnection && f.cfg.Cluster.Synced(n.ID) || f.cfg.Cluster.SyncedSince(n.ID, wait.since)
 }
 
-// awaited returns the members that this node must still sync with before its view is current after a boot or stall. It returns nil if
+// membersToSync returns the members that this node must still sync with before its view is current after a boot or stall. It returns nil if
 // there is no catch-up in progress, or if it has timed out.
-func (f *Freshness) awaited(wait *catchUp, nodes map[api.NodeID]*world.Node, now time.Time) (out []*world.Node) {
+func (f *Freshness) membersToSync(wait *catchUp, nodes map[api.NodeID]*world.Node, now time.Time) (out []*world.Node) {
 	switch {
 	case wait == nil || !now.Before(wait.until):
 		return nil
@@ -176,7 +177,7 @@ func (f *Freshness) awaited(wait *catchUp, nodes map[api.NodeID]*world.Node, now
 	expectsAll := wait.after == slept && len(wait.met) == 0
 	for id, n := range nodes {
 		expected := expectsAll || n.Up() || !f.off[id]
-		if id != f.cfg.ID && n.IsMember() && expected && !f.hasMet(wait, n, now) && !wait.isVouchedFor(n, now) {
+		if id != f.cfg.ID && n.IsMember() && expected && !f.hasSyncedWith(wait, n, now) && !wait.isVouchedFor(n, now) {
 			out = append(out, n)
 		}
 	}
@@ -197,7 +198,7 @@ func (u *catchUp) isVouchedFor(n *world.Node, now time.Time) bool {
 // the view is current.
 func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
 	wait := f.catchUpAt(w.Now)
-	if awaited := f.awaited(wait, w.Nodes, w.Now); len(awaited) > 0 {
+	if awaited := f.membersToSync(wait, w.Nodes, w.Now); len(awaited) > 0 {
 		first := slices.MinFunc(awaited, func(a, b *world.Node) int { return cmp.Compare(a.ID, b.ID) })
 		names := reason.FromText(w.NameOf(first.ID))
 		if len(awaited) > 1 {
@@ -244,9 +245,9 @@ func (f *Freshness) DueSyncs(now time.Time) (ids []api.NodeID) {
 	return ids[:min(len(ids), stallSyncs)]
 }
 
-// noteOff updates the set of members that are known to be down, so that this node does not wait for them after its next boot or stall.
-// Members are added only while the view is current.
-func (f *Freshness) noteOff(w *world.World) {
+// noteDownMembers updates the set of members that are known to be down, so that this node does not wait for them after its next boot or
+// stall. Members are added only while the view is current.
+func (f *Freshness) noteDownMembers(w *world.World) {
 	for id := range f.off {
 		if n := w.Node(id); n.Up() || !n.IsMember() {
 			delete(f.off, id)
@@ -258,16 +259,16 @@ func (f *Freshness) noteOff(w *world.World) {
 	}
 
 	for id, n := range w.Nodes {
-		if n.IsMember() && n.PresenceAt(w.Now, offAfter) == world.Gone && !f.off[id] {
+		if n.IsMember() && n.PresenceAt(w.Now, knownDownAfter) == world.Gone && !f.off[id] {
 			f.off[id] = true
 			f.offChanged = true
 		}
 	}
 }
 
-// OffMembersToStore returns the members that are known to be down, if the set has changed since the last call. The caller stores them
-// for [Freshness.LoadOffMembers].
-func (f *Freshness) OffMembersToStore() (ids []api.NodeID, changed bool) {
+// DownMembersToStore returns the members that are known to be down, if the set has changed since the last call. The caller stores them
+// for [Freshness.LoadDownMembers].
+func (f *Freshness) DownMembersToStore() (ids []api.NodeID, changed bool) {
 	if !f.offChanged {
 		return nil, false
 	}
@@ -275,8 +276,8 @@ func (f *Freshness) OffMembersToStore() (ids []api.NodeID, changed bool) {
 	return slices.Sorted(maps.Keys(f.off)), true
 }
 
-// LoadOffMembers restores the set of members that were down when the previous boot ended.
-func (f *Freshness) LoadOffMembers(ids []api.NodeID) {
+// LoadDownMembers restores the set of members that were down when the previous boot ended.
+func (f *Freshness) LoadDownMembers(ids []api.NodeID) {
 	for _, id := range ids {
 		f.off[id] = true
 	}
@@ -298,7 +299,7 @@ func (f *Freshness) noteStall(now time.Time) (late bool) {
 	f.catchUp = f.catchUpAt(now)
 
 	late = f.stallBefore(now) > 0
-	if f.phase.acts() && late && !f.lastTick.late {
+	if f.phase.isOperating() && late && !f.lastTick.late {
 		f.phase.actsSince = now
 	}
 

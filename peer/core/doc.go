@@ -96,5 +96,5 @@
 // A witness is a member whose view is current, so that a sync with it lets this node catch up. A twin is another agent with the same
 // key, and a boot's standing is whether it is the original or a clone. An owner releases a slot when it stops the task on request, so
 // that the slot can move. A seat is the capacity on one node that the queue sets aside for a waiting task; the node withholds it from
-// other jobs as [bidding.KeptRoom].
+// other jobs as [bidding.WithheldCapacity].
 package core

@@ -60,7 +60,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 
 	plan.Slots = append(append(plan.Slots, status.SlotsToStop(w, next)...), status.PlannedSlots(w, next)...) // an empty list, not nil
 	plan.Data = volumes.Preview(w, next)
-	job := *next.AsRead()
+	job := *next.PublicSpec()
 	job.ETag = ""
 	job.Plan = plan
 	job.Status = runs
@@ -76,7 +76,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 		}
 
 		id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the ID
-		if why := status.WhyDataApart(w, next, next.Slot(id.Index)); why != nil {
+		if why := status.WhyDataSplit(w, next, next.Slot(id.Index)); why != nil {
 			plan.Slots[i].Reason = why.String()
 		} else {
 			a.Slots = append(a.Slots, id.Index)

@@ -36,7 +36,7 @@ type EngineCheck struct {
 }
 
 // EnableComparisons turns on the check for duplicate engine IDs. The caller must then execute the comparisons that
-// [EngineCheck.ToCompare] returns, because a node that is new on its engine waits for one before it acts.
+// [EngineCheck.DueComparison] returns, because a node that is new on its engine waits for one before it acts.
 func (e *EngineCheck) EnableComparisons() { e.compared = map[api.NodeID]string{} }
 
 // sharers returns the other live nodes that report the same engine ID as this node, oldest member first.
@@ -46,12 +46,12 @@ func (e *EngineCheck) sharers(w *world.World) (out []*world.Node) {
 			out = append(out, n)
 		}
 	}
-	slices.SortFunc(out, byJoining)
+	slices.SortFunc(out, compareJoinTime)
 	return out
 }
 
-// byJoining orders nodes by when they became members. One that has no record yet comes last.
-func byJoining(a, b *world.Node) int {
+// compareJoinTime orders nodes by when they became members. One that has no record yet comes last.
+func compareJoinTime(a, b *world.Node) int {
 	if (a.Record == nil) != (b.Record == nil) {
 		return cmp.Compare(b.Joined, a.Joined)
 	}
@@ -79,10 +79,10 @@ type EngineView struct {
 	Has     []string // the subset of Comparison.Volumes that the node's engine has
 }
 
-// ToCompare returns a comparison that tests whether the nodes with this node's engine ID really share its engine, or nil if none is
+// DueComparison returns a comparison that tests whether the nodes with this node's engine ID really share its engine, or nil if none is
 // due. A comparison is needed if another live node used the ID before this one did. It is repeated once for each boot of the oldest
 // such node.
-func (e *EngineCheck) ToCompare(now time.Time) *Comparison {
+func (e *EngineCheck) DueComparison(now time.Time) *Comparison {
 	if e.compared == nil || e.cloneCheck.isExcluded() || !e.anySharer() {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (e *EngineCheck) ToCompare(now time.Time) *Comparison {
 	comparison := &Comparison{Engine: e.machine.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
 	for _, n := range others {
 		comparison.With, comparison.boots = append(comparison.With, n.ID), append(comparison.boots, n.Boot)
-		if self.Engine() != e.machine.engine || byJoining(n, self) < 0 {
+		if self.Engine() != e.machine.engine || compareJoinTime(n, self) < 0 {
 			comparison.older++
 		}
 	}
@@ -107,7 +107,7 @@ func (e *EngineCheck) ToCompare(now time.Time) *Comparison {
 	return comparison
 }
 
-// anySharer reports whether another member has this node's engine ID in its record. It is a cheap first test for ToCompare, which is
+// anySharer reports whether another member has this node's engine ID in its record. It is a cheap first test for DueComparison, which is
 // called often.
 func (e *EngineCheck) anySharer() bool {
 	for id, m := range e.index.Members {
@@ -129,15 +129,15 @@ func (e *EngineCheck) volumesOf(engine string) (out []*record.Volume) {
 	return out
 }
 
-// whyUncompared returns a reason to wait if this node is new on its engine and has not yet checked for a duplicate engine ID. It
+// whyEngineUnchecked returns a reason to wait if this node is new on its engine and has not yet checked for a duplicate engine ID. It
 // returns nil otherwise, and always after compareWait.
-func (e *EngineCheck) whyUncompared(now time.Time) *reason.Reason {
+func (e *EngineCheck) whyEngineUnchecked(now time.Time) *reason.Reason {
 	own := e.index.Members[e.cfg.ID]
 	wasOnEngine := own != nil && !own.Removed && own.Engine == e.machine.engine
 	if wasOnEngine || now.Sub(e.cfg.Started) >= compareWait {
 		return nil
 	}
-	if due := e.ToCompare(now); due != nil {
+	if due := e.DueComparison(now); due != nil {
 		return reason.New(reason.ComparesEngine, e.view(now).NameOf(due.With[0]))
 	}
 	return nil
@@ -212,7 +212,7 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 			// The volume here may have data of its own, so it stays listed although no task uses it.
 			if existsHere && !v.Replica {
 				moved.Incarnation = incarnation
-				before = append(before, spare(moved, now))
+				before = append(before, givenUpRecord(moved, now))
 			}
 			continue
 		}
@@ -228,7 +228,7 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 		// has the volume too, the volume stays listed there instead.
 		remainder := e.writer.Deleted(v)
 		if otherHolder != "" && !v.Replica {
-			remainder = spare(*v, now)
+			remainder = givenUpRecord(*v, now)
 			remainder.Node = otherHolder
 			remainder.NodeName = e.view(now).NameOf(otherHolder)
 			remainder.Stamp = e.writer.Next(v.Stamp)
@@ -246,8 +246,9 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 	return s, err
 }
 
-// spare returns a record that keeps the volume listed on its engine, but prevents tasks from starting with it unless a user chooses it.
-func spare(v record.Volume, now time.Time) *record.Volume {
+// givenUpRecord returns a record that keeps the volume listed on its engine, but prevents tasks from starting with it unless a user chooses
+// it.
+func givenUpRecord(v record.Volume, now time.Time) *record.Volume {
 	out := &record.Volume{
 		Node: v.Node, NodeName: v.NodeName, Shared: v.Shared, Incarnation: v.Incarnation, Project: v.Project, Driver: v.Driver,
 		Options: v.Options, Origin: v.Origin, Key: v.Key, Stamp: v.Stamp,

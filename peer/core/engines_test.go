@@ -58,12 +58,12 @@ func TestEngineIsCompared(t *testing.T) {
 		if c.Wake(now) {
 			t.Fatal("the node acts before it has compared its engine")
 		}
-		due := c.EngineCheck.ToCompare(now)
-		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.ToCompare(now) == nil {
+		due := c.EngineCheck.DueComparison(now)
+		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.DueComparison(now) == nil {
 			t.Errorf("without an answer: got the id %q, want none and another comparison", id)
 		}
 		due.Answers[firstOfID] = view
-		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.ToCompare(now) != nil || !c.Wake(now) {
+		if id, _ := c.EngineCheck.EvaluateComparison(due); id != "" || c.EngineCheck.DueComparison(now) != nil || !c.Wake(now) {
 			t.Errorf("with the answer %+v: got the id %q, want that the node acts with the one that it has", view, id)
 		}
 	}
@@ -91,7 +91,7 @@ func TestEngineIsSplit(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, table := sharingID(t, now, tt.writer, true)
-			due, view := c.EngineCheck.ToCompare(now), core.EngineView{}
+			due, view := c.EngineCheck.DueComparison(now), core.EngineView{}
 			if tt.there {
 				view.Has = []string{"data"}
 			}

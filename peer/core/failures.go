@@ -28,9 +28,9 @@ type recentFailures struct {
 	task  string    // the task that failed last
 }
 
-// blame records that a task failed on this node, and temporarily excludes the node from the job's auctions. Otherwise a node where
+// recordFailure records that a task failed on this node, and temporarily excludes the node from the job's auctions. Otherwise a node where
 // every task fails immediately would always look the emptiest and win again.
-func (m *failureMemory) blame(a *record.Assignment, now time.Time) {
+func (m *failureMemory) recordFailure(a *record.Assignment, now time.Time) {
 	for job, f := range m.failures {
 		if now.Sub(f.at) > record.SteadyAfter {
 			delete(m.failures, job)
@@ -60,8 +60,8 @@ func (m *failureMemory) blame(a *record.Assignment, now time.Time) {
 	f.task = a.Key.String()
 }
 
-// forgive forgets the failures of a job.
-func (m *failureMemory) forgive(job string) { delete(m.failures, job) }
+// clearFailures forgets the failures of a job.
+func (m *failureMemory) clearFailures(job string) { delete(m.failures, job) }
 
 // excluded returns the number of recent failures on this node for the given job and template hash. While the node is backing off from
 // the job, it also returns the refusal to give in auctions.
@@ -81,9 +81,9 @@ func (m *failureMemory) excluded(job, hash string, now time.Time) (failures int,
 	return f.count, refusal
 }
 
-// noteAbsent records that a pull found no image for this host's platform. Later bids use this result, because a bid must not wait for a
-// registry.
-func (m *failureMemory) noteAbsent(image string, now time.Time) {
+// noteMissingPlatform records that a pull found no image for this host's platform. Later bids use this result, because a bid must not wait
+// for a registry.
+func (m *failureMemory) noteMissingPlatform(image string, now time.Time) {
 	for other, at := range m.absentImages {
 		if now.Sub(at) >= world.ImageAbsentFor {
 			delete(m.absentImages, other)
@@ -92,8 +92,8 @@ func (m *failureMemory) noteAbsent(image string, now time.Time) {
 	m.absentImages[image] = now
 }
 
-// absentImage returns a refusal if a recent pull showed that the image does not exist for this host's platform, and nil otherwise.
-func (m *failureMemory) absentImage(image string, now time.Time) *api.Refusal {
+// platformRefusal returns a refusal if a recent pull showed that the image does not exist for this host's platform, and nil otherwise.
+func (m *failureMemory) platformRefusal(image string, now time.Time) *api.Refusal {
 	foundAt, known := m.absentImages[image]
 	remaining := foundAt.Add(world.ImageAbsentFor).Sub(now)
 	if !known || remaining <= 0 {

@@ -53,8 +53,8 @@ func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lostVolumes []stri
 		lostVolumes = nil
 	}
 
-	verdicts := policy.Gate(w, j, k, bd.cfg.ID, policy.Seen{Lost: lostVolumes})
-	if blocking := cmp.Or(verdicts.In(policy.DataLost), verdicts.Held()); blocking != nil {
+	verdicts := policy.Gate(w, j, k, bd.cfg.ID, policy.EngineFindings{Lost: lostVolumes})
+	if blocking := cmp.Or(verdicts.In(policy.DataLost), verdicts.FirstBlocking()); blocking != nil {
 		return refusalFor(blocking)
 	}
 

@@ -111,9 +111,9 @@ func (f *taskFlow) postStart(container action.Container, hooks []api.Hook) error
 	return errors.New(reason.New(reason.PostStartFailed, failure).String())
 }
 
-// endContainer runs the container's pre_stop hooks and then stops it. The hooks and the container each get the full grace period. A
+// stopWithHooks runs the container's pre_stop hooks and then stops it. The hooks and the container each get the full grace period. A
 // failed hook is only logged, because updates, drains and moves depend on the task stopping.
-func (t *Tasks) endContainer(f *flow.Flow, container action.Container, grace time.Duration) error {
+func (t *Tasks) stopWithHooks(f *flow.Flow, container action.Container, grace time.Duration) error {
 	_, hooks := t.hooksOf(container.Labels)
 	canRun := container.State == runtime.Running && container.Reason != runtime.Paused
 	if len(hooks) > 0 && canRun && grace > 0 {

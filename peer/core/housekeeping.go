@@ -26,9 +26,9 @@ type housekeeper struct {
 	clock   *Clock
 	volumes *volumes.Manager
 
-	pinsCheckedAt time.Time     // when this node last looked for expired pins, or started
-	tendedAt      time.Time     // when tendProjects last ran
-	unnamed       unnamedValues // see collectValues
+	pinsCheckedAt time.Time          // when this node last looked for expired pins, or started
+	tendedAt      time.Time          // when maintainProjects last ran
+	unnamed       unreferencedValues // see collectValues
 }
 
 // expirePins cleans up the pins, which tie slots to the nodes with their data, after their jobs are removed. A pin is first marked, and
@@ -61,13 +61,13 @@ func (h *housekeeper) expirePins(w *world.World) {
 	}
 }
 
-// tendEvery is the interval between maintenance passes over project releases.
-const tendEvery = 2 * time.Second
+// maintenanceInterval is the interval between maintenance passes over project releases.
+const maintenanceInterval = 2 * time.Second
 
-// tendProjects periodically runs [deploys.Edit.Tend] on every project's releases, and writes the resulting records. Every node does
+// maintainProjects periodically runs [deploys.Edit.Maintain] on every project's releases, and writes the resulting records. Every node does
 // this, because the highest-ranked node may run release 0.4.0, which does not.
-func (h *housekeeper) tendProjects(w *world.World) {
-	if len(h.index.ProjectReleases) == 0 || w.Now.Sub(h.tendedAt).Abs() < tendEvery {
+func (h *housekeeper) maintainProjects(w *world.World) {
+	if len(h.index.ProjectReleases) == 0 || w.Now.Sub(h.tendedAt).Abs() < maintenanceInterval {
 		return
 	}
 
@@ -75,7 +75,7 @@ func (h *housekeeper) tendProjects(w *world.World) {
 	wholeTable := h.table.incarnationsKnown(w)
 	for _, p := range deploys.All(w) {
 		e := p.Edit(h.writer)
-		e.Tend(wholeTable)
+		e.Maintain(wholeTable)
 		h.table.putEdit(e, w.Now)
 	}
 }
@@ -124,11 +124,11 @@ func (h *housekeeper) forgetDismissals(w *world.World) {
 // subjectGone reports whether the job, volume or node of a dismissed alert no longer exists. A subject without a record counts as gone
 // only if this node's table is known to be complete.
 func (h *housekeeper) subjectGone(w *world.World, k record.DismissalKey) bool {
-	if k.OfNode() {
+	if k.IsAboutNode() {
 		m := h.index.Members[api.NodeID(k.Name)]
 		return m != nil && m.Removed || m == nil && h.table.incarnationsKnown(w)
 	}
-	if k.OfVolume() {
+	if k.IsAboutVolume() {
 		return len(h.index.Volumes[k.Name]) == 0 && h.table.incarnationsKnown(w)
 	}
 	if j := h.index.Jobs[k.Name]; j != nil {

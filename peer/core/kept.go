@@ -13,16 +13,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// keptFrom returns the capacity that this node withholds from an auctioned job, because the queue has set it aside for waiting tasks of
+// withheldFrom returns the capacity that this node withholds from an auctioned job, because the queue has set it aside for waiting tasks of
 // other jobs. The result for the given slot also applies to the other slots of its auction. The job does not have to be in the table.
-func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.KeptRoom) {
+func (bd *Bidder) withheldFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.WithheldCapacity) {
 	// Nothing is withheld unless another job is waiting. Only the simulator sets the planted bug.
 	isOtherJob := func(name string) bool { return name != k.Job }
 	if !slices.ContainsFunc(bd.waitingJobs(), isOtherJob) || w.Bug == planted.KeepsNoRoom {
 		return nil
 	}
 
-	asker := asker{priority: spec.Priority, class: capacity.ClassOf(spec)}
+	asker := auctionedJob{priority: spec.Priority, class: capacity.ClassOf(spec)}
 	isDown := asker.class == capacity.ClassService
 	if j := bd.index.Jobs[k.Job]; j != nil && j.Incarnation() == k.Incarnation {
 		if isReplaced(w, j, k) {
@@ -47,8 +47,8 @@ func (bd *Bidder) keptFrom(w *world.World, spec *api.Job, k record.SlotKey) (kep
 	return kept
 }
 
-// asker describes the job that a node is bidding on, and its position in the queue of waiting tasks.
-type asker struct {
+// auctionedJob describes the job that a node is bidding on, and its position in the queue of waiting tasks.
+type auctionedJob struct {
 	priority int
 	class    capacity.Class
 
@@ -59,7 +59,7 @@ type asker struct {
 }
 
 // locate records the positions of the job's tasks in the queue, and whether any of them fits on a node other than the bidder.
-func (a *asker) locate(q *capacity.Queue, job string, bidder api.NodeID) {
+func (a *auctionedJob) locate(q *capacity.Queue, job string, bidder api.NodeID) {
 	found := q.Overflows // in that case the queue shows capacity for all, so leave firstUnseated at 0
 	for position, waiter := range q.Waiters {
 		if waiter.Key.Job != job {
@@ -82,28 +82,28 @@ func (a *asker) locate(q *capacity.Queue, job string, bidder api.NodeID) {
 // Capacity is always withheld for a higher priority, for a repair (a global task or a service that is down), and for an earlier
 // reservation. For other tasks it is withheld only if there is not enough for both jobs, so that the queue does not distort placement
 // in a cluster with enough capacity.
-func (a *asker) yieldsTo(waiter *capacity.Waiter, position int) (withheld bidding.Kept, yields bool) {
-	withheld = bidding.Kept{Task: waiter.Key.String(), Resources: waiter.Job.Spec.Resources}
+func (a *auctionedJob) yieldsTo(waiter *capacity.Waiter, position int) (withheld bidding.Withholding, yields bool) {
+	withheld = bidding.Withholding{Task: waiter.Key.String(), Resources: waiter.Job.Spec.Resources}
 	priority := waiter.Job.Spec.Priority
 	switch {
 	case priority > a.priority:
-		withheld.Why = reason.New(reason.KeptByPriority, priority).String()
+		withheld.Why = reason.New(reason.WithheldByPriority, priority).String()
 		return withheld, true
 	case priority < a.priority, waiter.Class > a.class:
 		// The waiting task is less urgent.
 		return withheld, false
 	case waiter.Class == capacity.ClassGlobal && a.class != capacity.ClassGlobal:
-		withheld.Why = reason.New(reason.KeptForGlobal).String()
+		withheld.Why = reason.New(reason.WithheldForGlobal).String()
 		return withheld, true
 	case waiter.Class == capacity.ClassDown:
-		withheld.Why = reason.New(reason.KeptForService).String()
+		withheld.Why = reason.New(reason.WithheldForService).String()
 		withheld.ExceptFirst = true
 		return withheld, true
 	}
 
 	// Otherwise queue order decides. A seat that is not ready is a reservation that is still collecting capacity.
 	withheld.Resources = waiter.Seat.Held
-	withheld.Why = reason.New(reason.KeptByOrder).String()
+	withheld.Why = reason.New(reason.WithheldByOrder).String()
 	if !a.listed {
 		return withheld, !waiter.Seat.Ready && waiter.Class < a.class
 	}
@@ -126,5 +126,5 @@ func (bd *Bidder) cannotStart(j *record.Job, now time.Time) bool {
 	_, excluded := bd.failures.excluded(j.Spec.Name, j.Hash, now)
 	image := bd.prefetcher.unprepared(j, now)
 	fetchFailed := image != nil && image.Code == bidding.CodeNotPrepared
-	return excluded != nil || bd.failures.absentImage(j.Spec.PinnedImage(), now) != nil || fetchFailed
+	return excluded != nil || bd.failures.platformRefusal(j.Spec.PinnedImage(), now) != nil || fetchFailed
 }

@@ -92,7 +92,7 @@ func (d *Departure) noteLeaving(w *world.World) {
 // expectsVolume reports whether a named or anonymous volume may be migrating to this node. That is possible if this node is the
 // recorded target, or if the volume's current node is being emptied.
 func (d *Departure) expectsVolume(w *world.World) bool {
-	moving := func(id api.NodeID) bool { return w.Node(id).Moving() }
+	moving := func(id api.NodeID) bool { return w.Node(id).IsEvacuating() }
 	for name := range d.index.Volumes {
 		primary := w.PrimaryOf(name)
 		if primary == nil || d.machine.engine == "" || primary.Key.Engine == d.machine.engine {
@@ -130,7 +130,7 @@ func (d *Departure) Depart() *flow.Flow {
 
 		for _, a := range d.volumes.Undeleted() { // no task uses these volumes anymore
 			if err := f.Do(effect.DeleteOf(a)); err != nil {
-				d.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
+				d.log.WithError(err).Error(reason.New(reason.VolumeNotDeleted, a.Volume.Name).String())
 			}
 		}
 	})

@@ -20,7 +20,7 @@ const leftoverAfter = 60 * time.Second
 // stay.
 func (c *Core) WhyLeftover(container runtime.Container, now time.Time) *reason.Reason {
 	l := container.Labels
-	if !c.Phase.acts() || !c.Peers.longDead(l.Node, now) || !c.index.CanRead(l.Job) { // an unreadable job may still want the container
+	if !c.Phase.isOperating() || !c.Peers.longDead(l.Node, now) || !c.index.CanRead(l.Job) { // an unreadable job may still want the container
 		return nil
 	}
 
@@ -31,7 +31,7 @@ func (c *Core) WhyLeftover(container runtime.Container, now time.Time) *reason.R
 	}
 	m := c.index.Members[l.Node]
 	leftover.Gone = m == nil && leftover.IncarnationsKnown || m != nil && m.Removed
-	return leftover.WhyEnd()
+	return leftover.WhyRemove()
 }
 
 // AnyLeftovers reports whether a dead or removed node may have left containers on this host. If not, the caller need not list the

@@ -11,9 +11,9 @@ import (
 // the table was damaged or lost. The node then keeps its containers until it has synced with a member that predates the loss, or until
 // a user overrides the wait. Meanwhile it gossips the loss, so that nodes with empty tables do not vouch for each other.
 
-// TableIsBack reports whether this node has recovered from losing its table, by syncing with a node that knows the fate of its jobs.
+// TableRecovered reports whether this node has recovered from losing its table, by syncing with a node that knows the fate of its jobs.
 // That node must have an intact table, and must have joined before the loss and before any local container of an unknown job started.
-func (c *Core) TableIsBack(now time.Time) bool {
+func (c *Core) TableRecovered(now time.Time) bool {
 	if c.Table.loss == nil || !c.Machine.listing.Complete() {
 		return false
 	}

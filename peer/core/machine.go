@@ -44,9 +44,9 @@ func (m *Machine) RunningContainer(id api.TaskID) *action.Container {
 		switch a := m.index.Slot(j.Slot(id.Index)); {
 		case a == nil:
 			// Without a record, only the labels can match.
-		case a.Owner() == m.cfg.ID && a.Ran() == id.Epoch:
+		case a.Owner() == m.cfg.ID && a.RunEpoch() == id.Epoch:
 			recordedID = a.ContainerID
-		case a.Owner() == m.cfg.ID && a.Earlier == nil && a.ReusedContainer != "" && a.OwnedSince() <= id.Epoch && id.Epoch < a.Ran():
+		case a.Owner() == m.cfg.ID && a.Earlier == nil && a.ReusedContainer != "" && a.OwnedSince() <= id.Epoch && id.Epoch < a.RunEpoch():
 			recordedID = a.ReusedContainer // the caller has not heard yet that the slot was reclaimed once more
 		case a.Earlier != nil && a.Earlier.Node == m.cfg.ID && a.Earlier.Epoch == id.Epoch: // the old instance during an update
 			recordedID = a.Earlier.ContainerID

@@ -114,9 +114,9 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 	return &m, true, nil
 }
 
-// enroll builds this node's member record from its current configuration and usage, preserving the settings that users made. If the
-// record is new or has changed, it is applied to the index and returned with true. The caller must add it to the outbox.
-func (ms *Membership) enroll(now time.Time) (gossip.Record, bool) {
+// buildMemberRecord builds this node's member record from its current configuration and usage, preserving the settings that users made. If
+// the record is new or has changed, it is applied to the index and returned with true. The caller must add it to the outbox.
+func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
 	m := &record.Member{
 		ID: ms.cfg.ID, Name: ms.cfg.Name, Address: ms.cfg.Cluster.Address(), Labels: ms.machine.labels(nil),
 		OS: ms.cfg.OS, Arch: ms.cfg.Arch, Engine: ms.machine.engine, GPUs: ms.cfg.GPUs,

@@ -137,7 +137,7 @@ func (m *Mounts) whyNoDisk(j *record.Job) *reason.Reason {
 			k, own := j.Slot(i), m.volumes.OwnRecord(v.Source)
 			hadVolume := own != nil && !own.Removed && !own.Replica
 			if dir := v.Directory(); dir != "" && hadVolume && m.isUnmounted(k, dir) {
-				return reason.New(reason.DiskAway, m.noted[k.Pin().Record()].At[dir], v.Source, m.cfg.Name)
+				return reason.New(reason.DiskNotMounted, m.noted[k.Pin().Record()].At[dir], v.Source, m.cfg.Name)
 			}
 		}
 	}

@@ -13,20 +13,20 @@ import (
 
 // This file makes the view of each node, a [world.Node], from gossip, the table, and what this node remembers of earlier ticks.
 
-// NewFor is how long a node that has just become ready leaves the coordination of jobs to the nodes that were ready before.
-const NewFor = 2 * time.Second
+// NewNodeGrace is how long a node that has just become ready leaves the coordination of jobs to the nodes that were ready before.
+const NewNodeGrace = 2 * time.Second
 
 // bootGrace is how long after startup a node treats members that it has not seen as unknown rather than dead.
 const bootGrace = 30 * time.Second
 
-// backFor is how long this node keeps coordinating another node's jobs after that node becomes ready.
-const backFor = NewFor / 2
+// handBackDelay is how long this node keeps coordinating another node's jobs after that node becomes ready.
+const handBackDelay = NewNodeGrace / 2
 
 // gossipOnlyAfter is how long a node can be alive in gossip without syncing with this node before it is skipped as a coordinator.
 const gossipOnlyAfter = time.Minute
 
-// longestGoodbye is the longest time to wait for a node that has announced a restart.
-const longestGoodbye = 10 * time.Minute
+// maxRestartWait is the longest time to wait for a node that has announced a restart.
+const maxRestartWait = 10 * time.Minute
 
 // maxContacts is the number of remembered nodes above which restart announcements from unknown nodes are ignored.
 const maxContacts = 1024
@@ -106,7 +106,7 @@ func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
 	}
 
 	p.awaitRelays(out, now)
-	if self := out[p.cfg.ID]; self != nil && !self.New && now.Sub(p.phase.actsSince) < 2*NewFor {
+	if self := out[p.cfg.ID]; self != nil && !self.New && now.Sub(p.phase.actsSince) < 2*NewNodeGrace {
 		// Wait a little longer before coordinating if other nodes are starting at the same time.
 		self.New = othersAreStarting(p.cfg.ID, out)
 	}
@@ -148,7 +148,7 @@ func (p *Peers) completeGossiped(n *world.Node, member *members.Member, now time
 		n.Alive = true
 		n.Left = false
 		n.State = p.phase.state()
-		n.New = now.Sub(p.phase.actsSince) < NewFor
+		n.New = now.Sub(p.phase.actsSince) < NewNodeGrace
 		n.ReadsFormat = record.Format
 		n.SetsAside = true
 		n.MovesByVolume = true
@@ -212,10 +212,10 @@ func (p *Peers) completeAlive(n *world.Node, startTime int64, now time.Time) {
 	}
 
 	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(contact.MetAt) > gossipOnlyAfter
-	n.JustReturned = contact.ActingBoot != n.Boot || now.Sub(contact.ActingSince) < backFor
+	n.JustReturned = contact.ActingBoot != n.Boot || now.Sub(contact.ActingSince) < handBackDelay
 
 	// The node begins to coordinate on its own schedule, no matter how late this node noticed it.
-	n.New = n.JustReturned && now.UnixMilli()-startTime < NewFor.Milliseconds()
+	n.New = n.JustReturned && now.UnixMilli()-startTime < NewNodeGrace.Milliseconds()
 	n.NoteDrivers(now)
 }
 
@@ -258,7 +258,7 @@ func (p *Peers) NoteGoodbye(sender api.NodeID, boot string, downtime time.Durati
 	contact.GoodbyeBoot = boot
 	contact.Lingers = false
 	contact.GoodbyeAt = now
-	contact.GoodbyeUntil = now.Add(min(downtime, longestGoodbye))
+	contact.GoodbyeUntil = now.Add(min(downtime, maxRestartWait))
 	contact.BackAt = time.Time{}
 }
 

@@ -20,14 +20,15 @@ type Phase struct {
 // Ready returns nil if this node is ready, and otherwise an error that explains why it is not.
 func (p *Phase) Ready() error { return world.NotReadyError(p.cfg.Name, p.notReady) }
 
-// acts reports whether the node is ready to schedule, bid and run tasks. A ready node stays ready, unless it turns out to be a clone.
-func (p *Phase) acts() bool { return p.notReady == nil }
+// isOperating reports whether the node is ready to schedule, bid and run tasks. A ready node stays ready, unless it turns out to be a
+// clone.
+func (p *Phase) isOperating() bool { return p.notReady == nil }
 
 // state returns the state that this node gossips about itself.
 func (p *Phase) state() string {
 	m := p.index.Members[p.cfg.ID]
 	switch {
-	case !p.acts():
+	case !p.isOperating():
 		return world.StateStarting
 	case p.leaving:
 		return world.StateLeaving

@@ -55,7 +55,7 @@ func (bd *Bidder) preempt(victims []bidding.Victim, j *record.Job, k record.Slot
 // notePreemptible records in each candidate how much capacity it could free by preemption.
 func notePreemptible(all []bidding.Candidate, victims map[api.NodeID][]bidding.Victim) {
 	for i := range all {
-		all[i].Preemptible = bidding.RoomOf(victims[all[i].ID]...)
+		all[i].Preemptible = bidding.TotalReserved(victims[all[i].ID]...)
 	}
 }
 
@@ -69,5 +69,5 @@ func whyNotPreempting(w *world.World, j *record.Job, a *record.Assignment) *reas
 	if node == "" {
 		return nil
 	}
-	return reason.New(reason.UpdateStopsNone, w.NameOf(node), a.Key.Job, a.Key.Job)
+	return reason.New(reason.UpdateDoesNotPreempt, w.NameOf(node), a.Key.Job, a.Key.Job)
 }

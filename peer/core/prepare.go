@@ -109,7 +109,7 @@ func (pf *Prefetcher) Prepare(award bidding.Award, job gossip.Record, now time.T
 				p.failure = err.Error()
 			}
 			if errors.Is(err, runtime.ErrNoPlatform) {
-				pf.failures.noteAbsent(j.Spec.PinnedImage(), f.Now)
+				pf.failures.noteMissingPlatform(j.Spec.PinnedImage(), f.Now)
 			}
 		})
 	}

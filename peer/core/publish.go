@@ -19,10 +19,10 @@ import (
 // gossips new numbers only when that estimate is wrong.
 
 const (
-	// figuresEvery is the minimum interval between tag updates that only correct small errors.
-	figuresEvery = 10 * time.Second
-	// stoppingPerNode delays gossip about tasks that the table does not show, by this much for each node of the cluster and by figuresEvery
-	// at most. Most such tasks are being stopped, and would be gone before the gossip has spread.
+	// usageTagsInterval is the minimum interval between tag updates that only correct small errors.
+	usageTagsInterval = 10 * time.Second
+	// stoppingPerNode delays gossip about tasks that the table does not show, by this much for each node of the cluster and by
+	// usageTagsInterval at most. Most such tasks are being stopped, and would be gone before the gossip has spread.
 	stoppingPerNode = 100 * time.Millisecond
 )
 
@@ -66,7 +66,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	if maps.Equal(last.tags, tags) {
 		return false
 	}
-	if !world.OnlyFiguresDiffer(last.tags, tags) {
+	if !world.OnlyUsageDiffers(last.tags, tags) {
 		return true
 	}
 
@@ -74,7 +74,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	var estimated, actual world.Node
 	estimated.ReadTags(last.tags)
 	actual.ReadTags(tags)
-	if p.allCorrectFigures() {
+	if p.allAdjustUsage() {
 		estimated.Reserve(p.index.Reserved[p.cfg.ID])
 
 		// Only the simulator sets the planted bug.
@@ -84,7 +84,7 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 		if actual.Tasks > estimated.Tasks {
 			// The extra tasks are probably stopping, and may be gone before the gossip has spread.
 			last.moreSince = cmp.Or(moreSince, now)
-			if now.Sub(last.moreSince) < min(time.Duration(len(p.peers.lastNodes))*stoppingPerNode, figuresEvery) {
+			if now.Sub(last.moreSince) < min(time.Duration(len(p.peers.lastNodes))*stoppingPerNode, usageTagsInterval) {
 				return false
 			}
 		}
@@ -103,12 +103,12 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	const rounding = 1 << 20 // tags have whole MiB
 	wrongLoad := drift.CPUs > 0 || drift.Memory > rounding || estimated.Tasks != actual.Tasks
 	wrongDisk := estimated.DiskFree != actual.DiskFree || estimated.DiskSize != actual.DiskSize
-	return (wrongLoad || wrongDisk) && now.Sub(last.at) >= figuresEvery
+	return (wrongLoad || wrongDisk) && now.Sub(last.at) >= usageTagsInterval
 }
 
-// allCorrectFigures reports whether every live node uses the table to adjust gossiped usage numbers. Release 0.3.0 does not, and is
+// allAdjustUsage reports whether every live node uses the table to adjust gossiped usage numbers. Release 0.3.0 does not, and is
 // recognized by the newest job format that it can read.
-func (p *Publisher) allCorrectFigures() bool {
+func (p *Publisher) allAdjustUsage() bool {
 	for _, n := range p.peers.lastNodes {
 		if n.Alive && !n.CanRead(api.FormatFour) {
 			return false
@@ -119,11 +119,11 @@ func (p *Publisher) allCorrectFigures() bool {
 
 // Limits in bytes, so that all tags fit beside their names and what gossip adds.
 const (
-	tagRoom  = 397 // for all values together
-	maxFault = 120
-	maxZone  = 128
+	maxTagBytes = 397 // for all values together
+	maxFault    = 120
+	maxZone     = 128
 
-	oldAgentsRoom = 8 // for that tag with its name, which tagRoom does not allow for
+	oldAgentsTagBytes = 8 // for that tag with its name, which maxTagBytes does not allow for
 )
 
 // Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
@@ -150,7 +150,7 @@ func (p *Publisher) Tags() map[string]string {
 	if p.table.loss != nil {
 		tags[world.TagTableLost] = "1"
 	}
-	if p.phase.acts() && p.freshness.wasStale() {
+	if p.phase.isOperating() && p.freshness.wasStale() {
 		tags[world.TagStale] = "1"
 	}
 	if p.cfg.Snap {
@@ -158,13 +158,13 @@ func (p *Publisher) Tags() map[string]string {
 	}
 
 	// Gossip limits the total size of the tags. The last two tags get whatever space remains.
-	bytesLeft := tagRoom
+	bytesLeft := maxTagBytes
 	for _, v := range tags {
 		bytesLeft -= len(v)
 	}
-	if p.oldAgents > 0 && bytesLeft >= oldAgentsRoom {
+	if p.oldAgents > 0 && bytesLeft >= oldAgentsTagBytes {
 		tags[world.TagOldAgents] = strconv.Itoa(p.oldAgents)
-		bytesLeft -= oldAgentsRoom
+		bytesLeft -= oldAgentsTagBytes
 	}
 
 	tags[world.TagFault] = reason.Shorten(strings.Join(faults, "; "), min(bytesLeft, maxFault))

@@ -137,10 +137,10 @@ func TestWhoHasAPart(t *testing.T) {
 			slices.Sort(ids)
 			return slices.DeleteFunc(slices.Compact(ids), func(id api.NodeID) bool { return id == self })
 		}
-		if got, want := f.Awaiting(job), others(coordinator); !slices.Equal(got, want) {
+		if got, want := f.UrgentRecipients(job), others(coordinator); !slices.Equal(got, want) {
 			t.Errorf("%v await the job, want %v", got, want)
 		}
-		if got := f.Awaiting(slot); len(got) != 0 {
+		if got := f.UrgentRecipients(slot); len(got) != 0 {
 			t.Errorf("%v await a first attempt, want only the writer of the job, which is this node", got)
 		}
 
@@ -148,7 +148,7 @@ func TestWhoHasAPart(t *testing.T) {
 		next := *a
 		next.Stamp.Major, next.Earlier = 2, &record.Earlier{Node: earlier, Epoch: 1, Hash: a.Hash}
 		nodetest.Learn(t, f.Core, f.Replica, &next, f.Now)
-		if got, want := f.Awaiting(slot), others(coordinator, earlier); !slices.Equal(got, want) {
+		if got, want := f.UrgentRecipients(slot), others(coordinator, earlier); !slices.Equal(got, want) {
 			t.Errorf("%v await a second attempt, want %v", got, want)
 		}
 		if got, want := f.IsUrgent(slot[0]), coordinator == self; got != want {

@@ -209,21 +209,21 @@ func (au *Auctioneer) putOff(job string, slots []int, now time.Time, postpone fu
 	}
 }
 
-// noteComingRoom updates the reason shown for unplaced slots when a node is already freeing capacity for them, so that users know that
-// they only have to wait.
-func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedSlot, now time.Time) {
+// noteExpectedCapacity updates the reason shown for unplaced slots when a node is already freeing capacity for them, so that users know
+// that they only have to wait.
+func (au *Auctioneer) noteExpectedCapacity(j *record.Job, unplaced []bidding.UnplacedSlot, now time.Time) {
 	if j == nil || j.Removed || len(unplaced) == 0 {
 		return
 	}
 
 	w := au.view(now)
-	keepers := keepersOf(w, j, au.waiting.jobs)
+	keepers := reservingNodes(w, j, au.waiting.jobs)
 	for _, slot := range unplaced {
 		if j.Lifecycle().Global {
-			slot = ofOwnNode(slot)
+			slot = ownNodeRefusals(slot)
 		}
 		k := j.Slot(slot.Slot)
-		if why := whyRoomComes(w, slot, keepers[slot.Slot]); why != nil && w.VacancyOf(k) != nil {
+		if why := whyCapacityExpected(w, slot, keepers[slot.Slot]); why != nil && w.VacancyOf(k) != nil {
 			v := au.memoryOf(k).Vacancy
 			v.Why = why.String()
 			v.RoomComes = true
@@ -231,9 +231,9 @@ func (au *Auctioneer) noteComingRoom(j *record.Job, unplaced []bidding.UnplacedS
 	}
 }
 
-// keepersOf returns, by slot number, the nodes that are reserving capacity for the job while other tasks finish. The waiting jobs are
+// reservingNodes returns, by slot number, the nodes that are reserving capacity for the job while other tasks finish. The waiting jobs are
 // all jobs with unserved slots. It returns nil for batch jobs without a raised priority, which are expected to wait.
-func keepersOf(w *world.World, j *record.Job, waitingJobs []string) map[int]api.NodeID {
+func reservingNodes(w *world.World, j *record.Job, waitingJobs []string) map[int]api.NodeID {
 	if capacity.ClassOf(&j.Spec) == capacity.ClassBatch && j.Spec.Priority <= 0 {
 		return nil
 	}
@@ -248,14 +248,14 @@ func keepersOf(w *world.World, j *record.Job, waitingJobs []string) map[int]api.
 	return keepers
 }
 
-// whyRoomComes returns a reason that names the node that is preparing to take an unplaced slot, or nil. That node is either pulling the
-// image or reserving capacity. The keeper is the reserving node according to the table, or "". It is ignored if it refused the slot for
+// whyCapacityExpected returns a reason that names the node that is preparing to take an unplaced slot, or nil. That node is either pulling
+// the image or reserving capacity. The keeper is the reserving node according to the table, or "". It is ignored if it refused the slot for
 // a reason other than capacity.
-func whyRoomComes(w *world.World, unplaced bidding.UnplacedSlot, keeper api.NodeID) *reason.Reason {
+func whyCapacityExpected(w *world.World, unplaced bidding.UnplacedSlot, keeper api.NodeID) *reason.Reason {
 	for _, r := range unplaced.Refusals {
 		switch code := r.Refusal.Code; {
 		case code == bidding.CodePreparing:
-			return reason.New(reason.RoomAfterFetch, w.NameOf(r.Node), r.Refusal.Reason)
+			return reason.New(reason.CapacityAfterPull, w.NameOf(r.Node), r.Refusal.Reason)
 		case r.Node == keeper && code != bidding.CodeNoRoom && code != bidding.CodeRoomKept:
 			keeper = ""
 		}
@@ -263,5 +263,5 @@ func whyRoomComes(w *world.World, unplaced bidding.UnplacedSlot, keeper api.Node
 	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // older releases do not reserve capacity
 		return nil
 	}
-	return reason.New(reason.RoomIsKept, w.NameOf(keeper), int(capacity.ReserveFor.Minutes()))
+	return reason.New(reason.CapacityBeingReserved, w.NameOf(keeper), int(capacity.ReserveFor.Minutes()))
 }

@@ -11,7 +11,7 @@ import (
 // whyNotReady returns why this node must not start scheduling and running tasks yet, or nil if it may. After its identity checks, a
 // node normally waits for its first sync. If no other member is alive, it proceeds alone after Config.Settle.
 func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
-	why := cmp.Or(ms.cloneCheck.whyCloneMustWait(), ms.cloneCheck.whyTwinned(), ms.outdated(now), ms.engineCheck.whyUncompared(now))
+	why := cmp.Or(ms.cloneCheck.whyCloneMustWait(), ms.cloneCheck.whyDuplicateKey(), ms.outdated(now), ms.engineCheck.whyEngineUnchecked(now))
 	if why != nil {
 		return why
 	}
@@ -19,7 +19,7 @@ func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
 	versionConflict := ms.versionConflict()
 	switch {
 	case ms.cfg.Probation && !ms.joined:
-		return reason.New(reason.Unreachable)
+		return reason.New(reason.ReachabilityUnconfirmed)
 	case ms.cfg.Fresh || ms.cfg.Cluster.EverSynced():
 		return nil
 	case versionConflict != nil:
@@ -30,9 +30,9 @@ func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
 	case len(ms.index.Members) == 0:
 		return reason.New(reason.ReachedNobody)
 	case len(ms.peers.Alive()) > 0:
-		return reason.New(reason.NotCompared)
+		return reason.New(reason.NotSyncedYet)
 	case now.Sub(ms.cfg.Started) < ms.cfg.Settle:
-		return reason.New(reason.Settling)
+		return reason.New(reason.AwaitsOtherNodes)
 	}
 	return nil
 }
@@ -68,8 +68,8 @@ func (ms *Membership) versionConflict() *reason.Reason {
 	return nil
 }
 
-// WaitForNobody lets the node become ready without having seen other nodes, as the first of a new cluster does.
-func (ms *Membership) WaitForNobody() { ms.cfg.Fresh = true }
+// SkipPeerWait lets the node become ready without having seen other nodes, as the first of a new cluster does.
+func (ms *Membership) SkipPeerWait() { ms.cfg.Fresh = true }
 
 // NoteJoined notes that other nodes can reach this one. With Config.Probation, the node does not act before that.
 func (ms *Membership) NoteJoined() { ms.joined = true }

@@ -16,7 +16,7 @@ import (
 
 // RebalanceWait is how long a coordinator remembers a request to move a task. It is long enough for the records behind the request to
 // arrive, and short enough that nothing moves long after the command has exited.
-const RebalanceWait = spreadTime
+const RebalanceWait = propagationTime
 
 // AskToMove records a user's request to move a slot's attempt to the target node. If this node coordinates the job, the scheduler then
 // auctions the slot with the given reason.
@@ -59,9 +59,9 @@ func (au *Auctioneer) MoveLot(move rebalance.Move, now time.Time) (bidding.Lot, 
 	return lot, ok
 }
 
-// onlyChosen marks every candidate except the target of a rebalance as unsuitable. It does nothing for other auctions. Bids include
+// restrictToTarget marks every candidate except the target of a rebalance as unsuitable. It does nothing for other auctions. Bids include
 // temporary factors such as a missing image, so in an open auction the task's current node would usually win again.
-func onlyChosen(w *world.World, auction action.Auction, all []bidding.Candidate) {
+func restrictToTarget(w *world.World, auction action.Auction, all []bidding.Candidate) {
 	for i := range all {
 		if auction.To != "" && all[i].ID != auction.To {
 			all[i].Misfit = reason.New(reason.NotChosen, w.NameOf(auction.To)).String()

@@ -94,7 +94,7 @@ func (t *Tasks) reclaim(w *world.World, local *reconcile.State) {
 
 		original, replacement := local.Displaced[k], local.Slots[k]
 		delete(t.index.Displaced, k)
-		if replacement == nil || !local.Outlasts(original, replacement) {
+		if replacement == nil || !local.WinsOverReplacement(original, replacement) {
 			continue
 		}
 

@@ -76,7 +76,7 @@ func awaitedUntil(member, relay *world.Node) time.Time {
 	if member.AbsentSince.Before(relayContact.GoodbyeAt) && !alreadyAwaited { // the relay did not cause the absence
 		return time.Time{}
 	}
-	if limit := member.AbsentSince.Add(longestGoodbye); until.After(limit) { // cap the wait if the relay keeps restarting
+	if limit := member.AbsentSince.Add(maxRestartWait); until.After(limit) { // cap the wait if the relay keeps restarting
 		return limit
 	}
 	return until

@@ -108,7 +108,7 @@ func (t *Tasks) noteContainer(a *record.Assignment, container *runtime.Container
 	}
 
 	a.ReusedContainer = ""
-	if container.Labels.Epoch != a.Ran() {
+	if container.Labels.Epoch != a.RunEpoch() {
 		a.ReusedContainer = container.ID
 	}
 
@@ -149,7 +149,7 @@ func (t *Tasks) noteNoPlatform(a *record.Assignment, now time.Time) {
 		return
 	}
 
-	t.failures.noteAbsent(j.SpecFor(a).PinnedImage(), now)
+	t.failures.noteMissingPlatform(j.SpecFor(a).PinnedImage(), now)
 	if j.Lifecycle().Global && a.Replaces == "" {
 		a.State = api.Stopped
 		a.Declined = true
@@ -166,7 +166,7 @@ func (t *Tasks) countFailure(a *record.Assignment, ranStably bool, now time.Time
 		a.Failures = 0
 	}
 	a.Failures++
-	t.failures.blame(a, now)
+	t.failures.recordFailure(a, now)
 }
 
 // adopt rebuilds a slot's lost record from the labels of its container.

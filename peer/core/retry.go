@@ -16,11 +16,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// roomPause is the retry interval for a slot that found no capacity, while gossip shows a node with enough.
-const roomPause = 5 * time.Second
+// capacityRetry is the retry interval for a slot that found no capacity, while gossip shows a node with enough.
+const capacityRetry = 5 * time.Second
 
-// spreadTime is how long a record may take to reach all nodes, allowing for one or two syncs.
-const spreadTime = 5 * time.Second
+// propagationTime is how long a record may take to reach all nodes, allowing for one or two syncs.
+const propagationTime = 5 * time.Second
 
 // EndAuction records the result of an auction started by [Auctioneer.BeginAuction], and schedules retries for the unplaced slots. If
 // tasks must stop before their slots can move, it returns a flow that asks their nodes to stop them. Otherwise it returns nil.
@@ -56,12 +56,12 @@ func (au *Auctioneer) EndAuction(a action.Auction, lotID string, result bidding.
 
 	for _, unplaced := range result.Unplaced {
 		if j.Lifecycle().Global {
-			unplaced = ofOwnNode(unplaced)
+			unplaced = ownNodeRefusals(unplaced)
 		}
 
 		m := au.memoryOf(slotKey(unplaced.Slot))
 		if a.Move {
-			au.noteStay(slotKey(unplaced.Slot), m, unplaced, now)
+			au.noteFailedMove(slotKey(unplaced.Slot), m, unplaced, now)
 		} else if m.Vacancy != nil { // nil if the slot is served by now
 			mayBeTaken := unanswered[unplaced.Slot] && j != nil && j.Spec.Frozen() || unplaced.Refused(bidding.CodeRival)
 			scheduleRetry(m.Vacancy, unplaced, lotID, mayBeTaken, au.cfg.Random(), now)
@@ -71,7 +71,7 @@ func (au *Auctioneer) EndAuction(a action.Auction, lotID string, result bidding.
 		}
 	}
 
-	au.noteComingRoom(j, result.Unplaced, now)
+	au.noteExpectedCapacity(j, result.Unplaced, now)
 	if len(releases) == 0 {
 		return nil
 	}
@@ -118,14 +118,14 @@ func scheduleRetry(
 		vacancy.RetryAt = soon // the node is retrying the pull, and a successful pull expires after preparedFor
 	}
 
-	vacancy.WaitsForRoom = waitsForRoom(unplaced)
+	vacancy.WaitsForRoom = waitsForCapacity(unplaced)
 	vacancy.RoomAt = time.Time{}
 	vacancy.HeardAt = time.Time{}
-	if lacksRoom(unplaced) || unplaced.Refused(bidding.CodeRoomKept) { // gossip does not show when a reservation ends
-		vacancy.RoomAt = now.Add(roomPause)
+	if lacksCapacity(unplaced) || unplaced.Refused(bidding.CodeRoomKept) { // gossip does not show when a reservation ends
+		vacancy.RoomAt = now.Add(capacityRetry)
 	}
 	if mayBeTaken {
-		vacancy.HeardAt = now.Add(spreadTime)
+		vacancy.HeardAt = now.Add(propagationTime)
 	}
 	vacancy.Since = now // a node that has stepped in now leaves the slot to the coordinator for a while
 }
@@ -151,17 +151,17 @@ func awaitsFill(unplaced bidding.UnplacedSlot) bool {
 	})
 }
 
-// lacksRoom reports whether the slot is unplaced only because every eligible node lacked capacity. In that case an early retry is
+// lacksCapacity reports whether the slot is unplaced only because every eligible node lacked capacity. In that case an early retry is
 // worthwhile if some node appears to have enough.
-func lacksRoom(unplaced bidding.UnplacedSlot) bool {
+func lacksCapacity(unplaced bidding.UnplacedSlot) bool {
 	return unplaced.Refused(bidding.CodeNoRoom) && !slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
 		return !slices.Contains([]string{bidding.CodeNoRoom, bidding.CodeNoDriver, codeDraining, codeCordoned}, r.Refusal.Code)
 	})
 }
 
-// ofOwnNode reduces the refusals for a global job's slot to the refusal from the node that the slot belongs to. The other nodes took
+// ownNodeRefusals reduces the refusals for a global job's slot to the refusal from the node that the slot belongs to. The other nodes took
 // part in the auction only for their own slots.
-func ofOwnNode(unplaced bidding.UnplacedSlot) bidding.UnplacedSlot {
+func ownNodeRefusals(unplaced bidding.UnplacedSlot) bidding.UnplacedSlot {
 	unplaced.Refusals = slices.DeleteFunc(slices.Clone(unplaced.Refusals), func(r bidding.NodeRefusal) bool {
 		return api.NodeIndex(r.Node) != unplaced.Slot
 	})
@@ -171,12 +171,12 @@ func ofOwnNode(unplaced bidding.UnplacedSlot) bidding.UnplacedSlot {
 	return unplaced
 }
 
-// stayPause is the maximum backoff between attempts to move a slot. Freed capacity ends the backoff early.
-const stayPause = time.Minute
+// maxMoveBackoff is the maximum backoff between attempts to move a slot. Freed capacity ends the backoff early.
+const maxMoveBackoff = time.Minute
 
-// noteStay records that an auction could not move a slot off its node, and schedules the next try. It does not count as a failed move
+// noteFailedMove records that an auction could not move a slot off its node, and schedules the next try. It does not count as a failed move
 // if a node will accept the slot after pulling the image, or after the old instance has stopped.
-func (au *Auctioneer) noteStay(k record.SlotKey, memory *world.Memory, unplaced bidding.UnplacedSlot, now time.Time) {
+func (au *Auctioneer) noteFailedMove(k record.SlotKey, memory *world.SlotMemory, unplaced bidding.UnplacedSlot, now time.Time) {
 	// Moves start at the third backoff step, which is two to four seconds.
 	memory.MoveAt = now.Add(bidding.Backoff(3, au.cfg.Random()))
 	a, j := au.index.Slot(k), au.index.Jobs[k.Job]
@@ -200,14 +200,14 @@ func (au *Auctioneer) noteStay(k record.SlotKey, memory *world.Memory, unplaced 
 		if memory.Stay.Epoch == stay.Epoch && memory.Stay.Hash == stay.Hash {
 			stay.Tries += memory.Stay.Tries
 		}
-		memory.Stay, memory.MoveAt = stay, now.Add(min(stayPause, bidding.Backoff(2+stay.Tries, au.cfg.Random())))
+		memory.Stay, memory.MoveAt = stay, now.Add(min(maxMoveBackoff, bidding.Backoff(2+stay.Tries, au.cfg.Random())))
 	}
 }
 
-// noteRoom ends the backoff of slots that are waiting to be placed or moved, if a node has gained capacity or otherwise changed so that
-// it may accept them. Jobs that are waiting for their turn in the queue are left to [noteSeat]. Only the simulator sets the planted
+// noteFreedCapacity ends the backoff of slots that are waiting to be placed or moved, if a node has gained capacity or otherwise changed so
+// that it may accept them. Jobs that are waiting for their turn in the queue are left to [noteSeat]. Only the simulator sets the planted
 // bugs.
-func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
+func (au *Auctioneer) noteFreedCapacity(w *world.World, q *capacity.Queue) {
 	if w.Bug == planted.IgnoresFreedRoom {
 		return
 	}
@@ -241,7 +241,7 @@ func (au *Auctioneer) noteRoom(w *world.World, q *capacity.Queue) {
 			cacheKey = k.String() // only its own node can take the slot
 		}
 		if _, known := fits[cacheKey]; !known {
-			fits[cacheKey] = capacity.Preemption(w).AnyHasRoom(j, k)
+			fits[cacheKey] = capacity.Preemption(w).AnyHasCapacity(j, k)
 		}
 		if fits[cacheKey] {
 			au.memoryOf(k).Vacancy.RetryAt = w.Now
@@ -293,9 +293,9 @@ func (au *Auctioneer) noteOffers(w *world.World) map[*world.Node]world.OfferChan
 	return improved
 }
 
-// waitsForRoom reports whether freed capacity could get the slot placed. This is true if a node refused for lack of capacity, or if
+// waitsForCapacity reports whether freed capacity could get the slot placed. This is true if a node refused for lack of capacity, or if
 // there are no refusals, since nodes that were not asked may accept it.
-func waitsForRoom(unplaced bidding.UnplacedSlot) bool {
+func waitsForCapacity(unplaced bidding.UnplacedSlot) bool {
 	return len(unplaced.Refusals) == 0 || slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
 		return r.Refusal.Retry == bidding.RetryCapacity
 	})

@@ -142,13 +142,13 @@ func (f *taskFlow) report(c *runtime.Container, err error) {
 func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runtime.Spec) {
 	t := f.tasks
 	if err := fetch(f.Flow, effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
-		t.notRestarted(f.start, err, f.Now)
+		t.revertRestart(f.start, err, f.Now)
 		return
 	}
 
 	spec.Pull = PullAfterFetch(spec.Pull)
 	t.noteStopAsked(old.ID, f.Now)
-	err := t.endContainer(f.Flow, old, grace)
+	err := t.stopWithHooks(f.Flow, old, grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		t.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
@@ -218,7 +218,7 @@ func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Dur
 	}
 
 	switch {
-	case !t.phase.acts():
+	case !t.phase.isOperating():
 		return nil, t.phase.Ready()
 	case !t.table.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
 		return refuse("node %s is no longer running %s", t.cfg.Name, id)
@@ -244,9 +244,9 @@ func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Dur
 	return t.startFlow(s, func(f *taskFlow, spec *runtime.Spec) { f.restart(old, grace, spec) }).Flow, nil
 }
 
-// notRestarted reverts the record written by [Tasks.RestartTask] when the restart could not proceed and the old container is still
+// revertRestart reverts the record written by [Tasks.RestartTask] when the restart could not proceed and the old container is still
 // running. The cause is shown as the task's reason.
-func (t *Tasks) notRestarted(s action.Start, cause error, now time.Time) {
+func (t *Tasks) revertRestart(s action.Start, cause error, now time.Time) {
 	t.table.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		a.State, a.Restarts = api.Running, a.Restarts-1
 		a.SetReason(reason.New(reason.NotRestarted, cause))
@@ -260,7 +260,7 @@ func (t *Tasks) gateStart(start action.Start, now time.Time) error {
 	if j == nil || len(j.Spec.Volumes) == 0 && !t.mayHaveAnonymous(j, start.Key) {
 		return nil
 	}
-	if blocking := policy.Gate(t.view(now), j, start.Key, t.cfg.ID, policy.Seen{}).Held(); blocking != nil {
+	if blocking := policy.Gate(t.view(now), j, start.Key, t.cfg.ID, policy.EngineFindings{}).FirstBlocking(); blocking != nil {
 		return action.ElsewhereError{Why: blocking.Why}
 	}
 	return nil

@@ -26,7 +26,7 @@ const askMax = 5 * time.Minute
 // place the same slots. Nodes only ask higher ranks, so they never wait for each other in a cycle.
 func (au *Auctioneer) Coordinates(job string, incarnation int64, now time.Time) bool {
 	j := au.index.Jobs[job]
-	if !au.phase.acts() || j == nil || j.Incarnation() != incarnation || !au.index.CanRead(job) {
+	if !au.phase.isOperating() || j == nil || j.Incarnation() != incarnation || !au.index.CanRead(job) {
 		return false
 	}
 	return au.auctions[job] || au.view(now).Coordinator(j) == au.cfg.ID || au.steppingIn(j)

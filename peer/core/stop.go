@@ -25,7 +25,7 @@ func (t *Tasks) noteStopAsked(id string, now time.Time) {
 func (f *taskFlow) stop(s action.Stop) {
 	log := f.tasks.log.WithField("task", s.Container.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
-	err := f.tasks.endContainer(f.Flow, s.Container, s.Grace)
+	err := f.tasks.stopWithHooks(f.Flow, s.Container, s.Grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		log.WithError(err).Warn("failed to stop the container, retrying")
 	}
@@ -55,7 +55,7 @@ func (t *Tasks) EndReaders(volumes []string, now time.Time) (toStop []action.Con
 		}
 
 		toStop = append(toStop, container)
-		if a := t.index.Slot(k); a != nil && a.Ran() == container.Labels.Epoch {
+		if a := t.index.Slot(k); a != nil && a.RunEpoch() == container.Labels.Epoch {
 			t.report(action.Report{
 				Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true,
 				Reason: reason.New(reason.ReplicaPromoted, t.cfg.Name, affected[0]).String(),

@@ -37,7 +37,7 @@ type Tasks struct {
 	hookRuns  []*hookRun           // the flows that wait for hooks
 }
 
-// slotState is a node's private state for a slot. Unlike [world.Memory], it is not part of snapshots.
+// slotState is a node's private state for a slot. Unlike [world.SlotMemory], it is not part of snapshots.
 type slotState struct {
 	recordDataAt time.Time          // no action.RecordPin is executed before this time; the last may have failed
 	restarts     reconcile.Restarts // starts of an earlier instance on this node
@@ -60,7 +60,7 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 	local := &reconcile.State{
 		Self: t.cfg.ID, Name: t.cfg.Name, MissingDisk: t.mounts.awaitedDisk, DisksUnrecorded: t.mounts.hasUnrecordedDisks,
 		MayWrite:          func(k record.SlotKey, runs bool) bool { return t.volumes.MayWrite(w, k, runs) },
-		DoubtsReplacement: func(a *record.Assignment) bool { return t.doubtsReplacement(w, a) },
+		DoubtsReplacement: func(a *record.Assignment) bool { return t.replacedMayStillRun(w, a) },
 
 		Boot: t.cfg.Boot, Started: t.cfg.Started, Now: w.Now, Jobs: t.index.Jobs, Slots: maps.Clone(t.index.Mine),
 		Displaced: t.index.Displaced, Pins: t.index.Pin, Volumes: t.index.VolumesNamed,
@@ -73,7 +73,7 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		DrainExpired:      t.phase.drainExpired(w.Now),
 		ClockInDoubt:      !t.clock.trustsDates(w),
 		Bug:               w.Bug,
-		HeadStart:         headStart,
+		HeadStart:         stopNoticeDelay,
 		ListAge:           w.Now.Sub(t.machine.listing.At),
 		Overcommitted:     !ledger.Used().Fits(ledger.Capacity()),
 		Unreadable: func(job string) (int64, bool) {
@@ -120,14 +120,14 @@ func (t *Tasks) unwantedHere(w *world.World) map[string]bool {
 	return unwanted
 }
 
-// headStart is how long this node waits between announcing a stop and stopping the task, so that other nodes stop sending it new
+// stopNoticeDelay is how long this node waits between announcing a stop and stopping the task, so that other nodes stop sending it new
 // connections.
-const headStart = time.Second
+const stopNoticeDelay = time.Second
 
-// doubtsReplacement reports whether an attempt should wait because the task that it replaces may still be running. Agents that are
+// replacedMayStillRun reports whether an attempt should wait because the task that it replaces may still be running. Agents that are
 // killed together can accept each other's slots just before they exit. After the restart, such an attempt waits until this node's view
 // is current and the previous owner has had time to reclaim the slot.
-func (t *Tasks) doubtsReplacement(w *world.World, a *record.Assignment) bool {
+func (t *Tasks) replacedMayStillRun(w *world.World, a *record.Assignment) bool {
 	// This applies only to unstarted attempts from a previous boot. Tasks with data have their own checks.
 	if !a.StartedAt.IsZero() || !a.AcceptedAt.Before(t.cfg.Started) || w.Holders(w.Job(a.Key.Job), a.Key) != nil {
 		return false

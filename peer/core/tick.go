@@ -18,11 +18,11 @@ import (
 // Tick runs one pass of the node's control loop. It returns a snapshot of the node's view, and the actions that the caller must
 // execute. Any records that it writes are queued in the outbox. Both results are nil until the node is ready.
 func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
-	if !c.Phase.acts() {
+	if !c.Phase.isOperating() {
 		return nil, nil
 	}
 
-	member, memberChanged := c.Membership.enroll(now)
+	member, memberChanged := c.Membership.buildMemberRecord(now)
 	if c.Table.slotsStale {
 		c.Table.slotsStale = false
 		c.forgetSlots()
@@ -33,12 +33,12 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	w := c.view(now)
 	c.Peers.rememberContacts(w.Nodes)
 	c.Clock.noteClock(w)
-	c.Freshness.noteOff(w)
+	c.Freshness.noteDownMembers(w)
 	c.Peers.lastNodes = w.Nodes
 
 	c.Volumes.RestoreRemoved(w)
 	c.housekeeper.expirePins(w)
-	c.housekeeper.tendProjects(w)
+	c.housekeeper.maintainProjects(w)
 	c.housekeeper.forgetRuns(w)
 	c.housekeeper.forgetDismissals(w)
 
@@ -97,10 +97,10 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 
 	c.Freshness.noteSyncs(now)
 
-	if !c.Phase.acts() {
+	if !c.Phase.isOperating() {
 		c.Peers.rememberContacts(c.Peers.nodes(now))
 	}
-	if !c.Phase.acts() && !c.Machine.listing.At.IsZero() {
+	if !c.Phase.isOperating() && !c.Machine.listing.At.IsZero() {
 		why := c.Membership.whyNotReady(now)
 		c.Phase.notReady = cmp.Or(why, reason.New(reason.Starting))
 		return why == nil
@@ -171,14 +171,14 @@ func (c *Core) recordApplied(key string, before, after Entry) {
 			c.Prefetcher.forgetFetches(next.Spec.Name)
 		}
 		if next.Version() != old.Version() { // whoever changed the job may have removed the cause of its failures
-			c.failures.forgive(next.Spec.Name)
+			c.failures.clearFailures(next.Spec.Name)
 		}
 		c.Auctioneer.noteJobChange(old, next)
 	}
 
 	// The slot's anonymous volumes have changed, so other nodes may be able to take it now.
 	if set, ok := c.index.Get(key).(*record.AnonymousSet); ok && c.index.Jobs[set.Key.Job] != nil {
-		c.Auctioneer.endPauses(c.index.Jobs[set.Key.Job].Slot(set.Key.Slot))
+		c.Auctioneer.clearBackoff(c.index.Jobs[set.Key.Job].Slot(set.Key.Slot))
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 
 // How long a record of this node may wait for later ones before it goes to the other nodes.
 const (
-	acceptedDelay = 20 * time.Millisecond  // a quick task runs by then, so that only its record "running" is sent
-	crowdDelay    = 200 * time.Millisecond // while more tasks wait for their turn to start
+	acceptedDelay     = 20 * time.Millisecond  // a quick task runs by then, so that only its record "running" is sent
+	startBacklogDelay = 200 * time.Millisecond // while more tasks wait for their turn to start
 )
 
 // IsUrgent reports whether this node should tick immediately after applying the record. Records about jobs that do not involve this
@@ -26,7 +26,7 @@ func (c *Core) IsUrgent(r gossip.Record) bool {
 	e := c.Table.entry(r.Key)
 	switch {
 	case e.Job != nil:
-		return c.hasPartIn(e.Job)
+		return c.isInvolvedIn(e.Job)
 	case e.Slot != nil:
 		j, hasSidecars := c.index.Jobs[e.Slot.Key.Job], len(c.index.Sidecars[e.Slot.Key.Job]) > 0
 		freesCapacity := e.Slot.State.Final() && len(c.Auctioneer.waitingJobs()) > 0
@@ -35,14 +35,14 @@ func (c *Core) IsUrgent(r gossip.Record) bool {
 		}
 
 		// A slot's first attempt that is starting or running on another node needs no reaction.
-		return !e.Slot.IsFirst() && (j == nil || c.hasPartIn(j))
+		return !e.Slot.IsFirst() && (j == nil || c.isInvolvedIn(j))
 	}
 	return true
 }
 
-// hasPartIn reports whether this node may have to react when the job or one of its slots changes. This is the case if the node
+// isInvolvedIn reports whether this node may have to react when the job or one of its slots changes. This is the case if the node
 // coordinates the job or has one of its tasks, or if the job has sidecars or volumes that tie it to a node.
-func (c *Core) hasPartIn(j *record.Job) bool {
+func (c *Core) isInvolvedIn(j *record.Job) bool {
 	name := j.Spec.Name
 	if len(c.index.Sidecars[name]) > 0 || len(j.Spec.BindingVolumes(0)) > 0 {
 		return true
@@ -63,13 +63,13 @@ func (c *Core) lastCoordinator(j *record.Job) api.NodeID {
 	return last.Coordinator(j)
 }
 
-// Awaiting returns the sorted IDs of the other nodes that need the given records promptly. This node must already have applied the
+// UrgentRecipients returns the sorted IDs of the other nodes that need the given records promptly. This node must already have applied the
 // records.
 //
 // A job record is needed by the job's coordinator. A slot record is needed by the node where a user last changed the job and may be
 // waiting, and by the node whose instance is being replaced. The coordinator needs it too, unless it only shows the slot's first
 // attempt starting or running.
-func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
+func (c *Core) UrgentRecipients(recs []gossip.Record) []api.NodeID {
 	var ids []api.NodeID
 	for _, r := range recs {
 		e := c.Table.entry(r.Key)
@@ -95,7 +95,7 @@ func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 // SendDelay returns how long the caller may hold this node's new records in order to send them as a batch. Only records of a slot's
 // first attempt are ever delayed.
 func (c *Core) SendDelay(recs ...gossip.Record) time.Duration {
-	delay := crowdDelay
+	delay := startBacklogDelay
 	for _, r := range recs {
 		a := c.Table.entry(r.Key).Slot
 		switch {

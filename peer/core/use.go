@@ -16,8 +16,8 @@ import (
 // This file processes measurements of this node's memory. Bids use the latest sample, and the table stores approximate values.
 
 const (
-	// sampleLife is how long a sample stays valid.
-	sampleLife = 3 * time.Minute
+	// sampleTTL is how long a sample stays valid.
+	sampleTTL = 3 * time.Minute
 	// shrinkAfter is how long usage must stay below the recorded value before that value is lowered. This avoids repeated writes for
 	// fluctuating usage, and gives a new task time to grow to the size of its predecessor.
 	shrinkAfter = 5 * time.Minute
@@ -80,7 +80,7 @@ func (h *peakHold) follow(recorded, measured, tolerance api.Bytes, now time.Time
 // NoteMemory stores a sample of this node's memory usage, and updates the recorded usage of tasks where it is far off.
 func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
 	u.sample, u.sampledAt = sample, now
-	if !u.phase.acts() {
+	if !u.phase.isOperating() {
 		return
 	}
 
@@ -105,7 +105,7 @@ func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
 
 // MemorySample returns the latest sample, or an empty sample if it has expired. The caller must not modify the result.
 func (u *Usage) MemorySample(now time.Time) world.MemorySample {
-	if now.Sub(u.sampledAt) > sampleLife {
+	if now.Sub(u.sampledAt) > sampleTTL {
 		return world.MemorySample{}
 	}
 	return u.sample

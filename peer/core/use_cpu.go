@@ -36,7 +36,7 @@ func (u *Usage) NoteCPU(sample world.CPUSample) {
 	history := &u.cpu
 	previous := history.last
 	history.last = sample
-	if gap := sample.At.Sub(previous.At); gap <= 0 || gap > sampleLife {
+	if gap := sample.At.Sub(previous.At); gap <= 0 || gap > sampleTTL {
 		history.spans = nil
 		return
 	}
@@ -51,7 +51,7 @@ func (u *Usage) NoteCPU(sample world.CPUSample) {
 // step. It returns 0 if the history is too short or too old.
 func (u *Usage) busyCPUs(now time.Time) api.CPUs {
 	history := &u.cpu
-	if len(history.spans) == 0 || history.last.At.Sub(history.spans[0].from) < busyAfter || now.Sub(history.last.At) > sampleLife {
+	if len(history.spans) == 0 || history.last.At.Sub(history.spans[0].from) < busyAfter || now.Sub(history.last.At) > sampleTTL {
 		return 0
 	}
 

@@ -28,9 +28,9 @@ type valueUse struct {
 	good  bool // the value has worked in a task, or no task has to confirm it
 }
 
-// leads reports whether this use takes precedence over the other when choosing a secret's current value. Long-running jobs come before
-// jobs that run to completion, and then the most recently deployed value wins. Between uses of the same value, a confirmed use wins.
-func (u valueUse) leads(other valueUse) bool {
+// takesPrecedence reports whether this use takes precedence over the other when choosing a secret's current value. Long-running jobs come
+// before jobs that run to completion, and then the most recently deployed value wins. Between uses of the same value, a confirmed use wins.
+func (u valueUse) takesPrecedence(other valueUse) bool {
 	switch {
 	case u.ended != other.ended:
 		return other.ended
@@ -41,7 +41,7 @@ func (u valueUse) leads(other valueUse) bool {
 }
 
 // publishValues makes a deployed value the current value of its secret once the project runs successfully with it. Jobs outside the
-// project then follow that value. If jobs use different values of one secret, [valueUse.leads] chooses among them.
+// project then follow that value. If jobs use different values of one secret, [valueUse.takesPrecedence] chooses among them.
 func (h *housekeeper) publishValues(w *world.World) {
 	if len(h.index.Deployed) == 0 || len(h.index.Unreadable) > 0 {
 		return
@@ -55,7 +55,7 @@ func (h *housekeeper) publishValues(w *world.World) {
 				continue
 			}
 			use := h.useOf(j, d)
-			if other, ok := leading[f.Secret]; !ok || use.leads(other) {
+			if other, ok := leading[f.Secret]; !ok || use.takesPrecedence(other) {
 				leading[f.Secret] = use
 			}
 		}
@@ -100,8 +100,8 @@ func (h *housekeeper) publishValue(old *record.Secret, deployed *record.Deployed
 	}, now)
 }
 
-// unnamedValues tracks how long each deployed secret value has been unreferenced.
-type unnamedValues struct {
+// unreferencedValues tracks how long each deployed secret value has been unreferenced.
+type unreferencedValues struct {
 	searched time.Time
 	since    map[*record.Deployed]time.Time // keyed by record, so sending a value again resets its timer
 }
@@ -115,15 +115,15 @@ func (h *housekeeper) collectValues(w *world.World) {
 		return
 	}
 
-	h.unnamed = unnamedValues{searched: w.Now, since: map[*record.Deployed]time.Time{}}
+	h.unnamed = unreferencedValues{searched: w.Now, since: map[*record.Deployed]time.Time{}}
 	stalled := elapsed > valueGrace/2
 
 	// A node that has slept or lacks records cannot be sure that a value was unreferenced the whole time.
-	if stalled || !h.seesAllNames(w) || !w.Duty("deployed values", api.FormatFive).IsFirst() {
+	if stalled || !h.seesAllReferences(w) || !w.Duty("deployed values", api.FormatFive).IsFirst() {
 		return
 	}
 
-	referenced := h.namedValues()
+	referenced := h.referencedValues()
 	var expired []*record.Deployed
 	for k, d := range h.index.Deployed {
 		// Only the simulator sets the planted bug.
@@ -143,8 +143,8 @@ func (h *housekeeper) collectValues(w *world.World) {
 	}
 }
 
-// seesAllNames reports whether this node has, and can read, every record that could reference a deployed secret value.
-func (h *housekeeper) seesAllNames(w *world.World) bool {
+// seesAllReferences reports whether this node has, and can read, every record that could reference a deployed secret value.
+func (h *housekeeper) seesAllReferences(w *world.World) bool {
 	// Only the simulator sets the planted bug.
 	if w.Bug == planted.CollectsInPartition {
 		return true
@@ -157,8 +157,8 @@ func (h *housekeeper) seesAllNames(w *world.World) bool {
 	return len(h.index.Unreadable) == 0 && h.table.incarnationsKnown(w)
 }
 
-// namedValues returns the set of deployed secret values that a job, its previous version, or a release references.
-func (h *housekeeper) namedValues() map[record.DeployedKey]bool {
+// referencedValues returns the set of deployed secret values that a job, its previous version, or a release references.
+func (h *housekeeper) referencedValues() map[record.DeployedKey]bool {
 	named := map[record.DeployedKey]bool{}
 	add := func(spec *api.Job) {
 		for _, f := range spec.Secrets {

@@ -33,7 +33,7 @@ func (h volumeHost) EndWork(k record.SlotKey) { h.c.Ledger.endWork(k) }
 
 func (h volumeHost) Stop(f *flow.Flow, container action.Container) error {
 	h.c.Tasks.noteStopAsked(container.ID, f.Now)
-	return h.c.Tasks.endContainer(f, container, time.Duration(container.Labels.StopTimeout))
+	return h.c.Tasks.stopWithHooks(f, container, time.Duration(container.Labels.StopTimeout))
 }
 
 func (h volumeHost) AbandonsTasks(now time.Time) bool {

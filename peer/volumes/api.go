@@ -46,7 +46,7 @@ func (m *Manager) volumes(ctx context.Context, name string) ([]api.VolumeCopy, e
 	// Add the details that the volume records do not contain.
 	m.addSnapshotTimes(ctx, named)
 	m.checkDiverged(ctx, named)
-	m.noteGone(ctx, named)
+	m.noteMissingPrimaries(ctx, named)
 	status.AdviseOnVolumes(m.state.View(), named)
 	status.NameDirectories(m.state.View(), named)
 	if name != "" {
@@ -81,7 +81,7 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 	// Look at the current state first, because creating the volume changes it.
 	volume := creation.Volume()
 	hadPrimary := m.state.View().PrimaryOf(creation.Name) != nil
-	nodeWithNewerData := alerts.NewerFound(m.alerter.Input(), creation.Name, m.state.View().Node(target.ID).Engine())
+	nodeWithNewerData := alerts.NodeWithNewerData(m.alerter.Input(), creation.Name, m.state.View().Node(target.ID).Engine())
 
 	req := rpc.CreateVolumeRequest{Volume: &volume, Project: creation.Project}
 	if _, err := rpc.CreateVolume.Allow(state.EngineWait).Call(ctx, m.state.RPC, target.ID, req); err != nil {
@@ -90,7 +90,7 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 
 	// The cluster already knew the volume: it was expected after a restore, was lost, or has been on the target all along.
 	if hadPrimary {
-		return m.takenVolume(ctx, creation.Name, target, nodeWithNewerData)
+		return m.adoptedVolume(ctx, creation.Name, target, nodeWithNewerData)
 	}
 	return m.Volume(ctx, creation.Name)
 }
@@ -196,9 +196,9 @@ func (m *Manager) checkDiverged(ctx context.Context, entries []api.VolumeCopy) {
 	}
 }
 
-// takenVolume lists a volume that a node has just adopted, after the volume was lost or the cluster was restored from a backup. The entry
+// adoptedVolume lists a volume that a node has just adopted, after the volume was lost or the cluster was restored from a backup. The entry
 // of that node gets a warning if tasks will find no data there, or if nodeWithNewerData is not empty.
-func (m *Manager) takenVolume(ctx context.Context, name string, node api.Node, nodeWithNewerData string) ([]api.VolumeCopy, error) {
+func (m *Manager) adoptedVolume(ctx context.Context, name string, node api.Node, nodeWithNewerData string) ([]api.VolumeCopy, error) {
 	key := record.VolumeKey{Name: name, Engine: m.state.View().Node(node.ID).Engine()}
 	waitCtx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
@@ -220,11 +220,11 @@ func (m *Manager) takenVolume(ctx context.Context, name string, node api.Node, n
 		// Only the entry of the adopting node gets a warning.
 		case adopted == nil || entries[i].Engine != key.Engine:
 		case adopted.Replica:
-			entries[i].Reason = reason.New(reason.TakenReplica, node.Name, name).String()
+			entries[i].Reason = reason.New(reason.AdoptedReplica, node.Name, name).String()
 		case nodeWithNewerData != "":
-			entries[i].Reason = reason.New(reason.TakenOlder, nodeWithNewerData).String()
+			entries[i].Reason = reason.New(reason.AdoptedOlderData, nodeWithNewerData).String()
 		case adopted.TakenEmpty:
-			entries[i].Reason = reason.New(reason.TakenEmpty, node.Name).String()
+			entries[i].Reason = reason.New(reason.AdoptedEmpty, node.Name).String()
 		}
 	}
 	return entries, err
@@ -233,9 +233,9 @@ func (m *Manager) takenVolume(ctx context.Context, name string, node api.Node, n
 // alertsWait limits how long a volume listing waits for the alerts, which are not available right after the node starts.
 const alertsWait = 100 * time.Millisecond
 
-// noteGone adds an explanation to each entry whose primary volume is missing from its node. The text comes from the matching alert. Entries
-// that already have a reason are left unchanged.
-func (m *Manager) noteGone(ctx context.Context, entries []api.VolumeCopy) {
+// noteMissingPrimaries adds an explanation to each entry whose primary volume is missing from its node. The text comes from the matching
+// alert. Entries that already have a reason are left unchanged.
+func (m *Manager) noteMissingPrimaries(ctx context.Context, entries []api.VolumeCopy) {
 	ctx, cancel := context.WithTimeout(ctx, alertsWait)
 	defer cancel()
 

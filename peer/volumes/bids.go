@@ -58,7 +58,7 @@ func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) (missin
 			if !m.canCopy {
 				return volume
 			}
-			if !m.isReplica(ctx, volume) || m.checkFollows(ctx, volume) != nil {
+			if !m.isReplica(ctx, volume) || m.checkNotDiverged(ctx, volume) != nil {
 				missing = volume
 			}
 		}
@@ -115,7 +115,7 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (found []
 	writers = map[string]string{}
 	for _, name := range names {
 		// An error can be ignored, because the inspector repeats the search in the background.
-		leftover, _ := m.find(ctx, name, bidScanLimit)
+		leftover, _ := m.findEarlierData(ctx, name, bidScanLimit)
 
 		// After a loss of the table, a copy belongs to this cluster. Skip it, because it is no newer than its primary.
 		if leftover.Incarnation != 0 && !(leftover.Replica && tableLost) {
@@ -145,7 +145,7 @@ func (m *Manager) RefuseAward(ctx context.Context, job string, award bidding.Awa
 
 	ctx, cancel := context.WithTimeout(ctx, bidding.AwardTimeout/4)
 	defer cancel()
-	why, _ := m.whyTheirs(ctx, mounts) // an error is ignored, because the check is repeated when the task starts
+	why, _ := m.whyUsedByOtherCluster(ctx, mounts) // an error is ignored, because the check is repeated when the task starts
 	return core.RefuseInUse(why)
 }
 

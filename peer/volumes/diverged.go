@@ -30,7 +30,7 @@ func (m *Manager) divergedName(volume string) string {
 // recordDiverged writes the table record for a volume that was created to preserve diverged data.
 func (m *Manager) recordDiverged(ctx context.Context, r aside.Record) error {
 	_, err := m.state.WriteRecords(ctx, "volume "+r.Volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes.NoteAside(r.Volume, r.Made, record.Aside{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
+		return c.Volumes.RecordSetAside(r.Volume, r.Made, record.Aside{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
 	})
 	return err
 }
@@ -43,14 +43,14 @@ func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc
 		return resp, nil
 	}
 
-	for _, v := range volumes.OwnAsides(m.state.View()) {
+	for _, v := range volumes.OwnSetAsideVolumes(m.state.View()) {
 		var why *reason.Reason
 		empty, err := m.replicator.IsEmpty(ctx, v.Key.Name)
 		switch {
 		case errors.Is(err, runtime.ErrNoVolume):
-			why = v.WhyGone(m.cfg.Name, errors.Is(err, runtime.ErrNoDirectory))
+			why = v.DescribeSetAsideLost(m.cfg.Name, errors.Is(err, runtime.ErrNoDirectory))
 		case err == nil && !empty && !v.Aside.Filled:
-			why = v.WhyAside(true)
+			why = v.DescribeSetAside(true)
 		default:
 			continue
 		}

@@ -40,7 +40,7 @@ func (m *Manager) watchEngine(ctx context.Context) {
 		var comparison *core.Comparison
 		wait := compareEvery
 		m.state.Update(func(c *core.Core) {
-			comparison = c.EngineCheck.ToCompare(time.Now())
+			comparison = c.EngineCheck.DueComparison(time.Now())
 			if c.Phase.Ready() != nil && time.Since(c.Phase.Started()) < time.Minute {
 				wait = compareSoon
 			}

@@ -62,7 +62,7 @@ func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest)
 	found := effect.ReplicaState{SnapshotTime: e.SnapshotTime, Damaged: e.Damaged}
 	m.state.Read(func(c *core.Core) {
 		now := time.Now()
-		found.Room, found.Promoting = c.Volumes.HasRoom(req.Volumes, now), c.Volumes.Promoting(req.Volumes, now)
+		found.Room, found.Promoting = c.Volumes.CanRunTasks(req.Volumes, now), c.Volumes.Promoting(req.Volumes, now)
 	})
 	return rpc.EncodeReplicaState(found), nil
 }
@@ -78,7 +78,7 @@ func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas
 		return errNoVolumes
 	}
 
-	m.endReaders(ctx, e.Volumes)
+	m.stopReaders(ctx, e.Volumes)
 	e.SnapshotTime, err = m.replicator.Promote(ctx, e.Volumes)
 	return err
 }

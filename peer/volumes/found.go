@@ -14,10 +14,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// find describes the data that an earlier cluster left on this node in the named volume. It returns the zero value if there is no such
-// data. It fails if this cluster was restored from a backup and the backed-up cluster still runs here. At most scanLimit files are scanned
-// for the time of the last change.
-func (m *Manager) find(ctx context.Context, name string, scanLimit int) (none foundVolume, err error) {
+// findEarlierData describes the data that an earlier cluster left on this node in the named volume. It returns the zero value if there is
+// no such data. It fails if this cluster was restored from a backup and the backed-up cluster still runs here. At most scanLimit files are
+// scanned for the time of the last change.
+func (m *Manager) findEarlierData(ctx context.Context, name string, scanLimit int) (none foundVolume, err error) {
 	driver := state.DriverWith[runtime.FilesDriver](m.state)
 	if driver == nil {
 		return none, nil
@@ -34,7 +34,7 @@ func (m *Manager) find(ctx context.Context, name string, scanLimit int) (none fo
 	}
 
 	// While the former cluster runs, its volumes are not leftovers.
-	if err := m.checkFormer(ctx); err != nil {
+	if err := m.checkFormerCluster(ctx); err != nil {
 		return none, err
 	}
 	contents, err := m.contentsOf(ctx, driver, api.NamedVolume(name, ""))

@@ -51,29 +51,29 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 
 	// Check for stale or damaged copies.
 	if in.snapshotTime != nil {
-		cache := map[string]*seenReplica{}
-		check := func(w *world.World) []alerts.Condition { return in.lookAtReplicas(ctx, w, cache) }
+		cache := map[string]*cachedReplica{}
+		check := func(w *world.World) []alerts.Condition { return in.inspectReplicas(ctx, w, cache) }
 		work.Go(func() { in.replicas.Run(ctx, view, check) })
 	}
 
 	// Check for volumes that have disappeared from the engine.
 	if in.lost != nil {
-		cache := &primaries{}
-		check := func(w *world.World) []alerts.Condition { return in.lookForVolumes(ctx, w, cache) }
+		cache := &idleVolumeCheck{}
+		check := func(w *world.World) []alerts.Condition { return in.checkIdleVolumes(ctx, w, cache) }
 		work.Go(func() { in.volumes.Run(ctx, view, check) })
 	}
 
 	// Check for data left by an earlier cluster.
 	if in.find != nil {
 		cache := map[string]finding{}
-		check := func(w *world.World) []alerts.Condition { return in.lookForFound(ctx, w, cache) }
+		check := func(w *world.World) []alerts.Condition { return in.checkEarlierClusterData(ctx, w, cache) }
 		work.Go(func() { in.found.Run(ctx, view, check) })
 	}
 
 	// Check for data in anonymous volumes that was left behind or is not copied.
 	if in.left != nil {
 		var nextQuery time.Time
-		check := func(w *world.World) []alerts.Condition { return in.lookForLeft(ctx, w, &nextQuery) }
+		check := func(w *world.World) []alerts.Condition { return in.checkAnonymousVolumes(ctx, w, &nextQuery) }
 		work.Go(func() { in.unnamed.Run(ctx, view, check) })
 	}
 
@@ -111,18 +111,18 @@ func (m *Manager) newInspector() *inspector {
 		in.lost = d.LostVolumes
 		in.left = m.leftData
 		in.find = func(ctx context.Context, volume string) (foundVolume, error) {
-			return m.find(ctx, volume, alertScanLimit)
+			return m.findEarlierData(ctx, volume, alertScanLimit)
 		}
 	}
 	return in
 }
 
-// verifyAndTell verifies the local copy of a volume with [replicate.Replicator.Verify]. If the copy is damaged, it notifies the inspector,
-// which then reports the damage in its next round.
-func (m *Manager) verifyAndTell(ctx context.Context, volume string, progress func(read, size int64) error) ([]string, error) {
+// verifyAndReport verifies the local copy of a volume with [replicate.Replicator.Verify]. If the copy is damaged, it notifies the
+// inspector, which then reports the damage in its next round.
+func (m *Manager) verifyAndReport(ctx context.Context, volume string, progress func(read, size int64) error) ([]string, error) {
 	damaged, err := m.replicator.Verify(ctx, volume, progress)
 	if len(damaged) > 0 {
-		m.inspector.suspect(volume)
+		m.inspector.scheduleDamageCheck(volume)
 	}
 	return damaged, err
 }

@@ -13,8 +13,8 @@ import (
 // findsPerRound limits how many new volume names are looked up in one round.
 const findsPerRound = 100
 
-// restFactor is the pause after scanning a large volume, as a multiple of the scan's duration.
-const restFactor = 100
+// scanPauseFactor is the pause after scanning a large volume, as a multiple of the scan's duration.
+const scanPauseFactor = 100
 
 // A foundVolume describes the data that an earlier cluster left in a volume. The zero value means that no data was found.
 type foundVolume struct {
@@ -30,9 +30,10 @@ type finding struct {
 	askAt time.Time
 }
 
-// lookForFound reports the volumes that belong on another engine but also have leftover data from an earlier cluster on this node. Results
-// are cached by volume name. Only volumes with leftovers are checked again, because no new leftovers appear while the agent runs.
-func (in *inspector) lookForFound(ctx context.Context, w *world.World, cache map[string]finding) (out []alerts.Condition) {
+// checkEarlierClusterData reports the volumes that belong on another engine but also have leftover data from an earlier cluster on this
+// node. Results are cached by volume name. Only volumes with leftovers are checked again, because no new leftovers appear while the agent
+// runs.
+func (in *inspector) checkEarlierClusterData(ctx context.Context, w *world.World, cache map[string]finding) (out []alerts.Condition) {
 	names := alerts.VolumesElsewhere(w)
 	maps.DeleteFunc(cache, func(name string, _ finding) bool {
 		_, relevant := slices.BinarySearch(names, name)
@@ -56,7 +57,7 @@ func (in *inspector) lookForFound(ctx context.Context, w *world.World, cache map
 			began := time.Now()
 			if volume, err := in.find(ctx, name); err == nil {
 				// The longer the scan took, the later it is repeated.
-				result = finding{volume, time.Now().Add(max(askEvery, restFactor*time.Since(began)))}
+				result = finding{volume, time.Now().Add(max(askEvery, scanPauseFactor*time.Since(began)))}
 				cache[name] = result
 			}
 		}

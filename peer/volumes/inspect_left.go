@@ -10,9 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// lookForLeft reports the anonymous volumes on this node whose data was left behind by a task or is not copied. It queries the engine only
-// once nextQuery has passed, and then advances that time. Between queries, or if a query fails, it returns the previous result.
-func (in *inspector) lookForLeft(ctx context.Context, w *world.World, nextQuery *time.Time) []alerts.Condition {
+// checkAnonymousVolumes reports the anonymous volumes on this node whose data was left behind by a task or is not copied. It queries the
+// engine only once nextQuery has passed, and then advances that time. Between queries, or if a query fails, it returns the previous result.
+func (in *inspector) checkAnonymousVolumes(ctx context.Context, w *world.World, nextQuery *time.Time) []alerts.Condition {
 	if !alerts.MayHaveLeftData(w) && len(alerts.Uncopied(w)) == 0 {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (m *Manager) leftData(ctx context.Context, w *world.World) (out []alerts.Co
 
 	anonymous, err := state.DriverWith[runtime.VolumeDriver](m.state).TaskVolumes(ctx)
 	for _, v := range anonymous {
-		if fact, ok := alerts.LeftIn(w, v); ok && !m.hasNoFile(ctx, v.Name) {
+		if fact, ok := alerts.LeftDataIn(w, v); ok && !m.hasNoFile(ctx, v.Name) {
 			out = append(out, alerts.Condition{Fact: fact})
 		}
 	}

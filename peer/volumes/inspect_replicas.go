@@ -16,30 +16,31 @@ const (
 	checkShare = 20               // rechecking a damaged copy takes at most 1/checkShare of the time
 )
 
-// A seenReplica is what the inspector remembers of one copy on this node.
-type seenReplica struct {
+// A cachedReplica is what the inspector remembers of one copy on this node.
+type cachedReplica struct {
 	alerts.Replica
 	seen    time.Time // when the current snapshot was first seen; zero before the first read
 	checkAt time.Time // when the next check for damage is due
 }
 
-// suspect schedules the local copy of a volume for a damage check in the next round. It is called when a verification finds damage.
-func (in *inspector) suspect(volume string) {
+// scheduleDamageCheck schedules the local copy of a volume for a damage check in the next round. It is called when a verification finds
+// damage.
+func (in *inspector) scheduleDamageCheck(volume string) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.suspects = append(in.suspects, volume)
 }
 
-// lookAtReplicas inspects the volume copies on this node, updates the cache, and returns the problems found. A copy that cannot be read
+// inspectReplicas inspects the volume copies on this node, updates the cache, and returns the problems found. A copy that cannot be read
 // keeps its cached state, so it is eventually reported as stale.
-func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, cache map[string]*seenReplica) []alerts.Condition {
+func (in *inspector) inspectReplicas(ctx context.Context, w *world.World, cache map[string]*cachedReplica) []alerts.Condition {
 	in.mu.Lock()
 	suspects := in.suspects
 	in.suspects = nil
 	in.mu.Unlock()
 
 	// Forget the copies that this node no longer holds.
-	maps.DeleteFunc(cache, func(name string, _ *seenReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
+	maps.DeleteFunc(cache, func(name string, _ *cachedReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
 
 	copies := map[string]alerts.Replica{}
 	writers := map[string]string{}
@@ -49,7 +50,7 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, cache m
 		}
 
 		if cache[name] == nil {
-			cache[name] = &seenReplica{}
+			cache[name] = &cachedReplica{}
 		}
 		entry := cache[name]
 
@@ -73,7 +74,7 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, cache m
 
 // read refreshes the cached entry for the local copy of a volume. It reads the snapshot time, looks for a container that uses the volume,
 // and checks for damage if that check is due.
-func (in *inspector) read(ctx context.Context, volume string, entry *seenReplica) {
+func (in *inspector) read(ctx context.Context, volume string, entry *cachedReplica) {
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
 
@@ -105,7 +106,7 @@ func (in *inspector) read(ctx context.Context, volume string, entry *seenReplica
 
 // noteSnapshot records the copy's snapshot time, and the time from which its age is measured. The first snapshot that the agent sees ages
 // from its own timestamp, so that a restart does not make an old copy look new. Later snapshots age from when they were first seen.
-func (r *seenReplica) noteSnapshot(snapshotTime, now time.Time) {
+func (r *cachedReplica) noteSnapshot(snapshotTime, now time.Time) {
 	switch {
 	case r.seen.IsZero() && !snapshotTime.IsZero():
 		r.seen = now.Add(-max(0, now.Sub(snapshotTime)))

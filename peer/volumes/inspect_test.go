@@ -98,7 +98,7 @@ func TestDamagedReplica(t *testing.T) {
 			t.Errorf("it was checked %d times, want 3: at the start and each hour", m.checks)
 		}
 		m.broken = true
-		m.suspect("data")
+		m.scheduleDamageCheck("data")
 		m.finds("after a verification", time.Minute, "copy_damaged data")
 		m.broken = false
 		m.finds("after the repair", time.Minute)

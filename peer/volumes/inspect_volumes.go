@@ -12,18 +12,18 @@ import (
 // askEvery is how often the inspector repeats a query to the engine, such as the check that idle volumes still exist.
 const askEvery = time.Minute
 
-// primaries caches the last check of this node's idle volumes: which were checked, which were missing, and when to check again.
-type primaries struct {
+// idleVolumeCheck caches the last check of this node's idle volumes: which were checked, which were missing, and when to check again.
+type idleVolumeCheck struct {
 	asked, lost []string
 	askAt       time.Time
 }
 
-// lookForVolumes reports the idle volumes that have disappeared from this node's engine. A volume is idle if a job needs it but no running
-// task uses it. Between queries, or if the engine does not respond, the cached result is used.
-func (in *inspector) lookForVolumes(ctx context.Context, w *world.World, cache *primaries) (out []alerts.Condition) {
+// checkIdleVolumes reports the idle volumes that have disappeared from this node's engine. A volume is idle if a job needs it but no
+// running task uses it. Between queries, or if the engine does not respond, the cached result is used.
+func (in *inspector) checkIdleVolumes(ctx context.Context, w *world.World, cache *idleVolumeCheck) (out []alerts.Condition) {
 	idle := alerts.IdleVolumes(w)
 	if len(idle) == 0 {
-		*cache = primaries{}
+		*cache = idleVolumeCheck{}
 		return nil
 	}
 
@@ -31,7 +31,7 @@ func (in *inspector) lookForVolumes(ctx context.Context, w *world.World, cache *
 	checkDue := len(cache.lost) > 0 || !slices.Equal(idle, cache.asked) || !time.Now().Before(cache.askAt)
 	if checkDue {
 		if lost, err := in.lost(ctx, idle); err == nil {
-			*cache = primaries{idle, lost, time.Now().Add(askEvery)}
+			*cache = idleVolumeCheck{idle, lost, time.Now().Add(askEvery)}
 		}
 	}
 

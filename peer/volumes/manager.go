@@ -101,7 +101,7 @@ func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel
 
 	m.scrubber = scrub.New(scrub.Config{
 		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
-		Verify:  m.verifyAndTell, Verified: m.replicator.Verified, Check: m.replicator.Check, Update: m.askForUpdate, Log: m.log,
+		Verify:  m.verifyAndReport, Verified: m.replicator.Verified, Check: m.replicator.Check, Update: m.askForUpdate, Log: m.log,
 	})
 }
 

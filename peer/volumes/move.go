@@ -36,7 +36,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, opts api.Moving) (api
 		if err != nil {
 			return api.Task{}, err
 		}
-		if status.IsAway(target.Status) {
+		if status.IsUnreachable(target.Status) {
 			return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s is %s: %s cannot run there", target.Name, target.Status, task.ID)
 		}
 	}
@@ -49,8 +49,8 @@ func (m *Manager) MoveTask(ctx context.Context, id string, opts api.Moving) (api
 		return api.Task{}, err
 	}
 
-	if target.ID != "" && task.Home == target.ID && m.state.View().Node(target.ID).Moving() {
-		mv.note = reason.Join(mv.note, reason.New(reason.StaysForNow, target.Name).String())
+	if target.ID != "" && task.Home == target.ID && m.state.View().Node(target.ID).IsEvacuating() {
+		mv.note = reason.Join(mv.note, reason.New(reason.WillMoveAgain, target.Name).String())
 	}
 
 	// Report where the task's data will be after the move.
@@ -127,8 +127,8 @@ func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
 // fromPrimaries chooses how to move the task, depending on whether the primaries of its volumes are reachable. The copies argument is nil
 // if the volumes are not replicated.
 func (mv *move) fromPrimaries(ctx context.Context, w *world.World, copies *world.Replicas) error {
-	if reachable, unreachable := volumes.ByReach(w, mv.slot); len(reachable) > 0 && len(unreachable) > 0 && !mv.withoutData {
-		return mv.fromBoth(ctx, w, reachable, unreachable)
+	if reachable, unreachable := volumes.SplitByReachability(w, mv.slot); len(reachable) > 0 && len(unreachable) > 0 && !mv.withoutData {
+		return mv.fromMixedPrimaries(ctx, w, reachable, unreachable)
 	}
 
 	primaryUp := copies != nil && copies.Primary != ""
@@ -140,16 +140,16 @@ func (mv *move) fromPrimaries(ctx context.Context, w *world.World, copies *world
 		return mv.record(ctx, mv.to, volumes.Promoted{})
 	case mv.withoutData && (primaryDown || !volumes.OnEngineOf(w, mv.to.ID, copies.Nodes...) || mv.primaryHasLost(ctx, copies)):
 		// The user accepts losing data, and the primary cannot bring a copy on the target up to date.
-		return mv.startWithout(ctx, copies)
+		return mv.startWithoutData(ctx, copies)
 	case primaryDown:
 		return mv.startWithReplica(ctx, copies)
 	}
 	return mv.withData(ctx, w, copies)
 }
 
-// fromBoth moves a task that has some volumes on reachable primaries and others on unreachable primaries. The unreachable volumes first
-// fail over to their copies, if they have any. The reachable volumes are then migrated to the target.
-func (mv *move) fromBoth(ctx context.Context, w *world.World, reachable, unreachable []string) error {
+// fromMixedPrimaries moves a task that has some volumes on reachable primaries and others on unreachable primaries. The unreachable volumes
+// first fail over to their copies, if they have any. The reachable volumes are then migrated to the target.
+func (mv *move) fromMixedPrimaries(ctx context.Context, w *world.World, reachable, unreachable []string) error {
 	if mv.to.ID == "" {
 		return api.Errorf(api.NotMovable, "%s, and that node is up: specify the node to move %s to",
 			w.DescribeVolume(w.PrimaryOf(reachable[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
@@ -264,9 +264,9 @@ func (mv *move) startWithReplica(ctx context.Context, copies *world.Replicas) er
 	return mv.record(ctx, newPrimary, promoted)
 }
 
-// startWithout moves a task with replicated volumes without transferring any data. The task uses the complete copies that its new node
+// startWithoutData moves a task with replicated volumes without transferring any data. The task uses the complete copies that its new node
 // already has, even damaged ones. The remaining volumes start empty.
-func (mv *move) startWithout(ctx context.Context, copies *world.Replicas) error {
+func (mv *move) startWithoutData(ctx context.Context, copies *world.Replicas) error {
 	w := mv.state.View()
 	target := mv.to
 	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}

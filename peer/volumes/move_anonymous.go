@@ -21,7 +21,7 @@ func (mv *move) withAnonymous(ctx context.Context, w *world.World, set *record.A
 	case mv.to.ID == set.Node:
 		mv.note = "stays on " + sourceName
 	case mv.withoutData:
-		mv.note = reason.New(reason.MovesWithout, paths, sourceName).String()
+		mv.note = reason.New(reason.MovesWithoutData, paths, sourceName).String()
 	default:
 		mv.note = reason.New(reason.AnonymousCopied, paths, mv.to.Name).String()
 		if err := mv.checkCanCopy(ctx, w, set); err != nil {

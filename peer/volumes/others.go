@@ -16,16 +16,16 @@ import (
 
 // This file prevents a node from using volumes and directories that belong to other clusters on the same container engine.
 
-// whyTheirs checks whether another cluster on this node's container engine uses any of the mounts. It returns a description of the first
-// conflict, or nil if there is no conflict.
-func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
+// whyUsedByOtherCluster checks whether another cluster on this node's container engine uses any of the mounts. It returns a description of
+// the first conflict, or nil if there is no conflict.
+func (m *Manager) whyUsedByOtherCluster(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
 	driver := state.DriverWith[runtime.SharedDriver](m.state)
-	mounts = volumes.Exclusive(mounts)
+	mounts = volumes.ExclusiveMounts(mounts)
 	if driver == nil || len(mounts) == 0 {
 		return nil, nil
 	}
 
-	others, err := m.findOthers(ctx, driver)
+	others, err := m.findOtherClusters(ctx, driver)
 	if err != nil || len(others.Containers)+len(others.Agents) == 0 {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reas
 		if err != nil {
 			return nil, err
 		}
-		why = state.Get(m.state, func(c *core.Core) *reason.Reason { return c.Volumes.WhyTheirs(mount, others) })
+		why = state.Get(m.state, func(c *core.Core) *reason.Reason { return c.Volumes.WhyUsedByOtherCluster(mount, others) })
 		if why != nil {
 			break
 		}
@@ -43,9 +43,9 @@ func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reas
 	return why, nil
 }
 
-// findOthers lists the containers of other clusters on this node's engine. If this cluster was restored from a backup, it also lists the
-// agents of other clusters that are running or may start again.
-func (m *Manager) findOthers(ctx context.Context, d runtime.SharedDriver) (others volumes.Others, err error) {
+// findOtherClusters lists the containers of other clusters on this node's engine. If this cluster was restored from a backup, it also lists
+// the agents of other clusters that are running or may start again.
+func (m *Manager) findOtherClusters(ctx context.Context, d runtime.SharedDriver) (others volumes.OtherClusters, err error) {
 	others.Containers, err = d.OtherContainers(ctx)
 	if err != nil || !m.isRestored() {
 		return others, err

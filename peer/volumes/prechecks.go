@@ -13,9 +13,9 @@ import (
 
 // This file gathers the facts for the rules of package core/volumes that protect data.
 
-// local gathers what the table knows about the named volume on this node, as input for the rules that protect data.
-func (m *Manager) local(name string) volumes.Local {
-	facts := volumes.Local{Name: name, Node: m.cfg.Name, Restored: m.isRestored()}
+// localVolume gathers what the table knows about the named volume on this node, as input for the rules that protect data.
+func (m *Manager) localVolume(name string) volumes.LocalVolume {
+	facts := volumes.LocalVolume{Name: name, Node: m.cfg.Name, Restored: m.isRestored()}
 	m.state.Read(func(c *core.Core) {
 		facts.Record = c.Volumes.OwnRecord(name)
 		facts.TableLost = c.Table.Loss() != nil
@@ -26,25 +26,25 @@ func (m *Manager) local(name string) volumes.Local {
 // mayTouchData returns an error unless it is certain that no other cluster uses the mounts. If this cluster was restored from a backup, it
 // also fails while the backed-up cluster still uses this node's engine. See [volumes.MayTouchData].
 func (m *Manager) mayTouchData(ctx context.Context, mounts ...api.Volume) error {
-	use := volumes.Use{Former: m.checkFormer(ctx)}
+	use := volumes.ForeignUse{Former: m.checkFormerCluster(ctx)}
 	if use.Former == nil {
-		use.Theirs, use.Unknown = m.whyTheirs(ctx, mounts)
+		use.Theirs, use.Unknown = m.whyUsedByOtherCluster(ctx, mounts)
 	}
 	return volumes.MayTouchData(m.cfg.Name, use)
 }
 
-// checkOthers returns an error unless it is certain that no other cluster uses the mounts. Unlike mayTouchData, it does not check whether a
-// backed-up cluster still uses the engine.
-func (m *Manager) checkOthers(ctx context.Context, mounts ...api.Volume) error {
-	why, err := m.whyTheirs(ctx, mounts)
-	return volumes.MayTouchData(m.cfg.Name, volumes.Use{Theirs: why, Unknown: err})
+// checkOtherClusters returns an error unless it is certain that no other cluster uses the mounts. Unlike mayTouchData, it does not check
+// whether a backed-up cluster still uses the engine.
+func (m *Manager) checkOtherClusters(ctx context.Context, mounts ...api.Volume) error {
+	why, err := m.whyUsedByOtherCluster(ctx, mounts)
+	return volumes.MayTouchData(m.cfg.Name, volumes.ForeignUse{Theirs: why, Unknown: err})
 }
 
 // mayReplace returns an error if migrating the named volume to this node would overwrite data of the former cluster, from whose backup this
-// cluster was restored. See [volumes.Local.MayReplace].
+// cluster was restored. See [volumes.LocalVolume.MayReplace].
 func (m *Manager) mayReplace(ctx context.Context, name string) error {
-	local := m.local(name)
-	if !local.MayBeFormer() {
+	local := m.localVolume(name)
+	if !local.MayHoldFormerData() {
 		return nil
 	}
 
@@ -56,30 +56,30 @@ func (m *Manager) mayReplace(ctx context.Context, name string) error {
 }
 
 // mayAdopt checks a volume that a user wants to create or adopt on this node. It returns an error if this cluster's tasks would become a
-// second writer of the volume. See [volumes.Local.MayAdopt].
+// second writer of the volume. See [volumes.LocalVolume.MayAdopt].
 func (m *Manager) mayAdopt(ctx context.Context, v api.Volume) error {
-	var use volumes.Use
-	use.Theirs, use.Unknown = m.whyTheirs(ctx, []api.Volume{v})
+	var use volumes.ForeignUse
+	use.Theirs, use.Unknown = m.whyUsedByOtherCluster(ctx, []api.Volume{v})
 	if use.Theirs != nil {
-		use.Former = m.checkFormer(ctx)
+		use.Former = m.checkFormerCluster(ctx)
 	}
 
 	// A volume without a record may be left over from an earlier cluster, whose container may still be writing to it.
-	local := m.local(v.Source)
+	local := m.localVolume(v.Source)
 	var writer string
-	if local.MayBeFound() {
+	if local.MayHoldFoundData() {
 		// Only the writer matters, so scan no files. Ignore errors: if the engine does not respond, the caller's next step fails too.
-		found, _ := m.find(ctx, v.Source, 0)
+		found, _ := m.findEarlierData(ctx, v.Source, 0)
 		writer = found.Writer
 	}
 
 	return local.MayAdopt(use, writer)
 }
 
-// revive fills an empty primary volume from the copy stored beside it, if [volumes.Local.Revives] allows that. This recovers a node whose
-// disk was rolled back to a time when it held only a copy.
-func (m *Manager) revive(ctx context.Context, name string) error {
-	allowed, allowDamaged := m.local(name).Revives()
+// fillFromReplica fills an empty primary volume from the copy stored beside it, if [volumes.LocalVolume.ShouldFillFromReplica] allows that.
+// This recovers a node whose disk was rolled back to a time when it held only a copy.
+func (m *Manager) fillFromReplica(ctx context.Context, name string) error {
+	allowed, allowDamaged := m.localVolume(name).ShouldFillFromReplica()
 	if !m.canCopy || !allowed {
 		return nil
 	}

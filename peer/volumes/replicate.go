@@ -61,7 +61,7 @@ func (m *Manager) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) 
 
 	// A volume also counts as lost if it has to be recovered from the copy stored beside it, and the recovery fails.
 	for _, name := range e.Volumes {
-		if m.revive(ctx, name) != nil {
+		if m.fillFromReplica(ctx, name) != nil {
 			e.Lost = append(e.Lost, name)
 		}
 	}
@@ -168,7 +168,7 @@ func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (res
 		return resp, errNoVolumes
 	}
 
-	m.endReaders(ctx, req.Volumes)
+	m.stopReaders(ctx, req.Volumes)
 	snapshotTime, err := m.replicator.PromoteWith(ctx, req.Volumes, replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged})
 	if err != nil {
 		return resp, api.Errorf(api.NotMovable, "node %s cannot use its copy of %s: %v", m.cfg.Name, strings.Join(req.Volumes, ", "), err)

@@ -26,9 +26,9 @@ func (m *Manager) isRestored() bool {
 	return restored
 }
 
-// checkFormer protects the data of a former cluster, from whose backup this cluster was restored. It returns an error if a former cluster
-// still has running containers or a live agent on this node's engine, or if the check itself fails.
-func (m *Manager) checkFormer(ctx context.Context) error {
+// checkFormerCluster protects the data of a former cluster, from whose backup this cluster was restored. It returns an error if a former
+// cluster still has running containers or a live agent on this node's engine, or if the check itself fails.
+func (m *Manager) checkFormerCluster(ctx context.Context) error {
 	driver := state.DriverWith[runtime.SharedDriver](m.state)
 	originRecord, restored := m.state.Table.Get(record.OriginKey)
 	if driver == nil || !restored {
@@ -46,7 +46,7 @@ func (m *Manager) checkFormer(ctx context.Context) error {
 		}
 
 		liveAgents := slices.DeleteFunc(slices.Clone(use.DataDirs), func(dir string) bool { return !m.otherAgentRuns(dir) })
-		if why := volumes.WhyFormerRuns(cluster, liveAgents, use.Tasks); why != nil {
+		if why := volumes.WhyFormerClusterRuns(cluster, liveAgents, use.Tasks); why != nil {
 			return why.Err()
 		}
 	}
@@ -69,7 +69,7 @@ func (m *Manager) CheckJoin(ctx context.Context) error {
 	if m.isMember() {
 		return nil
 	}
-	return m.checkFormer(ctx)
+	return m.checkFormerCluster(ctx)
 }
 
 // MayJoin returns an error if this node is about to join a restored cluster while the backed-up cluster still runs on this host. Unlike
@@ -78,7 +78,7 @@ func (m *Manager) MayJoin(ctx context.Context) error {
 	if !m.isRestored() || m.isMember() {
 		return nil
 	}
-	err := m.checkFormer(ctx)
+	err := m.checkFormerCluster(ctx)
 	if err != nil {
 		m.warnOfFormer.Do(func() { m.log.WithError(err).Warn("this node cannot join yet") })
 	}
@@ -100,10 +100,10 @@ func (m *Manager) prepareForData(ctx context.Context, job string) error {
 	return m.state.AskLoop(ctx, func(loop state.Executor) error { return loop.PrepareJob(ctx, job) })
 }
 
-// takeVolume adopts a volume on this node in place of a volume that the cluster is missing. The missing volume was either lost, or has been
-// expected since the cluster was restored from a backup. If the volume does not exist here, it is created empty, unless a task would then
-// start without its data.
-func (m *Manager) takeVolume(ctx context.Context, driver runtime.VolumeDriver, volume api.Volume, wasLost bool) error {
+// adoptVolume adopts a volume on this node in place of a volume that the cluster is missing. The missing volume was either lost, or has
+// been expected since the cluster was restored from a backup. If the volume does not exist here, it is created empty, unless a task would
+// then start without its data.
+func (m *Manager) adoptVolume(ctx context.Context, driver runtime.VolumeDriver, volume api.Volume, wasLost bool) error {
 	if err := m.mayTouchData(ctx, volume); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (m *Manager) takeVolume(ctx context.Context, driver runtime.VolumeDriver, v
 	// visible only once the engine has created the volume.
 	contents, err := m.contentsOf(ctx, driver, volume)
 	if err == nil && volume.Directory() == "" {
-		err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayTake(volume.Source, contents) })
+		err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.MayAdoptAsReplacement(volume.Source, contents) })
 	}
 	if err != nil {
 		return err
@@ -137,7 +137,7 @@ func (m *Manager) takeVolume(ctx context.Context, driver runtime.VolumeDriver, v
 	// the task with an empty one.
 	for more := true; more && err == nil; {
 		_, err = m.state.WriteRecords(ctx, "volume "+volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			next, err := c.Volumes.Take(volume.Source, created, contents, now)
+			next, err := c.Volumes.AdoptAwaited(volume.Source, created, contents, now)
 			more = next != nil
 			if !more {
 				return nil, err

@@ -12,7 +12,7 @@ import (
 func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 	// After a restore from a backup, tasks that write data must wait until the backed-up cluster has stopped using the engine.
 	mounts := spec.Access.Volumes
-	if volumes.WaitsForFormer(mounts) {
+	if volumes.WaitsForFormerCluster(mounts) {
 		if err := m.mayTouchData(ctx); err != nil {
 			return err
 		}
@@ -29,7 +29,7 @@ func (m *Manager) MayStart(ctx context.Context, spec runtime.Spec) error {
 // Attach prepares the volumes of a task just before the task starts, and fails if another cluster uses them. It adds two callbacks to the
 // spec: one pins the snapshots that the task reads, and the other provides its first lease. The caller must call done after the start.
 func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (done func(), err error) {
-	if err := m.checkOthers(ctx, spec.Access.Volumes...); err != nil {
+	if err := m.checkOtherClusters(ctx, spec.Access.Volumes...); err != nil {
 		return nil, err
 	}
 
@@ -38,7 +38,7 @@ func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (done func(), 
 		if !v.Named() {
 			continue
 		}
-		if err := m.revive(ctx, v.Source); err != nil {
+		if err := m.fillFromReplica(ctx, v.Source); err != nil {
 			return nil, err
 		}
 	}

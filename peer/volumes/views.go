@@ -89,19 +89,19 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 		if why := policy.Replicas(m.state.View()).WhyTooOld(name, snapshotTime); why != nil && !snapshotTime.IsZero() {
 			return why.Err()
 		}
-		if err := m.checkFollows(ctx, name); err != nil {
+		if err := m.checkNotDiverged(ctx, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkFollows returns an error if this node's copy of a volume used to be the primary, and is still waiting for its first update from the
-// new primary. Such a copy may be recent, but it does not hold the data that the tasks have used since the failover.
-func (m *Manager) checkFollows(ctx context.Context, name string) error {
+// checkNotDiverged returns an error if this node's copy of a volume used to be the primary, and is still waiting for its first update from
+// the new primary. Such a copy may be recent, but it does not hold the data that the tasks have used since the failover.
+func (m *Manager) checkNotDiverged(ctx context.Context, name string) error {
 	unproven, err := m.replicator.IsUnproven(ctx, name)
 	if unproven && policy.Replicas(m.state.View()).CanUpdate(name) {
-		return reason.New(reason.ReplicaNotWhole, name).Err()
+		return reason.New(reason.ReplicaIncomplete, name).Err()
 	}
 	return err
 }
@@ -154,9 +154,9 @@ func (m *Manager) DropViews(ctx context.Context) {
 	m.views.cleared = !anyLeft && len(m.views.starts) == 0
 }
 
-// endReaders stops the tasks that read this node's copies of the volumes, before the copies are promoted to primaries. Failing to stop a
+// stopReaders stops the tasks that read this node's copies of the volumes, before the copies are promoted to primaries. Failing to stop a
 // task is safe: the promoted volume then gets separate files, so the snapshot that the task reads does not change.
-func (m *Manager) endReaders(ctx context.Context, volumes []string) {
+func (m *Manager) stopReaders(ctx context.Context, volumes []string) {
 	var readers []action.Container
 	m.state.Update(func(c *core.Core) { readers = c.Tasks.EndReaders(volumes, time.Now()) })
 	if len(readers) == 0 {

@@ -58,7 +58,7 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error
 		}
 		e.Made, err = driver.MakeVolume(ctx, e.Volume, e.Incarnation)
 		if err == nil {
-			err = m.revive(ctx, e.Volume.Source)
+			err = m.fillFromReplica(ctx, e.Volume.Source)
 		}
 	case effect.DeleteVolume:
 		// Another cluster on this engine may be using the volume.
@@ -103,7 +103,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 		}
 	}
 
-	err = m.state.AskLoop(ctx, func(loop state.Executor) error { return m.makeOrTake(ctx, loop, d, req, len(missing) > 0) })
+	err = m.state.AskLoop(ctx, func(loop state.Executor) error { return m.createOrAdopt(ctx, loop, d, req, len(missing) > 0) })
 	switch {
 	case ctx.Err() != nil:
 		err = ctx.Err()
@@ -115,9 +115,9 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	return none, err
 }
 
-// makeOrTake creates the requested volume. If the cluster has lost a volume of that name, or expects one after a restore from a backup, it
-// adopts the local volume as the replacement instead. The missing flag means that the volume does not exist on the engine.
-func (m *Manager) makeOrTake(
+// createOrAdopt creates the requested volume. If the cluster has lost a volume of that name, or expects one after a restore from a backup,
+// it adopts the local volume as the replacement instead. The missing flag means that the volume does not exist on the engine.
+func (m *Manager) createOrAdopt(
 	ctx context.Context, loop state.Executor, d runtime.VolumeDriver, req rpc.CreateVolumeRequest, missing bool,
 ) (err error) {
 	volume := *req.Volume
@@ -126,13 +126,13 @@ func (m *Manager) makeOrTake(
 		lost = c.Volumes.Replaces(volume.Source, missing, time.Now())
 		adopt = lost || c.Volumes.Awaits(volume.Source)
 		if adopt {
-			volume = c.Volumes.AsBefore(volume)
+			volume = c.Volumes.WithFormerOptions(volume)
 			return nil
 		}
 		return c.Volumes.CreateVolume("docker", volume, req.Project, func(fault error) { err = fault })
 	})
 	if adopt {
-		return m.takeVolume(ctx, d, volume, lost)
+		return m.adoptVolume(ctx, d, volume, lost)
 	}
 	return err
 }

@@ -89,7 +89,7 @@ func newAgent(h *host, boot string) *agent {
 	a.core.Mounts.SetMounted(h.mounts)
 	h.tellMounts(a)
 	a.core.Table.SetLoss(h.loss)
-	a.core.Freshness.LoadOffMembers(h.disk.off)
+	a.core.Freshness.LoadDownMembers(h.disk.off)
 	a.table.Retention = h.sim.retention
 	a.table.SetMeta(h.disk.copy().meta)
 	recs := make([]gossip.Record, 0, len(h.disk.records))
@@ -221,7 +221,7 @@ func (a *agent) tick() {
 	if a.departs {
 		return
 	}
-	if a.core.TableIsBack(a.now()) {
+	if a.core.TableRecovered(a.now()) {
 		a.host.endLoss()
 	}
 	if a.sim.plan.checksClocks {
@@ -268,7 +268,7 @@ func (a *agent) keepViewCurrent() {
 	for _, id := range a.core.Freshness.DueSyncs(a.now()) {
 		a.sync(id)
 	}
-	if ids, changed := a.core.Freshness.OffMembersToStore(); changed {
+	if ids, changed := a.core.Freshness.DownMembersToStore(); changed {
 		a.host.disk.off = ids
 	}
 }

@@ -71,7 +71,7 @@ func stopSuperseded(actions []action.Action, l *reconcile.State) []action.Action
 func neverStopSuperseded(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
-		return ok && s.Why.Is(reason.Followed)
+		return ok && s.Why.Is(reason.ReplacementRunning)
 	})
 }
 

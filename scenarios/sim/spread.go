@@ -47,7 +47,7 @@ func (a *agent) spread(recs []gossip.Record, from api.NodeID) {
 	var hold time.Duration
 	if from == "" {
 		hold = a.core.SendDelay(recs...)
-		for _, id := range a.core.Awaiting(recs) {
+		for _, id := range a.core.UrgentRecipients(recs) {
 			if slices.Contains(peers, id) {
 				a.post(id, recs, true, hold)
 			}

@@ -138,7 +138,7 @@ func justBefore(r, old gossip.Record) gossip.Record {
 	if err != nil || fault != nil || j.Version() != last.Version()+1 {
 		return r
 	}
-	j.Previous = last.AsRead()
+	j.Previous = last.PublicSpec()
 	if changed, err := j.Record(time.UnixMilli(r.Time)); err == nil {
 		return changed
 	}

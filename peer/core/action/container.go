@@ -59,7 +59,7 @@ func ContainerOf(a *record.Assignment, containers []Container) *Container {
 	var reused *Container
 	for i := range containers {
 		c := &containers[i]
-		if c.Labels.Epoch == a.Ran() || c.ID == a.ReusedContainer {
+		if c.Labels.Epoch == a.RunEpoch() || c.ID == a.ReusedContainer {
 			return c
 		}
 

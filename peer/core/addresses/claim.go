@@ -86,36 +86,36 @@ type Claim struct {
 	self     MAC
 	draining bool
 	due      time.Time
-	probes   int     // the number of probes sent in this round
-	tenure   *tenure // nil unless the node holds the address
-	holder   spell   // the announcements of another machine
-	rival    spell   // the packets of a machine that uses the address, and is not its only announcer
+	probes   int          // the number of probes sent in this round
+	tenure   *holderState // nil unless the node holds the address
+	holder   packetBurst  // the announcements of another machine
+	rival    packetBurst  // the packets of a machine that uses the address, and is not its only announcer
 }
 
-// A tenure is the state that a node keeps only while it holds the address.
-type tenure struct {
+// A holderState is the state that a node keeps only while it holds the address.
+type holderState struct {
 	since, renewed, defended time.Time
 
 	awaitsRouter bool
 	cutOffUntil  time.Time
-	conflict     spell
+	conflict     packetBurst
 }
 
-// A spell is a series of packets without a long gap.
-type spell struct {
+// A packetBurst is a series of packets without a long gap.
+type packetBurst struct {
 	from        MAC // the sender of the last packet
 	first, last time.Time
 }
 
 // note records a packet. If more than gap has passed since the previous packet, a new series starts.
-func (s *spell) note(from MAC, now time.Time, gap time.Duration) {
+func (s *packetBurst) note(from MAC, now time.Time, gap time.Duration) {
 	if now.Sub(s.last) > gap {
 		s.first = now
 	}
 	s.from, s.last = from, now
 }
 
-func (s *spell) length() time.Duration { return s.last.Sub(s.first) }
+func (s *packetBurst) length() time.Duration { return s.last.Sub(s.first) }
 
 // NewClaim returns a claim in the standby state for the interface with the given MAC address.
 func NewClaim(self MAC, draining bool, now time.Time) *Claim {
@@ -132,9 +132,9 @@ func (c *Claim) Holds() bool { return c.tenure != nil }
 
 // Take makes the node the holder without further probing. Call it if a previous agent left the address on the interface.
 func (c *Claim) Take(now time.Time) Step {
-	c.tenure = &tenure{since: now}
-	c.holder = spell{}
-	c.rival = spell{}
+	c.tenure = &holderState{since: now}
+	c.holder = packetBurst{}
+	c.rival = packetBurst{}
 	return c.renew(now)
 }
 
@@ -207,10 +207,10 @@ func (c *Claim) hearAsStandby(p Packet, now time.Time) {
 	switch p.Signal {
 	case Announce, Offer:
 		c.holder.note(p.From, now, Lifetime)
-		c.rival = spell{}
+		c.rival = packetBurst{}
 		c.standBy(now, Lifetime)
 	case Release:
-		c.holder = spell{}
+		c.holder = packetBurst{}
 		c.standBy(now, 0)
 	case Use:
 		if probing {

@@ -73,15 +73,15 @@ func (all Roles) ArePending() bool {
 	return slices.ContainsFunc(all, func(r Role) bool { return r.Pending })
 }
 
-// AreUnable reports whether no node holds the address or stands by.
-func (all Roles) AreUnable() bool {
+// NoneCanHold reports whether no node holds the address or stands by.
+func (all Roles) NoneCanHold() bool {
 	return len(all.In(api.AddressHolds))+len(all.In(api.AddressStandsBy)) == 0
 }
 
 // MayHideHolder reports whether the holder may be a member that did not report its role. That is possible if some member's state is unknown
 // and the address is announced from an unrecognized MAC address.
 func (all Roles) MayHideHolder() bool {
-	hearsStranger := func(r Role) bool { return r.Hears != "" && all.stranger(r) != "" }
+	hearsStranger := func(r Role) bool { return r.Hears != "" && all.foreignMAC(r) != "" }
 	return len(all.In(api.AddressUnknown)) > 0 && slices.ContainsFunc(all, hearsStranger)
 }
 
@@ -92,7 +92,7 @@ func (all Roles) Check(ip netip.Addr) error {
 	holders := all.In(api.AddressHolds)
 	standbys := all.In(api.AddressStandsBy)
 	switch {
-	case all.AreUnable():
+	case all.NoneCanHold():
 		return api.Errorf(api.Invalid, "no node can hold %s: %s", ip, all.reasons()).
 			WithHint("choose a free address on a wired LAN with at least one node")
 	case len(holders) > 1:
@@ -100,7 +100,7 @@ func (all Roles) Check(ip netip.Addr) error {
 	}
 
 	for _, r := range slices.Concat(holders, standbys) {
-		if mac := all.stranger(r); mac != "" {
+		if mac := all.foreignMAC(r); mac != "" {
 			return api.Errorf(api.Invalid, "%s is already in use by another device (MAC address %s)", ip, mac).
 				WithHint("choose a free address outside the range of your DHCP server")
 		}
@@ -117,9 +117,9 @@ func (all Roles) Check(ip netip.Addr) error {
 	return nil
 }
 
-// stranger returns the MAC address of a foreign device that the role's node has seen using the floating address. It returns "" if the node
-// has seen no such host, or if the host is one of the nodes.
-func (all Roles) stranger(r Role) MAC {
+// foreignMAC returns the MAC address of a foreign device that the role's node has seen using the floating address. It returns "" if the
+// node has seen no such host, or if the host is one of the nodes.
+func (all Roles) foreignMAC(r Role) MAC {
 	mac := cmp.Or(r.Rival, r.Hears)
 	if slices.ContainsFunc(all, func(o Role) bool { return o.MAC == mac }) {
 		return ""
@@ -150,7 +150,7 @@ func (all Roles) Show(a *record.Address, now time.Time) api.FloatingAddress {
 			since := now.Add(-r.HeldFor).UTC().Truncate(time.Second)
 			n.Since = &since
 		}
-		if mac := all.stranger(r); mac != "" {
+		if mac := all.foreignMAC(r); mac != "" {
 			n.Reason = fmt.Sprintf("the device %s uses the address", mac)
 		}
 		shown.Nodes = append(shown.Nodes, n)

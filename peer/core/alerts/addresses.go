@@ -16,7 +16,7 @@ const (
 	// arrives within this time.
 	addressGrace = 20 * time.Second
 	// holdersGrace is how long two nodes may both report holding an address. A longer overlap cannot be explained by addressGrace or
-	// lookTime.
+	// redetectTime.
 	holdersGrace = time.Minute
 )
 
@@ -31,8 +31,8 @@ func OfAddress(ip netip.Addr, r addresses.Role, heldAgo time.Duration) (out []Co
 	return out
 }
 
-// aboutAddresses returns an alert for each floating address that has no holder or is in conflict.
-func aboutAddresses(in Input) (out []api.Alert) {
+// addressAlerts returns an alert for each floating address that has no holder or is in conflict.
+func addressAlerts(in Input) (out []api.Alert) {
 	for _, a := range in.World.Index.SortedAddresses() {
 		kind, why := addressFault(in, a)
 		if why == nil {
@@ -57,13 +57,13 @@ func addressFault(in Input, a *record.Address) (api.AlertKind, *reason.Reason) {
 	rivals := rivalsOfAddress(in, ip)
 	switch {
 	case a.Off:
-		return api.AlertAddressUnheld, reason.New(reason.AddressOff, ip)
+		return api.AlertAddressUnheld, reason.New(reason.AddressDisabled, ip)
 	case len(rivals) > 0 && !held:
-		return api.AlertAddressConflict, reason.New(reason.AddressLost, ip, inWords(rivals))
+		return api.AlertAddressConflict, reason.New(reason.AddressLost, ip, formatNames(rivals))
 	case len(rivals) > 0:
-		return api.AlertAddressConflict, reason.New(reason.AddressInUse, ip, inWords(rivals))
+		return api.AlertAddressConflict, reason.New(reason.AddressInUse, ip, formatNames(rivals))
 	case len(holders) > 1:
-		return api.AlertAddressConflict, reason.New(reason.AddressHeldMore, ip, inWords(holders))
+		return api.AlertAddressConflict, reason.New(reason.AddressHeldBySeveral, ip, formatNames(holders))
 	case !held && hasLasted(in.World, a.Added(), addressGrace):
 		return api.AlertAddressUnheld, reason.New(reason.AddressUnheld, ip)
 	}

@@ -81,14 +81,14 @@ func (c Cause) Names() Names { return namesByCause[c] }
 // Key identifies the alarm among the alarms that emit events. It is stable for as long as the alarm lasts.
 func (a Alarm) Key() string { return fmt.Sprintf("%02d/%s/%s", a.Cause, a.Node, a.Subject) }
 
-// Closing returns the message of the event that is emitted when the alarm clears.
-func (a Alarm) Closing() string {
+// ClearedMessage returns the message of the event that is emitted when the alarm clears.
+func (a Alarm) ClearedMessage() string {
 	return strings.Replace(a.Cause.Names().closing, "SUBJECT", a.Subject, 1)
 }
 
 // Alarms returns all alarms known to this node. The alarms that only this node can detect come first, followed by the alarms that every
 // node can see, ordered by node id.
-func Alarms(w *world.World, l Local) []Alarm {
+func Alarms(w *world.World, l LocalObservations) []Alarm {
 	var seen []Alarm
 	for _, n := range w.Nodes {
 		seen = append(seen, NodeAlarms(w, n)...)

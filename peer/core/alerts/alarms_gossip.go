@@ -46,9 +46,9 @@ func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
 		case m.ID != string(n.ID):
 			// This is a clone of a different node.
 		case m.Standing == members.Rival:
-			all = append(all, reason.New(reason.HasRival, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
+			all = append(all, reason.New(reason.HasRival, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.RemoteCloneSteps)).String())
 		default:
-			all = append(all, reason.New(reason.HasClone, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
+			all = append(all, reason.New(reason.HasClone, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.RemoteCloneSteps)).String())
 		}
 	}
 
@@ -80,7 +80,7 @@ func diskAlarm(w *world.World, n *world.Node) *reason.Reason {
 		return nil
 	}
 
-	detail := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
+	detail := reason.New(reason.DiskFreeBytes, n.DiskFree, n.DiskSize)
 	switch n.Shortage {
 	case world.NoInodes:
 		detail = reason.New(reason.DiskNoInodes)

@@ -15,8 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Local holds the observations that a node makes about itself and that are not part of the world snapshot.
-type Local struct {
+// LocalObservations holds the observations that a node makes about itself and that are not part of the world snapshot.
+type LocalObservations struct {
 	View           api.View
 	ClockOff       time.Duration
 	TableFullSince time.Time // zero unless the table is full
@@ -28,7 +28,7 @@ type Local struct {
 }
 
 // Conditions returns the conditions that this node must report so that other nodes can raise alerts for its local alarms.
-func (l Local) Conditions(w *world.World) (out []Condition) {
+func (l LocalObservations) Conditions(w *world.World) (out []Condition) {
 	for _, a := range l.alarms(w) {
 		if a.fact != nil {
 			out = append(out, Condition{a.fact, a.Since})
@@ -38,7 +38,7 @@ func (l Local) Conditions(w *world.World) (out []Condition) {
 }
 
 // alarms returns the alarms that only this node can see, in the order of [api.Cluster].
-func (l Local) alarms(w *world.World) (out []Alarm) {
+func (l LocalObservations) alarms(w *world.World) (out []Alarm) {
 	name := w.NodeName
 	if l.View.Isolated {
 		detail := fmt.Sprintf("node %s cannot reach any of the %d other nodes", name, l.View.Known-1)
@@ -66,7 +66,7 @@ func (l Local) alarms(w *world.World) (out []Alarm) {
 }
 
 // machineAlarms returns the alarms about this node's clock, table and drivers.
-func (l Local) machineAlarms(w *world.World) (out []Alarm) {
+func (l LocalObservations) machineAlarms(w *world.World) (out []Alarm) {
 	if l.ClockOff > record.ClockLimit {
 		off := l.ClockOff.Round(time.Second)
 		out = append(out, Alarm{
@@ -95,7 +95,7 @@ func (l Local) machineAlarms(w *world.World) (out []Alarm) {
 
 // membershipAlarms returns alarms for the problems that keep this node from working with the others: it is not ready, protocol versions
 // conflict, jobs are unreadable, or the cluster secret differs.
-func (l Local) membershipAlarms(w *world.World) (out []Alarm) {
+func (l LocalObservations) membershipAlarms(w *world.World) (out []Alarm) {
 	node := "node " + w.NodeName
 	if w.NotReady != nil {
 		out = append(out, Alarm{Cause: CauseNotReady, Detail: node + " is not ready: " + w.NotReady.String()})
@@ -104,7 +104,7 @@ func (l Local) membershipAlarms(w *world.World) (out []Alarm) {
 		out = append(out, Alarm{Cause: CauseVersions, Detail: c.String(), fact: VersionConflict{api.NodeID(c.Node.ID), c.String()}})
 	}
 
-	unreadable := UnreadableJobs{inWords(slices.Collect(maps.Keys(w.Index.Unreadable)))}
+	unreadable := UnreadableJobs{formatNames(slices.Collect(maps.Keys(w.Index.Unreadable)))}
 	for _, why := range status.UnreadableJobs(w) {
 		out = append(out, Alarm{Cause: CauseUnreadable, Detail: node + " " + why, fact: unreadable})
 	}

@@ -20,7 +20,7 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 	type node struct {
 		*world.Node
 		w      *world.World
-		local  alerts.Local
+		local  alerts.LocalObservations
 		report []alerts.Condition
 	}
 	tests := map[alerts.Cause]struct {
@@ -41,7 +41,7 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 			n.w.Nodes[idOf("a2")].Alive = false
 		}},
 		alerts.CauseNotReady: {5 * time.Minute, func(n *node) {
-			n.w.NotReady = reason.New(reason.NotCompared)
+			n.w.NotReady = reason.New(reason.NotSyncedYet)
 			n.State = world.StateStarting
 		}},
 		alerts.CauseQuarantine: {0, func(n *node) {
@@ -68,7 +68,7 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 		if got := alerts.Alarms(w, n.local); len(got) == 0 || got[0].Cause != cause {
 			t.Errorf("%s: the alarms are %+v, want cause %d", want, got, cause)
 		}
-		in.Reports[w.Self] = alerts.Continue(nil, append(n.local.Conditions(w), n.report...), w.Now)
+		in.Reports[w.Self] = alerts.CarryOver(nil, append(n.local.Conditions(w), n.report...), w.Now)
 		w.Now = w.Now.Add(tt.grace - time.Second)
 		if got := alerts.List(in); tt.grace > 0 && len(got) > 0 {
 			t.Errorf("%s: got %+v, want no alert before %s", want, got, tt.grace)
@@ -91,8 +91,8 @@ func TestRefusedConnections(t *testing.T) {
 			c.Wait(time.Minute)
 			w := c.World(c.Now)
 			s := alerts.Service{Name: "app", Refusal: nodetest.SecretOutput, RefusedAt: c.Now.Add(-lastRefusal)}
-			found := alerts.Local{Services: []alerts.Service{s}}.Conditions(w)
-			c.Reports[w.Self] = alerts.Continue(c.Reports[w.Self], found, c.Now)
+			found := alerts.LocalObservations{Services: []alerts.Service{s}}.Conditions(w)
+			c.Reports[w.Self] = alerts.CarryOver(c.Reports[w.Self], found, c.Now)
 		}
 	}
 	pass(8*time.Minute, 0)

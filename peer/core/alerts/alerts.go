@@ -41,23 +41,23 @@ type Input struct {
 // List returns the current alerts in the order that [api.Alerter] specifies. The result is never nil. An alert that was in the previous
 // list keeps its start time, and an alert with an unknown start time starts now.
 func List(in Input) []api.Alert {
-	return arrange(in, present(in, awayNodes(in), Events(in)))
+	return dateAndSort(in, currentAlerts(in, unreachableNodes(in), Events(in)))
 }
 
-// present returns the alerts that follow from the current state alone, without history. The result is unordered and never nil.
-func present(in Input, away absences, events []Event) []api.Alert {
-	all := append([]api.Alert{}, aboutNodes(in, away)...)
-	all = append(all, slices.Concat(aboutReceivers(in.World), aboutAddresses(in), aboutDomains(in), aboutProjects(in.World))...)
+// currentAlerts returns the alerts that follow from the current state alone, without history. The result is unordered and never nil.
+func currentAlerts(in Input, away absences, events []Event) []api.Alert {
+	all := append([]api.Alert{}, nodeAlerts(in, away)...)
+	all = append(all, slices.Concat(receiverAlerts(in.World), addressAlerts(in), domainAlerts(in), projectAlerts(in.World))...)
 
 	// Job alerts are dropped if they only repeat the alert about an unreachable node.
-	jobAlerts := withFailingRequests(in, aboutJobsAndData(in, events))
+	jobAlerts := withFailingRequests(in, jobAndDataAlerts(in, events))
 	jobAlerts = slices.DeleteFunc(jobAlerts, func(a api.Alert) bool { return away.covers(in.World, a) })
 	return append(all, mergeWaitingJobs(in.World, jobAlerts)...)
 }
 
-// arrange sets the start time of each alert and sorts the alerts in place. An alert that was in the previous list keeps its start time. A
-// missing or future start time becomes the current time.
-func arrange(in Input, all []api.Alert) []api.Alert {
+// dateAndSort sets the start time of each alert and sorts the alerts in place. An alert that was in the previous list keeps its start time.
+// A missing or future start time becomes the current time.
+func dateAndSort(in Input, all []api.Alert) []api.Alert {
 	began := make(map[string]time.Time, len(in.Before))
 	for _, a := range in.Before {
 		began[a.ID] = a.Since

@@ -69,7 +69,7 @@ func BenchmarkAlerts5000(b *testing.B) {
 			for b.Loop() {
 				w := f.World(f.Now)
 				links.Observe(w, func(api.NodeID) bool { return true })
-				alerts.VariedSince(w, time.Time{})
+				alerts.MixedVersionsSince(w, time.Time{})
 				alerts.ImagesToSearch(w, "fake")
 				in.World = f.World(f.Now)
 				in.Before = history.List(in)

@@ -38,9 +38,9 @@ func hasCopies(w *world.World, j *record.Job, k record.SlotKey) bool {
 	})
 }
 
-// aboutUncopied returns an alert for each job that uses volume copies but keeps files in anonymous volumes, which are not copied. The alert
-// names the affected volumes of the first task that is reported.
-func aboutUncopied(in Input) (out []api.Alert) {
+// uncopiedAlerts returns an alert for each job that uses volume copies but keeps files in anonymous volumes, which are not copied. The
+// alert names the affected volumes of the first task that is reported.
+func uncopiedAlerts(in Input) (out []api.Alert) {
 	type finding struct {
 		slot    record.SlotKey
 		since   time.Time
@@ -75,7 +75,7 @@ func aboutUncopied(in Input) (out []api.Alert) {
 		found := byJob[job]
 		slices.Sort(found.volumes)
 		message := reason.New(reason.AnonymousNoCopies, found.slot, strings.Join(found.volumes, ", "))
-		alert := ofJob(api.AlertDataNotCopied, w.Job(job), found.since, message, reason.RunVolumes)
+		alert := newJobAlert(api.AlertDataNotCopied, w.Job(job), found.since, message, reason.RunVolumes)
 		alert.Task = found.slot.String()
 		out = append(out, alert)
 	}
@@ -102,7 +102,7 @@ func leftInMoves(w *world.World, byJob map[string]Event) {
 
 		k := j.Slot(set.Key.Slot)
 		message := reason.New(reason.AnonymousLeft, k, w.NameOf(set.Node), reason.List(left.Paths), w.NameOf(left.Node), left.Why)
-		alert := ofJob(api.AlertDataLeft, j, left.At, message, reason.RunVolumes)
+		alert := newJobAlert(api.AlertDataLeft, j, left.At, message, reason.RunVolumes)
 		alert.Node = w.NameOf(left.Node)
 		alert.Task = k.String()
 		byJob[k.Job] = Event{alert, record.DismissalKey{Kind: alert.Kind, Name: k.Job}, left.At.UnixMilli()}

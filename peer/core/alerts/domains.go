@@ -7,9 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// aboutDomains returns an alert for each domain whose certificate is missing, overdue for renewal, or issued by a staging authority, and
+// domainAlerts returns an alert for each domain whose certificate is missing, overdue for renewal, or issued by a staging authority, and
 // for each domain whose access rules lock everyone out.
-func aboutDomains(in Input) (out []api.Alert) {
+func domainAlerts(in Input) (out []api.Alert) {
 	for _, d := range in.Domains {
 		a := api.Alert{About: "domain " + d.Name, Project: d.Project, Command: reason.RunDomains}
 		switch d.State {
@@ -34,9 +34,9 @@ func aboutDomains(in Input) (out []api.Alert) {
 	return out
 }
 
-// deadDomain returns the first of the job's domains whose port the assignment's task does not listen on, or nil. It checks only tasks that
-// run the current version, are otherwise ready, and have their own network namespace.
-func deadDomain(j *record.Job, a *record.Assignment) *api.Domain {
+// unservedDomain returns the first of the job's domains whose port the assignment's task does not listen on, or nil. It checks only tasks
+// that run the current version, are otherwise ready, and have their own network namespace.
+func unservedDomain(j *record.Job, a *record.Assignment) *api.Domain {
 	if len(j.Spec.Domains) == 0 || a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
 		return nil
 	}

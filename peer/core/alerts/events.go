@@ -39,17 +39,17 @@ func Events(in Input) []Event {
 		}
 
 		if j.Rollback != nil && !deploys.Of(w, j.Spec.Project()).HasConfirmed(j) {
-			message := reason.New(reason.WentBack, name, j.Rollback.From)
-			add(ofJob(api.AlertRolledBack, j, j.UpdatedAt, message, reason.RunHistory), name, j.UpdatedAt)
+			message := reason.New(reason.UpdateRolledBack, name, j.Rollback.From)
+			add(newJobAlert(api.AlertRolledBack, j, j.UpdatedAt, message, reason.RunHistory), name, j.UpdatedAt)
 		}
 
 		if !isRun(j) {
 			continue
 		}
 		if failed := failedTask(w, j); failed != nil {
-			add(ofFailedRun(j, failed), name, time.UnixMilli(failed.Key.Incarnation))
+			add(failedRunAlert(j, failed), name, time.UnixMilli(failed.Key.Incarnation))
 		} else if at := unfinishedRun(w, j); !at.IsZero() {
-			add(ofJob(api.AlertRunFailed, j, at, reason.New(reason.RunsUnfinished, name), reason.RunTasks), name, at)
+			add(newJobAlert(api.AlertRunFailed, j, at, reason.New(reason.RunsUnfinished, name), reason.RunTasks), name, at)
 		}
 		if a, at := missedRun(w, j); !at.IsZero() {
 			add(a, name, at)
@@ -59,7 +59,7 @@ func Events(in Input) []Event {
 	// Add volumes that preserve set-aside data, unless a job has started to use them.
 	for name, records := range w.Index.Volumes {
 		if v := records[0]; v.Aside != nil && v.Aside.Filled && !isMounted(w, name) {
-			a := ofAside(w, v)
+			a := setAsideAlert(w, v)
 			add(a, name, a.Since)
 		}
 	}
@@ -129,8 +129,8 @@ func failedTask(w *world.World, j *record.Job) *record.Assignment {
 	return nil
 }
 
-// ofFailedRun builds the alert for a failed run of the job, given the assignment that failed.
-func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
+// failedRunAlert builds the alert for a failed run of the job, given the assignment that failed.
+func failedRunAlert(j *record.Job, a *record.Assignment) api.Alert {
 	// Suggest the logs only if the task ran and exited. A lost node cannot provide logs.
 	command := reason.RunTasks
 	if (a.Crashes.Ran || !a.StartedAt.IsZero()) && (a.State.Final() || a.Failures > 0) {
@@ -147,7 +147,7 @@ func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
 		message = withExit(message, a.Crashes)
 	}
 
-	alert := ofJob(api.AlertRunFailed, j, cmp.Or(a.Crashes.First, a.FinishedAt), message, command)
+	alert := newJobAlert(api.AlertRunFailed, j, cmp.Or(a.Crashes.First, a.FinishedAt), message, command)
 	alert.Task = a.Key.String()
 	return alert
 }
@@ -159,7 +159,7 @@ func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
 		return a, due
 	}
 	alert := func(code reason.Code, since, due time.Time, command string) (api.Alert, time.Time) {
-		return ofJob(api.AlertRunMissed, j, since, reason.New(code, j.Spec.Name, timestamp(due)), command), due
+		return newJobAlert(api.AlertRunMissed, j, since, reason.New(code, j.Spec.Name, timestamp(due)), command), due
 	}
 
 	if late := w.Now.Add(-runGrace); !j.Due.IsZero() && j.Due.Before(late) && w.Clock.Usable() {
@@ -193,13 +193,13 @@ func isMounted(w *world.World, volume string) bool {
 	return false
 }
 
-// ofAside builds the alert for a volume that preserves data set aside from another volume.
-func ofAside(w *world.World, v *record.Volume) api.Alert {
+// setAsideAlert builds the alert for a volume that preserves data set aside from another volume.
+func setAsideAlert(w *world.World, v *record.Volume) api.Alert {
 	name, node := v.Key.Name, w.NameOf(w.NodeOfVolume(v))
 	return api.Alert{
 		ID: ID(api.AlertDataSetAside, name), Kind: api.AlertDataSetAside, About: "volume " + name, Volume: name, Node: node,
 		Since:   time.UnixMilli(int64(v.Stamp.Major)),
-		Message: reason.New(reason.KeptAside, name, node, v.Aside.Volume).String(), Command: fmt.Sprintf(reason.RunOnNode, node),
+		Message: reason.New(reason.HoldsSetAsideData, name, node, v.Aside.Volume).String(), Command: fmt.Sprintf(reason.RunVolumesOnNode, node),
 	}
 }
 

@@ -35,7 +35,7 @@ func failovers(w *world.World) (out []Event) {
 
 		from, to := formerName(w, f.Node, old), w.NameOf(w.NodeOfVolume(primary))
 		message := reason.New(reason.VolumeFailedOver, name, from, to, timestamp(f.SnapshotTime))
-		a := ofVolume(api.AlertFailedOver, name, demand{}, f.At, message)
+		a := newVolumeAlert(api.AlertFailedOver, name, demand{}, f.At, message)
 		a.Node = to
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, f.At.UnixMilli()})
 	}

@@ -91,12 +91,12 @@ func foundData(in Input) (out []Event) {
 		})
 
 		for i, f := range all {
-			a := ofFound(w, f.node, f.Found)
+			a := foundDataAlert(w, f.node, f.Found)
 			a.Since = f.since
 
 			// Rank the findings only while the volume still awaits its data. Otherwise the volume in use may be the newest.
 			if len(all) > 1 && w.PrimaryOf(name).Awaited() {
-				a.Message = ranked(w, all, i, a.Message)
+				a.Message = withAgeRank(w, all, i, a.Message)
 			}
 			if w.PrimaryOf(name).Awaited() && someNodeStillSearches(w, all) {
 				a.Message = reason.New(reason.FoundSoFar, a.Message).String()
@@ -107,9 +107,9 @@ func foundData(in Input) (out []Event) {
 	return out
 }
 
-// NewerFound returns the name of the node with the newest data that a previous cluster left in the named volume. It returns "" unless that
-// data is known to be newer than the data found on the given engine, or if the newest data is only a copy.
-func NewerFound(in Input, name, engine string) string {
+// NodeWithNewerData returns the name of the node with the newest data that a previous cluster left in the named volume. It returns ""
+// unless that data is known to be newer than the data found on the given engine, or if the newest data is only a copy.
+func NodeWithNewerData(in Input, name, engine string) string {
 	all := findings(in)[name]
 	i := slices.IndexFunc(all, func(f finding) bool { return f.Engine == engine })
 	if i < 0 || all[i].Changed.IsZero() {
@@ -127,16 +127,16 @@ func NewerFound(in Input, name, engine string) string {
 func someNodeStillSearches(w *world.World, all []finding) bool {
 	for _, n := range w.Nodes {
 		reported := slices.ContainsFunc(all, func(f finding) bool { return f.Engine == n.Engine() })
-		if n.Up() && !reported && !hasLasted(w, n.Since, lookTime) {
+		if n.Up() && !reported && !hasLasted(w, n.Since, redetectTime) {
 			return true
 		}
 	}
 	return false
 }
 
-// ranked extends the alert message for the finding at index i with how its age compares to the other findings. The slice must hold at least
-// two findings of one volume, sorted newest first.
-func ranked(w *world.World, all []finding, i int, message string) string {
+// withAgeRank extends the alert message for the finding at index i with how its age compares to the other findings. The slice must hold at
+// least two findings of one volume, sorted newest first.
+func withAgeRank(w *world.World, all []finding, i int, message string) string {
 	first := all[0]
 	tiesWithFirst := func(f finding) bool { return bidding.NewestFirst(first.Found, f.Found) == 0 }
 	isLater := func(f finding) bool { return !f.Changed.Before(first.Changed) && f.Replica != first.Replica }
@@ -158,9 +158,9 @@ func ranked(w *world.World, all []finding, i int, message string) string {
 	return newest.String()
 }
 
-// ofFound builds the alert for data, or a copy, that a previous cluster left in a volume on the given node. The alert explains how to start
-// using that data.
-func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
+// foundDataAlert builds the alert for data, or a copy, that a previous cluster left in a volume on the given node. The alert explains how
+// to start using that data.
+func foundDataAlert(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 	name := found.Volume
 	node, primary := w.NameOf(n.ID), w.PrimaryOf(name)
 	a := api.Alert{ID: ID(api.AlertDataFound, name, n.ID.Short()), Kind: api.AlertDataFound, About: "volume " + name, Volume: name, Node: node}
@@ -178,7 +178,7 @@ func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 
 	if primary.Awaited() {
 		a.Message = reason.New(reason.FoundAwaited, summary, primary.NodeName).String()
-		a.Command = fmt.Sprintf(reason.RunTake, name, argument(w, n))
+		a.Command = fmt.Sprintf(reason.RunVolumeCreate, name, nodeArgument(w, n))
 		return a
 	}
 
@@ -186,7 +186,7 @@ func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 	if slots := w.Index.SlotsMounting(name); len(slots) > 0 {
 		task = slots[0].String()
 	}
-	a.Message = reason.New(reason.FoundUnused, summary, w.NameOf(w.NodeOfVolume(primary)), task, argument(w, n)+flag).String()
+	a.Message = reason.New(reason.FoundUnused, summary, w.NameOf(w.NodeOfVolume(primary)), task, nodeArgument(w, n)+flag).String()
 	a.Command = fmt.Sprintf(reason.RunDismiss, name)
 	return a
 }

@@ -15,9 +15,9 @@ const (
 	historyKept = time.Hour       // how long a fault is remembered after its end
 	historyGap  = 2 * time.Minute // the history is reset if two checks are further apart than this
 
-	minSpells = 3               // how often a fault must occur to count as flapping
-	flapTotal = 2 * time.Minute // the minimum total duration of a flapping alert
-	flapCalm  = 5 * time.Minute // how long a flapping alert must stay resolved before it ends
+	minFaultPeriods = 3               // how often a fault must occur to count as flapping
+	flapTotal       = 2 * time.Minute // the minimum total duration of a flapping alert
+	flapCalm        = 5 * time.Minute // how long a flapping alert must stay resolved before it ends
 
 	manyAbsences = 5 // a node with this many outages is flapping, however short they are
 )
@@ -43,19 +43,19 @@ type pastAlert struct {
 // times a minute.
 func (h *History) List(in Input) []api.Alert {
 	w := in.World
-	h.forgetUnsure(in)
-	away := awayNodes(in)
+	h.dropUnreliable(in)
+	away := unreachableNodes(in)
 	events := Events(in)
-	all := present(in, away, events)
+	all := currentAlerts(in, away, events)
 	all = h.withFlapping(w, all, events)
 	all = h.withOutages(in, away, all)
 	h.looked = w.Now
-	return arrange(in, all)
+	return dateAndSort(in, all)
 }
 
-// forgetUnsure drops history that cannot be trusted. After a long gap between two calls, it drops everything. When this node reconnects
+// dropUnreliable drops history that cannot be trusted. After a long gap between two calls, it drops everything. When this node reconnects
 // to the majority, it keeps only the cut-off alerts, because the other faults may have been artifacts of the partition.
-func (h *History) forgetUnsure(in Input) {
+func (h *History) dropUnreliable(in Input) {
 	if in.World.Now.Sub(h.looked).Abs() > historyGap {
 		*h = History{alerts: map[string]*pastAlert{}, outages: map[string]*downtime{}}
 	}
@@ -92,7 +92,7 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 
 		p.note(h.looked, w.Now)
 		if p.isFlapping(w.Now) {
-			all[i].Message = reason.New(reason.ComesAndGoes, a.Message, len(p.spells)).String()
+			all[i].Message = reason.New(reason.FlappingActive, a.Message, len(p.spells)).String()
 		}
 	}
 
@@ -107,7 +107,7 @@ func (h *History) withFlapping(w *world.World, all []api.Alert, events []Event) 
 	for id, p := range h.alerts {
 		if !active[id] && p.isFlapping(w.Now) {
 			a := p.alert
-			a.Message = reason.New(reason.CameAndWent, a.Message, len(p.spells)).String()
+			a.Message = reason.New(reason.FlappingResolved, a.Message, len(p.spells)).String()
 			a.Dismissible = false // no event is left to dismiss
 			all = append(all, a)
 		}
@@ -159,11 +159,11 @@ func (p *pastAlert) isDealtWith(w *world.World) bool {
 	return true
 }
 
-// A spell is a period during which every check saw a fault.
-type spell struct{ first, last time.Time }
+// A faultPeriod is a period during which every check saw a fault.
+type faultPeriod struct{ first, last time.Time }
 
 // spells lists the periods of one fault, oldest first.
-type spells []spell
+type spells []faultPeriod
 
 // note records that the current check saw the fault. It extends the latest period if the previous check saw the fault too, and starts a new
 // period otherwise.
@@ -172,12 +172,12 @@ func (s *spells) note(previousCheck, now time.Time) {
 		(*s)[n-1].last = now
 		return
 	}
-	*s = append(*s, spell{now, now})
+	*s = append(*s, faultPeriod{now, now})
 }
 
 // expire drops the periods that ended more than historyKept ago.
 func (s *spells) expire(now time.Time) {
-	*s = slices.DeleteFunc(*s, func(one spell) bool { return now.Sub(one.last) > historyKept })
+	*s = slices.DeleteFunc(*s, func(one faultPeriod) bool { return now.Sub(one.last) > historyKept })
 }
 
 // flaps reports whether the fault is flapping: it has occurred several times, has lasted at least minTotal altogether, and was seen
@@ -187,8 +187,8 @@ func (s *spells) flaps(now time.Time, minTotal time.Duration) bool {
 	for _, period := range *s {
 		total += period.last.Sub(period.first)
 	}
-	return len(*s) >= minSpells && total >= minTotal && now.Sub(s.latest().last) < flapCalm
+	return len(*s) >= minFaultPeriods && total >= minTotal && now.Sub(s.latest().last) < flapCalm
 }
 
 // latest returns the most recent period. The list must not be empty.
-func (s *spells) latest() *spell { return &(*s)[len(*s)-1] }
+func (s *spells) latest() *faultPeriod { return &(*s)[len(*s)-1] }

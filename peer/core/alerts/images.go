@@ -65,8 +65,8 @@ func needsImages(w *world.World, j *record.Job) bool {
 	return needs
 }
 
-// aboutImages returns an alert for each job that needs an image that a live node has reported as unavailable.
-func aboutImages(in Input) (out []api.Alert) {
+// imageAlerts returns an alert for each job that needs an image that a live node has reported as unavailable.
+func imageAlerts(in Input) (out []api.Alert) {
 	w, missing := in.World, map[string]time.Time{}
 	for id, report := range in.Reports {
 		for f, since := range facts[MissingImage](report) {
@@ -85,7 +85,7 @@ func aboutImages(in Input) (out []api.Alert) {
 		}
 		for _, image := range j.Spec.Images() {
 			if since, ok := missing[image]; ok && needsImages(w, j) {
-				out = append(out, ofImage(j, image, since))
+				out = append(out, missingImageAlert(j, image, since))
 				break
 			}
 		}
@@ -93,18 +93,19 @@ func aboutImages(in Input) (out []api.Alert) {
 	return out
 }
 
-// ofImage builds the alert for a job's missing image. The suggested command must be run on a host that has the image or can build it.
-func ofImage(j *record.Job, image string, since time.Time) api.Alert {
+// missingImageAlert builds the alert for a job's missing image. The suggested command must be run on a host that has the image or can build
+// it.
+func missingImageAlert(j *record.Job, image string, since time.Time) api.Alert {
 	name, _, pinned := strings.Cut(image, "@")
-	message := reason.New(reason.ImageNowhere, j.Spec.Name, name)
+	message := reason.New(reason.ImageNotFound, j.Spec.Name, name)
 	command := fmt.Sprintf(reason.RunPush, name)
 	if strings.HasPrefix(image, api.FilesImage) {
 		command = reason.RunRedeploy
 	} else if pinned {
-		message = reason.New(reason.PinnedNowhere, j.Spec.Name, name)
+		message = reason.New(reason.PinnedImageNotFound, j.Spec.Name, name)
 	}
 
-	a := ofJob(api.AlertImageMissing, j, since, message, reason.RunTasks)
+	a := newJobAlert(api.AlertImageMissing, j, since, message, reason.RunTasks)
 	a.Command = command
 	return a
 }

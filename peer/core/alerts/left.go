@@ -27,9 +27,9 @@ func MayHaveLeftData(w *world.World) bool {
 	return false
 }
 
-// LeftIn checks whether one of this node's anonymous volumes was left behind because its task continues on another node with an older
+// LeftDataIn checks whether one of this node's anonymous volumes was left behind because its task continues on another node with an older
 // volume. If so, it returns the fact to report.
-func LeftIn(w *world.World, v runtime.TaskVolume) (fact LeftData, ok bool) {
+func LeftDataIn(w *world.World, v runtime.TaskVolume) (fact LeftData, ok bool) {
 	k := record.SlotKey{Job: v.Job, Incarnation: v.Incarnation, Slot: v.Slot}
 	a := w.Slots(k)
 	if a == nil || a.Owner() == w.Self || v.Since <= a.OwnedSince() {
@@ -51,8 +51,8 @@ func leftData(in Input) []Event {
 				continue
 			}
 
-			message := reason.New(reason.NewerLeft, f.Slot, w.NameOf(a.Owner()), f.Path, w.NameOf(id), f.Volume)
-			alert := ofJob(api.AlertDataLeft, j, since, message, reason.RunVolumes)
+			message := reason.New(reason.PartitionLeftData, f.Slot, w.NameOf(a.Owner()), f.Path, w.NameOf(id), f.Volume)
+			alert := newJobAlert(api.AlertDataLeft, j, since, message, reason.RunVolumes)
 			alert.Node, alert.Task = w.NameOf(id), f.Slot.String()
 			byJob[f.Slot.Job] = Event{alert, record.DismissalKey{Kind: alert.Kind, Name: f.Slot.Job}, f.Made.UnixMilli()}
 		}

@@ -45,13 +45,13 @@ func isLost(in Input, primary *record.Volume) bool {
 	return gone || primary.Lost
 }
 
-// ofLost builds the alert for a primary volume that is missing from its engine. The message states whether a copy exists.
-func ofLost(w *world.World, primary *record.Volume) api.Alert {
+// lostVolumeAlert builds the alert for a primary volume that is missing from its engine. The message states whether a copy exists.
+func lostVolumeAlert(w *world.World, primary *record.Volume) api.Alert {
 	name := primary.Key.Name
 	node := w.NameOf(w.NodeOfVolume(primary))
-	message := reason.New(reason.GoneForGood, name, node)
+	message := reason.New(reason.VolumeMissingNoCopies, name, node)
 	if slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica }) {
-		message = reason.New(reason.GoneButCopied, name, node)
+		message = reason.New(reason.VolumeMissingHasCopies, name, node)
 	}
 
 	// Attribute the alert to the first job, by name, that mounts the volume.
@@ -63,10 +63,10 @@ func ofLost(w *world.World, primary *record.Volume) api.Alert {
 		}
 	}
 
-	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, message)
+	a := newVolumeAlert(api.AlertCopyMissing, name, d, time.Time{}, message)
 	a.Node = node
 	if d.job == nil {
-		a.Command = fmt.Sprintf(reason.RunOnNode, node)
+		a.Command = fmt.Sprintf(reason.RunVolumesOnNode, node)
 	}
 	return a
 }

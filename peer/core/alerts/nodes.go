@@ -20,15 +20,15 @@ const (
 	secretGrace     = time.Minute      // the members take a new secret one after the other
 )
 
-// aboutNodes returns the alerts about nodes, in any order.
-func aboutNodes(in Input, away absences) []api.Alert {
+// nodeAlerts returns the alerts about nodes, in any order.
+func nodeAlerts(in Input, away absences) []api.Alert {
 	w := in.World
 	out := slices.Concat(away.alerts(w), cutOffAlerts(in), narrowPathsAlert(in), versionsAlert(in), conflictAlerts(in))
 	for _, n := range w.Nodes {
 		if n.IsMember() {
 			report := in.Reports[n.ID]
 			alarms := NodeAlarms(w, n)
-			out = append(out, slices.Concat(gossiped(w, n, alarms), ofConditions(w, n, report), diskAlerts(w, n, alarms, report))...)
+			out = append(out, slices.Concat(gossipAlerts(w, n, alarms), conditionAlerts(w, n, report), diskAlerts(w, n, alarms, report))...)
 		}
 	}
 	return append(out, unconfirmed(in, out)...)
@@ -41,9 +41,9 @@ func nodeAlert(w *world.World, n *world.Node, kind api.AlertKind, parts ...strin
 	return api.Alert{ID: ID(kind, append([]string{n.ID.Short()}, parts...)...), Kind: kind, About: "node " + name, Node: name}
 }
 
-// argument returns the command-line argument that identifies the node in a suggested command. This is the node's name, or its short id if
-// the name is ambiguous or not usable as an argument.
-func argument(w *world.World, n *world.Node) string {
+// nodeArgument returns the command-line argument that identifies the node in a suggested command. This is the node's name, or its short id
+// if the name is ambiguous or not usable as an argument.
+func nodeArgument(w *world.World, n *world.Node) string {
 	name := w.NameOf(n.ID)
 	for _, other := range w.Nodes {
 		if other.ID != n.ID && !other.Left && other.Name == name {
@@ -56,12 +56,12 @@ func argument(w *world.World, n *world.Node) string {
 	return name
 }
 
-// gossiped returns the alerts derived from what the node gossips about itself. Unlike reports, gossip is also available from nodes that run
-// earlier releases.
-func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
+// gossipAlerts returns the alerts derived from what the node gossips about itself. Unlike reports, gossip is also available from nodes that
+// run earlier releases.
+func gossipAlerts(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 	add := func(kind api.AlertKind, code reason.Code, facts ...any) *api.Alert {
 		a := nodeAlert(w, n, kind)
-		a.Message, a.Command = reason.New(code, append([]any{a.Node}, facts...)...).String(), reason.ShowNode+argument(w, n)
+		a.Message, a.Command = reason.New(code, append([]any{a.Node}, facts...)...).String(), reason.ShowNode+nodeArgument(w, n)
 		out = append(out, a)
 		return &out[len(out)-1]
 	}
@@ -72,7 +72,7 @@ func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 		case CauseClone:
 			add(kind, reason.KeyShared, twinsOf(w, n))
 		case CauseSnap:
-			add(kind, reason.FromSnap)
+			add(kind, reason.DockerFromSnap)
 		case CauseTableLost:
 			add(kind, reason.TableGone)
 		}
@@ -140,9 +140,9 @@ func isGossipOf(n *world.Node, a api.Alert) bool {
 	return false
 }
 
-// ofConditions converts the conditions reported by one node into alerts. It handles only the conditions that map directly to an alert about
-// that node, and skips the rest.
-func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []api.Alert) {
+// conditionAlerts converts the conditions reported by one node into alerts. It handles only the conditions that map directly to an alert
+// about that node, and skips the rest.
+func conditionAlerts(w *world.World, n *world.Node, conditions []Condition) (out []api.Alert) {
 	for _, c := range conditions {
 		a := nodeAlert(w, n, c.kind())
 		var message *reason.Reason
@@ -167,10 +167,10 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			a.Command = reason.ShowAgentLog
 		case UnfilteredJobs:
 			message = reason.New(reason.NotIsolated, f.Jobs, a.Node)
-			a.Command = reason.ShowTasksOn + argument(w, n)
+			a.Command = reason.ShowTasksOn + nodeArgument(w, n)
 		case UnlimitedMemory:
 			message = reason.New(reason.MemoryUnlimited, a.Node, f.Jobs)
-			a.Command = reason.ShowTasksOn + argument(w, n)
+			a.Command = reason.ShowTasksOn + nodeArgument(w, n)
 		case UnreadableJobs:
 			if !hasLasted(w, c.Since, unreadableGrace) {
 				continue
@@ -186,13 +186,13 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			a.Command = reason.ShowJoining
 		case LowMemory:
 			message = reason.New(reason.MemoryLow, a.Node, f.Free, f.Size, f.Users)
-			a.Command = reason.ShowStatsOn + argument(w, n)
+			a.Command = reason.ShowStatsOn + nodeArgument(w, n)
 		case FullTable:
 			message = reason.New(reason.TableRefuses, a.Node)
 			a.Command = reason.ShowJobs
 		case QuarantinedJobs:
 			message = reason.New(reason.Quarantines, a.Node, f.Jobs)
-			a.Command = reason.ShowAsideOn + argument(w, n)
+			a.Command = reason.ShowAsideOn + nodeArgument(w, n)
 		default:
 			continue
 		}
@@ -205,11 +205,11 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 
 // JobsSetAside returns the condition that this node has quarantined the named jobs.
 func JobsSetAside(jobs []string) Condition {
-	return Condition{Fact: QuarantinedJobs{inWords(jobs)}}
+	return Condition{Fact: QuarantinedJobs{formatNames(jobs)}}
 }
 
-// inWords formats names for a message. It sorts them, removes duplicates, and shows only the first few.
-func inWords(names []string) string {
+// formatNames formats names for a message. It sorts them, removes duplicates, and shows only the first few.
+func formatNames(names []string) string {
 	return reason.List(slices.Compact(slices.Sorted(slices.Values(names)))).String()
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// isAway reports whether the node should get an alert for being unreachable. This excludes a restarting node that the others are still
-// waiting for, and a node that was shut down on purpose.
-func isAway(in Input, n *world.Node) bool {
+// isUnreachable reports whether the node should get an alert for being unreachable. This excludes a restarting node that the others are
+// still waiting for, and a node that was shut down on purpose.
+func isUnreachable(in Input, n *world.Node) bool {
 	return n.IsMember() && n.PresenceAt(in.World.Now, 0) == world.Gone && !isOffOnPurpose(in, n)
 }
 
@@ -33,8 +33,9 @@ func Ready(w *world.World) error {
 	return nil
 }
 
-// stranded describes the work that is blocked by one unreachable node. It counts the node's wanted tasks that no other node has taken over.
-type stranded struct {
+// blockedWork describes the work that is blocked by one unreachable node. It counts the node's wanted tasks that no other node has taken
+// over.
+type blockedWork struct {
 	jobs     reason.List // the jobs that the tasks belong to, sorted
 	failOver int         // tasks whose volumes are about to fail over
 	tied     int         // tasks that will not move without user action
@@ -45,15 +46,15 @@ type stranded struct {
 }
 
 // absences maps each unreachable node to the work that it blocks.
-type absences map[api.NodeID]*stranded
+type absences map[api.NodeID]*blockedWork
 
-// awayNodes finds the unreachable nodes and the work that each one blocks.
-func awayNodes(in Input) absences {
+// unreachableNodes finds the unreachable nodes and the work that each one blocks.
+func unreachableNodes(in Input) absences {
 	w := in.World
 	away := absences{}
 	for id, n := range w.Nodes {
-		if isAway(in, n) {
-			away[id] = &stranded{needed: whyNeeded(in, n)}
+		if isUnreachable(in, n) {
+			away[id] = &blockedWork{needed: whyNeeded(in, n)}
 		}
 	}
 	if len(away) > 0 {
@@ -111,22 +112,22 @@ func (away absences) alerts(w *world.World) (out []api.Alert) {
 		var message *reason.Reason
 		switch {
 		case len(s.jobs) > 0:
-			message = reason.New(reason.AwayWithTasks, a.Node, s)
-			a.Command = reason.ShowTasksOn + argument(w, n)
+			message = reason.New(reason.UnreachableWithTasks, a.Node, s)
+			a.Command = reason.ShowTasksOn + nodeArgument(w, n)
 		case s.needed != nil:
 			message = s.needed
 			a.Command = reason.ShowNodes
-		case w.SeesHalf() && len(s.waiting) == 0:
-			message = reason.New(reason.AwayIdle, a.Node)
-			a.Command = reason.ShowNode + argument(w, n)
+		case w.SeesHalfOfMembers() && len(s.waiting) == 0:
+			message = reason.New(reason.UnreachableIdle, a.Node)
+			a.Command = reason.ShowNode + nodeArgument(w, n)
 		default:
 			// Do not call the node idle: tasks are waiting for it, or the local node may be the one that is cut off.
-			message = reason.New(reason.AwayBare, a.Node)
+			message = reason.New(reason.NodeUnreachable, a.Node)
 			a.Command = reason.ShowNodes
 		}
 
 		if len(s.waiting) > 0 {
-			message = reason.New(reason.WithWaiting, message, inWords(s.waiting))
+			message = reason.New(reason.WithWaiting, message, formatNames(s.waiting))
 		}
 
 		a.Since, a.Message = n.AbsentSince, message.String()
@@ -176,7 +177,7 @@ func (away absences) noteAwarder(w *world.World, j *record.Job) {
 		return
 	}
 	if s := away[j.Awarder.Node]; s != nil && s.needed == nil {
-		s.needed = reason.New(reason.AwayAwarder, w.NameOf(j.Awarder.Node), j.Spec.Name)
+		s.needed = reason.New(reason.UnreachableWithRuns, w.NameOf(j.Awarder.Node), j.Spec.Name)
 	}
 }
 
@@ -193,7 +194,7 @@ func (away absences) noteWaiting(w *world.World, j *record.Job, k record.SlotKey
 }
 
 // String summarizes how many tasks are stranded and what will happen to them.
-func (s stranded) String() string {
+func (s blockedWork) String() string {
 	total := s.failOver + s.tied + s.free
 	var parts []string
 	add := func(count int, outcome string) {

@@ -19,9 +19,9 @@ const (
 // DataDisk names the disk with a node's data directory. Another disk is named by a directory on it.
 const DataDisk = "data"
 
-// lack returns the resource that the disk is running out of, bytes or inodes, or "" if it has enough of both. If the disk was already low,
-// the threshold is 25% higher to prevent flapping.
-func lack(d world.Disk, wasLow bool) world.Shortage {
+// scarceResource returns the resource that the disk is running out of, bytes or inodes, or "" if it has enough of both. If the disk was
+// already low, the threshold is 25% higher to prevent flapping.
+func scarceResource(d world.Disk, wasLow bool) world.Shortage {
 	isLow := func(free, total, maxLimit int64) bool {
 		limit := min(total/lowShare, maxLimit)
 		if wasLow {
@@ -42,7 +42,7 @@ func lack(d world.Disk, wasLow bool) world.Shortage {
 // DiskLow returns a condition if the disk that holds the directory is nearly full, or nil. This node's previous conditions show whether the
 // disk was already low, which raises the threshold.
 func DiskLow(dir string, d world.Disk, previous []Condition) []Condition {
-	lacks := lack(d, hasLowDisk(previous, dir))
+	lacks := scarceResource(d, hasLowDisk(previous, dir))
 	if lacks == "" {
 		return nil
 	}
@@ -68,24 +68,24 @@ func diskAlerts(w *world.World, n *world.Node, alarms []Alarm, report []Conditio
 
 	for d, since := range facts[LowDisk](report) {
 		a := nodeAlert(w, n, api.AlertDiskLow, DataDisk)
-		message := reason.New(reason.DataDiskLow, a.Node, room(d.Free, d.Size, d.Lacks))
+		message := reason.New(reason.DataDiskLow, a.Node, describeFreeSpace(d.Free, d.Size, d.Lacks))
 		if d.Dir != DataDisk {
 			a = nodeAlert(w, n, api.AlertDiskLow, "docker"+d.Dir)
-			message = reason.New(reason.EngineDiskLow, a.Node, d.Dir, room(d.Free, d.Size, d.Lacks))
+			message = reason.New(reason.EngineDiskLow, a.Node, d.Dir, describeFreeSpace(d.Free, d.Size, d.Lacks))
 		} else if full {
-			message = reason.New(reason.DataDiskFull, a.Node, room(n.DiskFree, n.DiskSize, n.Shortage))
+			message = reason.New(reason.DataDiskFull, a.Node, describeFreeSpace(n.DiskFree, n.DiskSize, n.Shortage))
 		}
 
 		a.Since = since
 		a.Message = message.String()
-		a.Command = reason.ShowVolumesOn + argument(w, n)
+		a.Command = reason.ShowVolumesOn + nodeArgument(w, n)
 		out = append(out, a)
 	}
 	return out
 }
 
-// room describes a low disk: either that few inodes are left, or how many bytes are free.
-func room(free, size api.Bytes, lacks world.Shortage) *reason.Reason {
+// describeFreeSpace describes a low disk: either that few inodes are left, or how many bytes are free.
+func describeFreeSpace(free, size api.Bytes, lacks world.Shortage) *reason.Reason {
 	if lacks == world.NoInodes {
 		return reason.New(reason.FewInodes)
 	}

@@ -101,7 +101,7 @@ func inMinority(in Input) bool {
 	w := in.World
 	away := 0
 	for _, n := range w.Nodes {
-		if isAway(in, n) {
+		if isUnreachable(in, n) {
 			away++
 		}
 	}

@@ -16,10 +16,10 @@ import (
 // A node is short of memory when its free memory falls below both 1/lowShare of the total and lowMemory. It recovers at a threshold that is
 // 25% higher.
 const (
-	lowMemory      = 1 << 30
-	lowMemoryGrace = 3 * time.Minute // how long a shortage lasts before it is reported
-	lowMemoryAnew  = 5 * time.Minute // how often the reported numbers are refreshed; each change is sent to all nodes
-	namedUsers     = 3
+	lowMemory        = 1 << 30
+	lowMemoryGrace   = 3 * time.Minute // how long a shortage lasts before it is reported
+	lowMemoryRefresh = 5 * time.Minute // how often the reported numbers are refreshed; each change is sent to all nodes
+	namedUsers       = 3
 )
 
 // MemoryWatch detects a sustained memory shortage on this node. The zero value is ready to use.
@@ -55,7 +55,7 @@ func (m *MemoryWatch) Observe(s world.MemorySample, capacity api.Bytes, listing 
 	}
 
 	// Refresh the numbers only occasionally, because each change is sent to all nodes.
-	if now.Sub(m.factAt) >= lowMemoryAnew {
+	if now.Sub(m.factAt) >= lowMemoryRefresh {
 		m.fact = LowMemory{Free: free, Size: capacity, Users: largestUsers(s, capacity, listing)}
 		m.factAt = now
 	}
@@ -95,7 +95,7 @@ func NoMemoryLimit(w *world.World) []Condition {
 	if len(jobs) == 0 {
 		return nil
 	}
-	return []Condition{{Fact: UnlimitedMemory{inWords(jobs)}}}
+	return []Condition{{Fact: UnlimitedMemory{formatNames(jobs)}}}
 }
 
 // runsHere reports whether this node starts or runs a task of the named job.

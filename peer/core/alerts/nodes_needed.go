@@ -25,7 +25,7 @@ func whyNeeded(in Input, n *world.Node) *reason.Reason {
 	w := in.World
 	hadClients := slices.ContainsFunc(in.Reports[n.ID], func(c Condition) bool { return c.Fact == HasClients{} })
 	if (hadClients || isLastPublic(w, n)) && takesClients(w) {
-		return reason.New(reason.AwayEntry, w.NameOf(n.ID))
+		return reason.New(reason.UnreachableIngress, w.NameOf(n.ID))
 	}
 
 	var behind []string
@@ -35,7 +35,7 @@ func whyNeeded(in Input, n *world.Node) *reason.Reason {
 		}
 	}
 	if len(behind) > 0 {
-		return reason.New(reason.AwayRelay, w.NameOf(n.ID), inWords(behind))
+		return reason.New(reason.UnreachableRelay, w.NameOf(n.ID), formatNames(behind))
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func awaitedNode(w *world.World, j *record.Job, k record.SlotKey) (first *world.
 		if holders != nil {
 			return slices.Contains(holders.Nodes, n.ID)
 		}
-		return !drained(n) && !n.Cordoned() && w.WhyMisfit(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
+		return !drained(n) && !n.Cordoned() && w.WhyConstraintUnmet(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
 	}
 
 	for _, n := range w.Nodes {

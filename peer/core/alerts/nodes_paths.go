@@ -40,6 +40,6 @@ func narrowPathsAlert(in Input) []api.Alert {
 	if len(pairs) == 0 {
 		return nil
 	}
-	a.Message = reason.New(reason.PathsNarrow, inWords(pairs)).String()
+	a.Message = reason.New(reason.LargePacketsDropped, formatNames(pairs)).String()
 	return []api.Alert{a}
 }

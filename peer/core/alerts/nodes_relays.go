@@ -56,8 +56,8 @@ func Routes(w *world.World) (out []Condition) {
 	return sorted(out)
 }
 
-// listed reassembles the named route list from one node's conditions and returns its short node ids.
-func listed(conditions []Condition, name string) (ids []string) {
+// decodeRouteList reassembles the named route list from one node's conditions and returns its short node ids.
+func decodeRouteList(conditions []Condition, name string) (ids []string) {
 	for list := range facts[RouteList](conditions) {
 		if list.Name == name {
 			ids = append(ids, list.ShortIDs...)
@@ -71,7 +71,7 @@ func RelayedBy(w *world.World, reports map[api.NodeID][]Condition) map[api.NodeI
 	present := presentMembers(w)
 	out := map[api.NodeID][]string{}
 	for id, conditions := range reports {
-		for _, short := range slices.Compact(slices.Sorted(slices.Values(listed(conditions, listRelays)))) {
+		for _, short := range slices.Compact(slices.Sorted(slices.Values(decodeRouteList(conditions, listRelays)))) {
 			if relay := present[short]; relay != nil && w.Node(id).Alive {
 				out[relay.ID] = append(out[relay.ID], w.NameOf(id))
 			}
@@ -160,7 +160,7 @@ func dependentsOfRelays(in Input) map[*world.Node]map[*world.Node]bool {
 	present := presentMembers(in.World)
 	dialable := map[*world.Node]map[*world.Node]bool{} // for each node, the nodes that it can dial
 	for _, n := range present {
-		for _, short := range listed(in.Reports[n.ID], listDialable) {
+		for _, short := range decodeRouteList(in.Reports[n.ID], listDialable) {
 			if present[short] != nil {
 				insert(dialable, n, present[short])
 			}
@@ -169,7 +169,7 @@ func dependentsOfRelays(in Input) map[*world.Node]map[*world.Node]bool {
 
 	out := map[*world.Node]map[*world.Node]bool{}
 	for a := range dialable {
-		for _, short := range listed(in.Reports[a.ID], listRelayed) {
+		for _, short := range decodeRouteList(in.Reports[a.ID], listRelayed) {
 			b := present[short]
 			if relay := onlyCommon(dialable[a], dialable[b]); relay != nil {
 				insert(out, relay, a)

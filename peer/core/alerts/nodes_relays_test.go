@@ -77,7 +77,7 @@ func (h *homes) pass(d time.Duration) (seen []string) {
 	for end := h.now.Add(d); h.now.Before(end); h.now = h.now.Add(5 * time.Second) {
 		for id, n := range h.nodes {
 			if n.Alive {
-				h.reports[id] = alerts.Continue(h.reports[id], alerts.Routes(h.worldOf(n)), h.now)
+				h.reports[id] = alerts.CarryOver(h.reports[id], alerts.Routes(h.worldOf(n)), h.now)
 			}
 		}
 		h.list = slices.DeleteFunc(alerts.List(h.input()), func(a api.Alert) bool { return a.Kind != api.AlertOnlyRelay })
@@ -174,7 +174,7 @@ func TestRoutesOfALargeClusterFitAReport(t *testing.T) {
 		h.join(fmt.Sprintf("%c%07d", "ab"[i%2], i))
 	}
 	found := alerts.Routes(h.worldOf(h.nodes[idOf("a1")]))
-	if kept := alerts.Continue(nil, found, h.now); len(found) != 22 || !slices.EqualFunc(found, kept, alerts.Same) {
+	if kept := alerts.CarryOver(nil, found, h.now); len(found) != 22 || !slices.EqualFunc(found, kept, alerts.Same) {
 		t.Errorf("got %d conditions, of which a report has %d or cuts some; want 22, all of them whole", len(found), len(kept))
 	}
 }

@@ -25,9 +25,9 @@ func versions(w *world.World) map[string][]string {
 	return out
 }
 
-// VariedSince returns when the members started running different versions, or the zero time if they all run the same version. The caller
-// passes the previous result, which may come from an earlier boot. That result is kept while this node is not ready.
-func VariedSince(w *world.World, previous time.Time) time.Time {
+// MixedVersionsSince returns when the members started running different versions, or the zero time if they all run the same version. The
+// caller passes the previous result, which may come from an earlier boot. That result is kept while this node is not ready.
+func MixedVersionsSince(w *world.World, previous time.Time) time.Time {
 	switch {
 	case Ready(w) != nil:
 		return previous
@@ -40,7 +40,7 @@ func VariedSince(w *world.World, previous time.Time) time.Time {
 }
 
 // VersionsVary returns a condition if the members have run different versions for longer than upgradeTime, given the start time from
-// [VariedSince]. Reporting it informs the nodes that joined later.
+// [MixedVersionsSince]. Reporting it informs the nodes that joined later.
 func VersionsVary(since, now time.Time) []Condition {
 	if since.IsZero() || now.Sub(since) <= upgradeTime {
 		return nil
@@ -86,7 +86,7 @@ func conflictAlerts(in Input) (out []api.Alert) {
 			seen[c.Node] = true
 			out = append(out, api.Alert{
 				ID: ID(api.AlertVersionConflict, c.Node.Short()), Kind: api.AlertVersionConflict, About: "cluster", Since: since,
-				Message: reason.New(reason.KeptOut, c.Why).String(), Command: reason.ShowNodes,
+				Message: reason.New(reason.NodeCannotJoin, c.Why).String(), Command: reason.ShowNodes,
 			})
 		}
 	}

@@ -67,9 +67,10 @@ func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Al
 // service is flapping and currently up.
 func (o *downtime) alert(j *record.Job, why *reason.Reason) api.Alert {
 	if why == nil {
-		return ofJob(api.AlertServiceDown, j, o.spells[0].first, reason.New(reason.ServiceFlaps, j.Spec.Name, len(o.spells)), reason.RunTasks)
+		return newJobAlert(api.AlertServiceDown, j, o.spells[0].first,
+			reason.New(reason.ServiceFlaps, j.Spec.Name, len(o.spells)), reason.RunTasks)
 	}
-	return ofJob(api.AlertServiceDown, j, o.latest().first, reason.New(reason.ServiceDown, j.Spec.Name, why), reason.RunTasks)
+	return newJobAlert(api.AlertServiceDown, j, o.latest().first, reason.New(reason.ServiceDown, j.Spec.Name, why), reason.RunTasks)
 }
 
 // explainsOutage reports whether the alert gives a cause for a job's tasks not being ready.
@@ -89,7 +90,7 @@ func (h *History) noteOutages(w *world.World, away absences) {
 		// After an update, keep only the ongoing period, so that the interruptions of several updates do not add up.
 		if j.Hash != o.hash {
 			o.hash = j.Hash
-			o.spells = slices.DeleteFunc(o.spells, func(s spell) bool { return !s.last.Equal(h.looked) })
+			o.spells = slices.DeleteFunc(o.spells, func(s faultPeriod) bool { return !s.last.Equal(h.looked) })
 		}
 		o.expire(w.Now)
 		return len(o.spells) == 0
@@ -139,7 +140,7 @@ func whyDown(w *world.World, j *record.Job) (first *reason.Reason) {
 		if why == nil {
 			return nil
 		}
-		if first == nil && !waitsInOrder(w, j, k) {
+		if first == nil && !waitsForOtherJob(w, j, k) {
 			first = why
 		}
 	}
@@ -159,7 +160,7 @@ func whyUnready(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason 
 	case a == nil || !a.Accepted() || a.State.Final():
 		return reason.New(reason.UnreadyUnplaced, k)
 	case !w.Node(a.Owner()).Up():
-		return reason.New(reason.UnreadyAway, k, w.NameOf(a.Owner()))
+		return reason.New(reason.UnreadyUnreachable, k, w.NameOf(a.Owner()))
 	case a.State != api.Running:
 		return reason.New(reason.UnreadyState, k, a.State, w.NameOf(a.Owner()))
 	case a.Paused():

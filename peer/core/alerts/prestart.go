@@ -12,9 +12,9 @@ import (
 // preStartGrace is how long a deploy may take to continue after a task has exited.
 const preStartGrace = 30 * time.Second
 
-// aboutPreStart returns an alert for each service that a deploy stopped to run a pre_start step and never restarted, for example because
+// preStartAlerts returns an alert for each service that a deploy stopped to run a pre_start step and never restarted, for example because
 // the deploy command was killed. While the service is still stopping or the step is still running, the longer updateGrace applies.
-func aboutPreStart(w *world.World) (out []api.Alert) {
+func preStartAlerts(w *world.World) (out []api.Alert) {
 	lastStep := map[*record.Job]*record.Job{} // the latest step of each stopped service
 	for _, step := range w.Index.Jobs {
 		j := w.Index.StoppedFor(step)
@@ -34,7 +34,7 @@ func aboutPreStart(w *world.World) (out []api.Alert) {
 
 		if hasLasted(w, latest(stoppedAt, ranAt), grace) {
 			why := reason.New(reason.StoppedForPreStart, j.Spec.Name, step.Spec.Name)
-			a := ofJob(api.AlertTaskUnserved, j, j.UpdatedAt, why, reason.RunExplain)
+			a := newJobAlert(api.AlertTaskUnserved, j, j.UpdatedAt, why, reason.RunExplain)
 			a.Command = reason.RunRedeploy
 			if stepRunning { // the service must not start while the step is running
 				a.Message = reason.New(reason.AwaitsPreStart, j.Spec.Name, step.Spec.Name).String()

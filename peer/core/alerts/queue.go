@@ -41,7 +41,7 @@ func (q *batchQueue) willServe(j *record.Job, k record.SlotKey) bool {
 	if q.lasting == nil {
 		q.read()
 	}
-	return q.moves && capacity.Queueing(w).FitsBeside(j, k, q.lasting)
+	return q.moves && capacity.Queueing(w).FitsWithReserved(j, k, q.lasting)
 }
 
 // read computes the resources that services reserve on each node, and whether the batch queue is making progress. Progress means that a
@@ -93,8 +93,8 @@ func mergeWaitingJobs(w *world.World, all []api.Alert) []api.Alert {
 	})
 }
 
-// aboutPreemptions returns an alert for the job's first task that keeps being preempted, or nil if there is none.
-func aboutPreemptions(w *world.World, j *record.Job) []api.Alert {
+// preemptionAlerts returns an alert for the job's first task that keeps being preempted, or nil if there is none.
+func preemptionAlerts(w *world.World, j *record.Job) []api.Alert {
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))
 		if a == nil || a.State == api.Complete || a.Preemptions.Recent(w.Now) < minPreemptions {
@@ -103,7 +103,7 @@ func aboutPreemptions(w *world.World, j *record.Job) []api.Alert {
 
 		series := a.Preemptions
 		message := reason.New(reason.OftenPreempted, a.Key, series.Count, series.For)
-		alert := ofJob(api.AlertTaskPreempted, j, series.First, message, reason.RunExplain)
+		alert := newJobAlert(api.AlertTaskPreempted, j, series.First, message, reason.RunExplain)
 		alert.Task = a.Key.String()
 		return []api.Alert{alert}
 	}

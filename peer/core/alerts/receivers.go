@@ -14,9 +14,9 @@ import (
 // to try.
 const receiverGrace = 5 * time.Minute
 
-// aboutReceivers returns an alert for each notification receiver whose webhook keeps failing. Otherwise the failure would go unnoticed
+// receiverAlerts returns an alert for each notification receiver whose webhook keeps failing. Otherwise the failure would go unnoticed
 // until a notification is missed.
-func aboutReceivers(w *world.World) (out []api.Alert) {
+func receiverAlerts(w *world.World) (out []api.Alert) {
 	for _, r := range w.Index.SortedReceivers() {
 		if since := notifications.FailingSince(w, r); !r.Off && !since.IsZero() && hasLasted(w, since, receiverGrace) {
 			out = append(out, api.Alert{

@@ -38,9 +38,9 @@ func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) R
 	return r
 }
 
-// Continue returns the newly found conditions, sorted and truncated to the limits of a report. A condition that is also in the previous
+// CarryOver returns the newly found conditions, sorted and truncated to the limits of a report. A condition that is also in the previous
 // list, which must be sorted, keeps its start time. A new condition without a start time starts now.
-func Continue(previous, found []Condition, now time.Time) []Condition {
+func CarryOver(previous, found []Condition, now time.Time) []Condition {
 	// Pass each fact through its wire encoding, so that the reporting node builds the same alert as the other nodes.
 	out := slices.Clone(found)
 	for i := range out {
@@ -50,7 +50,7 @@ func Continue(previous, found []Condition, now time.Time) []Condition {
 		out[i].Fact = e.decode()
 	}
 
-	out = share(sorted(out))
+	out = capConditions(sorted(out))
 	for i := range out {
 		if at, ok := slices.BinarySearchFunc(previous, out[i], compareConditions); ok {
 			out[i].Since = previous[at].Since
@@ -67,9 +67,9 @@ func sorted(all []Condition) []Condition {
 	return slices.CompactFunc(all, Same)
 }
 
-// share limits a sorted list to MaxConditions. If the list is too long, every kind of condition gets the same quota, so that no kind is
-// crowded out.
-func share(all []Condition) []Condition {
+// capConditions limits a sorted list to MaxConditions. If the list is too long, every kind of condition gets the same quota, so that no
+// kind is crowded out.
+func capConditions(all []Condition) []Condition {
 	if len(all) <= MaxConditions {
 		return all
 	}
@@ -99,22 +99,22 @@ func Same(a, b Condition) bool { return compareConditions(a, b) == 0 }
 // Equal reports whether two conditions are identical, including their details and start times.
 func Equal(a, b Condition) bool { return a.Fact.encode() == b.Fact.encode() && a.Since.Equal(b.Since) }
 
-// lookTime is how long a restarted agent may take to detect the conditions of its host again.
-const lookTime = 20 * time.Second
+// redetectTime is how long a restarted agent may take to detect the conditions of its host again.
+const redetectTime = 20 * time.Second
 
-// Heard holds the conditions received from one other node. The zero value means that no report has arrived.
-type Heard struct {
+// ReceivedConditions holds the conditions received from one other node. The zero value means that no report has arrived.
+type ReceivedConditions struct {
 	Boot string // of the latest report
 
 	seq       uint64
 	latest    []Condition
-	earlier   []Condition // the previous boot's conditions, which still apply until restarted + lookTime
+	earlier   []Condition // the previous boot's conditions, which still apply until restarted + redetectTime
 	restarted time.Time   // when the first report of Boot came
 }
 
 // With returns the state updated with a newly received report. It ignores a report that is out of date or was sent before the node's first
 // check.
-func (h Heard) With(r Report, now time.Time) Heard {
+func (h ReceivedConditions) With(r Report, now time.Time) ReceivedConditions {
 	if r.Seq == 0 || r.Boot == h.Boot && r.Seq <= h.seq {
 		return h
 	}
@@ -133,14 +133,14 @@ func (h Heard) With(r Report, now time.Time) Heard {
 	}
 
 	h.Boot, h.seq = r.Boot, r.Seq
-	h.latest = Continue(before, found, now)
+	h.latest = CarryOver(before, found, now)
 	return h
 }
 
-// Conditions returns the node's current conditions, sorted. For lookTime after its agent restarts, the result includes the conditions of
-// the previous boot. The caller must not modify the result.
-func (h Heard) Conditions(now time.Time) []Condition {
-	if len(h.earlier) == 0 || now.Sub(h.restarted) >= lookTime {
+// Conditions returns the node's current conditions, sorted. For redetectTime after its agent restarts, the result includes the conditions
+// of the previous boot. The caller must not modify the result.
+func (h ReceivedConditions) Conditions(now time.Time) []Condition {
+	if len(h.earlier) == 0 || now.Sub(h.restarted) >= redetectTime {
 		return h.latest
 	}
 	return sorted(slices.Concat(h.latest, h.earlier))

@@ -23,7 +23,7 @@ func TestHeard(t *testing.T) {
 	port := func(number int, age time.Duration) alerts.Condition {
 		return alerts.Condition{Fact: alerts.ClosedPort{Port: number}, Since: theirs.Add(-age)}
 	}
-	var h alerts.Heard
+	var h alerts.ReceivedConditions
 	for _, step := range []struct {
 		what string
 		at   int // seconds
@@ -57,11 +57,11 @@ func TestManyConditionsFitOneFrame(t *testing.T) {
 	for port := range 5000 {
 		found = append(found, alerts.Condition{Fact: alerts.ClosedPort{Job: "web", Port: port, Why: strings.Repeat("<", 4000)}})
 	}
-	kept := alerts.Continue(nil, found, noon)
+	kept := alerts.CarryOver(nil, found, noon)
 	if got := kept[len(kept)-1].Fact; got != (alerts.MixedVersions{}) {
 		t.Errorf("the last condition is %T, want that the ports do not crowd out %s", got, api.AlertVersionsVary)
 	}
-	b, err := json.Marshal(alerts.NewReport("a", 1, alerts.Continue(nil, found[1:], noon), noon))
+	b, err := json.Marshal(alerts.NewReport("a", 1, alerts.CarryOver(nil, found[1:], noon), noon))
 	if err != nil || len(b) > wire.MaxFrame {
 		t.Errorf("the report has %d bytes, %v, want at most %d", len(b), err, wire.MaxFrame)
 	}
@@ -99,7 +99,7 @@ func FuzzReport(f *testing.F) {
 		if wire.Unmarshal(b, &r) != nil {
 			return
 		}
-		got := alerts.Heard{}.With(r, noon).Conditions(noon)
+		got := alerts.ReceivedConditions{}.With(r, noon).Conditions(noon)
 		if len(got) > alerts.MaxConditions || len(slices.CompactFunc(slices.Clone(got), alerts.Same)) != len(got) ||
 			slices.ContainsFunc(got, func(c alerts.Condition) bool { return c.Since.After(noon) }) {
 			t.Errorf("got %+v, want at most %d conditions that differ and have begun", got, alerts.MaxConditions)

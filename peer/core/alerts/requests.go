@@ -141,8 +141,8 @@ func withFailingRequests(in Input, all []api.Alert) []api.Alert {
 			continue
 		}
 
-		message := reason.New(reason.RequestsFail, name, inWords(servedDomains(j)), inWords(nodes[name]))
-		a := ofJob(api.AlertDomainFailing, j, slices.MinFunc(began[name], time.Time.Compare), message, reason.RunRequestLog)
+		message := reason.New(reason.RequestsFail, name, formatNames(servedDomains(j)), formatNames(nodes[name]))
+		a := newJobAlert(api.AlertDomainFailing, j, slices.MinFunc(began[name], time.Time.Compare), message, reason.RunRequestLog)
 
 		// Name a reporting node, so that the alert is not considered resolved just because that node is unreachable.
 		a.Node = slices.Min(nodes[name])

@@ -19,9 +19,9 @@ const (
 // minUnfinished is the number of consecutive unfinished runs that raises an alert. A user may have stopped one or two on purpose.
 const minUnfinished = 3
 
-// aboutSlowRun returns an alert if the current run of a scheduled job is taking much longer than usual. It ignores jobs with an explicit
+// slowRunAlerts returns an alert if the current run of a scheduled job is taking much longer than usual. It ignores jobs with an explicit
 // time limit, and jobs that have skipped a run, which already have an alert.
-func aboutSlowRun(w *world.World, j *record.Job) []api.Alert {
+func slowRunAlerts(w *world.World, j *record.Job) []api.Alert {
 	if !j.Lifecycle().Scheduled || j.Spec.TimeLimit > 0 || !j.Timer.Skipped.IsZero() {
 		return nil
 	}
@@ -38,7 +38,7 @@ func aboutSlowRun(w *world.World, j *record.Job) []api.Alert {
 			continue
 		}
 		message := reason.New(reason.RunSlow, j.Spec.Name, timestamp(a.StartedAt), usual.Round(time.Second))
-		alert := ofJob(api.AlertRunSlow, j, a.StartedAt.Add(limit), message, reason.RunLogs)
+		alert := newJobAlert(api.AlertRunSlow, j, a.StartedAt.Add(limit), message, reason.RunLogs)
 		alert.Task = a.Key.String()
 		return []api.Alert{alert}
 	}

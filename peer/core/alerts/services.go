@@ -57,7 +57,7 @@ func shouldAnswer(w *world.World, job string) bool {
 	}
 	for i := range w.Wanted(j) {
 		if a := w.Slots(j.Slot(i)); a != nil && a.Good() && w.Node(a.Owner()).Up() {
-			if trouble, _ := troubleOf(w, j, a.Key); trouble == "" {
+			if trouble, _ := problemOf(w, j, a.Key); trouble == "" {
 				return true
 			}
 		}
@@ -65,8 +65,8 @@ func shouldAnswer(w *world.World, job string) bool {
 	return false
 }
 
-// aboutServices returns an alert for each service to which live nodes have been refusing connections for at least refusalGrace.
-func aboutServices(in Input) (out []api.Alert) {
+// serviceAlerts returns an alert for each service to which live nodes have been refusing connections for at least refusalGrace.
+func serviceAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	nodes := map[string][]string{}
 	began := map[string][]time.Time{}
@@ -83,7 +83,7 @@ func aboutServices(in Input) (out []api.Alert) {
 		a := api.Alert{
 			ID: ID(api.AlertConnectionsRefused, name), Kind: api.AlertConnectionsRefused, About: "service " + name,
 			Since:   slices.MinFunc(began[name], time.Time.Compare),
-			Message: reason.New(reason.ServiceRefuses, name, inWords(nodes[name])).String(), Command: reason.ShowRefusals,
+			Message: reason.New(reason.ServiceRefuses, name, formatNames(nodes[name])).String(), Command: reason.ShowRefusals,
 		}
 		if j := w.Index.Jobs[name]; j != nil {
 			a.About = "job " + name

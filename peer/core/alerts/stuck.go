@@ -9,9 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// aboutStuckData returns alerts for volumes that cannot be promoted or demoted, and for primaries that should move to another node but
+// stuckDataAlerts returns alerts for volumes that cannot be promoted or demoted, and for primaries that should move to another node but
 // cannot.
-func aboutStuckData(in Input) (out []api.Alert) {
+func stuckDataAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	for name, records := range w.Index.Volumes {
 		for _, v := range records {
@@ -20,7 +20,7 @@ func aboutStuckData(in Input) (out []api.Alert) {
 				if jobs := w.Index.JobsMounting(name); len(jobs) > 0 {
 					d.job = w.Job(jobs[0])
 				}
-				a := ofVolume(api.AlertCopyBlocked, name, d, time.Time{}, why)
+				a := newVolumeAlert(api.AlertCopyBlocked, name, d, time.Time{}, why)
 				a.ID = ID(a.Kind, name, w.NodesWith(v)[0].Short())
 				a.Node = w.NameOf(w.NodeOfVolume(v))
 				out = append(out, a)
@@ -34,7 +34,7 @@ func aboutStuckData(in Input) (out []api.Alert) {
 		if k, why := status.WhyStuck(w, primary); why != nil {
 			node := w.NameOf(w.NodeOfVolume(primary))
 			message := reason.New(reason.MoveStuck, name, k.Job, node, why)
-			a := ofVolume(api.AlertMoveStuck, name, demand{job: w.Job(k.Job)}, time.Time{}, message)
+			a := newVolumeAlert(api.AlertMoveStuck, name, demand{job: w.Job(k.Job)}, time.Time{}, message)
 			a.Node = node
 			out = append(out, a)
 		}

@@ -24,15 +24,15 @@ const (
 	minCalm     = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
 )
 
-// aboutTasks returns the alerts about the job's wanted tasks. Each task contributes at most one problem. Tasks with the same kind of
+// jobTaskAlerts returns the alerts about the job's wanted tasks. Each task contributes at most one problem. Tasks with the same kind of
 // problem share one alert, which describes the first task and states how many are affected.
-func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
+func jobTaskAlerts(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
 	var counts []int // the number of affected tasks for each alert in out
 	w, wanted := in.World, 0
 	for i := range w.Wanted(j) {
 		wanted++
 		k := j.Slot(i)
-		kind, since := troubleOf(w, j, k)
+		kind, since := problemOf(w, j, k)
 
 		// Check for occasional crashes last. That alert lasts for hours and must not hide a worse problem.
 		if a := w.Slots(k); kind == "" && relapses(w, j, a) {
@@ -46,7 +46,7 @@ func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
 
 		at := slices.IndexFunc(out, func(a api.Alert) bool { return a.Kind == kind })
 		if at < 0 {
-			out = append(out, ofTask(in, j, k, kind, since))
+			out = append(out, newTaskAlert(in, j, k, kind, since))
 			counts = append(counts, 1)
 			continue
 		}
@@ -58,13 +58,14 @@ func aboutTasks(in Input, j *record.Job, queue *batchQueue) (out []api.Alert) {
 
 	for i, n := range counts {
 		if n > 1 {
-			out[i].Message = reason.New(reason.OthersToo, out[i].Message, n).String()
+			out[i].Message = reason.New(reason.WithTaskCount, out[i].Message, n).String()
 		}
 	}
 
 	// A global job has no slots if no node is eligible to run it.
 	if wanted == 0 && j.Lifecycle().Global && hasLasted(w, j.UpdatedAt, placeGrace) {
-		return []api.Alert{ofJob(api.AlertTaskUnserved, j, j.UpdatedAt, reason.New(reason.JobNowhere, j.Spec.Name), reason.RunExplain)}
+		return []api.Alert{newJobAlert(api.AlertTaskUnserved, j, j.UpdatedAt,
+			reason.New(reason.JobHasNoEligibleNode, j.Spec.Name), reason.RunExplain)}
 	}
 	return out
 }
@@ -75,9 +76,9 @@ func hasLasted(w *world.World, start time.Time, d time.Duration) bool {
 	return w.Now.Sub(start).Abs() >= d
 }
 
-// troubleOf classifies the problem of a wanted slot as unserved, crashing or unhealthy, and returns when the problem began. The kind is ""
+// problemOf classifies the problem of a wanted slot as unserved, crashing or unhealthy, and returns when the problem began. The kind is ""
 // if the slot needs no alert.
-func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertKind, since time.Time) {
+func problemOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertKind, since time.Time) {
 	a := w.Slots(k)
 	switch {
 	case a == nil:
@@ -90,17 +91,17 @@ func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertK
 		return api.AlertTaskUnserved, a.FinishedAt
 	case !a.State.Final() && isGone(w, a):
 		// The node is down, so the record is out of date. This is handled below. While a node merely restarts, its record is still trusted.
-	case isUnseen(w, j, a):
+	case isOnUnresponsiveEngine(w, j, a):
 		return api.AlertTaskUnserved, w.Node(a.Owner()).LostDrivers[j.Spec.Driver]
 	case isCrashing(w, j, a):
 		return api.AlertTaskCrashing, cmp.Or(a.Crashes.First, a.AcceptedAt)
 	case a.State == api.Running && a.Health == runtime.Unhealthy && !earlierVersionServes(w, j, k):
 		return api.AlertTaskUnhealthy, w.Changed(k)
 	case a.State == api.Running && !earlierVersionServes(w, j, k):
-		return troubleOfRunning(w, j, a)
+		return problemOfRunning(w, j, a)
 	}
 
-	if since, ok := unservedSince(w, j, k); ok && hasLasted(w, since, placeGrace) && !waitsInOrder(w, j, k) {
+	if since, ok := unservedSince(w, j, k); ok && hasLasted(w, since, placeGrace) && !waitsForOtherJob(w, j, k) {
 		return api.AlertTaskUnserved, since
 	}
 	return "", since
@@ -118,30 +119,30 @@ func earlierVersionServes(w *world.World, j *record.Job, k record.SlotKey) bool 
 	return e != nil && e.Hash != j.HashFor(k.Slot)
 }
 
-// isUnseen reports whether the task is stuck on a live node whose engine has been unresponsive for a long time. This applies only to tasks
-// that their data ties to the node, since other tasks have been started elsewhere by then.
-func isUnseen(w *world.World, j *record.Job, a *record.Assignment) bool {
+// isOnUnresponsiveEngine reports whether the task is stuck on a live node whose engine has been unresponsive for a long time. This applies
+// only to tasks that their data ties to the node, since other tasks have been started elsewhere by then.
+func isOnUnresponsiveEngine(w *world.World, j *record.Job, a *record.Assignment) bool {
 	engineLost := !a.State.Final() && w.Node(a.Owner()).Up() && w.WhyDriverLost(j, a) != nil
 	return engineLost && !j.Lifecycle().Global && w.BoundNodes(j, a.Key) != nil
 }
 
-// troubleOfRunning checks whether a task that is running on a live node nevertheless fails to serve, and returns the alert kind and start
+// problemOfRunning checks whether a task that is running on a live node nevertheless fails to serve, and returns the alert kind and start
 // time if so. That is the case if the task has been paused for longer than a snapshot takes, or does not listen on the port behind its
 // ingress ports or one of its domains.
-func troubleOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind api.AlertKind, since time.Time) {
+func problemOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind api.AlertKind, since time.Time) {
 	changed := w.Changed(a.Key)
 	switch {
 	case a.Paused() && hasLasted(w, changed, placeGrace+time.Duration(j.Spec.MaxPause)):
 		return api.AlertTaskUnserved, changed
-	case (deadPort(j, a) != nil || deadDomain(j, a) != nil) && hasLasted(w, a.StartedAt, listenGrace):
+	case (unservedPort(j, a) != nil || unservedDomain(j, a) != nil) && hasLasted(w, a.StartedAt, listenGrace):
 		return api.AlertTaskUnserved, latest(changed, a.StartedAt.Add(listenGrace))
 	}
 	return "", since
 }
 
-// deadPort returns an ingress port of the job that the assignment's task should listen on but does not, or nil. It checks only tasks that
-// run the current version, are otherwise ready, and have their own network namespace.
-func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
+// unservedPort returns an ingress port of the job that the assignment's task should listen on but does not, or nil. It checks only tasks
+// that run the current version, are otherwise ready, and have their own network namespace.
+func unservedPort(j *record.Job, a *record.Assignment) (first *api.Port) {
 	if a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
 		return nil
 	}
@@ -221,25 +222,25 @@ func unservedSince(w *world.World, j *record.Job, k record.SlotKey) (since time.
 	return w.Changed(k), a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || w.Condition(j, k) == world.Unserved
 }
 
-// waitsInOrder reports whether the slot is only waiting for another job: either for the task whose network it joins, or for the first copy
-// of a volume that it reads. If that job has a problem, it gets its own alert.
-func waitsInOrder(w *world.World, j *record.Job, k record.SlotKey) bool {
+// waitsForOtherJob reports whether the slot is only waiting for another job: either for the task whose network it joins, or for the first
+// copy of a volume that it reads. If that job has a problem, it gets its own alert.
+func waitsForOtherJob(w *world.World, j *record.Job, k record.SlotKey) bool {
 	if h := w.AbsentHolders(j, k); h != nil && h.Why.Is(reason.AwaitsNetworkOwner) {
 		return true
 	}
-	return policy.Replicas(w).WhyNoReplica(j, k).Is(reason.ReplicaSoon)
+	return policy.Replicas(w).WhyNoReplica(j, k).Is(reason.ReplicaPending)
 }
 
-// ofTask builds an alert of the given kind about one slot of the job.
-func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
+// newTaskAlert builds an alert of the given kind about one slot of the job.
+func newTaskAlert(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
 	w := in.World
 	a := w.Slots(k)
 	message, command := describeTask(in, j, k, kind)
 	if earlierVersionServes(w, j, k) {
-		message = reason.New(reason.EarlierServes, message)
+		message = reason.New(reason.PreviousVersionRuns, message)
 	}
 
-	alert := ofJob(kind, j, since, message, reason.RunTasks)
+	alert := newJobAlert(kind, j, since, message, reason.RunTasks)
 	alert.Task = k.String()
 	if a != nil && !a.State.Final() {
 		alert.Node = w.NameOf(a.Owner())
@@ -264,20 +265,20 @@ func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind)
 	case kind == api.AlertTaskUnhealthy:
 		// Suggest inspecting the task, because only the task has the output of the health check.
 		return reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
-	case isUnseen(w, j, a):
-		return reason.New(reason.TaskUnseen, k, w.NameOf(a.Owner())), tasks
+	case isOnUnresponsiveEngine(w, j, a):
+		return reason.New(reason.TaskEngineUnresponsive, k, w.NameOf(a.Owner())), tasks
 	case runs && a.Paused():
 		return reason.New(reason.TaskPaused, k, w.NameOf(a.Owner())), fmt.Sprintf(reason.RunRestart, k)
-	case runs && deadPort(j, a) != nil:
-		p := deadPort(j, a)
-		return reason.New(reason.TaskDeaf, k, record.TargetOf(*p), p.Published), reason.RunServices
-	case runs && deadDomain(j, a) != nil:
-		d := deadDomain(j, a)
-		return reason.New(reason.TaskDeafToDomain, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path), reason.RunServices
+	case runs && unservedPort(j, a) != nil:
+		p := unservedPort(j, a)
+		return reason.New(reason.TaskNotListening, k, record.TargetOf(*p), p.Published), reason.RunServices
+	case runs && unservedDomain(j, a) != nil:
+		d := unservedDomain(j, a)
+		return reason.New(reason.DomainTargetNotListening, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path), reason.RunServices
 	case a.IsOver(j):
-		return withExit(reason.New(reason.TaskOver, k, k.Job), a.Crashes), logs
-	case !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
-		return reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), tasks
+		return withExit(reason.New(reason.TaskStaysDown, k, k.Job), a.Crashes), logs
+	case !a.State.Final() && !w.Node(a.Owner()).Up() && waitsForItsNode(w, j, k):
+		return reason.New(reason.TaskNodeUnreachable, k, w.NameOf(a.Owner()), describeOutlook(w, j, k)), tasks
 	}
 	return describeWaiting(in, j, k)
 }
@@ -319,8 +320,8 @@ func describeWaiting(in Input, j *record.Job, k record.SlotKey) (*reason.Reason,
 	return waits, fmt.Sprintf(reason.RunExplain, k.Job)
 }
 
-// isHeld reports whether the slot is waiting for its unreachable node to return, rather than being offered to other nodes.
-func isHeld(w *world.World, j *record.Job, k record.SlotKey) bool {
+// waitsForItsNode reports whether the slot is waiting for its unreachable node to return, rather than being offered to other nodes.
+func waitsForItsNode(w *world.World, j *record.Job, k record.SlotKey) bool {
 	if w.Condition(j, k) == world.Undecided {
 		return true
 	}
@@ -328,13 +329,13 @@ func isHeld(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return h != nil && slices.Contains(h.Nodes, w.Slots(k).Owner())
 }
 
-// whatFollows explains what will happen to the slot if its node remains unreachable: it fails over, stays, or moves after a delay.
-func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+// describeOutlook explains what will happen to the slot if its node remains unreachable: it fails over, stays, or moves after a delay.
+func describeOutlook(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	switch {
 	case w.AbsentHolders(j, k) != nil && w.BoundNodes(j, k) != nil && !j.Lifecycle().AtMostOnce:
 		return cmp.Or(status.WhyNoFailoverYet(w, j, k), reason.New(reason.StaysWithData))
 	case j.Lifecycle().AtMostOnce:
-		return reason.New(reason.StaysPut)
+		return reason.New(reason.NotReplacedAtMostOnce)
 	case j.Spec.Frozen():
 		return reason.New(reason.StaysFrozen)
 	}
@@ -350,7 +351,7 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 		return why
 	}
 
-	held := policy.GateAtHome(w, j, k).Held()
+	held := policy.GateAtHolder(w, j, k).FirstBlocking()
 	switch {
 	case policy.Recovery(w).Awaited(j, k) != nil:
 		return reason.New(reason.DataAwaited)
@@ -359,7 +360,7 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	case a != nil && a.AwaitsQuorum():
 		return reason.New(reason.AwaitsLease, w.NameOf(a.Owner()))
 	case holders != nil && len(holders.Nodes) > 0 && !holders.Sidecar:
-		return reason.New(reason.HolderAway, holders.Why)
+		return reason.New(reason.HolderUnreachable, holders.Why)
 	case holders != nil:
 		return holders.Why
 	case held != nil:
@@ -368,14 +369,14 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 		return reason.New(reason.AwaitsAwarder)
 	case a != nil && a.State == api.Failed:
 		return reason.New(reason.LastFailed)
-	case lacksRoom(w, j, k):
-		return reason.New(reason.NoRoom)
+	case lacksCapacity(w, j, k):
+		return reason.New(reason.NoCapacity)
 	}
 
 	if n := awaitedNode(w, j, k); n != nil {
 		return reason.New(reason.AwaitsNode, w.NameOf(n.ID))
 	}
-	return reason.New(reason.NoneTakes)
+	return reason.New(reason.NoNodeAccepts)
 }
 
 // whyLost returns a reason if the primary of one of the slot's volumes is missing from its engine, or nil otherwise.
@@ -389,10 +390,10 @@ func whyLost(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	return nil
 }
 
-// lacksRoom reports whether capacity is all that keeps the slot from being placed: no node can take it now, but some node could if the job
-// reserved no resources.
-func lacksRoom(w *world.World, j *record.Job, k record.SlotKey) bool {
+// lacksCapacity reports whether capacity is all that keeps the slot from being placed: no node can take it now, but some node could if the
+// job reserved no resources.
+func lacksCapacity(w *world.World, j *record.Job, k record.SlotKey) bool {
 	unreserved := *j
 	unreserved.Spec.Resources = api.Resources{}
-	return !capacity.Preemption(w).AnyHasRoom(j, k) && capacity.Preemption(w).AnyHasRoom(&unreserved, k)
+	return !capacity.Preemption(w).AnyHasCapacity(j, k) && capacity.Preemption(w).AnyHasCapacity(&unreserved, k)
 }

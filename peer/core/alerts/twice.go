@@ -60,8 +60,8 @@ func goodAttempt(w *world.World, job string, slot int) *record.Assignment {
 	return nil
 }
 
-// aboutOverlaps returns an alert for each job with a task that runs twice. It describes the first such task.
-func aboutOverlaps(in Input) (out []api.Alert) {
+// overlapAlerts returns an alert for each job with a task that runs twice. It describes the first such task.
+func overlapAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
 		for f, since := range facts[SecondInstance](in.Reports[id]) {
@@ -71,7 +71,7 @@ func aboutOverlaps(in Input) (out []api.Alert) {
 				continue
 			}
 			message := reason.New(reason.RunsTwice, attempt.Key, w.NameOf(id), w.NameOf(attempt.Owner()))
-			a := ofJob(api.AlertTaskTwice, w.Index.Jobs[f.Job], since, message, reason.RunTasks)
+			a := newJobAlert(api.AlertTaskTwice, w.Index.Jobs[f.Job], since, message, reason.RunTasks)
 			a.Task, a.Node = attempt.Key.String(), w.NameOf(id)
 			out = append(out, a)
 		}

@@ -20,17 +20,17 @@ const updateGrace = 10 * time.Minute
 // canaryGrace is how long canaries may wait before they count as forgotten.
 const canaryGrace = time.Hour
 
-// aboutCanaries returns an alert if the job's canaries have been neither promoted nor rolled back within canaryGrace.
-func aboutCanaries(w *world.World, j *record.Job) []api.Alert {
+// canaryAlerts returns an alert if the job's canaries have been neither promoted nor rolled back within canaryGrace.
+func canaryAlerts(w *world.World, j *record.Job) []api.Alert {
 	if !j.HasCanaries() || !hasLasted(w, j.UpdatedAt, canaryGrace) {
 		return nil
 	}
-	return []api.Alert{ofJob(api.AlertCanaryWaiting, j, j.UpdatedAt, reason.New(reason.CanariesForgotten, j.Spec.Name), reason.RunStats)}
+	return []api.Alert{newJobAlert(api.AlertCanaryWaiting, j, j.UpdatedAt, reason.New(reason.CanariesForgotten, j.Spec.Name), reason.RunStats)}
 }
 
-// aboutUpdate returns an alert if the job's rolling update has stalled, for example because no node has capacity for the new version. An
-// update does not count as stalled if a user has paused it or a new task is still starting.
-func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
+// stalledUpdateAlerts returns an alert if the job's rolling update has stalled, for example because no node has capacity for the new
+// version. An update does not count as stalled if a user has paused it or a new task is still starting.
+func stalledUpdateAlerts(w *world.World, j *record.Job) []api.Alert {
 	if j.Lifecycle().Batch || j.Spec.Update.Paused || !hasLasted(w, j.UpdatedAt, updateGrace) {
 		return nil
 	}
@@ -43,7 +43,7 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 		switch {
 		case a == nil || a.State.Final() || !w.Node(a.Owner()).Up():
 			// Ignore slots that have no task on a live node.
-		case a.IsCurrent(j) && (!a.Good() || a.OwesPort(j)):
+		case a.IsCurrent(j) && (!a.Good() || a.AwaitsRequiredPort(j)):
 			return nil
 		case a.IsCurrent(j):
 			lastProgress = latest(lastProgress, a.StartedAt)
@@ -60,13 +60,13 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 		return nil
 	}
 
-	a := ofJob(api.AlertUpdateStuck, j, lastProgress, reason.New(reason.UpdateStands, j.Spec.Name, outdated.Key), reason.RunExplain)
+	a := newJobAlert(api.AlertUpdateStuck, j, lastProgress, reason.New(reason.UpdateStuck, j.Spec.Name, outdated.Key), reason.RunExplain)
 	a.Task = outdated.Key.String()
 	return []api.Alert{a}
 }
 
-// aboutProjects returns an alert for each project whose services were left on different releases.
-func aboutProjects(w *world.World) (out []api.Alert) {
+// projectAlerts returns an alert for each project whose services were left on different releases.
+func projectAlerts(w *world.World) (out []api.Alert) {
 	for _, p := range deploys.All(w) {
 		split := p.Split()
 		if split == nil {
@@ -81,7 +81,7 @@ func aboutProjects(w *world.World) (out []api.Alert) {
 		out = append(out, api.Alert{
 			ID: ID(api.AlertBetweenReleases, p.Name), Kind: api.AlertBetweenReleases, About: "project " + p.Name, Project: p.Name,
 			Since:   split.Since,
-			Message: reason.New(reason.BetweenReleases, p.Name, strings.Join(parts, "; "), split.Good).String(),
+			Message: reason.New(reason.PartlyDeployed, p.Name, strings.Join(parts, "; "), split.Good).String(),
 			Command: fmt.Sprintf(reason.RunProjectRollback, p.Name, split.Good),
 		})
 	}

@@ -17,8 +17,8 @@ import (
 // primary may hang or have no task, each node with a copy also reports an [OldReplica] or a [DamagedReplica].
 
 const (
-	copyGrace = time.Minute      // how long placing the first copy may take
-	awayGrace = 10 * time.Minute // how long a copy on an unreachable node still counts, until the primary replaces it
+	copyGrace        = time.Minute      // how long placing the first copy may take
+	unreachableGrace = 10 * time.Minute // how long a copy on an unreachable node still counts, until the primary replaces it
 )
 
 // A demand describes the copies that a volume should have, along with the job details that its alerts need.
@@ -50,8 +50,9 @@ func demands(w *world.World) map[string]demand {
 	return out
 }
 
-// asker returns the name of the job that requests the copies, for use in a message. Without such a job it returns "it", meaning the volume.
-func (d demand) asker() string { return cmp.Or(d.Job, "it") }
+// requestingJob returns the name of the job that requests the copies, for use in a message. Without such a job it returns "it", meaning the
+// volume.
+func (d demand) requestingJob() string { return cmp.Or(d.Job, "it") }
 
 // A Replica is the state of a volume copy, as observed by the node that stores it.
 type Replica struct {
@@ -78,15 +79,16 @@ func ReplicaConditions(w *world.World, copies map[string]Replica) (out []Conditi
 		if r.Damaged {
 			out = append(out, Condition{Fact: DamagedReplica{name}})
 		}
-		if d, ok := wanted[name]; ok && r.Unchanged > d.Patience() {
+		if d, ok := wanted[name]; ok && r.Unchanged > d.MaxReplicaAge() {
 			out = append(out, Condition{Fact: OldReplica{name, r.SnapshotTime}})
 		}
 	}
 	return out
 }
 
-// aboutCopies returns the replication alerts of all volumes: damaged copies, lost primaries, and copies that are missing or out of date.
-func aboutCopies(in Input) (out []api.Alert) {
+// replicationAlerts returns the replication alerts of all volumes: damaged copies, lost primaries, and copies that are missing or out of
+// date.
+func replicationAlerts(in Input) (out []api.Alert) {
 	w, wanted := in.World, demands(in.World)
 	for name, records := range w.Index.Volumes {
 		d := wanted[name]
@@ -96,7 +98,7 @@ func aboutCopies(in Input) (out []api.Alert) {
 			}
 			if _, since, ok := reported[DamagedReplica](in, v); ok || v.Damaged {
 				node := w.NameOf(w.NodeOfVolume(v))
-				a := ofVolume(api.AlertCopyDamaged, name, d, since, reason.New(reason.CopyHasDamage, name, node))
+				a := newVolumeAlert(api.AlertCopyDamaged, name, d, since, reason.New(reason.CopyHasDamage, name, node))
 				a.ID = ID(a.Kind, name, w.NodesWith(v)[0].Short())
 				a.Node = node
 				a.Command = fmt.Sprintf(reason.RunVerify, name)
@@ -106,7 +108,7 @@ func aboutCopies(in Input) (out []api.Alert) {
 
 		primary := w.PrimaryOf(name)
 		if primary != nil && isLost(in, primary) {
-			out = append(out, ofLost(w, primary))
+			out = append(out, lostVolumeAlert(w, primary))
 			continue
 		}
 
@@ -138,9 +140,9 @@ func reported[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 	return none, time.Time{}, false
 }
 
-// ofVolume builds an alert about the named volume. If the demand names a job, the alert and its suggested command refer to that job. The
-// demand may be the zero value.
-func ofVolume(kind api.AlertKind, name string, d demand, since time.Time, message *reason.Reason) api.Alert {
+// newVolumeAlert builds an alert about the named volume. If the demand names a job, the alert and its suggested command refer to that job.
+// The demand may be the zero value.
+func newVolumeAlert(kind api.AlertKind, name string, d demand, since time.Time, message *reason.Reason) api.Alert {
 	a := api.Alert{ID: ID(kind, name), Kind: kind, About: "volume " + name, Volume: name, Since: since, Message: message.String()}
 	a.Command = reason.RunAllVolumes
 	if d.job != nil {
@@ -151,14 +153,14 @@ func ofVolume(kind api.AlertKind, name string, d demand, since time.Time, messag
 }
 
 // usableReplicas lists the copies of the named volume whose node is a member and is either up or has been unreachable for less than
-// awayGrace.
+// unreachableGrace.
 func usableReplicas(w *world.World, name string) []*record.Volume {
 	return slices.DeleteFunc(slices.Clone(w.Volumes(name)), func(v *record.Volume) bool {
 		if !v.Replica {
 			return true
 		}
 		n := w.Node(w.NodeOfVolume(v))
-		return n.Left || !n.Member || !n.Up() && w.Now.Sub(n.AbsentSince) >= awayGrace
+		return n.Left || !n.Member || !n.Up() && w.Now.Sub(n.AbsentSince) >= unreachableGrace
 	})
 }
 
@@ -198,7 +200,7 @@ func fewCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 		return nil
 	}
 
-	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.CopiesFew, name, has, wants, d.asker()))
+	a := newVolumeAlert(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.TooFewCopies, name, has, wants, d.requestingJob()))
 	return &a
 }
 
@@ -215,7 +217,7 @@ func faultyCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
 	}
 
 	why := reason.New(reason.TaskIs, d.fault.Key, d.fault.ReplicationError)
-	a := ofVolume(kind, name, d, time.Time{}, reason.New(reason.CopiesFault, name, d.asker(), why))
+	a := newVolumeAlert(kind, name, d, time.Time{}, reason.New(reason.CopiesFault, name, d.requestingJob(), why))
 	return &a
 }
 
@@ -241,12 +243,12 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 		}
 
 		node := w.NameOf(w.NodeOfVolume(v))
-		a := ofVolume(api.AlertCopyOld, name, d, since, reason.New(reason.CopyStale, name, node, timestamp(fact.Snapshot)))
+		a := newVolumeAlert(api.AlertCopyOld, name, d, since, reason.New(reason.CopyStale, name, node, timestamp(fact.Snapshot)))
 		if fact.Snapshot.IsZero() {
-			a = ofVolume(api.AlertCopyMissing, name, d, since, reason.New(reason.CopyNotWhole, name, node))
+			a = newVolumeAlert(api.AlertCopyMissing, name, d, since, reason.New(reason.CopyIncomplete, name, node))
 		}
 		if !primary.Demand.OutlastsJobs() {
-			a.Message = reason.Join(a.Message, reason.New(reason.UpgradeHome, w.NameOf(w.NodeOfVolume(primary))).String())
+			a.Message = reason.Join(a.Message, reason.New(reason.UpgradePrimary, w.NameOf(w.NodeOfVolume(primary))).String())
 		}
 		a.Node, first = node, &a
 	}

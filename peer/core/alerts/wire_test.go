@@ -88,7 +88,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.OtherSecret{}},
 			{Fact: alerts.VersionConflict{Node: "id", Why: "too old"}},
 		})
-	sent := alerts.NewReport("a", 1, alerts.Continue(nil, found, noon), noon)
+	sent := alerts.NewReport("a", 1, alerts.CarryOver(nil, found, noon), noon)
 	var got strings.Builder
 	for _, c := range sent.Conditions {
 		testkit.Must(t, json.NewEncoder(&got).Encode(c))
@@ -96,7 +96,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 	if got.String() != pinned {
 		t.Errorf("got\n%swant\n%s", &got, pinned)
 	}
-	for _, c := range (alerts.Heard{}).With(sent, noon).Conditions(noon) {
+	for _, c := range (alerts.ReceivedConditions{}).With(sent, noon).Conditions(noon) {
 		if e, ok := c.Fact.(alerts.Encoded); ok {
 			t.Errorf("the kind %s is not decoded", e.Kind)
 		}
@@ -106,7 +106,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 func TestConditionOfALaterReleaseMakesNoAlert(t *testing.T) {
 	h := newHomes("a1", "a2")
 	sent := alerts.Report{Boot: "a", Seq: 1, Conditions: []alerts.Aged{{Encoded: alerts.Encoded{Kind: "later"}}}}
-	h.reports[idOf("a2")] = alerts.Heard{}.With(sent, h.now).Conditions(h.now)
+	h.reports[idOf("a2")] = alerts.ReceivedConditions{}.With(sent, h.now).Conditions(h.now)
 	if got := alerts.List(h.input()); len(got) > 0 {
 		t.Errorf("got %+v, want no alert", got)
 	}

@@ -62,7 +62,7 @@ func (r PreemptionRules) Victims(spec *api.Job) map[api.NodeID][]bidding.Victim 
 
 	for _, j := range r.index.Jobs {
 		for k, a := range r.index.Slots[j.Spec.Name] {
-			if k.Incarnation == j.Incarnation() && !a.State.Final() && r.givesWay(j, a, spec) {
+			if k.Incarnation == j.Incarnation() && !a.State.Final() && r.isPreemptible(j, a, spec) {
 				attempts = append(attempts, a)
 			}
 		}
@@ -106,7 +106,7 @@ func (r PreemptionRules) NodeByPreempting(j *record.Job, a *record.Assignment) a
 		if id == a.Owner() { // the replaced task frees its own resources
 			free = free.Add(j.SpecFor(a).Resources)
 		}
-		if r.facts.Suits(n, j, a.Key) && !need.Fits(free) && need.Fits(free.Add(bidding.RoomOf(victims[id]...))) {
+		if r.facts.Suits(n, j, a.Key) && !need.Fits(free) && need.Fits(free.Add(bidding.TotalReserved(victims[id]...))) {
 			return id
 		}
 	}
@@ -140,9 +140,9 @@ func (r PreemptionRules) outranks(preemptor *api.Job, victim *record.Job) bool {
 	return !needed && !victim.Lifecycle().Global && !victim.Lifecycle().AtMostOnce && r.index.CanRead(name)
 }
 
-// givesWay reports whether the preemptor may take the capacity of an unfinished task, given by its job and assignment. A task whose volumes
-// are migrating is not preempted.
-func (r PreemptionRules) givesWay(j *record.Job, a *record.Assignment, preemptor *api.Job) bool {
+// isPreemptible reports whether the preemptor may take the capacity of an unfinished task, given by its job and assignment. A task whose
+// volumes are migrating is not preempted.
+func (r PreemptionRules) isPreemptible(j *record.Job, a *record.Assignment, preemptor *api.Job) bool {
 	// A task that is already stopping for good frees its capacity regardless of priority.
 	if a.State == api.Stopping && (a.Preempted() || !j.Wants(a.Key.Slot)) {
 		return true
@@ -201,14 +201,14 @@ func (r PreemptionRules) isLastTask(j *record.Job, a *record.Assignment) bool {
 	return true
 }
 
-// AnyHasRoom reports whether, according to gossip, some suitable node has enough capacity for the slot or could free it by preemption.
-func (r PreemptionRules) AnyHasRoom(j *record.Job, k record.SlotKey) bool {
+// AnyHasCapacity reports whether, according to gossip, some suitable node has enough capacity for the slot or could free it by preemption.
+func (r PreemptionRules) AnyHasCapacity(j *record.Job, k record.SlotKey) bool {
 	var victims map[api.NodeID][]bidding.Victim
 	if r.MayPreempt(j, k) {
 		victims = r.Victims(&j.Spec)
 	}
 	for _, n := range r.nodes {
-		available := n.Free.Add(bidding.RoomOf(victims[n.ID]...))
+		available := n.Free.Add(bidding.TotalReserved(victims[n.ID]...))
 		if j.Spec.Resources.Fits(available) && r.facts.Suits(n, j, k) {
 			return true
 		}

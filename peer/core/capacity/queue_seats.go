@@ -33,9 +33,9 @@ type seating struct {
 	free    map[api.NodeID]api.Resources // capacity not yet assigned; negative if a seat relies on tasks exiting
 	most    api.Resources                // an upper bound on any node's free capacity
 	seated  map[jobOnNode]int
-	rights  map[*record.Job][]string // what the tasks of a job need of --allow
-	coming  map[int]*comingRoom      // by the priority of the waiter
-	hasHead bool                     // a waiter has had its turn to reserve a node
+	rights  map[*record.Job][]string  // what the tasks of a job need of --allow
+	coming  map[int]*expectedCapacity // by the priority of the waiter
+	hasHead bool                      // a waiter has had its turn to reserve a node
 }
 
 type jobOnNode struct {
@@ -43,8 +43,8 @@ type jobOnNode struct {
 	node api.NodeID
 }
 
-// comingRoom is the capacity on each node that is in use now, but that a waiting task can expect to become available.
-type comingRoom struct {
+// expectedCapacity is the capacity on each node that is in use now, but that a waiting task can expect to become available.
+type expectedCapacity struct {
 	preemptible map[api.NodeID]api.Resources
 	ending      map[api.NodeID]api.Resources // the preemptible tasks, batch tasks and those that are stopping
 }
@@ -57,7 +57,7 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 
 	s := &seating{
 		rules: r, free: make(map[api.NodeID]api.Resources, len(r.nodes)), seated: map[jobOnNode]int{},
-		rights: map[*record.Job][]string{}, coming: map[int]*comingRoom{},
+		rights: map[*record.Job][]string{}, coming: map[int]*expectedCapacity{},
 	}
 	for id, n := range r.nodes {
 		if n.Alive {
@@ -66,7 +66,7 @@ func (r QueueRules) seatAll(waiters []*Waiter) (overflows bool) {
 	}
 
 	s.takeAwarded()
-	s.updateMost()
+	s.updateMaxFree()
 
 	seats := 0
 	for _, waiter := range waiters {
@@ -98,8 +98,8 @@ func (s *seating) takeAwarded() {
 	}
 }
 
-// updateMost recomputes the largest amounts of CPU and memory that are free on any node.
-func (s *seating) updateMost() {
+// updateMaxFree recomputes the largest amounts of CPU and memory that are free on any node.
+func (s *seating) updateMaxFree() {
 	s.most = api.Resources{}
 	for _, free := range s.free {
 		s.most = s.most.Max(free)
@@ -114,14 +114,14 @@ func (s *seating) seat(waiter *Waiter) bool {
 	if need.Fits(s.most) {
 		node = s.bestNode(waiter, nil)
 		if node == "" {
-			s.updateMost() // spares the later waiters a search that would fail too
+			s.updateMaxFree() // spares the later waiters a search that would fail too
 		}
 	}
 
 	fits := node != ""
 
-	if !fits && len(s.comingFor(waiter).preemptible) > 0 {
-		node = s.bestNode(waiter, s.comingFor(waiter).preemptible)
+	if !fits && len(s.expectedCapacityFor(waiter).preemptible) > 0 {
+		node = s.bestNode(waiter, s.expectedCapacityFor(waiter).preemptible)
 	}
 
 	ready := node != ""
@@ -150,11 +150,11 @@ func (s *seating) seat(waiter *Waiter) bool {
 func (s *seating) reserve(waiter *Waiter) api.NodeID {
 	isUrgent := waiter.Class <= ClassDown
 	// Only the simulator sets planted bugs.
-	if !isUrgent && (s.hasHead || s.rules.bug == planted.ReservesNoNode) || len(s.comingFor(waiter).ending) == 0 {
+	if !isUrgent && (s.hasHead || s.rules.bug == planted.ReservesNoNode) || len(s.expectedCapacityFor(waiter).ending) == 0 {
 		return ""
 	}
 
-	node := s.bestNode(waiter, s.comingFor(waiter).ending)
+	node := s.bestNode(waiter, s.expectedCapacityFor(waiter).ending)
 	s.hasHead = s.hasHead || node != "" && !isUrgent
 	return node
 }
@@ -177,7 +177,7 @@ func (s *seating) bestNode(waiter *Waiter, expected map[api.NodeID]api.Resources
 			continue
 		}
 
-		covered, tie := bidding.Covered(need, free), world.Rendezvous(waiter.Key.Job, id)
+		covered, tie := bidding.CoveredFraction(need, free), world.Rendezvous(waiter.Key.Job, id)
 		isBetter := best == "" || cmp.Or(cmp.Compare(covered, bestCovered), cmp.Compare(tie, bestTie)) > 0
 		if isBetter && s.suits(s.rules.nodes[id], waiter) {
 			best, bestCovered, bestTie = id, covered, tie
@@ -223,19 +223,19 @@ func (s *seating) tasksOf(j *record.Job, id api.NodeID) int {
 	return count
 }
 
-// comingFor returns the capacity that the waiter can expect to become available. The result is cached by priority.
-func (s *seating) comingFor(waiter *Waiter) *comingRoom {
+// expectedCapacityFor returns the capacity that the waiter can expect to become available. The result is cached by priority.
+func (s *seating) expectedCapacityFor(waiter *Waiter) *expectedCapacity {
 	priority := waiter.Job.Spec.Priority
 	if s.coming[priority] == nil {
-		s.coming[priority] = s.rules.comingRoom(priority)
+		s.coming[priority] = s.rules.sumExpectedCapacity(priority)
 	}
 	return s.coming[priority]
 }
 
-// comingRoom adds up, by node, the capacity that a task with the given priority can gain by preempting other tasks or by waiting for them
-// to exit.
-func (r QueueRules) comingRoom(priority int) *comingRoom {
-	expected := &comingRoom{preemptible: map[api.NodeID]api.Resources{}, ending: map[api.NodeID]api.Resources{}}
+// sumExpectedCapacity adds up, by node, the capacity that a task with the given priority can gain by preempting other tasks or by waiting
+// for them to exit.
+func (r QueueRules) sumExpectedCapacity(priority int) *expectedCapacity {
+	expected := &expectedCapacity{preemptible: map[api.NodeID]api.Resources{}, ending: map[api.NodeID]api.Resources{}}
 	spec := &api.Job{Priority: priority}
 	preempts := r.preemption.outranksAny(spec)
 
@@ -247,7 +247,7 @@ func (r QueueRules) comingRoom(priority int) *comingRoom {
 				continue
 			}
 
-			givesWay := r.preemption.givesWay(j, a, spec)
+			givesWay := r.preemption.isPreemptible(j, a, spec)
 			if givesWay && preempts {
 				expected.preemptible[a.Owner()] = expected.preemptible[a.Owner()].Add(j.SpecFor(a).Resources)
 			}
@@ -261,17 +261,17 @@ func (r QueueRules) comingRoom(priority int) *comingRoom {
 
 // HasEndingTasks reports whether the node has tasks that will exit by themselves, or that the job may preempt.
 func (r QueueRules) HasEndingTasks(node api.NodeID, j *record.Job) bool {
-	_, has := r.comingRoom(j.Spec.Priority).ending[node]
+	_, has := r.sumExpectedCapacity(j.Spec.Priority).ending[node]
 	return has
 }
 
 // LacksOnlyCapacity reports whether some node could run the slot if that node had no other tasks.
 func (r QueueRules) LacksOnlyCapacity(j *record.Job, k record.SlotKey) bool {
-	return r.FitsBeside(j, k, nil)
+	return r.FitsWithReserved(j, k, nil)
 }
 
-// FitsBeside reports whether some node could run the slot if only the given resources were reserved on each node.
-func (r QueueRules) FitsBeside(j *record.Job, k record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
+// FitsWithReserved reports whether some node could run the slot if only the given resources were reserved on each node.
+func (r QueueRules) FitsWithReserved(j *record.Job, k record.SlotKey, reserved map[api.NodeID]api.Resources) bool {
 	for id, n := range r.nodes {
 		fits := j.Spec.Resources.Fits(n.Capacity.Sub(reserved[id]))
 		if fits && r.facts.Suits(n, j, k) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == "" {

@@ -22,9 +22,9 @@ func dropIdleCanaries(spec *api.Job, old *record.Job) {
 	}
 }
 
-// settlePrevious sets the rollback target (Previous) of a job's next version, and starts, continues or ends its canary phase. During that
-// phase, all slots except the canaries keep running the rollback target. The old version is nil for a new job.
-func (e *Editor) settlePrevious(old, next *record.Job, now time.Time) error {
+// setRollbackTarget sets the rollback target (Previous) of a job's next version, and starts, continues or ends its canary phase. During
+// that phase, all slots except the canaries keep running the rollback target. The old version is nil for a new job.
+func (e *Editor) setRollbackTarget(old, next *record.Job, now time.Time) error {
 	// The stable version remains the rollback target, unless this write returns to it.
 	inPlace := old != nil && old.Incarnation() == next.Incarnation() && !next.Lifecycle().Batch
 	keepsStable := inPlace && old.HasCanaries() && next.Hash != old.Previous.Template
@@ -79,7 +79,7 @@ func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
 		endCanaries(next)
 		return nil
 	case allRun(old.Hash):
-		next.Previous = old.AsRead()
+		next.Previous = old.PublicSpec()
 	case old.Previous != nil && allRun(old.Previous.Template):
 		next.Previous = old.Previous
 	default:
@@ -94,7 +94,7 @@ func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
 // working task yet, for example because they are new, the canary slots are considered too.
 func (e *Editor) stableTemplates(j *record.Job, now time.Time) []string {
 	all := slices.Collect(e.World(now).Wanted(j))
-	held := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !j.Holds(i) })
+	held := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !j.HoldsAtStable(i) })
 	if good := e.lastGood(j, held); len(good) > 0 || len(held) == 0 {
 		return good
 	}
@@ -128,14 +128,14 @@ func checkCanaries(j *record.Job, now time.Time) error {
 	}
 
 	r, err := record.Encode(record.JobKey(spec.Name), j, j.Stamp, false, now)
-	if len(r.Value) > gossip.MaxValue-keysRoom {
+	if len(r.Value) > gossip.MaxValue-reservedKeyBytes {
 		return refuse("its two versions are too large for one record")
 	}
 	return err
 }
 
-// keysRoom is the number of bytes reserved in a job record for the idempotency keys and the signature, which are added last.
-const keysRoom = 1024
+// reservedKeyBytes is the number of bytes reserved in a job record for the idempotency keys and the signature, which are added last.
+const reservedKeyBytes = 1024
 
 // dataOf returns the sorted directories and volumes that tie the job's tasks to nodes. It looks at two slots, so that per-task volumes
 // can be told apart from shared ones.

@@ -59,7 +59,7 @@ func edited(ch Change, edit func(e *Editor, j *record.Job) (changed bool, err er
 			return nil, err
 		}
 		if next.Spec.Replicas != old.Spec.Replicas {
-			next.Previous = old.AsRead()
+			next.Previous = old.PublicSpec()
 		}
 		return next, nil
 	}
@@ -84,7 +84,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	old := e.Index.Jobs[ch.Name]
 
 	// Check permissions first, because later errors could reveal details of other projects.
-	if err := e.permitted(ch, old, ch.asked(old)); err != nil {
+	if err := e.permitted(ch, old, ch.requestedSpec(old)); err != nil {
 		return nil, err
 	}
 	if err := e.checkPrecondition(ch, old, now); err != nil {
@@ -106,7 +106,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	// This version of orch would drop fields that it does not know. It cannot simply copy them, because they may conflict with the
 	// change. Refusing is safe, since the node that wrote them can still make the change.
 	if dropsUnknownFields(old, next) {
-		return nil, e.newerRelease(old, now)
+		return nil, e.newerVersionError(old, now)
 	}
 
 	if err := e.checkPorts(old, next); err != nil {
@@ -117,12 +117,12 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	}
 
 	// Fill in the derived fields.
-	if err := e.settleTimer(next, now); err != nil {
+	if err := e.setNextRun(next, now); err != nil {
 		return nil, err
 	}
 	next.RemovedVolumes = e.removedBefore(old, next)
 	next.Rehash(old)
-	if err := cmp.Or(e.settlePrevious(old, next, now), e.allKnowOptions(old, next, now)); err != nil {
+	if err := cmp.Or(e.setRollbackTarget(old, next, now), e.checkOptionsSupported(old, next, now)); err != nil {
 		return nil, err
 	}
 
@@ -152,7 +152,7 @@ func (e *Editor) checkPrecondition(ch Change, current *record.Job, now time.Time
 				WithHint(reason.TryJobs)
 		}
 	} else if !ch.Options.Meets(current.ETag) {
-		return e.stale(current, now)
+		return e.staleError(current, now)
 	}
 	return nil
 }
@@ -259,8 +259,8 @@ func inheritedPrevious(old, next *record.Job) *api.Job {
 	return &target
 }
 
-// allKnowOptions returns an error if the write adds a time limit, hooks or a priority while some member is too old to support them. The
-// old version is nil for a new job.
-func (e *Editor) allKnowOptions(old, next *record.Job, now time.Time) error {
-	return cmp.Or(e.allKnowTimeLimit(old, next, now), e.allKnowHooks(old, next, now), e.allKnowPriority(old, next, now))
+// checkOptionsSupported returns an error if the write adds a time limit, hooks or a priority while some member is too old to support them.
+// The old version is nil for a new job.
+func (e *Editor) checkOptionsSupported(old, next *record.Job, now time.Time) error {
+	return cmp.Or(e.checkTimeLimitSupported(old, next, now), e.checkHooksSupported(old, next, now), e.checkPrioritySupported(old, next, now))
 }

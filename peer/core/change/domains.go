@@ -54,7 +54,7 @@ func (e *Editor) checkDomains(old, next *record.Job, now time.Time) error {
 	if len(old.Spec.Domains) > 0 {
 		return nil
 	}
-	return e.allServeDomains(next, now)
+	return e.checkDomainsSupported(next, now)
 }
 
 // checkWildcard returns an error if the job claims only some paths of a host name that another project serves through a wildcard. The job
@@ -120,24 +120,24 @@ func (e *Editor) checkDomainPorts(old, next *record.Job) error {
 	return nil
 }
 
-// allServeDomains returns an error if some member is too old to serve domains. DNS records could not point to such a node.
-func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
+// checkDomainsSupported returns an error if some member is too old to serve domains. DNS records could not point to such a node.
+func (e *Editor) checkDomainsSupported(j *record.Job, now time.Time) error {
 	return e.requireFormat(api.FormatFour, j, "a domain", now)
 }
 
 // requireFormat returns an error if some member is too old to read the given record format. The job and the feature that needs the format
 // are named in the message.
 func (e *Editor) requireFormat(format int, j *record.Job, feature string, now time.Time) error {
-	if node := e.memberWithout(format, now); node != "" {
+	if node := e.memberLackingFormat(format, now); node != "" {
 		return api.Errorf(api.NewerRelease, "job %s cannot have %s: node %s runs an older version of orch",
 			j.Spec.Name, feature, node).WithHint(reason.TryUpgrade, node)
 	}
 	return nil
 }
 
-// memberWithout returns the name of a member that is too old to read the given record format, or "" if there is none. Unreachable members
-// whose version is unknown are ignored.
-func (e *Editor) memberWithout(format int, now time.Time) string {
+// memberLackingFormat returns the name of a member that is too old to read the given record format, or "" if there is none. Unreachable
+// members whose version is unknown are ignored.
+func (e *Editor) memberLackingFormat(format int, now time.Time) string {
 	w := e.World(now)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
 		n := w.Nodes[id]

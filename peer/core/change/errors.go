@@ -24,8 +24,8 @@ func TakenHint(name string) string {
 	return fmt.Sprintf(reason.TryUpdate, name)
 }
 
-// stale returns the error for a write whose precondition, such as an ETag, the job does not meet.
-func (e *Editor) stale(j *record.Job, now time.Time) error {
+// staleError returns the error for a write whose precondition, such as an ETag, the job does not meet.
+func (e *Editor) staleError(j *record.Job, now time.Time) error {
 	job := status.Job(e.World(now), j)
 	err := api.Errorf(api.Stale, "precondition failed: job %s is at version %d, ETag %s",
 		j.Spec.Name, j.Version(), j.ETag).
@@ -34,8 +34,8 @@ func (e *Editor) stale(j *record.Job, now time.Time) error {
 	return err
 }
 
-// newerRelease returns the error for a write that would drop a job field unknown to this version of orch.
-func (e *Editor) newerRelease(j *record.Job, now time.Time) error {
+// newerVersionError returns the error for a write that would drop a job field unknown to this version of orch.
+func (e *Editor) newerVersionError(j *record.Job, now time.Time) error {
 	return api.Errorf(api.NewerRelease,
 		"cannot change job %s: its field %.80s is unknown to this node (%s, orch %s) and would be lost; the job was written by node %s",
 		j.Spec.Name, j.Unknown, e.Name, e.Version, e.World(now).DescribeWriter(j.Stamp)).

@@ -34,7 +34,7 @@ func (e *Editor) checkDomainOptions(ch Change, old, next *record.Job, now time.T
 	var err error
 	switch {
 	case slices.ContainsFunc(added, addsGuard):
-		err = e.allEnforceGuards(next, now)
+		err = e.checkGuardsSupported(next, now)
 	case hasDomainOptions(next.Spec) && !hasDomainOptions(oldSpec):
 		err = e.requireFormat(api.FormatFive, next, "these domain options", now)
 	}
@@ -55,9 +55,9 @@ func hasDomainOptions(spec api.Job) bool {
 	return len(spec.Domains) > 0 && (spec.OnlyRoutes() || api.Job{Domains: spec.Domains}.Format() >= api.FormatFive)
 }
 
-// allEnforceGuards returns an error unless every member is known to enforce guards, the access rules of domains. An older node would keep
-// serving the last version of the job that it can read, without the new rules.
-func (e *Editor) allEnforceGuards(j *record.Job, now time.Time) error {
+// checkGuardsSupported returns an error unless every member is known to enforce guards, the access rules of domains. An older node would
+// keep serving the last version of the job that it can read, without the new rules.
+func (e *Editor) checkGuardsSupported(j *record.Job, now time.Time) error {
 	if err := e.requireFormat(api.FormatFive, j, "a guard on a domain", now); err != nil {
 		return err
 	}

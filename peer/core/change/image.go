@@ -62,7 +62,7 @@ func (e *Editor) resolveAgain(ch Change, next, old *record.Job) error {
 	next.Spec.Digest = ""
 	err := e.resolveVersions(ch, &next.Spec, &old.Spec)
 	if next.Spec.Digest != old.Spec.Digest {
-		next.Previous = old.AsRead()
+		next.Previous = old.PublicSpec()
 	}
 	return err
 }

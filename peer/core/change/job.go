@@ -34,7 +34,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 
 		spec := o.Replacing(old.Spec, spec)
 		e.keepUnseenGuards(ch, &spec, old)
-		if err := cmp.Or(settleSchedule(&spec, &old.Spec), e.checkVolumeOptions(&spec, &old.Spec)); err != nil {
+		if err := cmp.Or(normalizeSchedule(&spec, &old.Spec), e.checkVolumeOptions(&spec, &old.Spec)); err != nil {
 			return nil, err
 		}
 
@@ -79,7 +79,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 			}
 		}
 
-		next.Spec, next.Previous = spec, old.AsRead()
+		next.Spec, next.Previous = spec, old.PublicSpec()
 		return next, nil
 	}
 	return ch
@@ -104,7 +104,7 @@ func onlyReprioritizes(old *record.Job, spec api.Job) bool {
 // firstVersion returns the first version of a job that a user creates. The tombstone is that of a removed job with the same name, or nil.
 func (e *Editor) firstVersion(ch Change, spec api.Job, tombstone *record.Job, now time.Time) (*record.Job, error) {
 	e.keepUnseenGuards(ch, &spec, nil)
-	if err := cmp.Or(settleSchedule(&spec, nil), e.checkVolumeOptions(&spec, nil)); err != nil {
+	if err := cmp.Or(normalizeSchedule(&spec, nil), e.checkVolumeOptions(&spec, nil)); err != nil {
 		return nil, err
 	}
 	if err := e.resolveVersions(ch, &spec, nil); err != nil {
@@ -124,7 +124,7 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 		case old != nil && !old.Removed:
 			return nil, e.nameTaken(old, now)
 		case quarantined.Unknown != "":
-			return nil, e.newerRelease(quarantined, now)
+			return nil, e.newerVersionError(quarantined, now)
 		}
 
 		next, err := e.newIncarnation(quarantined.Spec, old, now)
@@ -135,7 +135,7 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 		// The new incarnation must win if the quarantined record ever reappears.
 		next.Stamp.Major = record.NextIncarnation(next.Incarnation(), quarantined)
 		next.Stopped, next.RestartSeq = quarantined.Stopped, quarantined.RestartSeq
-		next.Previous, next.Restored = quarantined.AsRead(), quarantined.Incarnation()
+		next.Previous, next.Restored = quarantined.PublicSpec(), quarantined.Incarnation()
 
 		// A restore must not promote canaries, so it uses the stable version.
 		if quarantined.HasCanaries() {
@@ -192,7 +192,7 @@ func Restart(name string, o api.WriteOptions) Change {
 			j.Stopped = false
 
 			// Tasks that exited for good start again only if the template hash changes, and RestartSeq is part of that hash.
-			if e.anyOver(j) {
+			if e.anyTaskOver(j) {
 				j.RestartSeq++
 			}
 			return true, nil
@@ -202,7 +202,7 @@ func Restart(name string, o api.WriteOptions) Change {
 			return false, api.Errorf(api.Invalid, "job %s is paused at the canary, so only its canary tasks would restart", name).
 				WithHint(reason.TryPromote, name)
 		}
-		if j.Lifecycle().Batch && !e.anyOver(j) {
+		if j.Lifecycle().Batch && !e.anyTaskOver(j) {
 			return false, api.Errorf(api.Invalid, "cannot restart batch job %s: completed tasks do not run again", name).
 				WithHint("submit the job under another name")
 		}
@@ -235,7 +235,7 @@ func Restart(name string, o api.WriteOptions) Change {
 		// If the last change replaced no task, the rollback target has the same template, and a failed restart would undo that change
 		// too. Make the current version the target instead.
 		if next.RestartSeq != old.RestartSeq && old.Previous != nil && old.Previous.Template == old.Hash {
-			next.Previous = old.AsRead()
+			next.Previous = old.PublicSpec()
 		}
 		return next, e.resolveAgain(ch, next, old)
 	}
@@ -255,8 +255,8 @@ func (e *Editor) resumeSchedule(ch Change, old *record.Job, now time.Time) (*rec
 	return next, err
 }
 
-// anyOver reports whether any task of the job has exited and will not restart until the job's template changes.
-func (e *Editor) anyOver(j *record.Job) bool {
+// anyTaskOver reports whether any task of the job has exited and will not restart until the job's template changes.
+func (e *Editor) anyTaskOver(j *record.Job) bool {
 	for k, a := range e.Index.Slots[j.Spec.Name] {
 		if k.Incarnation == j.Incarnation() && a.IsOver(j) {
 			return true

@@ -48,7 +48,7 @@ func rollBack(a action.RollBack) Change {
 		}
 
 		next := e.nextOf(old, now)
-		next.Spec, next.Previous = previousWithGuards(old), old.AsRead()
+		next.Spec, next.Previous = previousWithGuards(old), old.PublicSpec()
 		next.Rollback = &record.Rollback{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.DropTakenPorts(old, next)}
 
 		// The prefix makes this write lose to a concurrent write by a user.
@@ -68,7 +68,7 @@ func followSecrets(a action.FollowSecrets) Change {
 
 		next := e.nextOf(old, now)
 		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
-		next.Previous = old.AsRead()
+		next.Previous = old.PublicSpec()
 
 		// The prefix makes this write lose to a concurrent write by a user.
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer

@@ -43,9 +43,9 @@ func mayGrow(token api.Token, old *record.Job, next *api.Job) error {
 	return rights.MayGrow(token, &old.Spec, next)
 }
 
-// asked returns the spec that the job would have after the change, except that the image digest is not resolved yet. It returns nil if
-// the request has no spec.
-func (ch Change) asked(old *record.Job) *api.Job {
+// requestedSpec returns the spec that the job would have after the change, except that the image digest is not resolved yet. It returns nil
+// if the request has no spec.
+func (ch Change) requestedSpec(old *record.Job) *api.Job {
 	if ch.wants == nil || old == nil || old.Removed {
 		return ch.wants
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// settleSchedule normalizes a spec's cron schedule before it is stored. It rejects the time zone "localtime", which differs between
+// normalizeSchedule normalizes a spec's cron schedule before it is stored. It rejects the time zone "localtime", which differs between
 // nodes, unless the old spec already has it. The old spec is nil for a new job.
-func settleSchedule(spec, old *api.Job) error {
+func normalizeSchedule(spec, old *api.Job) error {
 	spec.Schedule = record.NormalizeSchedule(spec.Schedule)
 	if strings.EqualFold(path.Base(spec.TimeZone), "localtime") && (old == nil || old.TimeZone != spec.TimeZone) {
 		return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{
@@ -25,11 +25,11 @@ func settleSchedule(spec, old *api.Job) error {
 	return nil
 }
 
-// settleTimer computes when a scheduled job runs next, before a new version is written.
+// setNextRun computes when a scheduled job runs next, before a new version is written.
 //
 // If a wrong clock has dated the last run in the future, a user's write resets that time. The reset is skipped if another node is the
 // job's awarder (the only node that may assign its tasks), because that node may be too old to support Timer.Last.
-func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
+func (e *Editor) setNextRun(j *record.Job, now time.Time) error {
 	if err := j.SetDue(e.Zones); err != nil || j.Due.IsZero() {
 		return err
 	}
@@ -50,9 +50,9 @@ func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 	return nil
 }
 
-// allKnowTimeLimit returns an error if the write adds a time limit while some member does not support time limits. That node would ignore
-// the job, even if it runs or assigns the job's tasks. The old version may be nil.
-func (e *Editor) allKnowTimeLimit(old, next *record.Job, now time.Time) error {
+// checkTimeLimitSupported returns an error if the write adds a time limit while some member does not support time limits. That node would
+// ignore the job, even if it runs or assigns the job's tasks. The old version may be nil.
+func (e *Editor) checkTimeLimitSupported(old, next *record.Job, now time.Time) error {
 	had := old != nil && !old.Removed && old.Spec.TimeLimit != 0
 	if had || next.Spec.TimeLimit == 0 {
 		return nil

@@ -12,9 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// userLead is the number of versions that a user's write skips when a secret has deployed values. The lead makes the write win over any
-// values that nodes publish on the other side of a partition.
-const userLead = 1 << 20
+// userVersionSkip is the number of versions that a user's write skips when a secret has deployed values. The lead makes the write win over
+// any values that nodes publish on the other side of a partition.
+const userVersionSkip = 1 << 20
 
 // SetSecret returns the record that creates a secret or sets its value, overriding all values from earlier deploys. It returns nil if the
 // secret and the jobs that use it already have this value.
@@ -51,7 +51,7 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 	}
 
 	if len(deployed) > 0 {
-		next.Stamp.Minor += userLead
+		next.Stamp.Minor += userVersionSkip
 	}
 	return next.RecordWith(e.Index.ValuesInUse(old), now)
 }
@@ -63,7 +63,7 @@ func (e *Editor) newSecret(name string, v record.SealedValue, now time.Time) (*r
 	}
 	if count := len(e.Index.SecretNames()); count >= api.MaxSecrets {
 		return nil, api.Errorf(api.TableFull, "too many secrets: %d exist (limit %d)", count, api.MaxSecrets).
-			WithHint(reason.TryFewSecrets)
+			WithHint(reason.TryRemoveSecrets)
 	}
 	stamp := e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Secrets[name]))
 	return &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}, Stamp: stamp}, nil

@@ -17,7 +17,7 @@ func (e *Editor) SendValue(project, name string, v record.SealedValue, now time.
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	if node := e.memberWithout(api.FormatFive, now); node != "" {
+	if node := e.memberLackingFormat(api.FormatFive, now); node != "" {
 		return nil, api.Errorf(api.NewerRelease, "node %s runs an older version of orch", node).WithHint(reason.TryUpgrade, node)
 	}
 

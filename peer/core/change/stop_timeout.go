@@ -19,7 +19,7 @@ func withStopTimeout(ch Change) Change {
 			return nil, err
 		}
 
-		if node := e.memberWithout(api.FormatFive, now); node != "" {
+		if node := e.memberLackingFormat(api.FormatFive, now); node != "" {
 			return nil, api.Errorf(api.NewerRelease, "cannot override the stop timeout: node %s runs an older version of orch", node).
 				WithHint("omit -t, or upgrade that node")
 		}

@@ -27,7 +27,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	}
 	if count := len(status.Tokens(e.World(now))); count >= api.MaxTokens {
 		return nil, api.Errorf(api.TableFull, "too many tokens: %d exist (limit %d)", count, api.MaxTokens).
-			WithHint(reason.TryFewTokens)
+			WithHint(reason.TryRemoveTokens)
 	}
 
 	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow, Domains: r.Domains}

@@ -10,8 +10,8 @@ import (
 // tuning lists the job fields that users may adjust between deploys while the job still counts as running the same release.
 var tuning = []string{"replicas", "update", "labels", "copies", "copy_every", "max_pause", "failover_after"}
 
-// released returns the spec in the form stored in a release. The canary count is cleared, so that a rollback does not pause.
-func released(spec api.Job) api.Job {
+// releasedSpec returns the spec in the form stored in a release. The canary count is cleared, so that a rollback does not pause.
+func releasedSpec(spec api.Job) api.Job {
 	spec.Update.Canary = 0
 	return spec.Spec()
 }
@@ -19,7 +19,7 @@ func released(spec api.Job) api.Job {
 // differences returns the fields in which the job differs from a spec stored in a release. Secret values that users set directly are not
 // part of a release, so their versions are ignored.
 func (p *Project) differences(j *record.Job, spec api.Job) []string {
-	current := released(j.Spec)
+	current := releasedSpec(j.Spec)
 	current.Secrets = slices.Clone(current.Secrets)
 	for i, f := range current.Secrets {
 		if i < len(spec.Secrets) && p.w.Index.ValueInForce(record.DeployedKeyOf(&current, f)) == nil {
@@ -29,9 +29,9 @@ func (p *Project) differences(j *record.Job, spec api.Job) []string {
 	return current.Differs(spec)
 }
 
-// has reports whether a service's job currently matches the spec stored in its release, apart from the ignored fields. It returns false
-// if the service is nil.
-func (p *Project) has(service *record.ReleasedService, ignored []string) bool {
+// matchesRelease reports whether a service's job currently matches the spec stored in its release, apart from the ignored fields. It
+// returns false if the service is nil.
+func (p *Project) matchesRelease(service *record.ReleasedService, ignored []string) bool {
 	if service == nil {
 		return false
 	}
@@ -49,15 +49,16 @@ func (p *Project) releaseOf(job string) *record.ProjectRelease {
 	current, newest := p.current(), p.newest()
 
 	// Compare exactly first, since the newest release may have changed only tuning fields such as the replica count.
-	if s := serviceIn(newest, job); s != nil && len(s.Changed) > 0 && p.has(s, nil) && !p.has(serviceIn(current, job), nil) {
+	if s := serviceIn(newest, job); s != nil && len(s.Changed) > 0 &&
+		p.matchesRelease(s, nil) && !p.matchesRelease(serviceIn(current, job), nil) {
 		return newest // even if its deploy has not succeeded
 	}
-	if p.has(serviceIn(current, job), tuning) {
+	if p.matchesRelease(serviceIn(current, job), tuning) {
 		return current
 	}
 
 	for _, r := range slices.Backward(p.releases) {
-		if p.has(serviceIn(r, job), tuning) {
+		if p.matchesRelease(serviceIn(r, job), tuning) {
 			return r
 		}
 	}
@@ -67,7 +68,7 @@ func (p *Project) releaseOf(job string) *record.ProjectRelease {
 // changes lists the fields that differ between two specs. A changed file is listed by its path, instead of the field that mounts it.
 // Labels are listed only if nothing else changed, because a deploy updates some labels along with the image.
 func changes(old, next api.Job) []string {
-	old, next = released(old), released(next)
+	old, next = releasedSpec(old), releasedSpec(next)
 	old.Secrets, old.Volumes = slices.Clone(old.Secrets), slices.Clone(old.Volumes)
 
 	// Copy each changed file into the old spec, so that Differs does not report it again.

@@ -73,7 +73,7 @@ func (n node) deploy(outcome api.DeployOutcome, value string, jobs ...string) (r
 		r, err := j.Record(n.Now)
 		testkit.Must(n.t, err)
 		n.apply(r)
-		recs = append(recs, n.edit(func(e *Edit) { e.Note(old, *n.Index.Jobs[name].AsRead()) })...)
+		recs = append(recs, n.edit(func(e *Edit) { e.Note(old, *n.Index.Jobs[name].PublicSpec()) })...)
 	}
 	recs = append(recs, n.edit(func(e *Edit) { e.End(api.ReleaseEnd{Deploy: "d", Outcome: outcome}) })...)
 	n.lock("d", api.LockGiveUp, false)
@@ -167,11 +167,11 @@ func TestReleaseLargerThanARecord(t *testing.T) {
 func TestReleaseThatArrivesBeforeItsJobsStays(t *testing.T) {
 	n := newNode(t)
 	n.apply(newNode(t).deploy(api.DeploySucceeded, "1", "web")...)
-	n.edit(func(e *Edit) { e.Tend(true) })
+	n.edit(func(e *Edit) { e.Maintain(true) })
 	n.Now = n.Now.Add(2 * emptyGrace)
-	n.edit(func(e *Edit) { e.Tend(false) })
+	n.edit(func(e *Edit) { e.Maintain(false) })
 	n.wantWhole(1)
-	n.edit(func(e *Edit) { e.Tend(true) })
+	n.edit(func(e *Edit) { e.Maintain(true) })
 	n.wantWhole()
 }
 

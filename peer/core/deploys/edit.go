@@ -58,7 +58,7 @@ func (e *Edit) Lock(request api.LockRequest) api.ProjectLock {
 		next.Stamp = e.writer.Next(old.Stamp)
 	case request.Action == api.LockTake && (!old.Held(e.w.Now) || e.w.Bug == planted.SharesLock):
 		// Acquire the lock if it is free. SharesLock is a bug that only the simulator sets.
-		e.Tend(false) // clears the history of a project that was just removed
+		e.Maintain(false) // clears the history of a project that was just removed
 		next = record.ProjectLock{Project: e.Name, Deploy: request.Deploy, Deployer: request.By, Since: e.w.Now.UTC()}
 		next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), old))
 	case old == nil:
@@ -71,10 +71,10 @@ func (e *Edit) Lock(request api.LockRequest) api.ProjectLock {
 	return api.ProjectLock{Granted: !next.Removed, By: next.Deployer, Since: next.Since}
 }
 
-// Tend does a project's background maintenance. It marks the newest release as successful once its jobs run well, and records which
+// Maintain does a project's background maintenance. It marks the newest release as successful once its jobs run well, and records which
 // services have exited. It also deletes the releases of a removed project, whose environment variables may be secret. Set wholeTable if
 // this node knows all jobs.
-func (e *Edit) Tend(wholeTable bool) {
+func (e *Edit) Maintain(wholeTable bool) {
 	switch newest := e.newest(); {
 	case newest == nil:
 		// The project has no releases.
@@ -87,7 +87,7 @@ func (e *Edit) Tend(wholeTable bool) {
 		e.change(newest).Outcome = api.DeploySucceeded
 	}
 
-	e.noteEnds()
+	e.recordFinalStates()
 }
 
 // change returns a writable next version of the release, and queues it for writing. A release that is already queued is returned as it
@@ -143,7 +143,7 @@ func (e *Edit) removeUnusedSpecs() {
 
 // setSpec stores the job's spec for a service of the release. If a release already has an identical spec, its record is shared.
 func (e *Edit) setSpec(release *record.ProjectRelease, service *record.ReleasedService, j *api.Job) {
-	spec := released(*j)
+	spec := releasedSpec(*j)
 	service.ETag = j.ETag
 	for _, other := range slices.Backward(e.releases) {
 		if o := serviceIn(other, service.Job); o != nil && e.spec(*o) != nil && len(spec.Differs(*e.spec(*o))) == 0 {

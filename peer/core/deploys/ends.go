@@ -10,10 +10,10 @@ import (
 // A Compose file does not declare that a service runs only once: its program just exits. The table forgets the exit when the job is
 // removed, but a rollback may come much later. Releases therefore record whether each service completed or was stopped.
 
-// noteEnds records for each service that no longer runs whether it completed or was stopped. The result goes into the latest successful
-// release that contains the job, and into earlier ones with the same spec. Only successful releases are changed, because a deploy on
-// another node may be writing the others.
-func (e *Edit) noteEnds() {
+// recordFinalStates records for each service that no longer runs whether it completed or was stopped. The result goes into the latest
+// successful release that contains the job, and into earlier ones with the same spec. Only successful releases are changed, because a
+// deploy on another node may be writing the others.
+func (e *Edit) recordFinalStates() {
 	type noted struct {
 		specID string
 		end    api.ServiceEnd
@@ -26,13 +26,13 @@ func (e *Edit) noteEnds() {
 		}
 		for i, s := range r.Services {
 			if _, seen := last[s.Job]; !seen {
-				last[s.Job] = noted{s.SpecID, e.endOf(s)}
+				last[s.Job] = noted{s.SpecID, e.finalStateOf(s)}
 			}
 
 			// A completed service stays so, even if somebody runs it again and stops it.
 			n := last[s.Job]
 			isNews := n.specID == s.SpecID && n.end != "" && n.end != s.End && s.End != api.ServiceCompleted
-			if isNews && !e.hasMoved(r) {
+			if isNews && !e.wasRenumbered(r) {
 				r = e.change(r)
 				r.Services[i].End = n.end
 			}
@@ -40,9 +40,9 @@ func (e *Edit) noteEnds() {
 	}
 }
 
-// endOf returns whether a released service has completed or was stopped. It returns "" if the job is still running, has a different spec,
-// is a batch job, or is no longer known.
-func (p *Project) endOf(s record.ReleasedService) api.ServiceEnd {
+// finalStateOf returns whether a released service has completed or was stopped. It returns "" if the job is still running, has a different
+// spec, is a batch job, or is no longer known.
+func (p *Project) finalStateOf(s record.ReleasedService) api.ServiceEnd {
 	j := p.w.Index.Jobs[s.Job]
 	if j == nil || j.Spec.Project() != p.Name || j.Lifecycle().Batch {
 		return ""
@@ -58,7 +58,7 @@ func (p *Project) endOf(s record.ReleasedService) api.ServiceEnd {
 		return ""
 	}
 
-	if !j.Removed && !p.has(&s, tuning) { // the record of a removed job lacks its variables, so it cannot be compared
+	if !j.Removed && !p.matchesRelease(&s, tuning) { // the record of a removed job lacks its variables, so it cannot be compared
 		return ""
 	}
 	return end

@@ -69,8 +69,8 @@ func newProject(w *world.World, name string, releases []*record.ProjectRelease) 
 	return &Project{Name: name, w: w, releases: releases}
 }
 
-// hasMoved reports whether the release was renumbered in memory because of a concurrent release, so that its stored number differs.
-func (p *Project) hasMoved(r *record.ProjectRelease) bool {
+// wasRenumbered reports whether the release was renumbered in memory because of a concurrent release, so that its stored number differs.
+func (p *Project) wasRenumbered(r *record.ProjectRelease) bool {
 	return p.w.Index.ProjectReleases[r.Key].Number != r.Number
 }
 
@@ -100,8 +100,8 @@ func (p *Project) holder() string {
 	return ""
 }
 
-// openBy returns the release that the given deploy has started but not finished, or nil.
-func (p *Project) openBy(deploy string) *record.ProjectRelease {
+// openReleaseOf returns the release that the given deploy has started but not finished, or nil.
+func (p *Project) openReleaseOf(deploy string) *record.ProjectRelease {
 	for _, r := range slices.Backward(p.releases) {
 		if r.Deploy == deploy && r.Outcome == "" {
 			return r

@@ -16,12 +16,12 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 		return 0, api.Errorf(api.Stale, "this deploy no longer holds the lock on %s", e.Name).
 			WithHint("to see what was deployed since, run: orch history -p %s", e.Name)
 	}
-	if r := e.openBy(b.Deploy); r != nil {
+	if r := e.openReleaseOf(b.Deploy); r != nil {
 		return r.Number, nil
 	}
 
 	e.settle()
-	e.recordFound(b)
+	e.recordBaseline(b)
 	e.prune(b.BackTo)
 
 	r := e.newRelease(b.Deploy)
@@ -31,7 +31,7 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 	for _, s := range b.Services {
 		r.Services = append(r.Services, record.ReleasedService{DeployedService: s})
 	}
-	e.carryOthers(r)
+	e.addOthersUntouched(r)
 
 	e.add(r)
 	e.removeUnusedSpecs()
@@ -40,11 +40,11 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 
 // settle stores the derived outcomes and numbers of existing releases, which can no longer be derived once a new release starts.
 func (e *Edit) settle() {
-	e.Tend(false)
+	e.Maintain(false)
 	for _, r := range e.releases {
 		if r.Outcome != api.DeployFailed && e.state(r) == api.ReleaseFailed {
 			e.change(r).Outcome = api.DeployFailed
-		} else if e.hasMoved(r) {
+		} else if e.wasRenumbered(r) {
 			e.change(r)
 		}
 	}
@@ -66,9 +66,9 @@ func (e *Edit) add(r *record.ProjectRelease) {
 	e.values = append(e.values, r)
 }
 
-// recordFound saves the current state of the project's jobs as a release, so that the coming deploy can be rolled back. This is needed if
-// the jobs were deployed by orch 0.4.0, which kept no releases, or were changed by hand since the last release.
-func (e *Edit) recordFound(request api.ReleaseBegin) {
+// recordBaseline saves the current state of the project's jobs as a release, so that the coming deploy can be rolled back. This is needed
+// if the jobs were deployed by orch 0.4.0, which kept no releases, or were changed by hand since the last release.
+func (e *Edit) recordBaseline(request api.ReleaseBegin) {
 	last := e.newest()
 	if last != nil && (last != e.current() || !e.changedByHand(request)) {
 		return
@@ -78,10 +78,10 @@ func (e *Edit) recordFound(request api.ReleaseBegin) {
 	r.Outcome = api.DeploySucceeded
 	for _, planned := range request.Services {
 		if j := e.job(planned.Job); j != nil {
-			e.carry(r, j, planned)
+			e.addUntouched(r, j, planned)
 		}
 	}
-	e.carryOthers(r)
+	e.addOthersUntouched(r)
 
 	for i, s := range r.Services {
 		if previous := serviceIn(last, s.Job); previous != nil && e.spec(*previous) != nil {
@@ -101,7 +101,7 @@ func (e *Edit) changedByHand(b api.ReleaseBegin) bool {
 		j := e.job(s.Job)
 		down := j == nil || j.Stopped
 		planned := slices.ContainsFunc(b.Services, func(p api.DeployedService) bool { return p.Job == s.Job })
-		if down && !planned || j != nil && !e.has(&s, tuning) {
+		if down && !planned || j != nil && !e.matchesRelease(&s, tuning) {
 			return true
 		}
 	}
@@ -122,10 +122,10 @@ func (e *Edit) jobsOutside(r *record.ProjectRelease) (out []*record.Job) {
 	return out
 }
 
-// carryOthers adds the project's remaining jobs to the release, marked as untouched by the deploy.
-func (e *Edit) carryOthers(r *record.ProjectRelease) {
+// addOthersUntouched adds the project's remaining jobs to the release, marked as untouched by the deploy.
+func (e *Edit) addOthersUntouched(r *record.ProjectRelease) {
 	for _, j := range e.jobsOutside(r) {
-		e.carry(r, j, api.DeployedService{Name: e.serviceName(r, j.Spec.Name), Job: j.Spec.Name})
+		e.addUntouched(r, j, api.DeployedService{Name: e.serviceName(r, j.Spec.Name), Job: j.Spec.Name})
 	}
 }
 
@@ -139,9 +139,9 @@ func (e *Edit) serviceName(r *record.ProjectRelease, job string) string {
 	return name
 }
 
-// carry adds a job to the release in its current state, marked as untouched by the deploy. The service description is taken from the
+// addUntouched adds a job to the release in its current state, marked as untouched by the deploy. The service description is taken from the
 // release that the job matches, or else from the newest release, or else from the argument.
-func (e *Edit) carry(r *record.ProjectRelease, j *record.Job, service api.DeployedService) {
+func (e *Edit) addUntouched(r *record.ProjectRelease, j *record.Job, service api.DeployedService) {
 	if s := serviceIn(e.newest(), service.Job); s != nil {
 		service = s.DeployedService
 	}
@@ -151,14 +151,14 @@ func (e *Edit) carry(r *record.ProjectRelease, j *record.Job, service api.Deploy
 	}
 
 	s := record.ReleasedService{DeployedService: service, Carried: true}
-	e.setSpec(r, &s, j.AsRead())
+	e.setSpec(r, &s, j.PublicSpec())
 	r.Services = append(r.Services, s)
 }
 
 // Note records a job version that was just written in the release being deployed. It does nothing unless that deploy planned to write the
 // job. The old version is nil for a new job.
 func (e *Edit) Note(old *record.Job, written api.Job) {
-	r := e.openBy(e.holder())
+	r := e.openReleaseOf(e.holder())
 	if s := serviceIn(r, written.Name); s == nil || s.Carried {
 		return
 	}
@@ -178,7 +178,7 @@ func (e *Edit) Note(old *record.Job, written api.Job) {
 
 // End records the outcome of a deploy in its release, and prunes old releases. A retry does nothing.
 func (e *Edit) End(end api.ReleaseEnd) {
-	r := e.openBy(end.Deploy)
+	r := e.openReleaseOf(end.Deploy)
 	if r == nil {
 		return
 	}
@@ -234,7 +234,7 @@ func sameVersions(a, b *record.ProjectRelease) bool {
 func (e *Edit) complete(r *record.ProjectRelease) {
 	for i, s := range r.Services {
 		if j := e.job(s.Job); j != nil && s.SpecID == "" {
-			e.setSpec(r, &r.Services[i], j.AsRead())
+			e.setSpec(r, &r.Services[i], j.PublicSpec())
 		}
 	}
 	if e.waitsAtCanaries(r) {
@@ -250,7 +250,7 @@ func (e *Edit) repeats(r, predecessor *record.ProjectRelease) bool {
 
 	for _, s := range r.Services {
 		previous := serviceIn(predecessor, s.Job)
-		if s.SpecID == "" || s.Added || len(s.Changed) > 0 || !e.has(previous, tuning) {
+		if s.SpecID == "" || s.Added || len(s.Changed) > 0 || !e.matchesRelease(previous, tuning) {
 			return false
 		}
 		if s.Image != previous.Image || !maps.Equal(s.DependsOn, previous.DependsOn) {

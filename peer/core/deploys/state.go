@@ -20,7 +20,7 @@ func (p *Project) state(r *record.ProjectRelease) api.ReleaseState {
 		return api.ReleaseReplaced
 	case r.Outcome == api.DeployFailed:
 		return api.ReleaseFailed
-	case r == p.openBy(p.holder()):
+	case r == p.openReleaseOf(p.holder()):
 		return api.ReleaseDeploying
 	case r != p.newest():
 		return api.ReleaseInterrupted
@@ -38,7 +38,7 @@ func (p *Project) unwatchedState(r *record.ProjectRelease) api.ReleaseState {
 
 	for _, s := range r.Services {
 		switch j := p.job(s.Job); {
-		case p.has(&s, tuning), s.Carried && j == nil:
+		case p.matchesRelease(&s, tuning), s.Carried && j == nil:
 			// The job matches the release, or was not part of the deploy and is gone.
 		case s.SpecID != "" && j != nil && j.Rollback != nil:
 			// The deploy wrote the job, but it was rolled back automatically.
@@ -61,7 +61,7 @@ func (p *Project) waitsAtCanaries(r *record.ProjectRelease) bool {
 // hasBecomeGood reports whether a release that no deploy command is watching has succeeded: every job that it wrote matches the release
 // and runs well.
 func (p *Project) hasBecomeGood(r *record.ProjectRelease) bool {
-	if r == p.openBy(p.holder()) || p.state(r) != api.ReleaseDeploying {
+	if r == p.openReleaseOf(p.holder()) || p.state(r) != api.ReleaseDeploying {
 		return false
 	}
 	return !slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return !s.Carried && !p.runsWell(p.job(s.Job)) })
@@ -151,7 +151,7 @@ func (p *Project) Split() *Split {
 	}
 
 	state := p.state(newest)
-	concurrent := newest == current && p.hasMoved(newest)
+	concurrent := newest == current && p.wasRenumbered(newest)
 	if state != api.ReleaseFailed && state != api.ReleaseInterrupted && !concurrent {
 		return nil
 	}

@@ -16,17 +16,19 @@ type Advice struct {
 	AskAt      time.Time // when to ask again; may be zero
 }
 
-// longestSilence returns the maximum interval between two requests for the certificate's renewal window. The interval is limited because
+// maxAdviceInterval returns the maximum interval between two requests for the certificate's renewal window. The interval is limited because
 // these requests are how the cluster learns of a revocation.
-func longestSilence(c *record.Certificate) time.Duration {
+func maxAdviceInterval(c *record.Certificate) time.Duration {
 	return max(min(24*time.Hour, c.Lifetime()/10), time.Second)
 }
 
-// AskEvery returns the default interval between two requests for the certificate's renewal window.
-func AskEvery(c *record.Certificate) time.Duration { return min(adviceTime, longestSilence(c)) }
+// AdviceInterval returns the default interval between two requests for the certificate's renewal window.
+func AdviceInterval(c *record.Certificate) time.Duration {
+	return min(adviceTime, maxAdviceInterval(c))
+}
 
 // NeedsAdvice reports whether it is time to ask the certificate authority for the certificate's renewal window.
-func (n Name) NeedsAdvice() bool {
+func (n CertState) NeedsAdvice() bool {
 	c := n.Certificate()
 	if !n.Runs || c == nil || n.Unreadable || c.Authority != Authority(n.World) {
 		return false
@@ -34,23 +36,25 @@ func (n Name) NeedsAdvice() bool {
 
 	// A time too far in the future was written by a clock that was ahead, and counts as due.
 	left := c.AskAt.Sub(n.World.Now)
-	return left <= 0 || left > longestSilence(c)+record.ClockLimit
+	return left <= 0 || left > maxAdviceInterval(c)+record.ClockLimit
 }
 
-// MayAsk reports whether it is this node's turn to request the renewal window, given when it first saw that a request was due. Every answer
-// is recorded, so the next node takes over if a node gets no answer.
-func (n Name) MayAsk(neededSince time.Time) bool { return n.NeedsAdvice() && n.hasTurn(neededSince) }
+// MayRequestAdvice reports whether it is this node's turn to request the renewal window, given when it first saw that a request was due.
+// Every answer is recorded, so the next node takes over if a node gets no answer.
+func (n CertState) MayRequestAdvice(neededSince time.Time) bool {
+	return n.NeedsAdvice() && n.hasTurn(neededSince)
+}
 
-// Advised returns the current certificate's record, updated with the renewal window that the certificate authority suggested. The renewal
-// time changes only if it is outside that window.
-func (n Name) Advised(advice Advice, writer record.Writer) *record.Certificate {
+// WithAdvice returns the current certificate's record, updated with the renewal window that the certificate authority suggested. The
+// renewal time changes only if it is outside that window.
+func (n CertState) WithAdvice(advice Advice, writer record.Writer) *record.Certificate {
 	c := *n.Certificate()
 	c.Stamp = writer.Next(c.Stamp)
 
 	// Schedule the next request, at the time that the authority asks for if that is within bounds.
-	wait := AskEvery(&c)
+	wait := AdviceInterval(&c)
 	if asked := advice.AskAt.Sub(n.World.Now); asked > time.Minute {
-		wait = min(asked, longestSilence(&c))
+		wait = min(asked, maxAdviceInterval(&c))
 	}
 	c.AskAt = n.World.Now.Add(wait).UTC()
 

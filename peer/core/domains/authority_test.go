@@ -33,7 +33,7 @@ func certified(t *testing.T, authority string) *cluster {
 func (c *cluster) statuses() (all []api.DomainStatus) {
 	w := c.world("a")
 	for _, s := range domains.Sites(w) {
-		all = append(all, domains.Name{Site: s, World: w}.Status(domains.Own{}))
+		all = append(all, domains.CertState{Site: s, World: w}.Status(domains.UserCertificate{}))
 	}
 	domains.WarnOfLimit(w, all)
 	return all
@@ -135,11 +135,11 @@ func TestWeeklyLimit(t *testing.T) {
 
 func TestBadOwnCertificates(t *testing.T) {
 	now := newCluster(t).now
-	for want, own := range map[string]domains.Own{
+	for want, own := range map[string]domains.UserCertificate{
 		"not valid before": {NotBefore: now.Add(day), NotAfter: now.Add(lifetime)},
 		"staging":          {NotAfter: now.Add(lifetime), Issuer: "(STAGING) Let's Encrypt"},
 	} {
-		if got := own.WhyBad(now); !strings.Contains(got, want) {
+		if got := own.WhyInvalid(now); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

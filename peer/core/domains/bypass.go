@@ -12,17 +12,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// An entrance describes a route from the side of its backend, which is either the job's tasks or an external server.
-type entrance struct {
+// A backendRoute describes a route from the side of its backend, which is either the job's tasks or an external server.
+type backendRoute struct {
 	domain api.Domain
 	port   int     // the backend port, resolved even if the domain specifies none
 	inner  string  // the path prefix that the backend receives in place of domain.Path
 	beside []Route // all routes of the same site
 }
 
-// entranceOf resolves the backend port and the backend path prefix of one of the site's routes.
-func entranceOf(w *world.World, s Site, r Route) entrance {
-	e := entrance{domain: r.Domain, port: r.Domain.Port, beside: s.Routes}
+// backendRouteOf resolves the backend port and the backend path prefix of one of the site's routes.
+func backendRouteOf(w *world.World, s Site, r Route) backendRoute {
+	e := backendRoute{domain: r.Domain, port: r.Domain.Port, beside: s.Routes}
 	if e.port == 0 {
 		e.port = defaultPort(w, w.Index.Jobs[r.Job])
 	}
@@ -42,13 +42,13 @@ func defaultPort(w *world.World, j *record.Job) int {
 	return api.HTTPPort
 }
 
-// guardedEntrances returns the routes that have access rules, keyed by job. Redirects are omitted.
-func guardedEntrances(w *world.World) map[string][]entrance {
-	all := map[string][]entrance{}
+// guardedRoutes returns the routes that have access rules, keyed by job. Redirects are omitted.
+func guardedRoutes(w *world.World) map[string][]backendRoute {
+	all := map[string][]backendRoute{}
 	for _, s := range Sites(w) {
 		for _, r := range s.Routes {
 			if r.Domain.Guarded() && !r.Domain.Redirects() {
-				all[r.Job] = append(all[r.Job], entranceOf(w, s, r))
+				all[r.Job] = append(all[r.Job], backendRouteOf(w, s, r))
 			}
 		}
 	}
@@ -57,7 +57,7 @@ func guardedEntrances(w *world.World) map[string][]entrance {
 
 // addressOf returns the public host and path at which this route exposes a backend path, which must be at or below e.inner. It returns ""
 // if a route with a longer path would receive those requests instead.
-func (e entrance) addressOf(backendPath string) string {
+func (e backendRoute) addressOf(backendPath string) string {
 	path := e.domain.Path + strings.TrimPrefix(backendPath, e.inner)
 	shadows := func(r Route) bool {
 		return len(r.Domain.Path) > len(e.domain.Path) && urlpath.IsBelow(path, r.Domain.Path)
@@ -81,7 +81,7 @@ func (e Exposure) bypass(s Site, r Route) *reason.Reason {
 		return nil
 	}
 
-	open := entranceOf(e.w, s, r)
+	open := backendRouteOf(e.w, s, r)
 	for _, guarded := range e.guarded[r.Job] {
 		sameServer := open.port == guarded.port && open.domain.To == guarded.domain.To
 		shared := max(open.inner, guarded.inner) // the longer path, if one is a prefix of the other

@@ -62,9 +62,9 @@ func (c *cluster) world(self api.NodeID) *world.World {
 }
 
 // name returns the name shop as a node sees it.
-func (c *cluster) name(self api.NodeID) domains.Name {
+func (c *cluster) name(self api.NodeID) domains.CertState {
 	site, _ := domains.Find(domains.Sites(c.world(self)), shop)
-	return domains.Name{Site: site, World: c.world(self), Account: c.account}
+	return domains.CertState{Site: site, World: c.world(self), Account: c.account}
 }
 
 func (c *cluster) put(encode func(time.Time) (gossip.Record, error)) {
@@ -121,7 +121,8 @@ func (c *cluster) issues(id api.NodeID) {
 
 func (c *cluster) is(when string, state api.DomainState, why string) {
 	c.t.Helper()
-	if s := c.name("a").Status(domains.Own{}); s.State != state || !strings.Contains(s.Reason, why) || strings.Contains(s.Reason, "%!") {
+	if s := c.name("a").Status(domains.UserCertificate{}); s.State != state ||
+		!strings.Contains(s.Reason, why) || strings.Contains(s.Reason, "%!") {
 		c.t.Errorf("%s: it is %s (%s), want %s (%s)", when, s.State, s.Reason, state, why)
 	}
 }
@@ -226,7 +227,7 @@ func TestRenewal(t *testing.T) {
 	c.issues(id)
 	at := c.now.Add(10 * day)
 	for _, a := range []domains.Advice{{Start: at, End: at.Add(day), At: at}, {Start: at, End: at.Add(day), At: at.Add(time.Hour)}, {}} {
-		c.put(c.name("a").Advised(a, writer("a")).Record) // neither the same window again nor no advice moves the time
+		c.put(c.name("a").WithAdvice(a, writer("a")).Record) // neither the same window again nor no advice moves the time
 	}
 	if _, took := c.next(time.Hour); took != 10*day {
 		t.Errorf("it is renewed after %s, want when the authority says", took)
@@ -329,7 +330,7 @@ func TestLimitsHold(t *testing.T) {
 func TestOwnCertificate(t *testing.T) {
 	c := newCluster(t)
 	c.job("web", "", shop+",cert=mine")
-	for want, own := range map[string]domains.Own{
+	for want, own := range map[string]domains.UserCertificate{
 		"ready ":                     {NotBefore: c.now, NotAfter: c.now.Add(lifetime)},
 		"expiring the certificate":   {NotBefore: c.now.Add(-lifetime), NotAfter: c.now.Add(13 * day)},
 		"expired at":                 {NotBefore: c.now.Add(-lifetime), NotAfter: c.now},
@@ -351,7 +352,7 @@ func FuzzRecords(f *testing.F) {
 		if strings.HasPrefix(key, "c/") || strings.HasPrefix(key, "o/") || key == record.DomainSettingsKey {
 			c.x.Apply(gossip.Record{Key: key, Value: value, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}, c.now)
 		}
-		if s := c.name("a").Status(domains.Own{}); s.State == "" || c.name("a").Turn() >= len(ids) {
+		if s := c.name("a").Status(domains.UserCertificate{}); s.State == "" || c.name("a").Turn() >= len(ids) {
 			t.Errorf("got %+v and the turn %d", s, c.name("a").Turn())
 		}
 	})

@@ -54,13 +54,13 @@ type Exposure struct {
 	public string // the name of a member with a public address, or ""
 	old    string // the name of a member whose release does not support access rules, or ""
 
-	guarded map[string][]entrance // by job
+	guarded map[string][]backendRoute // by job
 }
 
 // ExposureOf gathers the cluster-wide facts for [Exposure.Warnings]: the routes with access rules, a member with a public address, and a
 // member too old to support access rules. If several members qualify, it picks the first by name.
 func ExposureOf(w *world.World) Exposure {
-	e := Exposure{w: w, guarded: guardedEntrances(w)}
+	e := Exposure{w: w, guarded: guardedRoutes(w)}
 	private := api.Domain{Allow: api.AllowPrivate}.AllowedNetworks()
 	for id, n := range w.Nodes {
 		if !n.IsMember() {
@@ -110,7 +110,7 @@ func (e Exposure) Warnings(s Site) (all []string) {
 			warn(reason.New(reason.GuardInherited, d.Name+d.Path, r.Job, r.GuardedBy))
 		}
 		if e.old != "" {
-			warn(reason.New(reason.GuardUnknown, e.old, d.Name))
+			warn(reason.New(reason.GuardUnsupported, e.old, d.Name))
 		}
 		if d.ReachesTasks() {
 			warn(openPort(&e.w.Index.Jobs[r.Job].Spec, d.Name))
@@ -137,9 +137,9 @@ func openPort(spec *api.Job, name string) *reason.Reason {
 
 	switch {
 	case len(open) > 0:
-		return reason.New(reason.GuardBesidePort, spec.Name, open, name)
+		return reason.New(reason.GuardBypassedByPort, spec.Name, open, name)
 	case spec.Driver == "process" || slices.Contains(spec.HostNamespaces, "network"):
-		return reason.New(reason.GuardOnHost, spec.Name, name)
+		return reason.New(reason.GuardBypassedByHostNetwork, spec.Name, name)
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func openPort(spec *api.Job, name string) *reason.Reason {
 func whyNoLogin(r Route, services map[string]api.NamedService) *reason.Reason {
 	_, port, _ := r.Domain.AuthService()
 	if r.Runs && r.AuthJob != "" && !slices.Contains(services[r.AuthJob].Ports, port) {
-		return reason.New(reason.AuthServiceDeaf, r.AuthJob, port)
+		return reason.New(reason.AuthServiceNotListening, r.AuthJob, port)
 	}
 	return nil
 }

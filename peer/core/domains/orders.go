@@ -15,21 +15,21 @@ import (
 
 // The pauses keep a name within the limits of Let's Encrypt, which allows five failures an hour and five certificates a week.
 const (
-	// TryTime is the longest that one try may take.
-	TryTime = 2 * time.Minute
+	// OrderTimeout is the longest that one try may take.
+	OrderTimeout = 2 * time.Minute
 
-	longestPause = 24 * time.Hour
-	triesPerHour = 4
-	stepIn       = 30 * time.Second // how long each node waits for the node ranked before it
-	longestRest  = 24 * time.Hour   // how long a new certificate is not renewed, whatever a clock or the authority says
-	maxError     = 600              // bytes
+	longestPause       = 24 * time.Hour
+	triesPerHour       = 4
+	stepIn             = 30 * time.Second // how long each node waits for the node ranked before it
+	maxRenewalCooldown = 24 * time.Hour   // how long a new certificate is not renewed, whatever a clock or the authority says
+	maxError           = 600              // bytes
 )
 
 // pauses are the retry delays that Let's Encrypt recommends after failed attempts. The last delay repeats.
 var pauses = [...]time.Duration{time.Minute, 10 * time.Minute, 100 * time.Minute, longestPause}
 
-// A Name holds everything needed to decide when, and on which node, a site's certificate is ordered from the certificate authority.
-type Name struct {
+// A CertState holds everything needed to decide when, and on which node, a site's certificate is ordered from the certificate authority.
+type CertState struct {
 	Site
 	World *world.World
 	// Account identifies the ACME account derived from this node's cluster secret.
@@ -40,10 +40,10 @@ type Name struct {
 }
 
 // Certificate returns the current certificate, which may have expired, or nil.
-func (n Name) Certificate() *record.Certificate { return n.World.Index.Certificate(n.Name) }
+func (n CertState) Certificate() *record.Certificate { return n.World.Index.Certificate(n.Name) }
 
 // hasValid reports whether the name has a certificate that can be served and has not expired.
-func (n Name) hasValid() bool {
+func (n CertState) hasValid() bool {
 	c := n.Certificate()
 	return c != nil && n.World.Now.Before(c.NotAfter) && !n.Unreadable
 }
@@ -51,7 +51,7 @@ func (n Name) hasValid() bool {
 // exposure identifies the latest removal of a member that may still have certificate keys. The identifier is the ACME account that the
 // cluster used at the time. The result is "" if there was no such removal, and also while that account is still in use: until the cluster
 // secret changes, the removed member could read the key of a new certificate too.
-func (n Name) exposure() string {
+func (n CertState) exposure() string {
 	if exposed := n.World.Index.DomainSettings.Exposed; exposed != n.Account {
 		return exposed
 	}
@@ -59,14 +59,14 @@ func (n Name) exposure() string {
 }
 
 // Exposed reports whether a removed member has the private key of the current certificate.
-func (n Name) Exposed() bool {
+func (n CertState) Exposed() bool {
 	c := n.Certificate()
 	return c != nil && n.exposure() != "" && c.Exposure != n.exposure()
 }
 
-// goal returns a fingerprint of what the next order is for. It changes with the current certificate, the authority settings, and any key
-// exposure. An order record with a different Goal is obsolete.
-func (n Name) goal() string {
+// orderFingerprint returns a fingerprint of what the next order is for. It changes with the current certificate, the authority settings,
+// and any key exposure. An order record with a different Goal is obsolete.
+func (n CertState) orderFingerprint() string {
 	var present uint64
 	if c := n.Certificate(); c != nil {
 		present = c.Stamp.Major
@@ -77,15 +77,15 @@ func (n Name) goal() string {
 
 // Order returns a copy of the record that tracks the attempts to get the next certificate. If the stored record is missing or obsolete, it
 // returns a fresh record without attempts.
-func (n Name) Order() record.Order {
-	if o := n.World.Index.Orders[n.Name]; o != nil && !o.Removed && o.Goal == n.goal() {
+func (n CertState) Order() record.Order {
+	if o := n.World.Index.Orders[n.Name]; o != nil && !o.Removed && o.Goal == n.orderFingerprint() {
 		return *o
 	}
-	return record.Order{Name: n.Name, Goal: n.goal()}
+	return record.Order{Name: n.Name, Goal: n.orderFingerprint()}
 }
 
 // dueAt returns when the domain needs a new certificate, or the zero time if it needs one immediately.
-func (n Name) dueAt() time.Time {
+func (n CertState) dueAt() time.Time {
 	c := n.Certificate()
 	unfit := c == nil || c.Authority != Authority(n.World) || n.Exposed() || n.Unreadable
 	if unfit || n.Order().Asked {
@@ -93,7 +93,7 @@ func (n Name) dueAt() time.Time {
 	}
 
 	// Enforce a minimum age before renewal, even if the recorded renewal time is earlier.
-	if earliest := c.OrderedAt.Add(min(longestRest, c.Lifetime()/3)); earliest.After(c.RenewAt) && !c.OrderedAt.After(n.World.Now) {
+	if earliest := c.OrderedAt.Add(min(maxRenewalCooldown, c.Lifetime()/3)); earliest.After(c.RenewAt) && !c.OrderedAt.After(n.World.Now) {
 		return earliest
 	}
 	return c.RenewAt
@@ -101,7 +101,7 @@ func (n Name) dueAt() time.Time {
 
 // NextTry returns when the next attempt to order a certificate is due, considering the renewal time, the retry delay and rate limits. The
 // zero time means immediately.
-func (n Name) NextTry() time.Time {
+func (n CertState) NextTry() time.Time {
 	o := n.Order()
 	next := o.Next
 
@@ -124,11 +124,11 @@ func allowedAt(o record.Order, now time.Time) time.Time {
 }
 
 // IsDue reports whether some node should order a certificate now.
-func (n Name) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry()) }
+func (n CertState) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry()) }
 
 // ExpectsChallenge reports whether some node may be ordering a certificate for the domain, so that an ACME challenge can arrive. It allows
 // for that node's clock being a minute ahead.
-func (n Name) ExpectsChallenge() bool {
+func (n CertState) ExpectsChallenge() bool {
 	if alive, all := n.World.MembersAlive(); alive < all {
 		return true // the other side of a partition may order without this node's knowledge
 	}
@@ -137,7 +137,7 @@ func (n Name) ExpectsChallenge() bool {
 
 // Turn returns how many nodes are ahead of this node for the next order attempt, or -1 if this node does not take part. The order of nodes
 // rotates with each attempt, because a failure may be specific to one node.
-func (n Name) Turn() int {
+func (n CertState) Turn() int {
 	if !n.World.Clock.Usable() {
 		return -1
 	}
@@ -145,42 +145,42 @@ func (n Name) Turn() int {
 }
 
 // MayBegin reports whether this node should order a certificate now, given when it first saw that an order was due.
-func (n Name) MayBegin(dueSince time.Time) bool { return n.IsDue() && n.hasTurn(dueSince) }
+func (n CertState) MayBegin(dueSince time.Time) bool { return n.IsDue() && n.hasTurn(dueSince) }
 
 // hasTurn reports whether this node may start work that became due at the given time. Each node ranked ahead of it first gets stepIn to do
 // the work.
-func (n Name) hasTurn(dueSince time.Time) bool {
+func (n CertState) hasTurn(dueSince time.Time) bool {
 	turn := n.Turn()
 	return turn >= 0 && n.World.Now.Sub(dueSince) >= time.Duration(turn)*stepIn
 }
 
 // isUrgent reports whether the current certificate is in the last sixth of its lifetime.
-func (n Name) isUrgent() bool {
+func (n CertState) isUrgent() bool {
 	c := n.Certificate()
 	return c != nil && c.NotAfter.Sub(n.World.Now) < c.Lifetime()/6
 }
 
 // stamped returns the order with a stamp that supersedes the domain's stored order record.
-func (n Name) stamped(o record.Order, by record.Writer) *record.Order {
+func (n CertState) stamped(o record.Order, by record.Writer) *record.Order {
 	o.Stamp = by.First(record.NextIncarnation(n.World.Now.UnixMilli(), n.World.Index.Orders[n.Name]))
 	return &o
 }
 
-// Begin returns the order record to store when this node starts an attempt. The record keeps other nodes from trying for TryTime.
-func (n Name) Begin(by record.Writer) *record.Order {
+// Begin returns the order record to store when this node starts an attempt. The record keeps other nodes from trying for OrderTimeout.
+func (n CertState) Begin(by record.Writer) *record.Order {
 	o, now := n.Order(), n.World.Now.UTC()
 
 	// Keep the start times of the last triesPerHour attempts for rate limiting.
 	o.Recent = append(slices.Clone(o.Recent[max(0, len(o.Recent)-triesPerHour+1):]), now)
 	o.Tries++
 	o.By = n.World.Self
-	o.Next = now.Add(TryTime)
+	o.Next = now.Add(OrderTimeout)
 	return n.stamped(o, by)
 }
 
 // Abandon returns the order record to store when this node gives up its attempt without a result, for example because the agent is
 // stopping. It returns nil if this node has no attempt in progress.
-func (n Name) Abandon(by record.Writer) *record.Order {
+func (n CertState) Abandon(by record.Writer) *record.Order {
 	o := n.Order()
 	if o.By != n.World.Self {
 		return nil
@@ -198,12 +198,12 @@ type Failure struct {
 	Outage bool
 }
 
-// maxHold is the longest wait that an authority can ask for.
-const maxHold = 7 * 24 * time.Hour
+// maxRetryAfter is the longest wait that an authority can ask for.
+const maxRetryAfter = 7 * 24 * time.Hour
 
 // Fail returns the order record to store after this node's attempt has failed, including the time of the next retry. It returns nil if the
 // order has become obsolete, for example because another certificate has arrived.
-func (n Name) Fail(f Failure, by record.Writer) *record.Order {
+func (n CertState) Fail(f Failure, by record.Writer) *record.Order {
 	o, now := n.Order(), n.World.Now.UTC()
 	if o.Tries == 0 {
 		return nil
@@ -221,15 +221,15 @@ func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 
 	o.Next = now.Add(n.pause(o))
 	o.Hold = f.Hold.UTC()
-	if o.Hold.Sub(now) > maxHold {
-		o.Hold = now.Add(maxHold)
+	if o.Hold.Sub(now) > maxRetryAfter {
+		o.Hold = now.Add(maxRetryAfter)
 	}
 	return n.stamped(o, by)
 }
 
 // pause returns the delay before retrying a failed order. The delay grows with the number of failures. An outage of the certificate
 // authority starts again at the shortest delay, regardless of earlier failures.
-func (n Name) pause(o record.Order) time.Duration {
+func (n CertState) pause(o record.Order) time.Duration {
 	failures := max(cmp.Or(o.Outages, o.Tries), 1)
 	pause := pauses[min(failures, len(pauses))-1]
 
@@ -240,18 +240,18 @@ func (n Name) pause(o record.Order) time.Duration {
 	return pause
 }
 
-// Waits reports whether an order attempt has failed and the retry is not due yet.
-func (n Name) Waits() bool {
+// IsBackingOff reports whether an order attempt has failed and the retry is not due yet.
+func (n CertState) IsBackingOff() bool {
 	o := n.Order()
 	return n.Runs && o.Error != "" && o.By == "" && !n.IsDue()
 }
 
 // Checked returns the order record updated with the result of checking whether the domain points to the cluster. An empty fault means that
 // it now does, which ends the retry delay. Checked returns nil if the result is unchanged or the order is not waiting for a retry.
-func (n Name) Checked(fault string, by record.Writer) *record.Order {
+func (n CertState) Checked(fault string, by record.Writer) *record.Order {
 	o := n.Order()
 	fault = reason.Cut(fault, maxError)
-	if !n.Waits() || fault == o.Fault {
+	if !n.IsBackingOff() || fault == o.Fault {
 		return nil
 	}
 
@@ -264,14 +264,14 @@ func (n Name) Checked(fault string, by record.Writer) *record.Order {
 
 // isFresh reports whether Let's Encrypt issued the current certificate less than two days ago and renewal is not due. Renewing that often
 // would exceed its rate limit.
-func (n Name) isFresh() bool {
+func (n CertState) isFresh() bool {
 	c, now := n.Certificate(), n.World.Now
 	return c != nil && isProduction(c.Authority) && now.Before(n.dueAt()) && now.Sub(c.OrderedAt).Abs() < 48*time.Hour
 }
 
 // Renew handles a user's request for a new certificate, and returns the order record that makes an attempt due immediately. It returns nil
 // without an error if an attempt is already in progress.
-func (n Name) Renew(by record.Writer) (*record.Order, error) {
+func (n CertState) Renew(by record.Writer) (*record.Order, error) {
 	o := n.Order()
 	at := allowedAt(o, n.World.Now)
 	switch {
@@ -300,7 +300,7 @@ func (n Name) Renew(by record.Writer) (*record.Order, error) {
 // Renewal is scheduled after two thirds of the lifetime, until the authority suggests another time.
 //
 // Issued returns nil if the cluster switched to another authority during the order and still has a valid certificate.
-func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate {
+func (n CertState) Issued(c record.Certificate, by record.Writer) *record.Certificate {
 	if c.Authority != Authority(n.World) && n.hasValid() {
 		return nil
 	}

@@ -165,10 +165,10 @@ func Target(d api.Domain, t api.ServiceTask) int {
 	return record.DomainTarget(d, 0, t.Ports)
 }
 
-// KeptPort returns the port that the job's tasks inherited from their predecessors for domains that specify no port. It returns 0 if no
-// task listens on an inherited port. The result applies to all of the job's tasks, including tasks on nodes whose release does not record
-// the port.
-func KeptPort(w *world.World, j *record.Job) int {
+// InheritedPort returns the port that the job's tasks inherited from their predecessors for domains that specify no port. It returns 0 if
+// no task listens on an inherited port. The result applies to all of the job's tasks, including tasks on nodes whose release does not
+// record the port.
+func InheritedPort(w *world.World, j *record.Job) int {
 	if !record.HasPortlessDomain(&j.Spec) {
 		return 0
 	}
@@ -181,7 +181,7 @@ func KeptPort(w *world.World, j *record.Job) int {
 }
 
 // portlessTargets returns the candidate task ports for a domain that specifies no port, in the form used by [Targets]. The order of
-// preference is port 80, the inherited port (see [KeptPort]), and the task's lowest open port, which the domain itself stands for.
+// preference is port 80, the inherited port (see [InheritedPort]), and the task's lowest open port, which the domain itself stands for.
 func portlessTargets(w *world.World, j *record.Job, d api.Domain) []api.Domain {
 	// While an update waits for a task to open the old port, omit the lowest port, which may not be meant for clients.
 	for i := range w.Wanted(j) {
@@ -189,7 +189,7 @@ func portlessTargets(w *world.World, j *record.Job, d api.Domain) []api.Domain {
 			return []api.Domain{{Port: api.HTTPPort}, {Port: a.DomainPort}}
 		}
 	}
-	return []api.Domain{{Port: api.HTTPPort}, {Port: KeptPort(w, j)}, d}
+	return []api.Domain{{Port: api.HTTPPort}, {Port: InheritedPort(w, j)}, d}
 }
 
 // Targets returns the candidate task ports for a route, expressed as domains in order of preference. For each task, the first candidate

@@ -9,19 +9,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// ownWarning is how long before expiry a user-provided certificate triggers a warning. The period is capped at a sixth of the certificate's
-// lifetime.
-const ownWarning = 14 * 24 * time.Hour
+// userCertificateWarning is how long before expiry a user-provided certificate triggers a warning. The period is capped at a sixth of the
+// certificate's lifetime.
+const userCertificateWarning = 14 * 24 * time.Hour
 
-// Own describes a user-provided certificate that a node has read from a secret.
-type Own struct {
+// UserCertificate describes a user-provided certificate that a node has read from a secret.
+type UserCertificate struct {
 	NotBefore, NotAfter time.Time
 	Issuer              string
 	Fault               string // why it cannot be used for the site, or ""
 }
 
-// WhyBad explains why browsers would reject the certificate now. It returns "" if no problem is known.
-func (o Own) WhyBad(now time.Time) string {
+// WhyInvalid explains why browsers would reject the certificate now. It returns "" if no problem is known.
+func (o UserCertificate) WhyInvalid(now time.Time) string {
 	switch {
 	case o.Fault != "":
 		return o.Fault
@@ -37,7 +37,7 @@ func (o Own) WhyBad(now time.Time) string {
 
 // Status returns the API representation of the site. Its reason covers certificate problems, but not routing problems. The argument
 // describes the user-provided certificate, and is used only if the site's certificate comes from a secret.
-func (n Name) Status(own Own) api.DomainStatus {
+func (n CertState) Status(own UserCertificate) api.DomainStatus {
 	s := api.DomainStatus{Name: n.Name, Project: n.Project, Source: n.Source, State: api.DomainReady}
 	for _, r := range n.Routes {
 		s.Routes = append(s.Routes, r.DomainRoute)
@@ -47,7 +47,7 @@ func (n Name) Status(own Own) api.DomainStatus {
 	case api.SourceAuthority:
 		n.describeOrdered(&s)
 	case api.SourceSecret:
-		n.describeOwn(&s, own)
+		n.describeUserCertificate(&s, own)
 	}
 
 	n.describeStaging(&s)
@@ -62,7 +62,7 @@ func (n Name) Status(own Own) api.DomainStatus {
 
 // describeStaging adds a warning to the status if the current certificate, or the next one to be ordered, is a test certificate from a
 // staging authority.
-func (n Name) describeStaging(s *api.DomainStatus) {
+func (n CertState) describeStaging(s *api.DomainStatus) {
 	switch {
 	case hasStaging(*s):
 		s.Reason = reason.Join(reason.New(reason.StagingCertificate).String(), s.Reason)
@@ -76,24 +76,24 @@ func (n Name) describeStaging(s *api.DomainStatus) {
 	}
 }
 
-// describeOwn fills in the status of a site with a user-provided certificate, and flags a certificate that is unusable, expired or about to
-// expire.
-func (n Name) describeOwn(s *api.DomainStatus, own Own) {
+// describeUserCertificate fills in the status of a site with a user-provided certificate, and flags a certificate that is unusable, expired
+// or about to expire.
+func (n CertState) describeUserCertificate(s *api.DomainStatus, own UserCertificate) {
 	s.Issuer, s.ExpiresAt = own.Issuer, record.TimeOrNil(own.NotAfter)
 	left := own.NotAfter.Sub(n.World.Now)
 	switch {
 	case own.Fault != "":
-		s.State, s.Reason = api.DomainUncertified, reason.New(reason.OwnUnusable, n.Secret, own.Fault).String()
+		s.State, s.Reason = api.DomainUncertified, reason.New(reason.UserCertUnusable, n.Secret, own.Fault).String()
 	case left <= 0:
-		s.State, s.Reason = api.DomainUncertified, reason.New(reason.OwnEnded, n.Secret, timestamp(own.NotAfter)).String()
-	case left < min(ownWarning, own.NotAfter.Sub(own.NotBefore)/6):
-		s.State, s.Reason = api.DomainExpiring, reason.New(reason.OwnEnds, n.Secret, timestamp(own.NotAfter)).String()
+		s.State, s.Reason = api.DomainUncertified, reason.New(reason.UserCertExpired, n.Secret, timestamp(own.NotAfter)).String()
+	case left < min(userCertificateWarning, own.NotAfter.Sub(own.NotBefore)/6):
+		s.State, s.Reason = api.DomainExpiring, reason.New(reason.UserCertExpires, n.Secret, timestamp(own.NotAfter)).String()
 	}
 }
 
 // describeOrdered fills in the certificate details, the order progress and the state of a site whose certificate is ordered from a
 // certificate authority.
-func (n Name) describeOrdered(s *api.DomainStatus) {
+func (n CertState) describeOrdered(s *api.DomainStatus) {
 	c := n.Certificate()
 	o := n.Order()
 	now := n.World.Now
@@ -110,31 +110,31 @@ func (n Name) describeOrdered(s *api.DomainStatus) {
 		s.Authority = c.Authority
 	}
 
-	why := n.whyNoNext(o)
+	why := n.describeOrderState(o)
 	switch {
 	case !n.hasValid():
 		// A missing certificate is not a problem yet if the order is recent or user-requested, and has not failed.
 		s.State = api.DomainUncertified
-		if o.Error == "" && (now.Sub(n.Since).Abs() < TryTime || o.Asked) {
+		if o.Error == "" && (now.Sub(n.Since).Abs() < OrderTimeout || o.Asked) {
 			s.State = api.DomainOrdering
 		}
 		s.Reason = why
 		if c != nil && !n.Unreadable {
-			s.Reason = reason.Join(reason.New(reason.HasExpired, timestamp(c.NotAfter)).String(), why)
+			s.Reason = reason.Join(reason.New(reason.CertificateExpired, timestamp(c.NotAfter)).String(), why)
 		}
 	case now.Before(n.dueAt()):
 		// The certificate is valid and not due for renewal.
-	case o.Error != "" && now.Sub(n.dueAt()) > c.Lifetime()/90, n.isUrgent() && now.Sub(n.Since).Abs() >= TryTime:
+	case o.Error != "" && now.Sub(n.dueAt()) > c.Lifetime()/90, n.isUrgent() && now.Sub(n.Since).Abs() >= OrderTimeout:
 		// Renewal is failing and overdue by 1/90 of the lifetime (one day of 90), or the certificate is close to expiry.
-		s.State, s.Reason = api.DomainExpiring, reason.Join(why, reason.New(reason.CertificateEnd, timestamp(c.NotAfter)).String())
+		s.State, s.Reason = api.DomainExpiring, reason.Join(why, reason.New(reason.CertificateExpires, timestamp(c.NotAfter)).String())
 	case o.Error != "" || o.By != "" || o.Asked:
 		s.Reason = why
 	}
 }
 
-// whyNoNext describes the state of a certificate order: not started, in progress, or failed. For a failed order, a fault that the user can
-// fix is listed before the authority's error.
-func (n Name) whyNoNext(o record.Order) string {
+// describeOrderState describes the state of a certificate order: not started, in progress, or failed. For a failed order, a fault that the
+// user can fix is listed before the authority's error.
+func (n CertState) describeOrderState(o record.Order) string {
 	switch {
 	case o.Error == "" && o.By == "":
 		return reason.New(reason.NotOrderedYet).String()
@@ -186,7 +186,7 @@ func WhyUnserved(s Site, services map[string]api.NamedService) string {
 		case slices.ContainsFunc(service.Tasks, func(t api.ServiceTask) bool { return Target(r.Domain, t) != 0 }):
 			// At least one task accepts the route's requests.
 		case len(service.Ports) > 0:
-			all = append(all, reason.New(reason.RouteDeaf, r.Job, r.Domain.Port, service.Ports).String())
+			all = append(all, reason.New(reason.RouteNotListening, r.Job, r.Domain.Port, service.Ports).String())
 		default:
 			all = append(all, reason.New(reason.RouteUnready, r.Job, service.Reason).String())
 		}

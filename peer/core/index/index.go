@@ -97,8 +97,8 @@ type Index struct {
 
 // stores says where an index keeps each kind of record. The origin is not indexed, since the core decides nothing by it.
 var stores = byPrefix(
-	newStore(record.JobKind, (*Index).Job, (*Index).setReadableJob).applying((*Index).applyJob),
-	newStore(record.SlotKind, (*Index).Slot, (*Index).setSlot).applying((*Index).applySlot),
+	newStore(record.JobKind, (*Index).Job, (*Index).setReadableJob).withApply((*Index).applyJob),
+	newStore(record.SlotKind, (*Index).Slot, (*Index).setSlot).withApply((*Index).applySlot),
 	newStore(record.VolumeKind, (*Index).Volume, (*Index).setVolume),
 	newStore(record.MemberKind, (*Index).member, (*Index).setMember),
 	newStore(record.DomainSettingsKind, (*Index).domainSettings, (*Index).setDomainSettings),
@@ -119,7 +119,7 @@ var stores = byPrefix(
 	inMap(record.ProjectReleaseKind, func(x *Index) *map[record.ProjectKey]*record.ProjectRelease { return &x.ProjectReleases }),
 	inMap(record.ReleasedJobKind, func(x *Index) *map[record.ProjectKey]*record.ReleasedJob { return &x.ReleasedJobs }),
 	inMap(record.ProjectLockKind, func(x *Index) *map[string]*record.ProjectLock { return &x.ProjectLocks }).
-		applying((*Index).applyProjectLock),
+		withApply((*Index).applyProjectLock),
 )
 
 // UnreadableJob is a job whose latest record is malformed or was written by a newer version of orch. This node makes no decisions about

@@ -112,7 +112,7 @@ func planAround(x *index.Index, now time.Time) {
 	w := world.World{
 		Self: "n", Now: now, Jobs: x.SortedJobs(), Slots: x.Slot, Changed: func(record.SlotKey) time.Time { return now.Add(-time.Hour) },
 		Nodes:  map[api.NodeID]*world.Node{"n": {ID: "n", Alive: true, State: world.StateReady}},
-		Memory: map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
+		Memory: map[record.SlotKey]*world.SlotMemory{}, Auctions: map[string]bool{},
 	}
 	nodetest.Observe(&w)
 	_ = nodetest.Strings(plan.Plan(&w))

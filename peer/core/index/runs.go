@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// runsLate is how long a node waits for a job's run history after the job was written. It allows for clock skew.
-const runsLate = 2 * record.ClockLimit
+// runHistoryWait is how long a node waits for a job's run history after the job was written. It allows for clock skew.
+const runHistoryWait = 2 * record.ClockLimit
 
 // AwaitsRuns reports whether a job's run history may still be on its way to this node. The history is written together with the job, but
 // the message that awards a task carries only the job, and may arrive first.
@@ -17,7 +17,7 @@ func (x *Index) AwaitsRuns(job string, now time.Time) bool {
 	if j == nil || j.Removed || !j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled {
 		return false
 	}
-	return (r == nil || int64(r.Stamp.Major) < j.Incarnation()) && now.Sub(j.UpdatedAt).Abs() < runsLate
+	return (r == nil || int64(r.Stamp.Major) < j.Incarnation()) && now.Sub(j.UpdatedAt).Abs() < runHistoryWait
 }
 
 // IsRun reports whether an incarnation of a batch job belongs to the job's run history. It also returns true while the history may still
@@ -31,8 +31,8 @@ func (x *Index) IsRun(job string, incarnation int64, now time.Time) bool {
 	return r != nil && !r.Removed && (incarnation == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, matches))
 }
 
-// ofRun looks up a slot in its job's run history, and returns the slot's final assignment, or nil.
-func (x *Index) ofRun(k record.SlotKey) *record.Assignment {
+// slotInRunHistory looks up a slot in its job's run history, and returns the slot's final assignment, or nil.
+func (x *Index) slotInRunHistory(k record.SlotKey) *record.Assignment {
 	r := x.Runs[k.Job]
 	if r == nil || r.Removed {
 		return nil

@@ -50,7 +50,7 @@ func (x *Index) SealedValue(k record.DeployedKey) *record.SealedValue {
 func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 	files := slices.Clone(spec.Secrets)
 	for i, f := range files {
-		_, kept := x.keeps(spec, f)
+		_, kept := x.pinsDeployedValue(spec, f)
 		if s := x.Secret(f.Secret); s != nil && !kept {
 			files[i].Version = s.Version()
 		}
@@ -63,7 +63,7 @@ func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
 func (x *Index) KeptValues(spec *api.Job) map[string]time.Time {
 	all := map[string]time.Time{}
 	for _, f := range spec.Secrets {
-		if after, kept := x.keeps(spec, f); kept {
+		if after, kept := x.pinsDeployedValue(spec, f); kept {
 			all[f.Secret] = after
 		}
 	}
@@ -73,13 +73,13 @@ func (x *Index) KeptValues(spec *api.Job) map[string]time.Time {
 	return all
 }
 
-// keeps reports whether a secret file of the spec is pinned to a deployed value that no user has overridden since. It also returns the
-// value's After time: when the secret had last been set directly, as of that deploy.
-func (x *Index) keeps(spec *api.Job, f api.SecretFile) (after time.Time, kept bool) {
+// pinsDeployedValue reports whether a secret file of the spec is pinned to a deployed value that no user has overridden since. It also
+// returns the value's After time: when the secret had last been set directly, as of that deploy.
+func (x *Index) pinsDeployedValue(spec *api.Job, f api.SecretFile) (after time.Time, kept bool) {
 	key := record.DeployedKeyOf(spec, f)
 
 	// The job record has this information too, and may arrive before the value's own record.
-	if j := x.Jobs[spec.Name]; j != nil && !j.Removed && namesValue(&j.Spec, key) {
+	if j := x.Jobs[spec.Name]; j != nil && !j.Removed && referencesValue(&j.Spec, key) {
 		after, kept = j.Deployed[f.Secret]
 	}
 	if d := x.DeployedValue(key); d != nil && !d.After.Before(after) {
@@ -90,9 +90,9 @@ func (x *Index) keeps(spec *api.Job, f api.SecretFile) (after time.Time, kept bo
 
 // JobsWithValue lists the jobs whose current specification names that value, sorted by name.
 func (x *Index) JobsWithValue(k record.DeployedKey) []*record.Job {
-	return slices.DeleteFunc(x.SortedJobs(), func(j *record.Job) bool { return !namesValue(&j.Spec, k) })
+	return slices.DeleteFunc(x.SortedJobs(), func(j *record.Job) bool { return !referencesValue(&j.Spec, k) })
 }
 
-func namesValue(spec *api.Job, k record.DeployedKey) bool {
+func referencesValue(spec *api.Job, k record.DeployedKey) bool {
 	return slices.ContainsFunc(spec.Secrets, func(f api.SecretFile) bool { return record.DeployedKeyOf(spec, f) == k })
 }

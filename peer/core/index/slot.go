@@ -16,7 +16,7 @@ func (x *Index) Slot(k record.SlotKey) *record.Assignment {
 	if a := x.Slots[k.Job][k]; a != nil || len(x.Runs) == 0 {
 		return a
 	}
-	return x.ofRun(k)
+	return x.slotInRunHistory(k)
 }
 
 // ChangedAt returns when this node last saw the slot's assignment change. If it has seen no change, it returns the agent's start time.

@@ -76,8 +76,8 @@ func newStore[K comparable, V record.Pointer](kind *record.Kind[K, V], get func(
 	}
 }
 
-// applying returns a copy of the store with a custom apply function.
-func (s store) applying(apply func(*Index, gossip.Record, time.Time) (bool, error)) store {
+// withApply returns a copy of the store with a custom apply function.
+func (s store) withApply(apply func(*Index, gossip.Record, time.Time) (bool, error)) store {
 	s.apply = apply
 	return s
 }

@@ -102,9 +102,9 @@ func (x *Index) IsScratch(name string, jobs []string) bool {
 	})
 }
 
-// MissedBy returns a job that still needs a removed volume, and that the removing node did not know about. The removal must then be
-// undone. If there are several such jobs, it returns the first by name. If there are none, it returns nil.
-func (x *Index) MissedBy(v *record.Volume) *record.Job {
+// JobMissedByRemoval returns a job that still needs a removed volume, and that the removing node did not know about. The removal must then
+// be undone. If there are several such jobs, it returns the first by name. If there are none, it returns nil.
+func (x *Index) JobMissedByRemoval(v *record.Volume) *record.Job {
 	// Only a removed volume whose data was in use and still exists can be missed. Copies do not count.
 	if !v.Removed || v.Incarnation == 0 || v.Unused || v.Replica {
 		return nil

@@ -34,18 +34,18 @@ type task struct {
 	job  *record.Job // the job version that applies to this slot
 	need api.Resources
 	size api.Bytes // the greater of its memory reservation and its usage
-	prey prey
+	prey preemptibleTasks
 }
 
-// A prey is the set of tasks that a job may preempt, indexed by node and by slot. See [capacity.PreemptionRules.Victims].
-type prey struct {
+// A preemptibleTasks is the set of tasks that a job may preempt, indexed by node and by slot. See [capacity.PreemptionRules.Victims].
+type preemptibleTasks struct {
 	on    map[api.NodeID][]bidding.Victim
 	slots map[record.SlotKey]bool
 }
 
-// preyOf returns the tasks that the job may preempt.
-func preyOf(w *world.World, j *record.Job) prey {
-	p := prey{on: capacity.Preemption(w).Victims(&j.Spec), slots: map[record.SlotKey]bool{}}
+// preemptibleBy returns the tasks that the job may preempt.
+func preemptibleBy(w *world.World, j *record.Job) preemptibleTasks {
+	p := preemptibleTasks{on: capacity.Preemption(w).Victims(&j.Spec), slots: map[record.SlotKey]bool{}}
 	for _, victims := range p.on {
 		for _, k := range slotsOf(victims...) {
 			p.slots[k] = true
@@ -83,17 +83,17 @@ func clusterOf(w *world.World) *cluster {
 		priority     int
 		networkOwner string
 	}
-	preemptible := map[rank]prey{}
+	preemptible := map[rank]preemptibleTasks{}
 	for _, j := range w.CurrentJobs() {
 		r := rank{j.Spec.Priority, j.Spec.NetworkOf()}
 		if _, known := preemptible[r]; !known {
-			preemptible[r] = preyOf(w, j)
+			preemptible[r] = preemptibleBy(w, j)
 		}
 		for i := range w.Wanted(j) {
 			if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() && byID[a.Owner()] != nil {
 				version := j.ForSlot(i)
 				size := capacity.Sizes(w).SizeOf(j, i)
-				byID[a.Owner()].put(&task{Assignment: a, job: version, need: version.Spec.Resources, size: size, prey: preemptible[r]})
+				byID[a.Owner()].addTask(&task{Assignment: a, job: version, need: version.Spec.Resources, size: size, prey: preemptible[r]})
 			}
 		}
 	}
@@ -106,32 +106,32 @@ func (c *cluster) nodesWhere(ok func(*node) bool) []*node { return filter(c.node
 // eligibleFor returns the nodes that may run a task of the job, assuming that the task is not tied to a node. The result is cached.
 func (c *cluster) eligibleFor(j *record.Job) []*node {
 	if _, known := c.eligible[j]; !known {
-		c.eligible[j] = c.nodesWhere(func(n *node) bool { return c.IsEligible(n.Node, j) && n.runs(j) })
+		c.eligible[j] = c.nodesWhere(func(n *node) bool { return c.IsEligible(n.Node, j) && n.canRun(j) })
 	}
 	return c.eligible[j]
 }
 
-// runs reports whether the node is up, is able to run the job's tasks, and grants the privileges that they need.
-func (n *node) runs(j *record.Job) bool {
+// canRun reports whether the node is up, is able to run the job's tasks, and grants the privileges that they need.
+func (n *node) canRun(j *record.Job) bool {
 	return n.Up() && n.CanRun(j) && api.Lacks(j.Spec.Access().Needs(), n.Allow) == ""
 }
 
-// put adds the task to the node and accounts for its resources.
-func (n *node) put(t *task) {
+// addTask adds the task to the node and accounts for its resources.
+func (n *node) addTask(t *task) {
 	n.tasks = append(n.tasks, t)
 	n.free = n.free.Sub(t.need)
 	n.use += t.size
 }
 
-// take removes the task from the node and releases its resources. It allocates a new task list, because the old list may be shared.
-func (n *node) take(t *task) {
+// removeTask removes the task from the node and releases its resources. It allocates a new task list, because the old list may be shared.
+func (n *node) removeTask(t *task) {
 	n.tasks = filter(n.tasks, func(other *task) bool { return other != t })
 	n.free = n.free.Add(t.need)
 	n.use -= t.size
 }
 
-// roomWithout returns the capacity that the node would have free if the tasks that match the predicate were removed.
-func (n *node) roomWithout(isRemoved func(*task) bool) api.Resources {
+// freeWithout returns the capacity that the node would have free if the tasks that match the predicate were removed.
+func (n *node) freeWithout(isRemoved func(*task) bool) api.Resources {
 	free := n.free
 	for _, t := range n.tasks {
 		if isRemoved(t) {
@@ -172,8 +172,8 @@ func (t *task) sharesPort(other *task) bool {
 	})
 }
 
-// mayStop reports whether this task may preempt the other task.
-func (t *task) mayStop(other *task) bool { return t.prey.slots[other.Key] }
+// mayPreempt reports whether this task may preempt the other task.
+func (t *task) mayPreempt(other *task) bool { return t.prey.slots[other.Key] }
 
 // filter returns a new list of the values for which keep is true.
 func filter[T any](all []T, keep func(T) bool) []T {

@@ -12,6 +12,6 @@
 //
 // # Terms
 //
-// A forecast is the effect of losing one node, and a fate is the outcome for one task. A seeker is a displaced task, which needs another
+// A forecast is the effect of losing one node, and a fate is the outcome for one task. A displaced task needs another
 // node, and its takers are the candidate nodes.
 package loss

@@ -9,16 +9,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// A placement is the working state of the simulation in [forecast.play].
+// A placement is the working state of the simulation in [forecast.simulate].
 type placement struct {
 	nodes  []node           // a copy of each of cluster.nodes
 	groups map[string]*node // the node chosen for each group of tasks that must stay together
 }
 
-// play simulates the likely rescheduling of the lost node's tasks whose outcome is still undecided. It places them one at a time, highest
-// priority first and then largest first. It records which tasks find no capacity, which tasks are preempted, and which nodes would use more
-// memory than they have.
-func (f *forecast) play() {
+// simulate simulates the likely rescheduling of the lost node's tasks whose outcome is still undecided. It places them one at a time,
+// highest priority first and then largest first. It records which tasks find no capacity, which tasks are preempted, and which nodes would
+// use more memory than they have.
+func (f *forecast) simulate() {
 	// Work on copies of the nodes. Clipping the task lists keeps appends from modifying the originals.
 	p := placement{nodes: make([]node, len(f.nodes)), groups: map[string]*node{}}
 	for i, n := range f.nodes {
@@ -26,9 +26,9 @@ func (f *forecast) play() {
 		p.nodes[i].tasks = slices.Clip(n.tasks)
 	}
 
-	queue := filter(f.seekers, (*seeker).isOpen)
+	queue := filter(f.seekers, (*displacedTask).isUndecided)
 	for ; len(queue) > 0; queue = queue[1:] {
-		slices.SortStableFunc(queue, func(a, b *seeker) int {
+		slices.SortStableFunc(queue, func(a, b *displacedTask) int {
 			return cmp.Or(cmp.Compare(b.job.Spec.Priority, a.job.Spec.Priority), cmp.Compare(b.need.CPUs, a.need.CPUs), cmp.Compare(b.size, a.size))
 		})
 
@@ -41,14 +41,14 @@ func (f *forecast) play() {
 
 		// Preempted tasks need a new node too, so they join the queue.
 		for _, t := range victims {
-			n.take(t)
-			victim := &seeker{task: t, fate: api.FatePreempted, why: reason.New(reason.LossPreempted, n.Name, s.Key)}
-			f.findTakers(victim)
+			n.removeTask(t)
+			victim := &displacedTask{task: t, fate: api.FatePreempted, why: reason.New(reason.LossPreempted, n.Name, s.Key)}
+			f.findCandidates(victim)
 			f.victims = append(f.victims, victim)
 			queue = append(queue, victim)
 		}
 
-		n.put(s.task)
+		n.addTask(s.task)
 		if s.group != "" {
 			p.groups[s.group] = n
 		}
@@ -64,7 +64,7 @@ func (f *forecast) play() {
 
 // choose picks a node for a displaced task, and returns any tasks that must be preempted there. Among the candidates with enough capacity,
 // it picks the node with the most unused memory. If there is none, it tries preemption. The node is nil if the task fits nowhere.
-func (p placement) choose(s *seeker) (best *node, victims []*task) {
+func (p placement) choose(s *displacedTask) (best *node, victims []*task) {
 	// If another task of the same group is already placed, this task must follow it.
 	candidates := s.takers
 	if chosen := p.groups[s.group]; chosen != nil {
@@ -118,7 +118,7 @@ func (p placement) preempt(t *task, candidates []*node) (best *node, victims []*
 // capacity.
 func (n *node) victimsFor(t *task) (chosen []bidding.Victim, ok bool) {
 	shortfall, candidates := t.need.Sub(n.free), t.prey.on[n.ID]
-	if !shortfall.Fits(bidding.RoomOf(candidates...)) {
+	if !shortfall.Fits(bidding.TotalReserved(candidates...)) {
 		return nil, false
 	}
 

@@ -18,7 +18,7 @@ func Of(w *world.World, id api.NodeID, missingImages map[string]string) api.Node
 		lost = c.nodes[i]
 	}
 
-	f := c.without(lost, missingImages)
+	f := c.forecastWithout(lost, missingImages)
 	out := f.result()
 	out.Tasks = append(out.Tasks, f.lostLeases()...)
 	return out
@@ -29,9 +29,9 @@ func Of(w *world.World, id api.NodeID, missingImages map[string]string) api.Node
 func Risky(w *world.World) []api.NodeLoss {
 	c := clusterOf(w)
 	out := []api.NodeLoss{}
-	lacksRoom := func(s *seeker) bool { return s.lacks == api.LackRoom && !s.isBatch() }
+	lacksRoom := func(s *displacedTask) bool { return s.lacks == api.LackRoom && !s.isBatch() }
 	for _, n := range c.nodesWhere((*node).Up) {
-		f := c.without(n, nil)
+		f := c.forecastWithout(n, nil)
 		if len(f.overfilled) > 0 || slices.ContainsFunc(slices.Concat(f.seekers, f.victims), lacksRoom) {
 			out = append(out, f.result())
 		}
@@ -44,13 +44,13 @@ type forecast struct {
 	*cluster
 	lost       *node
 	missing    map[string]string // for each affected job, an image that would be lost with the node
-	seekers    []*seeker         // the tasks of the lost node
-	victims    []*seeker         // the tasks that are preempted in the simulation
+	seekers    []*displacedTask  // the tasks of the lost node
+	victims    []*displacedTask  // the tasks that are preempted in the simulation
 	overfilled []api.Overfill
 }
 
-// A seeker is a displaced task, which needs another node.
-type seeker struct {
+// A displacedTask is a displaced task, which needs another node.
+type displacedTask struct {
 	*task
 	takers    []*node // the candidate nodes, ignoring capacity
 	failsOver bool    // the candidates have only copies of the task's data
@@ -61,35 +61,35 @@ type seeker struct {
 	why   *reason.Reason
 }
 
-// settle records the predicted outcome for the task.
-func (s *seeker) settle(fate api.Fate, lacks api.Lack, why *reason.Reason) {
+// setOutcome records the predicted outcome for the task.
+func (s *displacedTask) setOutcome(fate api.Fate, lacks api.Lack, why *reason.Reason) {
 	s.fate = fate
 	s.lacks = lacks
 	s.why = why
 }
 
-// isOpen reports whether the task's outcome is still undecided.
-func (s *seeker) isOpen() bool { return s.fate == "" }
+// isUndecided reports whether the task's outcome is still undecided.
+func (s *displacedTask) isUndecided() bool { return s.fate == "" }
 
-func (s *seeker) show() api.TaskFate {
+func (s *displacedTask) show() api.TaskFate {
 	return api.TaskFate{Task: s.Key.String(), Job: s.Key.Job, Type: s.job.Spec.Type, Fate: s.fate, Lacks: s.lacks, Reason: s.why.String()}
 }
 
-// without builds the forecast for losing the given node. It finds the candidate nodes for each of the node's tasks and simulates their
-// likely placement.
-func (c *cluster) without(lost *node, missingImages map[string]string) *forecast {
+// forecastWithout builds the forecast for losing the given node. It finds the candidate nodes for each of the node's tasks and simulates
+// their likely placement.
+func (c *cluster) forecastWithout(lost *node, missingImages map[string]string) *forecast {
 	f := &forecast{cluster: c, lost: lost, missing: missingImages, overfilled: []api.Overfill{}}
 	for _, t := range lost.tasks {
-		f.seekers = append(f.seekers, f.seek(t))
+		f.seekers = append(f.seekers, f.displace(t))
 	}
 	f.followOwners()
-	f.play()
+	f.simulate()
 	return f
 }
 
 // result decides the remaining outcomes and returns the API representation of the forecast.
 func (f *forecast) result() api.NodeLoss {
-	f.judgeRoom()
+	f.decideByCapacity()
 	f.followOwners()
 	out := api.NodeLoss{Node: f.lost.ID, NodeName: f.NameOf(f.lost.ID), Tasks: []api.TaskFate{}, Overfilled: f.overfilled}
 	for _, s := range slices.Concat(f.seekers, f.victims) {
@@ -110,7 +110,7 @@ func (f *forecast) lostLeases() (out []api.TaskFate) {
 		for _, t := range n.tasks {
 			names := t.job.Spec.BindingVolumes(t.Key.Slot)
 			if i := slices.IndexFunc(names, losesLease); i >= 0 {
-				s := seeker{task: t, fate: api.FateDown, lacks: api.LackQuorum, why: reason.New(reason.LossNoLease, n.Name, names[i])}
+				s := displacedTask{task: t, fate: api.FateDown, lacks: api.LackQuorum, why: reason.New(reason.LossNoLease, n.Name, names[i])}
 				out = append(out, s.show())
 			}
 		}

@@ -11,19 +11,19 @@ import (
 
 // This file determines the outcomes that hold regardless of the order in which tasks are placed.
 
-// judgeRoom decides the outcome of each displaced task that is still undecided, which at this point depends on capacity. A task stays down
-// if it fits in no placement order, and moves if it fits in every order. Otherwise it competes with the other tasks.
-func (f *forecast) judgeRoom() {
-	undecided := filter(f.seekers, (*seeker).isOpen)
+// decideByCapacity decides the outcome of each displaced task that is still undecided, which at this point depends on capacity. A task
+// stays down if it fits in no placement order, and moves if it fits in every order. Otherwise it competes with the other tasks.
+func (f *forecast) decideByCapacity() {
+	undecided := filter(f.seekers, (*displacedTask).isUndecided)
 	noTask := func(*task) bool { return false }
 
 	// Rivals are the displaced tasks that could fit somewhere. The planted bug, which only the simulator sets, ignores them.
-	rivals := filter(undecided, func(s *seeker) bool { return s.mayFit(noTask) && f.Bug != planted.ForeseesNoRivals })
+	rivals := filter(undecided, func(s *displacedTask) bool { return s.mayFit(noTask) && f.Bug != planted.ForeseesNoRivals })
 
 	// A rival that is not certain to find free capacity may preempt other tasks.
-	preemptors := filter(rivals, func(s *seeker) bool { return !s.surelyFits(rivals, noTask) })
+	preemptors := filter(rivals, func(s *displacedTask) bool { return !s.surelyFits(rivals, noTask) })
 	mayBePreempted := func(t *task) bool {
-		return slices.ContainsFunc(preemptors, func(s *seeker) bool { return s.mayStop(t) })
+		return slices.ContainsFunc(preemptors, func(s *displacedTask) bool { return s.mayPreempt(t) })
 	}
 
 	for _, s := range undecided {
@@ -31,25 +31,25 @@ func (f *forecast) judgeRoom() {
 		switch {
 		case !s.mayFit(mayBePreempted):
 			// The task does not fit even after preemptions by other tasks, which can free more capacity than those tasks need.
-			s.settle(api.FateDown, api.LackRoom, reason.New(reason.LossNoRoom, need))
+			s.setOutcome(api.FateDown, api.LackRoom, reason.New(reason.LossNoCapacity, need))
 		case s.lacks != "":
 			// The task could fit, but found no capacity in the simulation of the likely order.
-			s.settle(api.FateCompetes, s.lacks, reason.New(reason.LossLikelyWaits, need))
-		case mayBePreempted(s.task) || !s.surelyFits(rivals, s.mayStop):
-			s.settle(api.FateCompetes, "", reason.New(reason.LossLikelyRuns, need))
-		case f.doubt(s) != nil:
-			s.settle(api.FateUnknown, "", f.doubt(s))
+			s.setOutcome(api.FateCompetes, s.lacks, reason.New(reason.LossLikelyWaits, need))
+		case mayBePreempted(s.task) || !s.surelyFits(rivals, s.mayPreempt):
+			s.setOutcome(api.FateCompetes, "", reason.New(reason.LossLikelyRuns, need))
+		case f.whyUncertain(s) != nil:
+			s.setOutcome(api.FateUnknown, "", f.whyUncertain(s))
 		case slices.Contains(preemptors, s):
-			s.settle(api.FateMoves, "", f.withData(s, reason.New(reason.LossPreempts)))
+			s.setOutcome(api.FateMoves, "", f.withData(s, reason.New(reason.LossPreempts)))
 		default:
-			s.settle(api.FateMoves, "", f.withData(s, reason.New(reason.LossMoves)))
+			s.setOutcome(api.FateMoves, "", f.withData(s, reason.New(reason.LossMoves)))
 		}
 	}
 }
 
 // withData extends the reason with the effects of a move on the task's data: a failover to a copy, and any anonymous volumes that are left
 // behind.
-func (f *forecast) withData(s *seeker, why *reason.Reason) *reason.Reason {
+func (f *forecast) withData(s *displacedTask, why *reason.Reason) *reason.Reason {
 	if s.failsOver {
 		why = reason.New(reason.LossFailsOver, why)
 	}
@@ -66,24 +66,24 @@ func (f *forecast) withData(s *seeker, why *reason.Reason) *reason.Reason {
 
 // mayFit reports whether the task fits on some candidate node in the best case. It assumes that the node is rid of its batch tasks, the
 // tasks that this task may preempt, and the tasks that match the predicate.
-func (s *seeker) mayFit(isRemoved func(*task) bool) bool {
+func (s *displacedTask) mayFit(isRemoved func(*task) bool) bool {
 	return slices.ContainsFunc(s.takers, func(n *node) bool {
-		return s.need.Fits(n.roomWithout(func(t *task) bool { return t.isBatch() || s.mayStop(t) || isRemoved(t) }))
+		return s.need.Fits(n.freeWithout(func(t *task) bool { return t.isBatch() || s.mayPreempt(t) || isRemoved(t) }))
 	})
 }
 
 // surelyFits reports whether the task finds capacity no matter where the other displaced tasks are placed. Tasks that match the yields
 // predicate are assumed to give up their capacity. The task is safe if blocking all of its candidate nodes would take more rivals than
 // exist. This test is conservative, so it may return false even though every order works.
-func (s *seeker) surelyFits(displaced []*seeker, yields func(*task) bool) bool {
-	others := filter(displaced, func(other *seeker) bool { return other != s })
-	rivals := filter(others, func(other *seeker) bool { return !yields(other.task) })
+func (s *displacedTask) surelyFits(displaced []*displacedTask, yields func(*task) bool) bool {
+	others := filter(displaced, func(other *displacedTask) bool { return other != s })
+	rivals := filter(others, func(other *displacedTask) bool { return !yields(other.task) })
 	worst := worstSums(rivals)
 
 	// For each candidate node, count how many of the largest rivals it takes to leave too little capacity.
 	var rivalsToBlock []int
 	for _, n := range s.takers {
-		free := n.roomWithout(yields)
+		free := n.freeWithout(yields)
 		count := 0
 		for count < len(worst) && worst[count].Add(s.need).Fits(free) {
 			count++
@@ -112,13 +112,13 @@ func (s *seeker) surelyFits(displaced []*seeker, yields func(*task) bool) bool {
 
 // isExcludedBy reports whether placing the other task on a node may keep this task off that node regardless of capacity, because of a host
 // port conflict or the job's per-node limit.
-func (s *seeker) isExcludedBy(other *seeker) bool {
+func (s *displacedTask) isExcludedBy(other *displacedTask) bool {
 	return s.sharesPort(other.task) || s.job.Spec.MaxPerNode > 0 && s.Key.Job == other.Key.Job
 }
 
 // worstSums returns upper bounds on the rivals' combined reservations. Element i is the most that any i rivals can reserve together, with
 // CPU and memory maximized independently.
-func worstSums(rivals []*seeker) []api.Resources {
+func worstSums(rivals []*displacedTask) []api.Resources {
 	var cpus []api.CPUs
 	var memory []api.Bytes
 	for _, s := range rivals {

@@ -16,33 +16,33 @@ import (
 
 // This file finds the candidate nodes for a displaced task, and decides the outcomes that do not depend on capacity.
 
-// seek starts the forecast for one task of the lost node. It decides the outcome right away if the task would not be rescheduled, is in the
-// middle of being replaced, or would lose its image. Otherwise it finds the nodes that could run the task.
-func (f *forecast) seek(t *task) *seeker {
-	s := &seeker{task: t}
+// displace starts the forecast for one task of the lost node. It decides the outcome right away if the task would not be rescheduled, is in
+// the middle of being replaced, or would lose its image. Otherwise it finds the nodes that could run the task.
+func (f *forecast) displace(t *task) *displacedTask {
+	s := &displacedTask{task: t}
 	earlier := f.Earlier(t.job, t.Key)
 	switch {
 	case t.job.Lifecycle().Global:
-		s.settle(api.FateEnds, "", reason.New(reason.LossGlobal))
+		s.setOutcome(api.FateEnds, "", reason.New(reason.LossGlobal))
 	case t.job.Lifecycle().AtMostOnce:
-		s.settle(api.FateEnds, "", reason.New(reason.LossOnce))
+		s.setOutcome(api.FateEnds, "", reason.New(reason.LossAtMostOnce))
 	case earlier != nil && earlier.Node != f.lost.ID:
-		s.settle(api.FateUnknown, "", reason.New(reason.LossReplaced, f.NameOf(earlier.Node)))
+		s.setOutcome(api.FateUnknown, "", reason.New(reason.LossReplaced, f.NameOf(earlier.Node)))
 	case t.job.Spec.Frozen():
-		s.settle(api.FateDown, api.LackNode, reason.New(reason.LossFrozen, f.NameOf(f.lost.ID)))
+		s.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossFrozen, f.NameOf(f.lost.ID)))
 	default:
-		f.findTakers(s)
+		f.findCandidates(s)
 	}
 
-	if image := f.missing[t.Key.Job]; image != "" && s.isOpen() {
-		s.settle(api.FateDown, api.LackImage, reason.New(reason.LossNoImage, image))
+	if image := f.missing[t.Key.Job]; image != "" && s.isUndecided() {
+		s.setOutcome(api.FateDown, api.LackImage, reason.New(reason.LossNoImage, image))
 	}
 	return s
 }
 
-// findTakers finds the nodes that could run a displaced task, ignoring capacity, and records the group of tasks that it must stay with. If
-// no node qualifies, the task is marked as down.
-func (f *forecast) findTakers(s *seeker) {
+// findCandidates finds the nodes that could run a displaced task, ignoring capacity, and records the group of tasks that it must stay with.
+// If no node qualifies, the task is marked as down.
+func (f *forecast) findCandidates(s *displacedTask) {
 	group := f.GroupOf(s.Key).Slots
 	if len(group) > 1 {
 		s.group = group[0].String()
@@ -50,33 +50,34 @@ func (f *forecast) findTakers(s *seeker) {
 
 	if holders := f.BoundNodes(s.job, s.Key); holders != nil {
 		ids := f.nodesWithData(s, holders, group)
-		s.takers = f.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.ID) && n.runs(s.job) })
+		s.takers = f.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.ID) && n.canRun(s.job) })
 	} else if s.job.Spec.NetworkOf() != "" { // a sidecar follows its network owner, regardless of its own constraints
-		s.takers = f.nodesWhere(func(n *node) bool { return n != f.lost && n.runs(s.job) })
+		s.takers = f.nodesWhere(func(n *node) bool { return n != f.lost && n.canRun(s.job) })
 	} else {
 		s.takers = filter(f.eligibleFor(s.job), func(n *node) bool { return n != f.lost && f.passesGate(s.task, n) })
 	}
 
 	// Apply host ports and per-node limits last, so that the reason shows whether they were the obstacle.
-	why := reason.LossNoPlace
+	why := reason.LossPortOrLimit
 	if len(s.takers) == 0 {
 		why = reason.LossNoNode
 	}
 	s.takers = filter(s.takers, func(n *node) bool { return n.admits(s.task) })
-	if len(s.takers) == 0 && s.isOpen() {
-		s.settle(api.FateDown, api.LackNode, reason.New(why))
+	if len(s.takers) == 0 && s.isUndecided() {
+		s.setOutcome(api.FateDown, api.LackNode, reason.New(why))
 	}
 }
 
 // passesGate reports whether the data safety checks would let the task start with the volumes that exist on the node. It is meant for tasks
 // that are not tied to a node by their data.
 func (f *forecast) passesGate(t *task, n *node) bool {
-	return len(t.job.Spec.Volumes) == 0 || policy.Gate(f.World, t.job, t.Key, n.ID, policy.Seen{AnonymousLost: true}).Held() == nil
+	return len(t.job.Spec.Volumes) == 0 ||
+		policy.Gate(f.World, t.job, t.Key, n.ID, policy.EngineFindings{AnonymousLost: true}).FirstBlocking() == nil
 }
 
 // nodesWithData returns the surviving nodes that could run a displaced task with its data. If none of the current holders survives, it
 // returns the nodes to which the task's volume group could fail over. It marks the task as down if a failover lacks a copy or a quorum.
-func (f *forecast) nodesWithData(s *seeker, holders *world.Holders, group []record.SlotKey) []api.NodeID {
+func (f *forecast) nodesWithData(s *displacedTask, holders *world.Holders, group []record.SlotKey) []api.NodeID {
 	if survivors := filter(holders.Nodes, func(id api.NodeID) bool { return id != f.lost.ID && f.Node(id).Up() }); len(survivors) > 0 {
 		return survivors
 	}
@@ -94,16 +95,16 @@ func (f *forecast) nodesWithData(s *seeker, holders *world.Holders, group []reco
 
 	switch {
 	case len(ids) == 0:
-		s.settle(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, holders.Why))
+		s.setOutcome(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, holders.Why))
 	case !hasQuorum:
-		s.settle(api.FateDown, api.LackQuorum, reason.New(reason.LossNoVotes, k))
+		s.setOutcome(api.FateDown, api.LackQuorum, reason.New(reason.LossNoVotes, k))
 	}
 
 	s.failsOver = true
 
 	// A node can take over if it may run any one task of the group. The other tasks follow their data.
 	return filter(ids, func(id api.NodeID) bool {
-		return slices.ContainsFunc(group, func(k record.SlotKey) bool { return f.WhyMisfit(f.Job(k.Job), f.Node(id)) == nil })
+		return slices.ContainsFunc(group, func(k record.SlotKey) bool { return f.WhyConstraintUnmet(f.Job(k.Job), f.Node(id)) == nil })
 	})
 }
 
@@ -117,14 +118,14 @@ func (f *forecast) followOwners() {
 		}
 
 		s.takers = filter(s.takers, func(n *node) bool { return slices.Contains(owner.takers, n) })
-		if !owner.isOpen() && owner.fate != api.FateMoves {
-			s.settle(owner.fate, cmp.Or(owner.lacks, s.lacks), reason.New(reason.LossNoOwner, owner.Key))
+		if !owner.isUndecided() && owner.fate != api.FateMoves {
+			s.setOutcome(owner.fate, cmp.Or(owner.lacks, s.lacks), reason.New(reason.LossNoOwner, owner.Key))
 		}
 	}
 }
 
 // ownerOf returns the displaced task whose network the given sidecar joins, or nil if there is none.
-func (f *forecast) ownerOf(s *seeker) *seeker {
+func (f *forecast) ownerOf(s *displacedTask) *displacedTask {
 	if j := f.Job(s.job.Spec.NetworkOf()); j != nil {
 		for _, other := range f.seekers {
 			if other.Key == j.NetworkSlot(s.Key.Slot) {
@@ -135,9 +136,9 @@ func (f *forecast) ownerOf(s *seeker) *seeker {
 	return nil
 }
 
-// doubt explains why it is uncertain that the task would work on another node, or returns nil. The table cannot show whether a copy with
-// replication errors is usable, or whether another node has a required host path, IP address or device.
-func (f *forecast) doubt(s *seeker) *reason.Reason {
+// whyUncertain explains why it is uncertain that the task would work on another node, or returns nil. The table cannot show whether a copy
+// with replication errors is usable, or whether another node has a required host path, IP address or device.
+func (f *forecast) whyUncertain(s *displacedTask) *reason.Reason {
 	spec := &s.job.Spec
 	for _, name := range spec.BindingVolumes(s.Key.Slot) {
 		if fault := policy.Replicas(f.World).ReplicationError(name); fault != "" && s.failsOver {

@@ -15,17 +15,17 @@ import (
 // dampedAfter is the number of recurrences after which an alert is damped.
 const dampedAfter = 3
 
-// clearOf returns how long the notice's alert must be absent to count as resolved. The time is longer for a flapping alert.
-func (t Times) clearOf(n record.Notice) time.Duration {
+// resolveDelay returns how long the notice's alert must be absent to count as resolved. The time is longer for a flapping alert.
+func (t Times) resolveDelay(n record.Notice) time.Duration {
 	if n.Relapses >= dampedAfter {
 		return t.DampedClear
 	}
 	return t.Clear
 }
 
-// holdsBack reports whether a new notification for a flapping alert is suppressed. That is the case if the alert was announced recently and
-// its latest occurrence is shorter than DampedHold. Urgent alerts and alerts that are raised late are never suppressed.
-func (v *watch) holdsBack(n record.Notice) bool {
+// suppresses reports whether a new notification for a flapping alert is suppressed. That is the case if the alert was announced recently
+// and its latest occurrence is shorter than DampedHold. Urgent alerts and alerts that are raised late are never suppressed.
+func (v *watch) suppresses(n record.Notice) bool {
 	s := v.seen[n.Alert.ID]
 	if s == nil || n.Open || n.Relapses < dampedAfter || isUrgent(n.Alert) || isListedLate(n.Alert) {
 		return false
@@ -43,21 +43,21 @@ func isListedLate(a api.Alert) bool {
 func (v *watch) coveredIDs(notices []record.Notice) map[string]bool {
 	covered := openIDs(notices)
 	for _, n := range notices {
-		if v.holdsBack(n) {
+		if v.suppresses(n) {
 			covered[n.Alert.ID] = true
 		}
 	}
-	if v.leavesLineToOthers(notices) {
+	if v.othersReportOwnLink(notices) {
 		covered[v.flaky.alert.ID] = true
 	}
 	return covered
 }
 
-// leavesLineToOthers reports whether this node should keep quiet about its own unstable connection, because the other members have already
+// othersReportOwnLink reports whether this node should keep quiet about its own unstable connection, because the other members have already
 // reported it or still have time to do so.
-func (v *watch) leavesLineToOthers(notices []record.Notice) bool {
+func (v *watch) othersReportOwnLink(notices []record.Notice) bool {
 	if v.flaky == nil {
 		return false
 	}
-	return v.looked.Sub(v.flaky.since) < 2*v.times.Hold || slices.ContainsFunc(notices, v.isOfOwnLine)
+	return v.looked.Sub(v.flaky.since) < 2*v.times.Hold || slices.ContainsFunc(notices, v.isAboutOwnLink)
 }

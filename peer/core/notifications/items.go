@@ -25,9 +25,9 @@ type Item struct {
 	SeenBy   string        `json:"seen_by,omitempty"`  // for a resolved alert, the name of the node that saw it begin
 }
 
-// due returns an item for each notice with news for the receiver: an alert that has begun, recurred or been resolved since the last
+// dueItems returns an item for each notice with news for the receiver: an alert that has begun, recurred or been resolved since the last
 // message.
-func due(w *world.World, notices []record.Notice) (items []Item) {
+func dueItems(w *world.World, notices []record.Notice) (items []Item) {
 	// Collect the subjects that still have a problem. An only-relay alert does not mean that the relay is faulty.
 	troubled := map[string]bool{}
 	for _, n := range notices {
@@ -57,7 +57,9 @@ func due(w *world.World, notices []record.Notice) (items []Item) {
 
 // isDoubtful reports whether the notice may be an artifact of a partition and should not be announced. That is the case if only a cut-off
 // node saw the alert, the receiver has not been told, and at least half of the members are reachable again.
-func isDoubtful(w *world.World, n record.Notice) bool { return n.CutOff && !n.Told && w.SeesHalf() }
+func isDoubtful(w *world.World, n record.Notice) bool {
+	return n.CutOff && !n.Told && w.SeesHalfOfMembers()
+}
 
 // week is both the number of daily reminders and the number of days between later reminders.
 const week = 7
@@ -138,8 +140,9 @@ func section(a api.Alert) int {
 	return aboutNodes
 }
 
-// said updates the notices after the receiver has accepted a message with the given items. It modifies the slice in place and returns it.
-func said(notices []record.Notice, items []Item, now time.Time) []record.Notice {
+// markSent updates the notices after the receiver has accepted a message with the given items. It modifies the slice in place and returns
+// it.
+func markSent(notices []record.Notice, items []Item, now time.Time) []record.Notice {
 	for _, item := range items {
 		i := slices.IndexFunc(notices, func(n record.Notice) bool { return n.Alert.ID == item.Alert.ID })
 		if i < 0 { // another sender has removed the notice in the meantime
@@ -160,7 +163,7 @@ func said(notices []record.Notice, items []Item, now time.Time) []record.Notice 
 		n.Unsure = false
 		n.Times = max(n.Times-item.Times, 0)
 		if !item.Over {
-			n.SaidAt = wall(now)
+			n.SaidAt = recordTime(now)
 		}
 	}
 	return notices

@@ -30,7 +30,7 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 	for i := range notices {
 		n := &notices[i]
 		if n.SaidAt.Sub(w.Now) > record.ClockLimit { // written by a clock that was ahead
-			n.SaidAt = wall(w.Now)
+			n.SaidAt = recordTime(w.Now)
 		}
 
 		// Reopen the notice if the alert returned before its resolution was known to be delivered.
@@ -48,7 +48,7 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 		}
 
 		// Announce the alert again if the receiver may believe that it is resolved.
-		if s != nil && n.Open && n.Unsure && v.ripe(s) {
+		if s != nil && n.Open && n.Unsure && v.isOldEnough(s) {
 			n.Unsure, n.Times = false, max(n.Times, 1)
 		}
 	}
@@ -125,7 +125,7 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 
 	if overflows && !covered[tooMany.ID] {
 		a := tooMany
-		a.Since = wall(w.Now)
+		a.Since = recordTime(w.Now)
 		openNotice(a, used+1) // the placeholder is exempt from the limit
 	}
 	return notices, overflows
@@ -138,9 +138,9 @@ func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 	anyOver := false
 
 	// Keep a notice open while its subject has another alert that is not announced yet. The fault may only have changed its kind.
-	unannounced := v.young(openIDs(notices))
+	unannounced := v.recentSubjects(openIDs(notices))
 	for _, n := range notices {
-		if v.holdsBack(n) && v.present(n.Alert.ID) != nil {
+		if v.suppresses(n) && v.present(n.Alert.ID) != nil {
 			unannounced[n.Alert.About] = true
 		}
 	}
@@ -149,7 +149,7 @@ func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 		if !n.Open || unannounced[n.Alert.About] || overflows && n.Alert.ID == tooMany.ID {
 			continue
 		}
-		needed := v.times.clearOf(n)
+		needed := v.times.resolveDelay(n)
 		if missing := v.missingFor(w, n); missing >= needed-v.times.Gather {
 			ending[i] = w.Now.Add(-min(missing, needed)) // the alert could not be observed before then
 			anyOver = anyOver || missing >= needed
@@ -164,7 +164,7 @@ func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 	for i, at := range ending {
 		n := &notices[i]
 		n.Open = false
-		n.EndedAt = wall(at)
+		n.EndedAt = recordTime(at)
 
 		// Drop the pending announcement if the alert was an artifact of a partition, or another sender has already delivered it.
 		if n.CutOff || n.Told && n.Times == 1 {
@@ -190,8 +190,8 @@ func size(v any) int {
 	return len(b)
 }
 
-// wall converts a time to the form stored in records: UTC, in whole seconds.
-func wall(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
+// recordTime converts a time to the form stored in records: UTC, in whole seconds.
+func recordTime(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 // settled reports whether the notice is finished: its alert is resolved and nothing remains to be sent.
 func settled(n record.Notice) bool { return !n.Open && !n.Told && n.Times == 0 }

@@ -30,11 +30,12 @@ func sorted(all map[record.DeliveryKey]*record.Delivery) []*record.Delivery {
 
 // deliveries returns the receiver's delivery records, including this sender's pending writes.
 func (s *Sender) deliveries(w *world.World, r *record.Receiver) []*record.Delivery {
-	return onlyOf(r, s.known(w))
+	return filterByReceiver(r, s.known(w))
 }
 
-// onlyOf filters the delivery records in place, keeping the records that belong to this incarnation of the receiver and are not removed.
-func onlyOf(r *record.Receiver, all []*record.Delivery) []*record.Delivery {
+// filterByReceiver filters the delivery records in place, keeping the records that belong to this incarnation of the receiver and are not
+// removed.
+func filterByReceiver(r *record.Receiver, all []*record.Delivery) []*record.Delivery {
 	return slices.DeleteFunc(all, func(d *record.Delivery) bool {
 		return d.Removed || d.Key.Receiver != r.Name || d.Stamp.Major != r.Stamp.Major
 	})
@@ -93,5 +94,5 @@ func (s *Sender) Unstored() []*record.Delivery { return sorted(s.written) }
 
 // inTable returns the receiver's delivery records that are stored in the table, without pending writes.
 func inTable(w *world.World, r *record.Receiver) []*record.Delivery {
-	return onlyOf(r, sorted(w.Index.Deliveries))
+	return filterByReceiver(r, sorted(w.Index.Deliveries))
 }

@@ -39,13 +39,13 @@ func (r *rejection) choose(due []Item, now time.Time) []Item {
 
 	// Only rejected items are left. Send a probe to find out whether the receiver accepts anything.
 	item := Item{Alert: probe, Times: 1}
-	item.Alert.Since = wall(now)
+	item.Alert.Since = recordTime(now)
 	return []Item{item}
 }
 
-// taken records that the receiver accepted a message with the given items. The first success after a rejection releases the held alerts.
-// After that, each full batch raises the batch limit by one.
-func (r *rejection) taken(items []Item) {
+// noteAccepted records that the receiver accepted a message with the given items. The first success after a rejection releases the held
+// alerts. After that, each full batch raises the batch limit by one.
+func (r *rejection) noteAccepted(items []Item) {
 	if r.held != nil {
 		*r = rejection{limit: len(r.held) + len(items)}
 	} else if r.limit == len(items) {

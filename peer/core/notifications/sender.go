@@ -73,7 +73,7 @@ func NewSender(times Times, writer record.Writer) *Sender {
 // Look records the current alerts. The list must be complete, and this node must be ready.
 func (s *Sender) Look(w *world.World, alerts []api.Alert) {
 	s.first = s.first && s.Readiness(w.Now) != Idle // after a stall, another node has taken over
-	s.watch.look(w, alerts)
+	s.watch.observe(w, alerts)
 }
 
 // Readiness returns how well prepared this node is to send. A node that was recently cut off reports Cold, so that better-informed nodes
@@ -93,7 +93,7 @@ func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
 	isSender := isFirst && s.first
 	s.first = isFirst
 	s.tidy(w)
-	s.noteReturns(w)
+	s.noteReconnections(w)
 
 	var covered []map[string]bool
 	for _, r := range w.Index.SortedReceivers() {
@@ -126,9 +126,9 @@ func (s *Sender) Step(w *world.World, isFirst bool) (sends []Send) {
 	return sends
 }
 
-// noteReturns shortens the retry delays when a member has become reachable again, because the calls may have failed due to this node's own
-// network connection. It skips receivers whose failures were all timeouts.
-func (s *Sender) noteReturns(w *world.World) {
+// noteReconnections shortens the retry delays when a member has become reachable again, because the calls may have failed due to this
+// node's own network connection. It skips receivers whose failures were all timeouts.
+func (s *Sender) noteReconnections(w *world.World) {
 	alive, _ := w.MembersAlive()
 	soon := w.Now.Add(s.times.Gather) // the other members are back by then
 	for _, a := range s.calls {
@@ -147,8 +147,8 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 	switch {
 	case s.watch.readiness(w.Now) == Warm:
 		d.Notices = s.watch.update(w, d.Notices)
-		items = append(due(w, d.Notices), s.watch.reminders(d.Notices)...)
-		items = slices.DeleteFunc(items, func(i Item) bool { return saysDown(i, r) })
+		items = append(dueItems(w, d.Notices), s.watch.reminders(d.Notices)...)
+		items = slices.DeleteFunc(items, func(i Item) bool { return announcesReceiverDown(i, r) })
 
 		// With nothing to send, no call could ever clear the error, so clear it here.
 		if len(items) == 0 {
@@ -158,7 +158,7 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 		items = s.attempt(r).rejection.choose(ordered(s.watch.confirmed(items)), w.Now)
 	case s.watch.seesUrgent():
 		d.Notices, _ = s.watch.begin(w, d.Notices)
-		items = slices.DeleteFunc(s.watch.confirmed(due(w, d.Notices)), func(i Item) bool { return i.Over || !isUrgent(i.Alert) })
+		items = slices.DeleteFunc(s.watch.confirmed(dueItems(w, d.Notices)), func(i Item) bool { return i.Over || !isUrgent(i.Alert) })
 	default:
 		return
 	}
@@ -181,9 +181,9 @@ func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
 	send.Others = len(others)
 }
 
-// saysDown reports whether the item announces that the given receiver is down. Such an item is not sent to that receiver, because it would
-// be false on arrival.
-func saysDown(item Item, r *record.Receiver) bool {
+// announcesReceiverDown reports whether the item announces that the given receiver is down. Such an item is not sent to that receiver,
+// because it would be false on arrival.
+func announcesReceiverDown(item Item, r *record.Receiver) bool {
 	return !item.Over && item.Alert.Kind == api.AlertReceiverDown && item.Alert.About == "receiver "+r.Name
 }
 
@@ -234,7 +234,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	if result.Rejected && send.Items != nil && retry.rejection.rejected(send.Items) {
 		// Give up on an alert that is rejected on its own, by treating it as delivered.
 		if len(send.Items) == 1 {
-			d.Notices = said(d.Notices, send.Items, w.Now)
+			d.Notices = markSent(d.Notices, send.Items, w.Now)
 		}
 		d.Error = ""
 		d.FailingSince = time.Time{}
@@ -251,7 +251,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	wait := send.rest
 	if result.Error != "" {
 		wait = timing.Backoff{Min: s.times.Poll, Max: s.times.Retry}.At(retry.failures)
-		d.FailingSince = cmp.Or(d.FailingSince, wall(w.Now))
+		d.FailingSince = cmp.Or(d.FailingSince, recordTime(w.Now))
 		retry.failures = retry.failures + 1
 	} else {
 		d.FailingSince, retry.failures = time.Time{}, 0
@@ -271,8 +271,8 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	case send.Items == nil:
 		wait = min(wait, s.times.Heartbeat)
 	case result.Error == "":
-		d.Notices, d.SentAt = said(d.Notices, send.Items, w.Now), wall(w.Now)
-		retry.rejection.taken(send.Items)
+		d.Notices, d.SentAt = markSent(d.Notices, send.Items, w.Now), recordTime(w.Now)
+		retry.rejection.noteAccepted(send.Items)
 	}
 
 	// Subtract half a poll interval to round to the nearest step.
@@ -293,7 +293,7 @@ func Show(w *world.World, r *record.Receiver, times Times) api.Receiver {
 	}
 	return api.Receiver{
 		Name: r.Name, Format: r.Format, Host: r.Host, Off: r.Off, CreatedAt: time.UnixMilli(int64(r.Stamp.Major)).UTC(),
-		SentAt: record.TimeOrNil(d.SentAt), Sender: d.Sender, Waiting: len(due(w, d.Notices)),
+		SentAt: record.TimeOrNil(d.SentAt), Sender: d.Sender, Waiting: len(dueItems(w, d.Notices)),
 		FailingSince: record.TimeOrNil(d.FailingSince), Error: d.Error, ClusterName: r.ClusterName,
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// recount is how long a restarted agent needs to count requests before it can detect that most of them fail.
-const recount = 5 * time.Minute
+// requestCountWarmup is how long a restarted agent needs to count requests before it can detect that most of them fail.
+const requestCountWarmup = 5 * time.Minute
 
 // missingFor returns how long the notice's alert has been absent, counting only time during which this node would have seen the alert. It
 // returns 0 if the absence does not prove that the problem is resolved.
@@ -19,12 +19,12 @@ func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	if observer := w.Node(n.SeenBy); n.SeenBy != w.Self && observer.Alive && (observer.Unsynced || observer.GossipOnly) {
 		return 0
 	}
-	if isUnproven(w, n.Alert) || lacksPrimary(w, n.Alert) || v.isOfOwnLine(n) {
+	if isUnproven(w, n.Alert) || lacksPrimary(w, n.Alert) || v.isAboutOwnLink(n) {
 		return 0
 	}
 
 	// A restarted agent needs time to detect failing requests again.
-	if n.Alert.Kind == api.AlertDomainFailing && v.looked.Sub(v.booted) < recount {
+	if n.Alert.Kind == api.AlertDomainFailing && v.looked.Sub(v.booted) < requestCountWarmup {
 		return 0
 	}
 

@@ -42,9 +42,9 @@ type sighting struct {
 	lasted time.Time
 }
 
-// look records the current alerts, tracks how long each one has been continuously active, and marks the alerts that have lasted long enough
-// to be announced. After a long gap between calls, it starts from scratch.
-func (v *watch) look(w *world.World, alerts []api.Alert) {
+// observe records the current alerts, tracks how long each one has been continuously active, and marks the alerts that have lasted long
+// enough to be announced. After a long gap between calls, it starts from scratch.
+func (v *watch) observe(w *world.World, alerts []api.Alert) {
 	now := w.Now
 	if v.readiness(now) == Idle {
 		*v = watch{times: v.times, began: now, seen: map[string]*sighting{}, awayAt: map[string]time.Time{}}
@@ -72,7 +72,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 		listed = append(listed, s)
 
 		// Mark the alert as ready to be announced. Only the simulator sets the planted bug.
-		if isUrgent(a) || v.ripe(s) && w.IsCurrent() || w.Bug == planted.SaysAlertsAtOnce {
+		if isUrgent(a) || v.isOldEnough(s) && w.IsCurrent() || w.Bug == planted.SaysAlertsAtOnce {
 			s.lasted = s.since
 		}
 	}
@@ -106,7 +106,7 @@ func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 		switch {
 		case a.Kind != api.AlertNodeCutOff || a.Node != w.NameOf(w.Self):
 			// The alert is not about this node being cut off.
-		case w.SeesHalf():
+		case w.SeesHalfOfMembers():
 			// The members are reachable but the alert is still listed, so the connection counts as unstable.
 			v.flaky = v.seen[a.ID]
 		default:
@@ -165,14 +165,14 @@ func (v *watch) readiness(now time.Time) Readiness {
 	return Warm
 }
 
-// isOfOwnLine reports whether the notice is the other members' open report that this node is unreachable, while this node's connection is
-// still unstable.
-func (v *watch) isOfOwnLine(n record.Notice) bool {
+// isAboutOwnLink reports whether the notice is the other members' open report that this node is unreachable, while this node's connection
+// is still unstable.
+func (v *watch) isAboutOwnLink(n record.Notice) bool {
 	return v.flaky != nil && n.Open && n.Alert.Kind == api.AlertNodeAway && n.Alert.Node == v.flaky.alert.Node
 }
 
-// ripe reports whether an alert is old enough to be announced: its latest occurrence has lasted for Hold, or it is urgent.
-func (v *watch) ripe(s *sighting) bool {
+// isOldEnough reports whether an alert is old enough to be announced: its latest occurrence has lasted for Hold, or it is urgent.
+func (v *watch) isOldEnough(s *sighting) bool {
 	return isUrgent(s.alert) || s.last.Sub(s.since) >= v.times.Hold
 }
 
@@ -211,18 +211,19 @@ func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
 	}
 
 	for _, s := range v.listed {
-		if s.last.Equal(v.looked) && !v.ripe(s) && !open[s.alert.ID] && s.since.Sub(oldest) <= v.times.Gather {
+		if s.last.Equal(v.looked) && !v.isOldEnough(s) && !open[s.alert.ID] && s.since.Sub(oldest) <= v.times.Gather {
 			return nil
 		}
 	}
 	return alerts
 }
 
-// young returns the subjects (the About fields) of the active alerts that have no open notice and are still too recent to be announced.
-func (v *watch) young(open map[string]bool) map[string]bool {
+// recentSubjects returns the subjects (the About fields) of the active alerts that have no open notice and are still too recent to be
+// announced.
+func (v *watch) recentSubjects(open map[string]bool) map[string]bool {
 	about := map[string]bool{}
 	for _, s := range v.listed {
-		if s.last.Equal(v.looked) && !v.ripe(s) && !open[s.alert.ID] {
+		if s.last.Equal(v.looked) && !v.isOldEnough(s) && !open[s.alert.ID] {
 			about[s.alert.About] = true
 		}
 	}

@@ -50,7 +50,7 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 
 	var out []action.Action
 	addAuction := func(slots []int, why string, move bool) {
-		slots = ofOneVersion(j, slots)
+		slots = sameVersionSlots(j, slots)
 		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
 
@@ -72,7 +72,7 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 		addAuction(due, t.whyMove.String(), true)
 	} else if due := dueMoves(w, j, update, updateBudget); len(due) > 0 && !j.Spec.Update.Paused && w.WhyNoSecret(j) == nil {
 		addAuction(due, "the job has changed", true)
-	} else if a := rebalanced(w, j, dueMoves(w, j, t.rebalance, len(t.rebalance))); a != nil {
+	} else if a := rebalanceAuction(w, j, dueMoves(w, j, t.rebalance, len(t.rebalance))); a != nil {
 		out = append(out, *a)
 	}
 
@@ -86,18 +86,18 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 // the same owner and job version as the first slot.
 func spareAuction(w *world.World, j *record.Job, slots []int) action.Auction {
 	owner := w.Slots(j.Slot(slots[0])).Owner()
-	slots = slices.DeleteFunc(ofOneVersion(j, slots), func(i int) bool { return w.Slots(j.Slot(i)).Owner() != owner })
+	slots = slices.DeleteFunc(sameVersionSlots(j, slots), func(i int) bool { return w.Slots(j.Slot(i)).Owner() != owner })
 	return action.Auction{
 		Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Move: true, Spare: true,
 		Reason: reason.New(reason.SpareForSilent, w.NameOf(owner)).String(),
 	}
 }
 
-// ofOneVersion returns the slots that should run the same job version as the first slot. Canaries and stable slots cannot share an
+// sameVersionSlots returns the slots that should run the same job version as the first slot. Canaries and stable slots cannot share an
 // auction, because nodes bid on a single specification.
-func ofOneVersion(j *record.Job, slots []int) []int {
-	held := j.Holds(slots[0])
-	return slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return j.Holds(i) != held })
+func sameVersionSlots(j *record.Job, slots []int) []int {
+	held := j.HoldsAtStable(slots[0])
+	return slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return j.HoldsAtStable(i) != held })
 }
 
 // dueMoves returns the slots that may move now, up to the limit. It skips slots that are backing off after an auction found no node for
@@ -180,9 +180,9 @@ func pendingVolumes(w *world.World, j *record.Job) map[string]bool {
 	return out
 }
 
-// rebalanced returns an auction for the first of the given slots that may be rebalanced now, or nil. The node that received the user's
-// request ran the same checks, but its table may have been out of date.
-func rebalanced(w *world.World, j *record.Job, slots []int) *action.Auction {
+// rebalanceAuction returns an auction for the first of the given slots that may be rebalanced now, or nil. The node that received the
+// user's request ran the same checks, but its table may have been out of date.
+func rebalanceAuction(w *world.World, j *record.Job, slots []int) *action.Auction {
 	// Wait until the job's tasks have settled. Only the simulator sets the planted bug.
 	if len(slots) == 0 || w.WhyUnsettled(j) != nil && w.Bug != planted.RebalancesAtOnce {
 		return nil

@@ -170,7 +170,7 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 			w.Memory[k] != nil && w.Now.Before(w.Memory[k].MoveAt)):
 			t.Fatalf("%s: this node must not move slot %d now: the task is %s, and the node is coordinator: %v",
 				a, i, rec.State, coordinator)
-		case c == world.Served && rec.Hash == j.Hash && !w.Nodes[rec.Owner()].Moving():
+		case c == world.Served && rec.Hash == j.Hash && !w.Nodes[rec.Owner()].IsEvacuating():
 			t.Fatalf("%s: slot %d need not move", a, i)
 		}
 	}

@@ -36,7 +36,7 @@ func newPlanWorld() *planWorld {
 		Now: nodetest.Now, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
 		Slots:   func(k record.SlotKey) *record.Assignment { return w.slots[k] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
-		Memory:  map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
+		Memory:  map[record.SlotKey]*world.SlotMemory{}, Auctions: map[string]bool{},
 	}
 	for _, id := range []api.NodeID{"a", "b", "c", "d"} {
 		w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true}
@@ -67,13 +67,13 @@ func (w *planWorld) node(i int, change func(*world.Node)) { change(w.Nodes[w.own
 // moveAt notes that no node took the slot when it was last to be moved, and when to try again.
 func (w *planWorld) moveAt(k record.SlotKey, at time.Time) {
 	if w.Memory[k] == nil {
-		w.Memory[k] = &world.Memory{}
+		w.Memory[k] = &world.SlotMemory{}
 	}
 	w.Memory[k].MoveAt = at
 }
 
 // vacant returns what the node remembers about an unserved slot.
-func vacant(v world.Vacancy) *world.Memory { return &world.Memory{Vacancy: &v} }
+func vacant(v world.Vacancy) *world.SlotMemory { return &world.SlotMemory{Vacancy: &v} }
 
 // vacancies lists the slots that the node remembers as unserved.
 func (w *planWorld) vacancies() (out []record.SlotKey) {

@@ -14,7 +14,7 @@ import (
 
 // updated has the job changed. Slot 0 runs, or ran, in the new form.
 func (w *planWorld) updated(state api.TaskState) *record.Assignment {
-	before, old := w.job.AsRead(), w.job.Hash
+	before, old := w.job.PublicSpec(), w.job.Hash
 	w.job.Spec.Command = []string{"other"}
 	w.job.Hash, w.job.Previous = w.job.Spec.TemplateHash(0), before
 	a := w.put(w.job, 0, 2, w.owner[0], state)
@@ -68,7 +68,7 @@ func TestPlanOfAGlobalUpdate(t *testing.T) {
 	for broken, want := range []string{"move", "move", "roll back"} {
 		w := newPlanWorld()
 		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Spec.Driver = api.GlobalJob, 1, "fake"
-		before, old := w.job.AsRead(), w.job.Hash
+		before, old := w.job.PublicSpec(), w.job.Hash
 		nodes := []api.NodeID{}
 		for _, id := range []api.NodeID{"12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW",
 			"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN", "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X"} {

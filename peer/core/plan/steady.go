@@ -41,7 +41,7 @@ func ownerStateOf(n *world.Node) ownerState {
 	return ownerState{isWell, n.Boot, n.Record}
 }
 
-// Forget removes a job from the cache. It must be called whenever the record or the [world.Memory] of one of the job's slots changes.
+// Forget removes a job from the cache. It must be called whenever the record or the [world.SlotMemory] of one of the job's slots changes.
 func (s *Steady) Forget(job string) { delete(s.jobs, job) }
 
 // Unsteady returns the jobs that may need scheduling, in their original order, and caches the others as steady. [Observe] and [Plan]

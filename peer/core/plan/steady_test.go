@@ -38,7 +38,7 @@ func TestWhatEndsASteadyJob(t *testing.T) {
 			w.slot(0).State, w.Now = api.Failed, w.Now.Add(10*time.Second)
 		}, true},
 		"a user asks for a rebalance": {func(w *planWorld, s *plan.Steady) {
-			w.Memory[w.job.Slot(0)] = &world.Memory{Rebalancing: world.Rebalancing{Epoch: 1, Until: w.Now.Add(time.Minute)}}
+			w.Memory[w.job.Slot(0)] = &world.SlotMemory{Rebalancing: world.Rebalancing{Epoch: 1, Until: w.Now.Add(time.Minute)}}
 			s.Forget("web")
 		}, true},
 		"the job is scaled up": {func(w *planWorld, _ *plan.Steady) { w.Jobs = []*record.Job{nodetest.Job("web", 4)} }, true},

@@ -102,7 +102,7 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 		t.unproven++
 	}
 
-	if isInMotion(w, j, a) {
+	if isStartingOrMoving(w, j, a) {
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce || policy.Anonymous(w).AwaitsMove(j.ForSlot(a.Key.Slot), a.Key) {
 		// The task must never be replaced, or not until its anonymous volumes have moved.
@@ -118,9 +118,9 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	}
 }
 
-// isInMotion reports whether the assignment's task is starting, or its node has been asked to stop it for a move. Such tasks count
+// isStartingOrMoving reports whether the assignment's task is starting, or its node has been asked to stop it for a move. Such tasks count
 // against the job's MaxParallel.
-func isInMotion(w *world.World, j *record.Job, a *record.Assignment) bool {
+func isStartingOrMoving(w *world.World, j *record.Job, a *record.Assignment) bool {
 	request := w.MemoryOf(a.Key).Release
 	starting := a.State != api.Running && !a.RestartPending() && w.WhyDriverLost(j, a) == nil
 	releasing := request.Epoch == a.Epoch() && w.Now.Before(request.Until)

@@ -19,7 +19,7 @@ func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
 	}
 
 	// On the smaller side of a partition, tasks can fail because of the partition alone.
-	if !w.SeesHalf() && !w.SeesAllDataOf(j) {
+	if !w.SeesHalfOfMembers() && !w.SeesAllDataOf(j) {
 		return nil
 	}
 

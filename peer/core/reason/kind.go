@@ -42,17 +42,17 @@ const KindLacksReplica Kind = "lacks_replica"
 
 // publicCodes has the reasons whose kinds are also codes of the API.
 var publicCodes = map[Code]api.ReasonCode{
-	AwaitsNetworkOwner: api.ReasonAwaitsNetwork,
-	AwaitsRoom:         api.ReasonAwaitsRoom,
-	NotDecided:         api.ReasonAwaitsAnswer,
-	LacksPort:          api.ReasonLacksPort,
-	NotRestarted:       api.ReasonNotRestarted,
-	PastTimeLimit:      api.ReasonTimeLimit,
-	ReplacedSoon:       api.ReasonNotYetReplaced,
-	Migrating:          api.ReasonCopiesData,
-	OwnerSilent:        api.ReasonNodeSilent,
-	EngineSilent:       api.ReasonEngineSilent,
-	DataSilent:         api.ReasonEngineSilent,
+	AwaitsNetworkOwner:   api.ReasonAwaitsNetwork,
+	AwaitsPreemption:     api.ReasonAwaitsRoom,
+	AwardUnanswered:      api.ReasonAwaitsAnswer,
+	LacksPort:            api.ReasonLacksPort,
+	NotRestarted:         api.ReasonNotRestarted,
+	PastTimeLimit:        api.ReasonTimeLimit,
+	ReplacedSoon:         api.ReasonNotYetReplaced,
+	Migrating:            api.ReasonCopiesData,
+	OwnerSilent:          api.ReasonNodeSilent,
+	EngineSilent:         api.ReasonEngineSilent,
+	EngineSilentWithData: api.ReasonEngineSilent,
 }
 
 // Kind returns the reason's stable identifier, or "" if the reason is nil or has none.
@@ -76,7 +76,7 @@ func (r *Reason) Kind() Kind {
 		return KindFirstPlacement
 	case OwnerFailed, OwnerFailedAs:
 		return KindOwnerFailed(fmt.Sprint(r.facts[0]))
-	case NoneWhole:
+	case NoIntactReplica:
 		return KindNoWholeCopy
 	case FewReplicas, NoReplicaYet, MountsNotReplicated:
 		return KindLacksReplica
@@ -95,7 +95,7 @@ func (r *Reason) Kind() Kind {
 func (r *Reason) advisesMove() bool {
 	switch r.code {
 	case VolumeLost, PrimaryBehind, MountsStay, UseReplica, UseReplicaOfTime,
-		ReplicaDamaged, ReplicaUnfit, StartsEmpty, StartsOld, StartsFree, OnlyOldData:
+		ReplicaDamaged, ReplicaUnfit, HintStartEmpty, HintUseOldData, HintSkipOldData, OnlyOldData:
 		return true
 	}
 	return slices.ContainsFunc(r.facts, func(fact any) bool {

@@ -17,8 +17,8 @@ func TestBeginningsThatReleasesRead(t *testing.T) {
 		reason.DiskMissing:        "waits for the disk of its data: ",
 		reason.NoQuorum:           "waits until it reaches enough other machines: ",
 		reason.Restarted:          "restarted in place: ",
-		reason.NoneWhole:          "no copy is whole of ",
-		reason.AsFarAsKnown:       "still runs as far as is known: ",
+		reason.NoIntactReplica:    "no copy is whole of ",
+		reason.PresumedRunning:    "still runs as far as is known: ",
 		reason.SetAside:           "set aside:",
 		reason.OwnerSilent:        "node ",
 		reason.OwnerFailed:        "%s failed",
@@ -60,7 +60,7 @@ func TestPhrasesThatReleasesRead(t *testing.T) {
 // A release would take these sentences for others if they had such a beginning.
 func TestBeginningsThatReleasesWouldMisread(t *testing.T) {
 	for code, taken := range map[reason.Code]string{
-		reason.EngineSilent: "node ", reason.DataSilent: "node ", reason.ToSetAside: "set aside:",
+		reason.EngineSilent: "node ", reason.EngineSilentWithData: "node ", reason.BeingSetAside: "set aside:",
 	} {
 		if strings.HasPrefix(string(code), taken) {
 			t.Errorf("%q begins with %q", code, taken)
@@ -77,9 +77,9 @@ func TestAdviceThatReleasesRead(t *testing.T) {
 		reason.UseReplica,
 		reason.UseReplicaOfTime,
 		reason.ReplicaDamaged,
-		reason.StartsEmpty,
-		reason.StartsOld,
-		reason.StartsFree,
+		reason.HintStartEmpty,
+		reason.HintUseOldData,
+		reason.HintSkipOldData,
 		reason.OnlyOldData,
 	} {
 		if !strings.Contains(string(code), "orch move ") {

@@ -4,13 +4,13 @@ package reason
 
 // Why a node that has just started does not schedule or accept writes yet.
 const (
-	Starting Code = "starting"
-	HasTwin  Code = "another agent is using this node's key at %s: stop that agent, " +
+	Starting     Code = "starting"
+	DuplicateKey Code = "another agent is using this node's key at %s: stop that agent, " +
 		"or remove the copied data directory and join again"
-	Unreachable   Code = "waiting for confirmation that other nodes can reach this node"
-	ReachedNobody Code = "has not reached any node of the cluster yet"
-	NotCompared   Code = "has not synced with another node yet"
-	Settling      Code = "waiting for other nodes"
+	ReachabilityUnconfirmed Code = "waiting for confirmation that other nodes can reach this node"
+	ReachedNobody           Code = "has not reached any node of the cluster yet"
+	NotSyncedYet            Code = "has not synced with another node yet"
+	AwaitsOtherNodes        Code = "waiting for other nodes"
 )
 
 // What a user has to decide about a node whose table is damaged or lost. Some have the data directory as a fact.
@@ -47,7 +47,7 @@ const (
 		"stop the original permanently and delete the file named clone in the clone's data directory"
 	HasRival Code = "the host at %s is a clone of node %s. " +
 		"It runs an older version of orch that does not detect clones: stop its agent and its containers now. %s"
-	CloneAway Code = "To make the clone a separate node, stop its agent, move its data directory elsewhere, " +
+	RemoteCloneSteps Code = "To make the clone a separate node, stop its agent, move its data directory elsewhere, " +
 		"start the agent under another name (ORCH_NAME), and run on that host: orch join PEER"
 	SameKey Code = "this host is a clone: the agent at %s has the same key, and each node needs its own key"
 
@@ -61,18 +61,18 @@ const (
 		"Its tasks keep running, but the node accepts no new tasks and does not count toward durable writes. " +
 		"The node recovers automatically once you free space on the disk of its data directory, " +
 		"for example by removing a job (orch rm) and its volumes (orch volume rm)"
-	DiskHasBytes  Code = "%s of %s free"
-	DiskNoInodes  Code = "no inodes left"
-	DiskUnwritten Code = "changes to the cluster state are only in memory"
-	DiskHoldsTask Code = "the disk of %s is full, so its tasks could not restart if the move failed: " +
+	DiskFreeBytes      Code = "%s of %s free"
+	DiskNoInodes       Code = "no inodes left"
+	DiskUnwritten      Code = "changes to the cluster state are only in memory"
+	FullDiskBlocksMove Code = "the disk of %s is full, so its tasks could not restart if the move failed: " +
 		"free some space on that node first"
 	DiskFullRefuse Code = "has a full disk"
 )
 
 // What a node could not clean up when it left the cluster.
 const (
-	StillMember Code = "other nodes may report this node as failed; remove it with orch node rm"
-	VolumeLeft  Code = "failed to delete the removed volume %s: " +
+	StillMember      Code = "other nodes may report this node as failed; remove it with orch node rm"
+	VolumeNotDeleted Code = "failed to delete the removed volume %s: " +
 		"remove the containers that use it (docker ps -a --filter volume=%[1]s), then run: docker volume rm %[1]s"
 )
 

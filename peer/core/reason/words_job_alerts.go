@@ -4,92 +4,92 @@ package reason
 
 // What is wrong with a task. The first fact is the task.
 const (
-	TaskCrashes     Code = "%s keeps crashing"
-	TaskNeverStarts Code = "%s keeps failing to start"
-	TaskUnhealthy   Code = "%s is failing its health check"
-	TaskOver        Code = "%s has failed and stays down until you update the job or restart it (orch restart %s)"
-	TaskUnseen      Code = "%s may be down: the container engine of node %s is not responding, " +
+	TaskCrashes            Code = "%s keeps crashing"
+	TaskNeverStarts        Code = "%s keeps failing to start"
+	TaskUnhealthy          Code = "%s is failing its health check"
+	TaskStaysDown          Code = "%s has failed and stays down until you update the job or restart it (orch restart %s)"
+	TaskEngineUnresponsive Code = "%s may be down: the container engine of node %s is not responding, " +
 		"and the task cannot move because its data is there"
-	TaskPaused    Code = "%s is paused on node %s and is not responding"
-	TaskDeaf      Code = "%s is running but not listening on port %d, the target of ingress port %d"
-	TaskWaits     Code = "%s is not running: %s"
-	TaskAway      Code = "%s is on node %s, which is unreachable; %s"
-	EarlierServes Code = "%s; the previous version is still running"
-	OthersToo     Code = "%s (%d tasks affected)"
-	JobNowhere    Code = "%s is not running: no node is eligible"
-	UpdateStands  Code = "the update of %s is stuck: %s is still running a previous version; to cancel, run: orch rollback %[1]s"
+	TaskPaused           Code = "%s is paused on node %s and is not responding"
+	TaskNotListening     Code = "%s is running but not listening on port %d, the target of ingress port %d"
+	TaskWaits            Code = "%s is not running: %s"
+	TaskNodeUnreachable  Code = "%s is on node %s, which is unreachable; %s"
+	PreviousVersionRuns  Code = "%s; the previous version is still running"
+	WithTaskCount        Code = "%s (%d tasks affected)"
+	JobHasNoEligibleNode Code = "%s is not running: no node is eligible"
+	UpdateStuck          Code = "the update of %s is stuck: %s is still running a previous version; to cancel, run: orch rollback %[1]s"
 )
 
 // Why a task does not run, or what becomes of it.
 const (
-	NoRoom      Code = "no eligible node has enough free capacity"
+	NoCapacity  Code = "no eligible node has enough free capacity"
 	NotRepeated Code = "the task was interrupted and runs at most once; to run it again: orch restart %s; " +
 		"to remove it: orch rm %[1]s"
-	NoneTakes     Code = "no node accepts the task"
-	LastFailed    Code = "the last attempt failed"
-	HolderAway    Code = "%s and is unreachable"
-	AwaitsMount   Code = "waiting for its data disk to be mounted on %s"
-	AwaitsLease   Code = "node %s cannot reach enough other nodes to write safely to a volume with copies"
-	AwaitsAwarder Code = "the task runs at most once, and the only node that can schedule it is unreachable"
-	DataLostOn    Code = "node %s has lost volume %s"
-	StaysFrozen   Code = "the task may still be running, so it is frozen until that node returns or is removed"
-	StaysWithData Code = "the task is waiting for that node, which has its data"
-	StaysPut      Code = "the task runs at most once, so no other node will start it"
-	MovesAfter    Code = "another node will start the task after %s"
+	NoNodeAccepts         Code = "no node accepts the task"
+	LastFailed            Code = "the last attempt failed"
+	HolderUnreachable     Code = "%s and is unreachable"
+	AwaitsMount           Code = "waiting for its data disk to be mounted on %s"
+	AwaitsLease           Code = "node %s cannot reach enough other nodes to write safely to a volume with copies"
+	AwaitsAwarder         Code = "the task runs at most once, and the only node that can schedule it is unreachable"
+	DataLostOn            Code = "node %s has lost volume %s"
+	StaysFrozen           Code = "the task may still be running, so it is frozen until that node returns or is removed"
+	StaysWithData         Code = "the task is waiting for that node, which has its data"
+	NotReplacedAtMostOnce Code = "the task runs at most once, so no other node will start it"
+	MovesAfter            Code = "another node will start the task after %s"
 )
 
 // Past events. The first fact is the job.
 const (
-	WentBack    Code = "the update of %s to version %d failed and was rolled back"
-	RunFailed   Code = "the run of %s started at %s failed"
-	RunOverdue  Code = "the run of %s scheduled for %s has not started"
-	RunOverlaps Code = "the run of %s scheduled for %s was skipped because the previous run had not finished"
-	RunUnplaced Code = "no node accepted the run of %s scheduled for %s"
+	UpdateRolledBack Code = "the update of %s to version %d failed and was rolled back"
+	RunFailed        Code = "the run of %s started at %s failed"
+	RunOverdue       Code = "the run of %s scheduled for %s has not started"
+	RunOverlaps      Code = "the run of %s scheduled for %s was skipped because the previous run had not finished"
+	RunUnplaced      Code = "no node accepted the run of %s scheduled for %s"
 )
 
 // Why a job cannot start. The facts are the job and the image.
 const (
-	ImageNowhere  Code = "%s needs image %s, which was not found on any reachable node or in a registry"
-	PinnedNowhere Code = "%s needs image %s, which was not found on any reachable node or in a registry; " +
+	ImageNotFound       Code = "%s needs image %s, which was not found on any reachable node or in a registry"
+	PinnedImageNotFound Code = "%s needs image %s, which was not found on any reachable node or in a registry; " +
 		"if you rebuild the image, push it and then run: orch update %[1]s --image %[2]s"
 )
 
 // What is wrong with the data of a volume. The first fact is the volume.
 const (
-	CopiesFew     Code = "volume %s has %d of the %d copies that %s requires"
-	GoneButCopied Code = "volume %s is missing from node %s; only its copies still have the data"
-	GoneForGood   Code = "volume %s is missing from node %s and has no copies (possible causes: docker volume prune, " +
+	TooFewCopies           Code = "volume %s has %d of the %d copies that %s requires"
+	VolumeMissingHasCopies Code = "volume %s is missing from node %s; only its copies still have the data"
+	VolumeMissingNoCopies  Code = "volume %s is missing from node %s and has no copies (possible causes: docker volume prune, " +
 		"an unmounted disk)"
-	CopiesFault Code = "volume %s is not being copied as %s requires: %s"
-	CopyStale   Code = "the copy of volume %s on %s has not been updated since %s"
-	UpgradeHome Code = "if %s runs an older version of orch, upgrade it: " +
+	CopiesFault    Code = "volume %s is not being copied as %s requires: %s"
+	CopyStale      Code = "the copy of volume %s on %s has not been updated since %s"
+	UpgradePrimary Code = "if %s runs an older version of orch, upgrade it: " +
 		"older versions stop updating copies when their jobs change"
-	CopyNotWhole  Code = "the copy of volume %s on %s is incomplete"
-	CopyHasDamage Code = "the copy of volume %s on %s has missing files or checksum mismatches"
-	KeptAside     Code = "volume %s on %s holds data from volume %s that may exist nowhere else; " +
+	CopyIncomplete    Code = "the copy of volume %s on %s is incomplete"
+	CopyHasDamage     Code = "the copy of volume %s on %s has missing files or checksum mismatches"
+	HoldsSetAsideData Code = "volume %s on %s holds data from volume %s that may exist nowhere else; " +
 		"mount it in a task to inspect it; to keep it: orch status --dismiss %[1]s; to delete it: orch volume rm %[1]s"
 	VolumeFailedOver Code = "volume %s failed over from %s to %s and has its data as of %s; any later writes are only on %[2]s"
 )
 
 // The commands that alerts name. They are plain format strings, whose verb is for a job, task, node or volume.
 const (
-	RunExplain    = "orch explain %s"
-	RunRequestLog = "orch logs --requests %s"
-	RunLogs       = "orch logs %s"
-	RunTasks      = "orch ps --all --no-trunc %s"
-	RunInspect    = "orch inspect %s"
-	RunHistory    = "orch history %s -o wide"
-	RunAllVolumes = "orch volume ls --no-trunc"
-	RunVolumes    = "orch volume ls --no-trunc -f job=%s"
-	RunOnNode     = "orch volume ls --no-trunc -f node=%s"
-	RunRestart    = "orch restart %s"
-	RunServices   = "orch services"
-	RunVerify     = "orch volume verify %s"
-	RunPush       = "orch image push %s"
-	RunRedeploy   = "orch deploy"
-	RunDismiss    = "orch status --dismiss %s"
-	RunTake       = "orch volume create %s --node %s"
-	RunNotifyTest = "orch notify test %s"
+	RunExplain       = "orch explain %s"
+	RunRequestLog    = "orch logs --requests %s"
+	RunLogs          = "orch logs %s"
+	RunTasks         = "orch ps --all --no-trunc %s"
+	RunInspect       = "orch inspect %s"
+	RunHistory       = "orch history %s -o wide"
+	RunAllVolumes    = "orch volume ls --no-trunc"
+	RunVolumes       = "orch volume ls --no-trunc -f job=%s"
+	RunVolumesOnNode = "orch volume ls --no-trunc -f node=%s"
+	RunRestart       = "orch restart %s"
+	RunServices      = "orch services"
+	RunVerify        = "orch volume verify %s"
+	RunPush          = "orch image push %s"
+	RunRedeploy      = "orch deploy"
+	RunDismiss       = "orch status --dismiss %s"
+	RunVolumeCreate  = "orch volume create %s --node %s"
+	RunNotifyTest    = "orch notify test %s"
 )
 
 // Problems that affect clients. The first fact is the job or the task.
@@ -106,25 +106,25 @@ const (
 
 // Why a task is not ready, if no alert says it. The first fact is the task.
 const (
-	UnreadyUnplaced Code = "%s is not assigned to a node"
-	UnreadyAway     Code = "%s is on node %s, which is not responding"
-	UnreadyState    Code = "%s is %s on node %s"
-	UnreadyHealth   Code = "%s is running but has not passed its health check"
+	UnreadyUnplaced    Code = "%s is not assigned to a node"
+	UnreadyUnreachable Code = "%s is on node %s, which is not responding"
+	UnreadyState       Code = "%s is %s on node %s"
+	UnreadyHealth      Code = "%s is running but has not passed its health check"
 )
 
 // Additions to the sentence of an alert, which is the first fact.
 const (
-	ComesAndGoes Code = "%s; flapping (%d times in the last hour)"
-	CameAndWent  Code = "flapping (%[2]d times in the last hour), currently resolved: %[1]s"
-	WithExitCode Code = "%s (exit code %d)"
-	WithOOM      Code = "%s (out of memory, exit code %d)"
-	WithWaiting  Code = "%s; %s cannot run without this node"
+	FlappingActive   Code = "%s; flapping (%d times in the last hour)"
+	FlappingResolved Code = "flapping (%[2]d times in the last hour), currently resolved: %[1]s"
+	WithExitCode     Code = "%s (exit code %d)"
+	WithOOM          Code = "%s (out of memory, exit code %d)"
+	WithWaiting      Code = "%s; %s cannot run without this node"
 )
 
 // The consequences of an unreachable node. The first fact is its name.
 const (
-	AwayAwarder Code = "node %s is unreachable, and no other node can start the runs of %s: check its power and network"
-	AwayEntry   Code = "node %s is unreachable, so domains and ingress ports are unavailable at its address"
-	AwayRelay   Code = "node %s is unreachable and was the relay to %s"
-	AwaitsNode  Code = "node %s is unreachable, and no other node is eligible"
+	UnreachableWithRuns Code = "node %s is unreachable, and no other node can start the runs of %s: check its power and network"
+	UnreachableIngress  Code = "node %s is unreachable, so domains and ingress ports are unavailable at its address"
+	UnreachableRelay    Code = "node %s is unreachable and was the relay to %s"
+	AwaitsNode          Code = "node %s is unreachable, and no other node is eligible"
 )

@@ -7,7 +7,7 @@ const (
 	DataMisplaced Code = "%s, but %s %s: change the constraint, or move the task and its volumes to a matching node: " +
 		"orch move %s NODE"
 	UpgradeToMove Code = "%s runs an older version of orch that cannot move these volumes: upgrade the node"
-	StaysForNow   Code = "%s is draining or leaving, so the task will move again when possible; " +
+	WillMoveAgain Code = "%s is draining or leaving, so the task will move again when possible; " +
 		"to keep it there, run: orch node resume %[1]s"
 )
 
@@ -31,20 +31,20 @@ const (
 const (
 	CopyInUse Code = "container %s on %s is using volume %s, which blocks failover to the copy on that node: " +
 		"stop the container"
-	DemotionFails Code = "volume %s on %s, a former primary, cannot be converted to a copy"
-	MoveStuck     Code = "volume %s, used by %s, cannot move off %s: %s"
-	NewerLeft     Code = "%s ran twice during a network partition and now uses the data on %s. " +
+	DemotionFails     Code = "volume %s on %s, a former primary, cannot be converted to a copy"
+	MoveStuck         Code = "volume %s, used by %s, cannot move off %s: %s"
+	PartitionLeftData Code = "%s ran twice during a network partition and now uses the data on %s. " +
 		"The other instance's writes to %s on %s are in volume %s on that node"
 )
 
 // Where anonymous volumes are, and why a task waits for them.
 const (
-	HasShared       Code = "%s has the anonymous volumes of %s (%s)"
-	SharedApart     Code = "no node has all of the task's data: %s, but %s; to move the data to one node, run: orch move %s NODE"
-	SharedMisfit    Code = "%s, but %s; to move the volumes to a node that meets the constraint, run: orch move %s NODE"
-	AnonymousFirst  Code = "waiting for its anonymous volumes (%s) to be copied from %s"
-	AnonymousCopied Code = "copies its anonymous volumes (%s) to %s"
-	AnonymousOfTask Code = "anonymous volume at %s of %s"
+	HasSharedVolumes       Code = "%s has the anonymous volumes of %s (%s)"
+	SharedVolumesSplit     Code = "no node has all of the task's data: %s, but %s; to move the data to one node, run: orch move %s NODE"
+	SharedVolumesMisplaced Code = "%s, but %s; to move the volumes to a node that meets the constraint, run: orch move %s NODE"
+	AwaitsAnonymousCopy    Code = "waiting for its anonymous volumes (%s) to be copied from %s"
+	AnonymousCopied        Code = "copies its anonymous volumes (%s) to %s"
+	AnonymousOfTask        Code = "anonymous volume at %s of %s"
 )
 
 // Why anonymous volumes stay on their node, and what that means.
@@ -69,28 +69,28 @@ const (
 
 // What a dry run says about the data of a task.
 const (
-	PlanKept    Code = "%s keeps using %s on %s"
-	PlanNew     Code = "%s uses %s (created if missing)"
-	PlanLeft    Code = "%s no longer uses %s, which stays on %s"
-	PlanAwaited Code = "%s will wait for %s: %s"
-	PlanOther   Code = "%s would start with the data on %s in %s, but the newest data of %s is on %s"
-	PlanBarred  Code = "%s would have to start on %s, but the data of %s is in volume %s on %s"
+	PlanKept          Code = "%s keeps using %s on %s"
+	PlanNew           Code = "%s uses %s (created if missing)"
+	PlanLeft          Code = "%s no longer uses %s, which stays on %s"
+	PlanAwaited       Code = "%s will wait for %s: %s"
+	PlanOutdatedData  Code = "%s would start with the data on %s in %s, but the newest data of %s is on %s"
+	PlanDataElsewhere Code = "%s would have to start on %s, but the data of %s is in volume %s on %s"
 
-	PlanKeepMount  Code = "leave the mount unchanged"
-	PlanKeepVolume Code = "keep mounting volume %s: in the Compose file, set x-orch-copies: %d on the service"
-	PlanKeepPath   Code = "deploy the project from its previous path, or use %s in the Compose file"
-	PlanTakeThere  Code = "to keep using this data, first run: orch volume create %s --node %s -o type=none -o o=bind -o device=%s"
+	PlanKeepMount      Code = "leave the mount unchanged"
+	PlanKeepVolume     Code = "keep mounting volume %s: in the Compose file, set x-orch-copies: %d on the service"
+	PlanKeepPath       Code = "deploy the project from its previous path, or use %s in the Compose file"
+	PlanAdoptDirectory Code = "to keep using this data, first run: orch volume create %s --node %s -o type=none -o o=bind -o device=%s"
 )
 
 // What a dry run says about the copies of a volume.
 const (
-	PlanCopiesAsked Code = "volume %s has copies because %s requests %d"
-	PlanCopiesKept  Code = "volume %s keeps its copies on %s"
-	PlanCopiesEnded Code = "volume %s will lose %d of its copies on %s, including their snapshots"
-	PlanEndCopy     Code = "orch volume rm %s --node %s"
-	PlanEndCopies   Code = "to delete the copies, run: %s"
-	PlanSpareCopies Code = "there are more copies than jobs require; to see the age of each, run: orch volume ls"
+	PlanCopiesAsked   Code = "volume %s has copies because %s requests %d"
+	PlanCopiesKept    Code = "volume %s keeps its copies on %s"
+	PlanCopiesDeleted Code = "volume %s will lose %d of its copies on %s, including their snapshots"
+	PlanDeleteCopy    Code = "orch volume rm %s --node %s"
+	PlanDeleteCopies  Code = "to delete the copies, run: %s"
+	PlanSurplusCopies Code = "there are more copies than jobs require; to see the age of each, run: orch volume ls"
 )
 
-// MovesWithout says that a move takes a task away from data that nobody sends.
-const MovesWithout Code = "starts without the data of %s on %s"
+// MovesWithoutData says that a move takes a task away from data that nobody sends.
+const MovesWithoutData Code = "starts without the data of %s on %s"

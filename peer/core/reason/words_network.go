@@ -4,16 +4,16 @@ package reason
 
 // Why a name has no certificate, or no new one.
 const (
-	DomainStopped  Code = "no job with this domain is running"
-	NotOrderedYet  Code = "no node has ordered a certificate yet"
-	OrderUnderWay  Code = "node %s is ordering a certificate"
-	OrderFailed    Code = "the last certificate order failed: %s"
-	OrderLimited   Code = "rate limited by the certificate authority until %s"
-	CertificateEnd Code = "the certificate expires at %s"
-	HasExpired     Code = "the certificate expired at %s"
-	OwnUnusable    Code = "the certificate in secret %s cannot be used: %s"
-	OwnEnds        Code = "the certificate in secret %s expires at %s; to replace it, run: orch secret create %[1]s FILE"
-	OwnEnded       Code = "the certificate in secret %s expired at %s; to replace it, run: orch secret create %[1]s FILE"
+	DomainStopped      Code = "no job with this domain is running"
+	NotOrderedYet      Code = "no node has ordered a certificate yet"
+	OrderUnderWay      Code = "node %s is ordering a certificate"
+	OrderFailed        Code = "the last certificate order failed: %s"
+	OrderLimited       Code = "rate limited by the certificate authority until %s"
+	CertificateExpires Code = "the certificate expires at %s"
+	CertificateExpired Code = "the certificate expired at %s"
+	UserCertUnusable   Code = "the certificate in secret %s cannot be used: %s"
+	UserCertExpires    Code = "the certificate in secret %s expires at %s; to replace it, run: orch secret create %[1]s FILE"
+	UserCertExpired    Code = "the certificate in secret %s expired at %s; to replace it, run: orch secret create %[1]s FILE"
 )
 
 // What an authority cannot do for a name.
@@ -27,27 +27,27 @@ const (
 
 // Why a job does not get the requests for one of its domains.
 const (
-	RouteShadowed    Code = "%s receives no requests for %s because the older job %s has the same route"
-	RouteForeign     Code = "%s receives no requests because the domain belongs to the project of %s"
-	RouteOtherTLS    Code = "the cert and http options of %s are ignored because the older job %s takes precedence"
-	RouteDeaf        Code = "no ready task of %s is listening on port %d (open ports: %v)"
-	RouteUnready     Code = "%s is not accepting requests: %s"
-	DomainPortOf     Code = "port %d is in use on all nodes as an ingress port of %s"
-	DomainPortClosed Code = "cannot open port %d on %s: find the process that uses the port (ss -ltnp 'sport = %[1]d'), " +
+	RouteShadowed     Code = "%s receives no requests for %s because the older job %s has the same route"
+	RouteForeign      Code = "%s receives no requests because the domain belongs to the project of %s"
+	RouteOtherTLS     Code = "the cert and http options of %s are ignored because the older job %s takes precedence"
+	RouteNotListening Code = "no ready task of %s is listening on port %d (open ports: %v)"
+	RouteUnready      Code = "%s is not accepting requests: %s"
+	DomainPortOf      Code = "port %d is in use on all nodes as an ingress port of %s"
+	DomainPortClosed  Code = "cannot open port %d on %s: find the process that uses the port (ss -ltnp 'sport = %[1]d'), " +
 		"or set ORCH_NO_DOMAINS=true in /etc/orch/env to serve no domains there"
 	PortOfDomains Code = "port %d is in use on all nodes for the domains of %s"
 )
 
-// LateDomainPort says why a task of a new version has failed.
-const LateDomainPort Code = "did not listen on port %d within its start timeout: if the task serves %s on another port, " +
+// DomainPortTimeout says why a task of a new version has failed.
+const DomainPortTimeout Code = "did not listen on port %d within its start timeout: if the task serves %s on another port, " +
 	"set that port in the domain"
 
 // Alerts about domains.
 const (
-	TaskDeafToDomain  Code = "%s is running but not listening on port %d, the target of domain %s"
-	DomainUncertified Code = "domain %s has no valid certificate: %s"
-	DomainStaging     Code = "domain %s is not ready for production: %s"
-	DomainExpiring    Code = "certificate renewal for domain %s is overdue: %s"
+	DomainTargetNotListening Code = "%s is running but not listening on port %d, the target of domain %s"
+	DomainUncertified        Code = "domain %s has no valid certificate: %s"
+	DomainStaging            Code = "domain %s is not ready for production: %s"
+	DomainExpiring           Code = "certificate renewal for domain %s is overdue: %s"
 )
 
 // Hints and commands about domains.
@@ -69,19 +69,19 @@ const (
 const (
 	PrivateNameOpen Code = "anyone can reach %s through the public address of node %s: add allow=private to the domain, " +
 		"or allow=all if this is intended"
-	GuardBesidePort Code = "%s also publishes port %s, which bypasses the access rules of %s: if the port serves the same site, " +
+	GuardBypassedByPort Code = "%s also publishes port %s, which bypasses the access rules of %s: if the port serves the same site, " +
 		"remove it or bind it to 127.0.0.1"
-	GuardOnHost    Code = "%s uses the host network, which bypasses the access rules of %s: make the job listen on 127.0.0.1 only"
-	GuardInherited Code = "%s of %s inherits the access rules of %s, but only while that job has them: " +
+	GuardBypassedByHostNetwork Code = "%s uses the host network, which bypasses the access rules of %s: make the job listen on 127.0.0.1 only"
+	GuardInherited             Code = "%s of %s inherits the access rules of %s, but only while that job has them: " +
 		"set the same options on this route, or allow=all if it is public"
 	GuardBypassed Code = "%s exposes %s of %s without the access rules of %s: set the same options on %s, " +
 		"or allow=all if this is intended"
-	GuardUnknown Code = "node %s runs an older version of orch that cannot enforce the access rules of %s; " +
+	GuardUnsupported Code = "node %s runs an older version of orch that cannot enforce the access rules of %s; " +
 		"to upgrade, run: orch upgrade"
 )
 
-// AuthServiceDeaf says why forward-auth lets nobody in.
-const AuthServiceDeaf Code = "all requests are rejected because no ready task of %s is listening on port %d for forward-auth"
+// AuthServiceNotListening says why forward-auth lets nobody in.
+const AuthServiceNotListening Code = "all requests are rejected because no ready task of %s is listening on port %d for forward-auth"
 
 // RedirectLoops says why clients never arrive.
 const RedirectLoops Code = "%s redirects in a loop unless a job has the domain %s"
@@ -89,8 +89,8 @@ const RedirectLoops Code = "%s redirects in a loop unless a job has the domain %
 // TryBringBack is the hint for a write that has to wait for an absent node.
 const TryBringBack = "start the node; if it is permanently gone, run: orch node rm %s"
 
-// LateAuthPort is why the update of a login service has failed.
-const LateAuthPort Code = "did not listen on 0.0.0.0:%d within its start timeout, and forward-auth needs that port. " +
+// AuthPortTimeout is why the update of a login service has failed.
+const AuthPortTimeout Code = "did not listen on 0.0.0.0:%d within its start timeout, and forward-auth needs that port. " +
 	"To use another port, change forward-auth first"
 
 // Why a guard of a domain lets nobody in.
@@ -103,14 +103,14 @@ const (
 
 // The alerts about floating addresses. The first fact is the address.
 const (
-	AddressUnheld Code = "no reachable node holds the floating address %s"
-	AddressOff    Code = "the floating address %s was disabled by the restore: " +
+	AddressUnheld   Code = "no reachable node holds the floating address %s"
+	AddressDisabled Code = "the floating address %s was disabled by the restore: " +
 		"add it again when the previous cluster no longer uses it"
 	AddressInUse Code = "another device (MAC %[2]s) is using the floating address %[1]s, which prevents failover: " +
 		"change that device's IP address"
 	AddressLost Code = "the floating address %[1]s is held by another device (MAC %[2]s) instead of a node: " +
 		"change that device's IP address"
-	AddressHeldMore Code = "the floating address %s is held by several nodes (%s) that do not receive each other's ARP packets"
+	AddressHeldBySeveral Code = "the floating address %s is held by several nodes (%s) that do not receive each other's ARP packets"
 )
 
 // The commands of these alerts.

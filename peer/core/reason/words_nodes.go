@@ -5,23 +5,23 @@ package reason
 
 // What is wrong with a node. The first fact is its name.
 const (
-	AwayBare      Code = "node %s is unreachable"
-	AwayIdle      Code = "node %s is unreachable (no tasks are waiting for it): check its power and network"
-	AwayWithTasks Code = "node %s is unreachable and has %s"
-	LinksBroken   Code = "node %s is up but has no connection to %s: open orch's ports between these nodes"
-	InMinority    Code = "node %s can reach %d of the %d other nodes: either it is disconnected or they are down"
-	OnlyRelay     Code = "node %s is the only relay between %s: if it fails, the cluster splits, tasks run twice, " +
+	NodeUnreachable      Code = "node %s is unreachable"
+	UnreachableIdle      Code = "node %s is unreachable (no tasks are waiting for it): check its power and network"
+	UnreachableWithTasks Code = "node %s is unreachable and has %s"
+	LinksBroken          Code = "node %s is up but has no connection to %s: open orch's ports between these nodes"
+	InMinority           Code = "node %s can reach %d of the %d other nodes: either it is disconnected or they are down"
+	OnlyRelay            Code = "node %s is the only relay between %s: if it fails, the cluster splits, tasks run twice, " +
 		"and tasks with copies may stop; add a second node with a public address"
-	DockerDown   Code = "Docker on node %s is unavailable (%s); on that node, run: systemctl status docker"
-	FilterDown   Code = "node %s cannot run containers (%s): fix the problem on that node and restart its agent"
-	DriverDown   Code = "a driver on node %s is unavailable (%s)"
-	FromSnap     Code = "node %s uses Docker from snap, which cannot run tasks: install Docker from another source"
-	ClockDiffers Code = "the clock of node %s is off by about %s, so the node cannot create jobs: correct its clock"
-	KeyShared    Code = "another agent is using the key of node %s at %s: stop that agent, or make its host a separate node"
-	PortNotOpen  Code = "node %s cannot serve job %s: %s"
-	TableGone    Code = "the cluster state of node %s was damaged or lost, and no other node has restored it"
-	TableRefuses Code = "the cluster state of node %s is full and has rejected records: remove unused jobs"
-	Quarantines  Code = "node %s was down for a long time and has set aside jobs that are unknown to the other nodes: %s"
+	DockerDown     Code = "Docker on node %s is unavailable (%s); on that node, run: systemctl status docker"
+	FilterDown     Code = "node %s cannot run containers (%s): fix the problem on that node and restart its agent"
+	DriverDown     Code = "a driver on node %s is unavailable (%s)"
+	DockerFromSnap Code = "node %s uses Docker from snap, which cannot run tasks: install Docker from another source"
+	ClockDiffers   Code = "the clock of node %s is off by about %s, so the node cannot create jobs: correct its clock"
+	KeyShared      Code = "another agent is using the key of node %s at %s: stop that agent, or make its host a separate node"
+	PortNotOpen    Code = "node %s cannot serve job %s: %s"
+	TableGone      Code = "the cluster state of node %s was damaged or lost, and no other node has restored it"
+	TableRefuses   Code = "the cluster state of node %s is full and has rejected records: remove unused jobs"
+	Quarantines    Code = "node %s was down for a long time and has set aside jobs that are unknown to the other nodes: %s"
 )
 
 // How the agent of a node has died. The facts are the node, the time, and the path of the trace if there is one.
@@ -40,12 +40,12 @@ const ReloadFailed Code = "node %s failed to reload, so its agent may not start 
 const MemoryUnlimited Code = "Docker on node %s has no memory cgroup and ignores the memory limit of %s: " +
 	"add cgroup_enable=memory to the kernel command line (/boot/firmware/cmdline.txt on a Raspberry Pi) and reboot"
 
-// Why a node does not work with the others. The first fact is its name, but for KeptOut, which gets the conflict.
+// Why a node does not work with the others. The first fact is its name, but for NodeCannotJoin, which gets the conflict.
 const (
-	StaysUnready  Code = "the agent of node %s is running but not ready; for details, run on that node: orch status"
-	JobsTooNew    Code = "node %s cannot read some jobs (%s) and does not manage their tasks: upgrade orch on that node"
-	KeptOut       Code = "a node cannot join the cluster: %s"
-	SecretDiffers Code = "node %s is isolated because the other nodes use a different cluster secret: if it missed a rotation, " +
+	StaysUnready   Code = "the agent of node %s is running but not ready; for details, run on that node: orch status"
+	JobsTooNew     Code = "node %s cannot read some jobs (%s) and does not manage their tasks: upgrade orch on that node"
+	NodeCannotJoin Code = "a node cannot join the cluster: %s"
+	SecretDiffers  Code = "node %s is isolated because the other nodes use a different cluster secret: if it missed a rotation, " +
 		"get the current token on another node (orch token) and rejoin with it: orch join PEER"
 )
 
@@ -76,8 +76,8 @@ const MemoryLow Code = "node %s is low on memory: %s of %s available; top consum
 
 // What a node says of the cluster as a whole.
 const (
-	VersionsDiffer Code = "nodes have been running different versions for more than a day (%s): finish the upgrade"
-	PathsNarrow    Code = "the network drops large packets between %s: orch sends smaller packets, " +
+	VersionsDiffer      Code = "nodes have been running different versions for more than a day (%s): finish the upgrade"
+	LargePacketsDropped Code = "the network drops large packets between %s: orch sends smaller packets, " +
 		"but image pulls and other programs may hang; " +
 		"enable MSS clamping on the router, or lower the MTU of the hosts behind it (try 1280)"
 	MemberUnheard  Code = "the agent has just started and has not heard from node %s yet"

@@ -12,32 +12,32 @@ const RanAllAlong Code = "the original task kept running, so its replacement on 
 
 // Why a slot is placed, or moved to another node.
 const (
-	AwardDeclined Code = "the last assignment was declined: %s"
-	AttemptFailed Code = "attempt @%d failed: %s"
-	TaskWas       Code = "the task was %s"
-	OwnerLeft     Code = "%s left"
-	OwnerLate     Code = "%s did not start the task in time"
-	OwnerFailed   Code = "%s failed"
-	OwnerFailedAs Code = "%s failed (%s at %s)"
-	NodeMoving    Code = "%s is %s"
-	DriverLost    Code = "driver %s on its node is unavailable"
-	Misplaced     Code = "%s %s"
-	TooMany       Code = "%s exceeds the per-node limit of %d for %s"
+	AwardDeclined     Code = "the last assignment was declined: %s"
+	AttemptFailed     Code = "attempt @%d failed: %s"
+	TaskWas           Code = "the task was %s"
+	OwnerLeft         Code = "%s left"
+	OwnerLate         Code = "%s did not start the task in time"
+	OwnerFailed       Code = "%s failed"
+	OwnerFailedAs     Code = "%s failed (%s at %s)"
+	NodeMoving        Code = "%s is %s"
+	DriverLost        Code = "driver %s on its node is unavailable"
+	Misplaced         Code = "%s %s"
+	ExceedsMaxPerNode Code = "%s exceeds the per-node limit of %d for %s"
 )
 
 // Why only some nodes can run a slot: what ties the slot to them.
 const (
-	OwnTask          Code = "the task belongs to node %s"
-	StillRuns        Code = "the task is still running on %s"
-	HasData          Code = "%s has the task's data (%s)"
-	HasVolume        Code = "%s has volume %s"
-	MayWrite         Code = "%s may still be running a task of the removed job that writes to the same volume"
-	HasNetwork       Code = "%s runs %s, whose network this task shares"
-	SidecarHas       Code = "%s shares this task's network, and %s"
-	HasSidecarData   Code = "%s has the data (%s)"
-	HasSidecarVolume Code = "%s has the volume %s"
-	Both             Code = "%s, %s"
-	OneAndOther      Code = "%s; %s"
+	BelongsToNode     Code = "the task belongs to node %s"
+	StillRuns         Code = "the task is still running on %s"
+	HasData           Code = "%s has the task's data (%s)"
+	HasVolume         Code = "%s has volume %s"
+	MayWrite          Code = "%s may still be running a task of the removed job that writes to the same volume"
+	HasNetwork        Code = "%s runs %s, whose network this task shares"
+	SidecarHas        Code = "%s shares this task's network, and %s"
+	HasSidecarData    Code = "%s has the data (%s)"
+	HasSidecarVolume  Code = "%s has the volume %s"
+	JoinedByComma     Code = "%s, %s"
+	JoinedBySemicolon Code = "%s; %s"
 )
 
 // Why a slot is not placed on any node, and what a user can do about that.
@@ -47,44 +47,44 @@ const (
 	ValueMissing   Code = "the content of file %s has not reached this node; to send it again, run: orch deploy"
 	SecretsNew     Code = "its secrets have just been created"
 
-	NoNetworkOwner     Code = "needs the network of job %s, which does not exist"
-	NetworkOwnerEnds   Code = "needs the network of %s, which is not scheduled to run"
-	AwaitsNetworkOwner Code = api.AwaitsNetwork + "%s"
-	NetworkOwnerApart  Code = "%s, but %s; to start the task with the data on %[4]s, run: orch move %[3]s %[4]s"
+	NoNetworkOwner        Code = "needs the network of job %s, which does not exist"
+	NetworkOwnerNotWanted Code = "needs the network of %s, which is not scheduled to run"
+	AwaitsNetworkOwner    Code = api.AwaitsNetwork + "%s"
+	NetworkOwnerElsewhere Code = "%s, but %s; to start the task with the data on %[4]s, run: orch move %[3]s %[4]s"
 
-	DataApart     Code = "%s; to move the volumes to one node, run: orch move %s NODE"
-	DataGone      Code = "%s and has been unreachable since %s; %s"
-	DataLeft      Code = "%s and has left the cluster; %s"
-	StartsWithout Code = "to start on another node without the data, run: orch move %s"
-	StartsIfSure  Code = "once you are sure that the old task has stopped, run: orch move %s"
+	DataSplit           Code = "%s; to move the volumes to one node, run: orch move %s NODE"
+	DataNodeUnreachable Code = "%s and has been unreachable since %s; %s"
+	DataNodeLeft        Code = "%s and has left the cluster; %s"
+	HintMoveWithoutData Code = "to start on another node without the data, run: orch move %s"
+	HintMoveOnceStopped Code = "once you are sure that the old task has stopped, run: orch move %s"
 
-	StartsRestored    Code = "if you restore the data on another node, run: orch move %s NODE"
-	StartsOnSuccessor Code = "a new node is now named %s: restore the data there, then run: orch move %s %[1]s"
-	DeployThere       Code = "%s; then run on that node: orch deploy"
-	HeldToEarlier     Code = "the job is tied to the node where it was deployed, and the name %s now belongs to a new node: " +
+	HintMoveAfterRestore Code = "if you restore the data on another node, run: orch move %s NODE"
+	HintMoveToSuccessor  Code = "a new node is now named %s: restore the data there, then run: orch move %s %[1]s"
+	DeployThere          Code = "%s; then run on that node: orch deploy"
+	TiedToReplacedNode   Code = "the job is tied to the node where it was deployed, and the name %s now belongs to a new node: " +
 		"restore the project files on the new node, then run there: orch deploy"
-	HeldToLeft Code = "the job is tied to the node where it was deployed, which has left the cluster; " +
+	TiedToDepartedNode Code = "the job is tied to the node where it was deployed, which has left the cluster; " +
 		"on a node that has the project files, run: orch deploy"
 
-	OnlyOldData  Code = "%s; to start with that data, run: orch move %s %s"
-	StartsOld    Code = "to start with that data, run: orch move %s %s; %s"
-	StartsFree   Code = "to start without the data, run: orch move %s %s"
-	DeleteVolume Code = "to start without the data, first delete that old copy: orch volume rm %s --node %s"
-	DeletePaths  Code = "to start without the data, first move %s on %s elsewhere"
+	OnlyOldData     Code = "%s; to start with that data, run: orch move %s %s"
+	HintUseOldData  Code = "to start with that data, run: orch move %s %s; %s"
+	HintSkipOldData Code = "to start without the data, run: orch move %s %s"
+	DeleteVolume    Code = "to start without the data, first delete that old copy: orch volume rm %s --node %s"
+	DeletePaths     Code = "to start without the data, first move %s on %s elsewhere"
 
 	AwarderLeft Code = "the task runs at most once, and the node that scheduled it has left: " +
 		"scheduling resumes when all nodes are reachable; remove permanently lost nodes with orch node rm"
-	AwarderAway Code = "the task runs at most once and can only be scheduled by node %s, which is unreachable; " +
+	AwarderUnreachable Code = "the task runs at most once and can only be scheduled by node %s, which is unreachable; " +
 		"if the node is permanently gone, remove it with orch node rm"
-	NotDecided Code = "assigned to %s, which has not responded yet"
-	RanOnce    Code = "the task ran on %s, which is lost; to run the whole job again: orch restart %s"
-	MayHaveRun Code = "the task may have run on %s, which is lost; to run the whole job again: orch restart %s"
+	AwardUnanswered Code = "assigned to %s, which has not responded yet"
+	RanOnce         Code = "the task ran on %s, which is lost; to run the whole job again: orch restart %s"
+	MayHaveRun      Code = "the task may have run on %s, which is lost; to run the whole job again: orch restart %s"
 )
 
 // Why a task stays where it is, although it should run elsewhere or in another version of its job.
 const (
-	StaysOnce Code = "runs at most once and cannot move: its node is waiting for the task to finish"
-	DataStays Code = "cannot move because %s, and %s. " +
+	StaysAtMostOnce Code = "runs at most once and cannot move: its node is waiting for the task to finish"
+	DataStays       Code = "cannot move because %s, and %s. " +
 		"To move it manually: orch stop %s, copy the data to another node, orch move %s NODE, orch restart %[3]s"
 	SidecarStays     Code = "stays with %s, whose network it shares"
 	MisplacedSidecar Code = "cannot move because %s, although %s"
@@ -105,13 +105,13 @@ const (
 
 // What becomes of the two sides of a preemption.
 const (
-	Preempted       Code = "preempted on %s for %s, which has priority %d"
-	AwaitsRoom      Code = "starts %s"
-	WonByPreempting Code = "%s, because no node had free capacity"
-	RoomNotMade     Code = "preemption did not free enough capacity"
+	Preempted              Code = "preempted on %s for %s, which has priority %d"
+	AwaitsPreemption       Code = "starts %s"
+	WonByPreempting        Code = "%s, because no node had free capacity"
+	PreemptionInsufficient Code = "preemption did not free enough capacity"
 )
 
-// The kinds of [Preempted] and [AwaitsRoom].
+// The kinds of [Preempted] and [AwaitsPreemption].
 const (
 	KindPreempted  Kind = "preempted"
 	KindAwaitsRoom      = Kind(api.ReasonAwaitsRoom)
@@ -119,10 +119,10 @@ const (
 
 // Why a node reserves capacity for a task.
 const (
-	KeptByPriority Code = "which has priority %d"
-	KeptForService Code = "whose service has no running task"
-	KeptForGlobal  Code = "which can run on no other node"
-	KeptByOrder    Code = "which is ahead in the queue"
+	WithheldByPriority Code = "which has priority %d"
+	WithheldForService Code = "whose service has no running task"
+	WithheldForGlobal  Code = "which can run on no other node"
+	WithheldByOrder    Code = "which is ahead in the queue"
 )
 
 // InQueue is why a batch task waits for which no auction was held, since the table shows no capacity for it.
@@ -136,12 +136,12 @@ const (
 
 // What a node does for a task that no node has taken yet. Users get both with [KindAwaitsRoom].
 const (
-	RoomIsKept     Code = "waiting for capacity on %s, which is reserving it as other tasks finish (for %d minutes at a time)"
-	RoomAfterFetch Code = "waiting for capacity on %s, which %s"
+	CapacityBeingReserved Code = "waiting for capacity on %s, which is reserving it as other tasks finish (for %d minutes at a time)"
+	CapacityAfterPull     Code = "waiting for capacity on %s, which %s"
 )
 
-// UpdateStopsNone says how an update gets the capacity of tasks with a lower priority. The facts are the node, and twice the job.
-const UpdateStopsNone Code = "updates do not preempt other tasks: scale down a lower-priority job on %s; " +
+// UpdateDoesNotPreempt says how an update gets the capacity of tasks with a lower priority. The facts are the node, and twice the job.
+const UpdateDoesNotPreempt Code = "updates do not preempt other tasks: scale down a lower-priority job on %s; " +
 	"or, to preempt at the cost of downtime, run: orch stop %s && orch restart %s"
 
 // BehindReservation replaces [InQueue] while a node reserves its capacity for another task.
@@ -173,11 +173,11 @@ const (
 
 // Why the move of a task has failed.
 const (
-	NotChosen     Code = "the rebalance chose %s"
-	MoveOvertaken Code = "the task or its job changed during the move"
-	MoveNotBegun  Code = "node %s, which coordinates the job, did not start the move: try again"
-	MoveLostNode  Code = "node %s became unreachable before the new instance was ready"
-	MoveEnded     Code = "the new instance on %s stopped: %s"
+	NotChosen            Code = "the rebalance chose %s"
+	ChangedDuringMove    Code = "the task or its job changed during the move"
+	MoveNotBegun         Code = "node %s, which coordinates the job, did not start the move: try again"
+	MoveLostNode         Code = "node %s became unreachable before the new instance was ready"
+	MovedInstanceStopped Code = "the new instance on %s stopped: %s"
 )
 
 // What would become of a task if a node died.
@@ -189,19 +189,20 @@ const (
 	LossLikelyRuns  Code = "%s is likely to be available, unless other tasks claim it first"
 	LossLikelyWaits Code = "other tasks are likely to claim the required capacity: %s"
 	LossPreempted   Code = "likely to be preempted on %s by %s"
-	LossNoRoom      Code = "no eligible node has %s free"
+	LossNoCapacity  Code = "no eligible node has %s free"
 	LossNoNode      Code = "no other node is eligible"
-	LossNoPlace     Code = "on every other eligible node, the port is in use or the per-node task limit is reached"
+	LossPortOrLimit Code = "on every other eligible node, the port is in use or the per-node task limit is reached"
 	LossFrozen      Code = "with --on-partition freeze, the task is not replaced until you run: orch node rm %s"
 	LossNoCopy      Code = "%s, and no reachable node has a copy to fail over to"
-	LossNoVotes     Code = "too few nodes would remain for an automatic failover; after such a failure, you could start from a copy with: orch move %s NODE"
-	LossNoLease     Code = "%s would stop the task: too few nodes would remain to confirm that it is the only writer of %s"
-	LossNoImage     Code = "image %s was not found on any other node or in a registry"
-	LossNoOwner     Code = "the task needs the network of %s"
-	LossGlobal      Code = "each node has its own task of a global job"
-	LossOnce        Code = "the task runs at most once"
-	LossReplaced    Code = "the task is being replaced, and its previous instance is running on %s"
-	LossCopyFails   Code = "the copies of %s may be unusable: %s"
-	LossNeedsLocal  Code = "the task needs %s, which other nodes may not have"
-	LossImageUnseen Code = "capacity is available, but %s runs no containers and cannot check for the image: query another node"
+	LossNoVotes     Code = "too few nodes would remain for an automatic failover; " +
+		"after such a failure, you could start from a copy with: orch move %s NODE"
+	LossNoLease        Code = "%s would stop the task: too few nodes would remain to confirm that it is the only writer of %s"
+	LossNoImage        Code = "image %s was not found on any other node or in a registry"
+	LossNoOwner        Code = "the task needs the network of %s"
+	LossGlobal         Code = "each node has its own task of a global job"
+	LossAtMostOnce     Code = "the task runs at most once"
+	LossReplaced       Code = "the task is being replaced, and its previous instance is running on %s"
+	LossCopyFails      Code = "the copies of %s may be unusable: %s"
+	LossNeedsLocal     Code = "the task needs %s, which other nodes may not have"
+	LossImageUnchecked Code = "capacity is available, but %s runs no containers and cannot check for the image: query another node"
 )

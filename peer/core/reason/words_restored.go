@@ -9,23 +9,23 @@ const (
 	AwaitsAnonymous Code = "waiting for its data (%s), which was in anonymous volumes on %s before the restore; " +
 		"list the volumes on that host: docker volume ls --filter label=orch.job=%s; " +
 		"adopt a volume: orch volume create NAME --node NODE; then mount it: orch update %[3]s -v NAME:%s"
-	StartsAfresh Code = "to start with whatever data the node has, if any, run: orch move %s %s --without-data"
-	NotTakenYet  Code = "not adopted since the restore; to adopt the volume on a node, run: orch volume create %s --node NODE"
-	TakenEmpty   Code = "created empty because %s had no data under this name: " +
+	HintStartWithAnyData Code = "to start with whatever data the node has, if any, run: orch move %s %s --without-data"
+	NotAdoptedYet        Code = "not adopted since the restore; to adopt the volume on a node, run: orch volume create %s --node NODE"
+	AdoptedEmpty         Code = "created empty because %s had no data under this name: " +
 		"finish filling the volume before you start the jobs that mount it. For an example, see: orch volume create --help"
-	TakenReplica Code = "%s has only a copy of the volume; to list its snapshots: orch volume history %s; " +
+	AdoptedReplica Code = "%s has only a copy of the volume; to list its snapshots: orch volume history %s; " +
 		"to start from the copy: orch move TASK %[1]s"
 	StillEmpty Code = "volume %s had data but is now empty: " +
 		"stop the job (orch stop %s) and fill the volume (see orch volume create --help); " +
 		"to use data on another node: orch move %s NODE --without-data; to start empty: orch move %[3]s %s --without-data"
-	StillFilled Code = "waiting for job %s to fill volume %s; to check progress: orch ps --all %[1]s; " +
+	AwaitsFillJob Code = "waiting for job %s to fill volume %s; to check progress: orch ps --all %[1]s; " +
 		"to retry after a failure: orch restart --timeout 0 %[1]s"
 	BeingFilled Code = "waiting while job %s fills volume %s; to inspect the partial data, mount the volume with :ro"
 	HalfFilled  Code = "waiting for volume %s: job %s was removed before it finished filling the volume; " +
 		"run the job again with --name %[2]s, or start with the partial data: orch move %s %s --without-data"
-	FilledApart  Code = "%s also needs volume %s, which is on %s; run: orch volume create %s --node %[3]s"
-	TakenOlder   Code = "%s has newer data under this name; to use that data, run: orch move TASK %[1]s"
-	WouldBeEmpty Code = "the node has no data in a volume of this name, so %s would start empty. " +
+	OtherVolumeElsewhere Code = "%s also needs volume %s, which is on %s; run: orch volume create %s --node %[3]s"
+	AdoptedOlderData     Code = "%s has newer data under this name; to use that data, run: orch move TASK %[1]s"
+	WouldBeEmpty         Code = "the node has no data in a volume of this name, so %s would start empty. " +
 		"Specify the node that has the data; or, to create an empty volume to fill, first run: orch stop %s"
 )
 
@@ -35,8 +35,8 @@ const (
 	ListVolumes    Code = "to list volumes and their nodes, run: orch volume ls"
 	ReplicaRemains Code = "another node has a copy; to see how to use it, run: orch ps --no-trunc; " +
 		"if that node is also permanently gone, remove both nodes with orch node rm"
-	RemoveFirst Code = "bring the node back; if it is permanently gone, remove it (orch node rm %s) and try again"
-	OldInTheWay Code = "the volume's node is gone, but %s has old data under this name: specify another node, " +
+	RemoveFirst      Code = "bring the node back; if it is permanently gone, remove it (orch node rm %s) and try again"
+	BlockedByOldData Code = "the volume's node is gone, but %s has old data under this name: specify another node, " +
 		"or delete the old data if you do not need it: orch volume rm %s --node %[1]s"
 )
 
@@ -46,21 +46,21 @@ const TryBackupInstead = "if the copies are also lost, or to restore a backup: s
 
 // Why a node leaves a volume or a directory to another cluster on its container engine.
 const (
-	OtherRuns Code = "container %s of cluster %s is using %s: use another host. " +
+	OtherClusterRuns Code = "container %s of cluster %s is using %s: use another host. " +
 		"Only if that cluster is no longer needed, stop its agent and run: docker stop %[1]s"
-	OtherAgent Code = "%s may belong to cluster %s, whose agent (%s) uses the same container engine: use another host. " +
+	OtherClusterAgent Code = "%s may belong to cluster %s, whose agent (%s) uses the same container engine: use another host. " +
 		"Only if that cluster is no longer needed, stop its agent and move %[3]s elsewhere"
 )
 
 // Why a node of a restored cluster does not join, or touches no data, while the former cluster uses its container engine.
 const (
-	FormerRuns Code = "the backed-up cluster is still running %s on this host. " +
+	FormerClusterRuns Code = "the backed-up cluster is still running %s on this host. " +
 		"If that cluster is no longer needed, stop its containers: docker stop $(docker ps -q --filter label=orch.cluster=%s)"
-	FormerAgent Code = "an agent of the backed-up cluster (%s) is using this host's container engine. " +
+	FormerClusterAgent Code = "an agent of the backed-up cluster (%s) is using this host's container engine. " +
 		"If that cluster is no longer needed, stop the agent and then its containers"
 	FormerHasData Code = "refusing to modify data on %s because %s"
 
-	FormerInTheWay Code = "the node has data from before the restore in volume %s; " +
+	BlockedByFormerData Code = "the node has data from before the restore in volume %s; " +
 		"to start with that data, use orch move --without-data; if you do not need it, run on that node: docker volume rm %[1]s"
 )
 

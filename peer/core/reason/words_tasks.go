@@ -6,20 +6,20 @@ import "github.com/exitae337/orchestergo/api"
 
 // Why a node stops a container.
 const (
-	NotWanted    Code = "no longer needed"
-	JobRemoved   Code = "its job was removed"
-	Followed     Code = "its replacement is running"
-	UnknownJob   Code = "its job is unknown"
-	TaskComplete Code = "the task is complete"
-	Superseded   Code = "superseded"
-	MakesRoom    Code = "must stop before its replacement starts"
-	HalfStarted  Code = "its start was interrupted"
-	AttemptEnded Code = "the attempt is over (%s)"
-	DrainOver    Code = "the drain timed out before another node accepted the task"
-	Unhealthy    Code = "unhealthy: %s"
-	LateHealth   Code = "not healthy within its start timeout: %s"
-	LatePort     Code = "did not listen on published port %d within its start timeout"
-	NewNetwork   Code = "%s, whose network this task shares, has restarted"
+	NotWanted              Code = "no longer needed"
+	JobRemoved             Code = "its job was removed"
+	ReplacementRunning     Code = "its replacement is running"
+	UnknownJob             Code = "its job is unknown"
+	TaskComplete           Code = "the task is complete"
+	Superseded             Code = "superseded"
+	StopsBeforeReplacement Code = "must stop before its replacement starts"
+	StartInterrupted       Code = "its start was interrupted"
+	AttemptEnded           Code = "the attempt is over (%s)"
+	DrainTimedOut          Code = "the drain timed out before another node accepted the task"
+	Unhealthy              Code = "unhealthy: %s"
+	HealthTimeout          Code = "not healthy within its start timeout: %s"
+	PortTimeout            Code = "did not listen on published port %d within its start timeout"
+	NetworkOwnerRestarted  Code = "%s, whose network this task shares, has restarted"
 
 	// Why a node removes a container that a dead node has left on the engine that they share.
 	NodeGone     Code = "its node has left the cluster"
@@ -30,29 +30,29 @@ const (
 
 // What the status of a task or job says beside its state.
 const (
-	OfTask       Code = "%s: %s"
-	TaskIs       Code = "%s %s"
-	TaskFailed   Code = "%s failed: %s"
-	Paused       Code = "paused"
-	Restarted    Code = "restarted in place: %s"
-	NotRestarted Code = api.NotRestarted + "%s"
-	OwnerSilent  Code = "node %s is %s"
-	Unchecked    Code = "has not passed a health check yet"
-	AwaitsPort   Code = "new: waiting for the task to listen on port %d"
-	LacksPort    Code = "new: not serving until it listens on port %d; " +
+	OfTask            Code = "%s: %s"
+	TaskIs            Code = "%s %s"
+	TaskFailed        Code = "%s failed: %s"
+	Paused            Code = "paused"
+	Restarted         Code = "restarted in place: %s"
+	NotRestarted      Code = api.NotRestarted + "%s"
+	OwnerSilent       Code = "node %s is %s"
+	AwaitsHealthCheck Code = "has not passed a health check yet"
+	AwaitsPort        Code = "new: waiting for the task to listen on port %d"
+	LacksPort         Code = "new: not serving until it listens on port %d; " +
 		"if the port is wrong, correct it in the job or run: orch rollback %s"
-	AwaitsTime Code = "new: must keep running for %s to count as ready"
-	CutOff     Code = "has no network: %s"
-	NoQuorum   Code = "waits until it reaches enough other machines: " +
+	AwaitsMonitorPeriod Code = "new: must keep running for %s to count as ready"
+	HasNoNetwork        Code = "has no network: %s"
+	NoQuorum            Code = "waits until it reaches enough other machines: " +
 		"its volumes may fail over to another node while %s is disconnected"
-	Migrating     Code = api.CopiesData + "%s"
-	HasMoved      Code = "its data was moved to %s"
-	AsFarAsKnown  Code = "still runs as far as is known: %s"
-	EngineSilent  Code = "%s on %s %s"
-	DataSilent    Code = "%s on %s %s, and the task cannot move because its data is there"
-	RunSkipped    Code = "the run scheduled for %s was skipped because this task was still running"
-	NobodyMay     Code = "no node is eligible: check the job's constraints and driver"
-	NotRolledBack Code = "no automatic rollback because only %d of %d nodes are reachable; " +
+	Migrating            Code = api.CopiesData + "%s"
+	HasMoved             Code = "its data was moved to %s"
+	PresumedRunning      Code = "still runs as far as is known: %s"
+	EngineSilent         Code = "%s on %s %s"
+	EngineSilentWithData Code = "%s on %s %s, and the task cannot move because its data is there"
+	RunSkipped           Code = "the run scheduled for %s was skipped because this task was still running"
+	NoEligibleNode       Code = "no node is eligible: check the job's constraints and driver"
+	NotRolledBack        Code = "no automatic rollback because only %d of %d nodes are reachable; " +
 		"remove permanently lost nodes with orch node rm, or run: orch rollback %s"
 )
 
@@ -60,11 +60,11 @@ const (
 const (
 	NameTaken     Code = "the name %s is already used by another job"
 	PortTaken     Code = "ingress port %d is already used by the older job %s"
-	PortLeads     Code = "port %d is forwarded to %s on every node"
+	PortForwarded Code = "port %d is forwarded to %s on every node"
 	JobStopped    Code = "the job is stopped"
 	NoTasks       Code = "the job has no tasks"
-	NoneRuns      Code = "no task is running yet"
-	NobodyAnswers Code = "no task is ready: %s %s"
+	NoTaskRunning Code = "no task is running yet"
+	NoTaskReady   Code = "no task is ready: %s %s"
 
 	NotListening      Code = "is not listening on any port, or only on 127.0.0.1 inside its container"
 	RefusedConnection Code = "%s refused a connection at %s: %s" // released commands look for these words
@@ -72,10 +72,10 @@ const (
 	NoPorts           Code = "declares no port: specify the listening port with -p PORT"
 	NodeSilent        Code = "is on an unreachable node: %s"
 	NotProved         Code = "is new; the old task keeps serving until the new task is ready"
-	Ending            Code = "is being stopped"
-	HasEnded          Code = "has exited: %s"
+	BeingStopped      Code = "is being stopped"
+	HasExited         Code = "has exited: %s"
 	NotRunning        Code = "is not running yet (%s)"
-	OfHealth          Code = "is %s"
+	HealthIs          Code = "is %s"
 )
 
 // Why a node does not take a task, or does not start it.
@@ -91,10 +91,10 @@ const (
 		"to start with an empty volume, run: orch move %s %s"
 	DiskMissing Code = "waits for the disk of its data: nothing is mounted at %s. " +
 		"If the data is now in that directory, run: orch move %s %s"
-	FailedTwice    Code = "version %d also failed, so the task stays down until you update the job or run: orch restart %s"
-	RunsClockWrong Code = "the job runs at most once, so only node %s can start the next run, but its clock is wrong: " +
+	RollbackAlsoFailed Code = "version %d also failed, so the task stays down until you update the job or run: orch restart %s"
+	RunsClockWrong     Code = "the job runs at most once, so only node %s can start the next run, but its clock is wrong: " +
 		"correct the clock"
-	RunsAwarderAway Code = "the job runs at most once, so only node %s can start the next run, but it is unreachable; " +
+	RunsAwarderUnreachable Code = "the job runs at most once, so only node %s can start the next run, but it is unreachable; " +
 		"if the node is permanently gone, remove it with orch node rm"
 )
 
@@ -134,8 +134,8 @@ const (
 
 // What is wrong with a project.
 const (
-	BetweenReleases Code = "%s is only partly deployed (%s); the last good release is %d"
-	ReleaseHas      Code = "release %d: %s"
+	PartlyDeployed Code = "%s is only partly deployed (%s); the last good release is %d"
+	ReleaseHas     Code = "release %d: %s"
 )
 
 // RunProjectRollback is the command that takes a project back to a release.

@@ -4,19 +4,19 @@ package reason
 
 // Why the named volumes of a task are not migrated to another node.
 const (
-	MigratesNoAtMostOnce  Code = "its job runs at most once"
-	MigratesNoDirectories Code = "bind mounts cannot be copied: to convert them to volumes, set x-orch-copies: " +
+	CannotMigrateAtMostOnce Code = "its job runs at most once"
+	CannotMigrateBindMounts Code = "bind mounts cannot be copied: to convert them to volumes, set x-orch-copies: " +
 		"0 on the service in the Compose file"
-	MigratesOnlyLocal    Code = "volumes with a custom driver or options cannot be copied, unless they bind a directory"
-	ReleaseCannotMigrate Code = "%s runs an older version of orch that cannot copy volumes"
-	MigratesWith         Code = "%s must move too: %s"
-	EngineShared         Code = "%s shares the container engine and runs %s"
-	TargetHasVolume      Code = "%s already has a different volume named %s"
-	TargetAway           Code = "%s is unreachable or does not support volumes"
-	NoTarget             Code = "no other node can store the data"
-	DiskAway             Code = "nothing is mounted at %s: mount the disk, or discard its data: orch volume rm %s --node %s"
-	NoBidder             Code = "no other node accepts the task: %s"
-	NotMigratedYet       Code = "cannot move to %s yet: %s; to cancel the move, run: orch move %s %s"
+	CannotMigrateCustomDriver Code = "volumes with a custom driver or options cannot be copied, unless they bind a directory"
+	TooOldToMigrate           Code = "%s runs an older version of orch that cannot copy volumes"
+	MigratesWith              Code = "%s must move too: %s"
+	EngineShared              Code = "%s shares the container engine and runs %s"
+	TargetHasVolume           Code = "%s already has a different volume named %s"
+	TargetUnavailable         Code = "%s is unreachable or does not support volumes"
+	NoTarget                  Code = "no other node can store the data"
+	DiskNotMounted            Code = "nothing is mounted at %s: mount the disk, or discard its data: orch volume rm %s --node %s"
+	NoBidder                  Code = "no other node accepts the task: %s"
+	NotMigratedYet            Code = "cannot move to %s yet: %s; to cancel the move, run: orch move %s %s"
 )
 
 // Why the volumes of a task do not have the copies that its job wants.
@@ -27,9 +27,9 @@ const (
 	NotUpdated   Code = "cannot update the copies of its data: %s"
 	NotDemoted   Code = "the volume on %s becomes a copy once its disk is mounted and no container uses it (docker ps --filter " +
 		"volume=%s)"
-	OwnInTheWay Code = "%s has an unused volume named %s that blocks the copy; " +
+	BlockedByUnusedVolume Code = "%s has an unused volume named %s that blocks the copy; " +
 		"if you do not need its data, run: orch volume rm %[2]s --node %[1]s"
-	ReplicaNodeAway Code = "the node has been unreachable since %s"
+	ReplicaNodeUnreachable Code = "the node has been unreachable since %s"
 
 	// Released clients search for the words before the comma.
 	LateWrites Code = "may have writes that the new home lacks, which are set aside when this copy is first updated"
@@ -37,12 +37,12 @@ const (
 
 // Why a primary sends nothing to its copies, and what a user can do if it has lost its data or its node is lost.
 const (
-	PrimaryLost   Code = "%s has lost volume %s, so the copies are not updated"
-	OthersInDoubt Code = "copying of the other volumes (%s) is paused, and they are outdated if the host was rolled back"
-	PrimaryNoDisk Code = "nothing is mounted at %s on %s, so the copies are not updated"
-	PrimaryBehind Code = "the copy on %s has data that %s lacks (disk replaced or rolled back?) and is not updated; " +
+	PrimaryLost        Code = "%s has lost volume %s, so the copies are not updated"
+	OtherVolumesPaused Code = "copying of the other volumes (%s) is paused, and they are outdated if the host was rolled back"
+	PrimaryNoDisk      Code = "nothing is mounted at %s on %s, so the copies are not updated"
+	PrimaryBehind      Code = "the copy on %s has data that %s lacks (disk replaced or rolled back?) and is not updated; " +
 		"to use the copy: orch move %s %[1]s; to keep the primary: orch move %[3]s %[2]s; either way, the other data is set aside"
-	NewerOnOld Code = "the copy on %s has data that the primary lacks, " +
+	ReplicaAheadOfPrimary Code = "the copy on %s has data that the primary lacks, " +
 		"and is not updated until its node is upgraded and can set the data aside"
 	OldPrimaryMayWrite Code = "starts on %s once %s has been unreachable for %s, because a disconnected node may still be writing"
 	OldPrimaryStops    Code = "starts on %s once %s has stopped writing to the volume"
@@ -50,9 +50,9 @@ const (
 	UseReplicaOfTime   Code = "%s has a copy of volume %s from %s; to start from this copy, run: orch move %s %[1]s"
 	UseReplica         Code = "%s has a copy of volume %s; to start from this copy, run: orch move %s %[1]s"
 	ReplicaDamaged     Code = "%s has a damaged copy of volume %s; to start with the remaining data, run: orch move %s %[1]s"
-	NoneWhole          Code = "no copy is whole of %s; %s"
-	ReplicaAway        Code = "%s has a copy of volume %s but is unreachable: bring the node back"
-	StartsEmpty        Code = "to start with empty volumes, run: orch move %s %s --without-data"
+	NoIntactReplica    Code = "no copy is whole of %s; %s"
+	ReplicaUnreachable Code = "%s has a copy of volume %s but is unreachable: bring the node back"
+	HintStartEmpty     Code = "to start with empty volumes, run: orch move %s %s --without-data"
 
 	MountsNotReplicated Code = "copies do not include the file system mounted at %s, so automatic failover is disabled"
 	MountsStay          Code = "the file system mounted at %s would be left behind; to move the rest, run: orch move %s %s"
@@ -60,20 +60,20 @@ const (
 	StaysBehind         Code = "leaves the data of volume %s behind on %s"
 	MountsLeftOut       Code = "excludes the file system mounted at %s, which stays on %s"
 
-	ReplicaUnwanted Code = "not updated because no job requests copies; to remove it, run: orch volume rm %s --node %s"
-	ReplicaSurplus  Code = "extra copy beyond --copies %d; to remove it, run: orch volume rm %s --node %s"
-	UpgradeNode     Code = "%s runs an older version of orch that may delete copies and their snapshots: upgrade the node"
-	UpgradeToYield  Code = "%s runs an older version of orch that can undo a failover if you remove a copy while the node is " +
+	ReplicaUnwanted       Code = "not updated because no job requests copies; to remove it, run: orch volume rm %s --node %s"
+	ReplicaSurplus        Code = "extra copy beyond --copies %d; to remove it, run: orch volume rm %s --node %s"
+	UpgradeNode           Code = "%s runs an older version of orch that may delete copies and their snapshots: upgrade the node"
+	UpgradeToKeepFailover Code = "%s runs an older version of orch that can undo a failover if you remove a copy while the node is " +
 		"disconnected: upgrade the node"
-	StaysSince Code = "cannot move because %s"
+	CannotMoveBecause Code = "cannot move because %s"
 )
 
 // What the list of volumes says of a volume that ties no task to its node, or that its node has trouble with.
 const (
-	SetAside    Code = "set aside: %s"
-	ToSetAside  Code = "being set aside (may still be empty): %s"
-	AsideNoDisk Code = "directory not found (is the disk mounted?); the volume held %s"
-	AsideInDir  Code = "not found in Docker, but the files may still be in %s; " +
+	SetAside      Code = "set aside: %s"
+	BeingSetAside Code = "being set aside (may still be empty): %s"
+	AsideNoDisk   Code = "directory not found (is the disk mounted?); the volume held %s"
+	AsideInDir    Code = "not found in Docker, but the files may still be in %s; " +
 		"to remove this entry, run: orch volume rm %s --node %s"
 	AsideGone Code = "gone: not found in Docker, possibly after docker volume prune; " +
 		"to remove this entry, run: orch volume rm %s --node %s"
@@ -85,36 +85,36 @@ const (
 
 // Why a task that reads copies of volumes waits, is refused, or has ended.
 const (
-	NoReplicaHere    Code = "has no copy of volume %s"
-	WritesToReplica  Code = "holds a copy of volume %s, which the task would write to: mount it read-only, or use another volume"
-	ReplicaNotWhole  Code = "has no complete copy of volume %s yet"
-	ReplicaPromoted  Code = "node %s promoted its copy of volume %s to primary, so the copy can no longer be read"
-	NoReplicas       Code = "no node has a copy of volume %s; to create a copy, run: orch update %s --copies 1"
-	ReplicaSoon      Code = "no node has a copy of volume %s yet (requested by %s): %s"
-	ReplicasAway     Code = "the copy of volume %s is on %s, which has been unreachable since %s"
-	ReplicasUnwanted Code = "no node has a copy of volume %s because no job uses the volume"
-	NoSuchVolume     Code = "volume %s does not exist, so it has no copy; to list volumes, run: orch volume ls"
+	NoReplicaHere           Code = "has no copy of volume %s"
+	WritesToReplica         Code = "holds a copy of volume %s, which the task would write to: mount it read-only, or use another volume"
+	ReplicaIncomplete       Code = "has no complete copy of volume %s yet"
+	ReplicaPromoted         Code = "node %s promoted its copy of volume %s to primary, so the copy can no longer be read"
+	NoReplicas              Code = "no node has a copy of volume %s; to create a copy, run: orch update %s --copies 1"
+	ReplicaPending          Code = "no node has a copy of volume %s yet (requested by %s): %s"
+	ReplicaUnreachableSince Code = "the copy of volume %s is on %s, which has been unreachable since %s"
+	ReplicasUnwanted        Code = "no node has a copy of volume %s because no job uses the volume"
+	NoSuchVolume            Code = "volume %s does not exist, so it has no copy; to list volumes, run: orch volume ls"
 )
 
 // What becomes of a task whose node is lost, if other nodes have copies of its volumes.
 const (
-	FailsOver      Code = "after %s, the task fails over to the node with the newest copy, if a majority of nodes agree"
-	ReplicaRefuses Code = "%s has a copy, but failover is blocked until that node can run the task: %s"
-	ReplicaDrains  Code = "the node is draining or leaving (to cancel: orch node resume %s)"
-	LostTooSoon    Code = "automatic failover is not possible because the node was lost during a change of primary"
-	Unfenced       Code = "first make sure that %s is powered off: if it is only disconnected, the task is still running there"
-	TooFewMembers  Code = "%d of %d nodes are reachable, but automatic failover requires %d"
-	FailedOver     Code = "%s had the newest copy of the data, and %d of %d nodes agreed that %s was down"
-	LaterThere     Code = "started from a snapshot taken at %s; " +
+	FailsOver               Code = "after %s, the task fails over to the node with the newest copy, if a majority of nodes agree"
+	ReplicaRefuses          Code = "%s has a copy, but failover is blocked until that node can run the task: %s"
+	ReplicaDrains           Code = "the node is draining or leaving (to cancel: orch node resume %s)"
+	LostDuringPrimaryChange Code = "automatic failover is not possible because the node was lost during a change of primary"
+	Unfenced                Code = "first make sure that %s is powered off: if it is only disconnected, the task is still running there"
+	TooFewMembers           Code = "%d of %d nodes are reachable, but automatic failover requires %d"
+	FailedOver              Code = "%s had the newest copy of the data, and %d of %d nodes agreed that %s was down"
+	LateWritesOnOldPrimary  Code = "started from a snapshot taken at %s; " +
 		"%s may have up to %s of later writes, or more if it was only disconnected"
-	LaterKept Code = "started from a snapshot taken at %s; the data from %s, including any later writes, is in volume %s"
+	LateWritesSetAside Code = "started from a snapshot taken at %s; the data from %s, including any later writes, is in volume %s"
 )
 
 // Why a node does not promote its copies yet, although the primary is unreachable.
 const (
 	ReplicaSilent Code = "%s also has copies but has not reported their age"
 	ReplicaNewer  Code = "%s has newer copies, or equally new copies and more capacity"
-	TooFewAgree   Code = "%d nodes agree that the primary is down, but %d are required to fail over volume %s"
+	TooFewVotes   Code = "%d nodes agree that the primary is down, but %d are required to fail over volume %s"
 )
 
 // TryAwaitStep is the hint for a service that cannot start beside its step of pre_start.

@@ -93,9 +93,9 @@ func Plan(w *world.World, limit int, refused map[Refusal]bool) (moves []Move, st
 	return moves[:min(len(moves), cmp.Or(limit, len(moves)))], stays
 }
 
-// Together returns the longest prefix of the moves that can run concurrently. These moves belong to different jobs, and none targets a node
-// on which an earlier move frees capacity.
-func Together(moves []Move) []Move {
+// ConcurrentMoves returns the longest prefix of the moves that can run concurrently. These moves belong to different jobs, and none targets
+// a node on which an earlier move frees capacity.
+func ConcurrentMoves(moves []Move) []Move {
 	for i, m := range moves {
 		if slices.ContainsFunc(moves[:i], func(before Move) bool { return before.Key.Job == m.Key.Job || before.From == m.To }) {
 			return moves[:i]
@@ -136,8 +136,8 @@ type job struct {
 	takers   []*node               // the nodes that may receive tasks of the job
 
 	// Cached bids. A bid stays valid until its node or the job changes, and most moves change neither.
-	keep   map[int]bid      // the bid of each task's current node, by slot
-	offers map[leaver][]bid // the bids of the possible targets, indexed like takers
+	keep   map[int]bid           // the bid of each task's current node, by slot
+	offers map[bidCacheKey][]bid // the bids of the possible targets, indexed like takers
 }
 
 type task struct {
@@ -146,8 +146,8 @@ type task struct {
 	size  api.Bytes // as in a call for bids
 }
 
-// A leaver is the cache key for bids on a moving task. Bids depend only on the zone that the task leaves and on its size.
-type leaver struct {
+// A bidCacheKey is the cache key for bids on a moving task. Bids depend only on the zone that the task leaves and on its size.
+type bidCacheKey struct {
 	zone string
 	size api.Bytes
 }
@@ -194,7 +194,7 @@ func clusterOf(w *world.World, refused map[Refusal]bool) (c *cluster, stays []St
 
 			// Every task uses resources, but only movable tasks are added to the job's task lists.
 			t := task{i, a.Epoch(), capacity.Sizes(w).SizeInCall(stored, []int{i})}
-			j.put(c.byID[a.Owner()], t)
+			j.addTask(c.byID[a.Owner()], t)
 			if why := cmp.Or(w.WhyStays(stored, a), whyJobStays); why != nil {
 				stays = append(stays, Stay{a.Key, a.Owner(), why})
 			} else {
@@ -212,7 +212,7 @@ func clusterOf(w *world.World, refused map[Refusal]bool) (c *cluster, stays []St
 func (c *cluster) newJob(w *world.World, stored *record.Job, refused map[Refusal]bool) *job {
 	j := &job{
 		Job: stored, tasks: map[api.NodeID][]task{}, siblings: map[api.NodeID]int{}, zones: map[string]int{},
-		keep: map[int]bid{}, offers: map[leaver][]bid{},
+		keep: map[int]bid{}, offers: map[bidCacheKey][]bid{},
 	}
 	for _, n := range c.nodes {
 		j.count(n, 0) // registers the node's zone even if it has no tasks
@@ -235,15 +235,15 @@ func (j *job) count(n *node, delta int) {
 	}
 }
 
-// put accounts for one of the job's tasks on the node: its reservation, its memory use beyond the reservation, and the task counts.
-func (j *job) put(n *node, t task) {
+// addTask accounts for one of the job's tasks on the node: its reservation, its memory use beyond the reservation, and the task counts.
+func (j *job) addTask(n *node, t task) {
 	n.ledger = n.ledger.With(bidding.Claim{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slot: t.slot, Resources: j.Spec.Resources})
 	n.use.Excess += max(0, t.size-j.Spec.Resources.Memory)
 	j.count(n, 1)
 }
 
-// take removes one of the job's tasks from the node's accounting. It is the inverse of put.
-func (j *job) take(n *node, t task) {
+// removeTask removes one of the job's tasks from the node's accounting. It is the inverse of put.
+func (j *job) removeTask(n *node, t task) {
 	n.ledger = n.ledger.Without(j.Spec.Name, j.Incarnation(), t.slot)
 	n.use.Excess -= max(0, t.size-j.Spec.Resources.Memory)
 	j.count(n, -1)
@@ -272,14 +272,14 @@ func (j *job) moveOf(t task, source *node) Move {
 	// Score the source node as if the task were being placed there again, unless the cached bid is still valid.
 	current := j.keep[t.slot]
 	if current.version != source.version {
-		j.take(source, t)
+		j.removeTask(source, t)
 		current = j.bidOf(source, t)
 		current.shortfall = source.shortfall(t.size)
-		j.put(source, t)
+		j.addTask(source, t)
 		j.keep[t.slot] = current
 	}
 
-	cacheKey := leaver{source.ZoneOf(j.Job), t.roughSize()}
+	cacheKey := bidCacheKey{source.ZoneOf(j.Job), t.roughSize()}
 	if j.offers[cacheKey] == nil {
 		j.offers[cacheKey] = make([]bid, len(j.takers))
 	}
@@ -343,8 +343,8 @@ func (c *cluster) apply(j *job, m Move) {
 	t := j.tasks[m.From][at]
 	t.epoch++
 
-	j.take(from, t)
-	j.put(to, t)
+	j.removeTask(from, t)
+	j.addTask(to, t)
 	c.placement += j.hashOn(to, t) - j.hashOn(from, t)
 	from.version++
 	to.version++

@@ -240,7 +240,7 @@ func TestTogether(t *testing.T) {
 	}
 	a, b := move("a", "n0", "n2"), move("b", "n1", "n2")
 	for _, next := range []rebalance.Move{move("a", "n1", "n2"), move("c", "n3", "n0")} {
-		if got, want := rebalance.Together([]rebalance.Move{a, b, next}), []rebalance.Move{a, b}; !slices.Equal(got, want) {
+		if got, want := rebalance.ConcurrentMoves([]rebalance.Move{a, b, next}), []rebalance.Move{a, b}; !slices.Equal(got, want) {
 			t.Errorf("before %v: got %v, want %v", next, got, want)
 		}
 	}
@@ -249,7 +249,7 @@ func TestTogether(t *testing.T) {
 func TestTooOld(t *testing.T) {
 	c := newCluster(t, 3)
 	c.Nodes["n1"].ReadsFormat, c.Nodes["n2"].ReadsFormat, c.Nodes["n2"].Alive = api.FormatThree, api.FormatThree, false
-	if got, want := rebalance.TooOld(c.World), []string{"n1"}; !slices.Equal(got, want) {
+	if got, want := rebalance.OutdatedNodes(c.World), []string{"n1"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -14,19 +14,19 @@ func Progress(w *world.World, m Move) (api.MoveState, *reason.Reason) {
 	switch {
 	case !j.Wants(m.Key.Slot) || j.Incarnation() != m.Key.Incarnation || a == nil:
 		// The slot is no longer wanted, or the job was recreated.
-		return api.MoveFailed, reason.New(reason.MoveOvertaken)
+		return api.MoveFailed, reason.New(reason.ChangedDuringMove)
 	case a.Epoch() <= m.Epoch:
 		// The record of the new attempt has not arrived yet.
 		return api.MoveBegun, nil
 	case a.Owner() != m.To && a.Epoch() > m.Epoch+1:
 		// The attempt on the target node has already been replaced by a later one.
-		return api.MoveFailed, reason.New(reason.MoveEnded, w.NameOf(m.To), a.AuctionReason)
+		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(m.To), a.AuctionReason)
 	case a.Owner() != m.To:
-		return api.MoveFailed, reason.New(reason.MoveOvertaken)
+		return api.MoveFailed, reason.New(reason.ChangedDuringMove)
 	case a.Good():
 		return api.MoveDone, nil
 	case !a.State.Live():
-		return api.MoveFailed, reason.New(reason.MoveEnded, w.NameOf(m.To), a.Reason)
+		return api.MoveFailed, reason.New(reason.MovedInstanceStopped, w.NameOf(m.To), a.Reason)
 	case !w.Node(m.To).Up():
 		return api.MoveFailed, reason.New(reason.MoveLostNode, w.NameOf(m.To))
 	}
@@ -45,9 +45,9 @@ func UnderWay(w *world.World) bool {
 	return false
 }
 
-// TooOld returns the sorted names of the live nodes that run release 0.3.0 or earlier. Rebalancing is unsafe with such a node: it would
-// stop the old instance before the new one has proved healthy, or roll a job back because a move failed.
-func TooOld(w *world.World) (names []string) {
+// OutdatedNodes returns the sorted names of the live nodes that run release 0.3.0 or earlier. Rebalancing is unsafe with such a node: it
+// would stop the old instance before the new one has proved healthy, or roll a job back because a move failed.
+func OutdatedNodes(w *world.World) (names []string) {
 	for id, n := range w.Nodes {
 		if n.Alive && !n.CanRead(api.FormatFour) {
 			names = append(names, w.NameOf(id))

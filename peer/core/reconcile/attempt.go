@@ -12,15 +12,15 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// ownAttempt returns the actions for a slot that is assigned to this node, given all of the slot's local containers.
-func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
+// reconcileOwnAttempt returns the actions for a slot that is assigned to this node, given all of the slot's local containers.
+func (s *State) reconcileOwnAttempt(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	c := action.ContainerOf(a, containers)
 	switch {
 	case a.State.Final():
-		return s.finalAttempt(k, a, c)
+		return s.cleanUpFinalAttempt(k, a, c)
 	case a.State == record.Awarded && c == nil:
 		return s.awaitAward(k, a)
-	case s.isEnding(k, a):
+	case s.mustStop(k, a):
 		return s.endAttempt(k, a, containers)
 	case s.Unlisted[s.Jobs[k.Job].Spec.Driver] && (a.State == api.Running || a.RestartPending()):
 		return nil // the last list of containers is older than the record
@@ -30,22 +30,24 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 		// Without the lease, another node may promote its copy while this task still writes.
 		return s.awaitQuorum(k, a, c)
 	case c != nil && c.State != runtime.Exited:
-		return append(s.containerRuns(k, a, c), s.recordData(k, a)...)
+		return append(s.reconcileRunning(k, a, c), s.recordData(k, a)...)
 	}
-	return s.idleAttempt(k, a, c, containers)
+	return s.reconcileIdleAttempt(k, a, c, containers)
 }
 
-// idleAttempt returns the actions for an attempt whose container has exited or does not exist (nil). This usually starts the task or
-// applies its restart policy. A start is postponed while capacity, a volume lease, a shared network or a disk is unavailable.
-func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Container, containers []action.Container) []action.Action {
+// reconcileIdleAttempt returns the actions for an attempt whose container has exited or does not exist (nil). This usually starts the task
+// or applies its restart policy. A start is postponed while capacity, a volume lease, a shared network or a disk is unavailable.
+func (s *State) reconcileIdleAttempt(
+	k record.SlotKey, a *record.Assignment, c *action.Container, containers []action.Container,
+) []action.Action {
 	// Wait for the preempted tasks to exit. Only the simulator sets the planted bug.
-	if a.AwaitsRoom() && s.Overcommitted && s.Bug != planted.StartsBesideVictims {
-		return s.awaitRoom(k, a, containers)
+	if a.AwaitsPreemption() && s.Overcommitted && s.Bug != planted.StartsBesideVictims {
+		return s.awaitPreemption(k, a, containers)
 	}
 
-	out := s.noContainer(k, a)
+	out := s.reconcileNoContainer(k, a)
 	if c != nil {
-		out = s.containerExited(k, a, c)
+		out = s.reconcileExited(k, a, c)
 	}
 	if a.AwaitsQuorum() {
 		// The task was held for lack of a volume lease, so the restart policy does not apply.
@@ -67,14 +69,14 @@ func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Co
 		return s.awaitDisk(k, a, s.MissingDisk(k))
 	case wantsStart && s.Jobs[k.Job].SpecOf(a.Hash) == nil:
 		const why = "the job has changed, and this node no longer has the task's original specification"
-		return []action.Action{giveBack(k, a, containers, why)}
+		return []action.Action{abandonAttempt(k, a, containers, why)}
 	}
 	return out
 }
 
-// giveBack returns a report that ends an attempt that cannot start on this node. If an old instance of the slot is still running, the
+// abandonAttempt returns a report that ends an attempt that cannot start on this node. If an old instance of the slot is still running, the
 // attempt is reported as failed rather than stopped, which keeps that instance alive until the next attempt runs.
-func giveBack(k record.SlotKey, a *record.Assignment, containers []action.Container, why string) action.Report {
+func abandonAttempt(k record.SlotKey, a *record.Assignment, containers []action.Container, why string) action.Report {
 	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why}
 	if slices.ContainsFunc(containers, func(c action.Container) bool { return c.State != runtime.Exited }) {
 		r.State = api.Failed
@@ -82,9 +84,9 @@ func giveBack(k record.SlotKey, a *record.Assignment, containers []action.Contai
 	return r
 }
 
-// finalAttempt cleans up after an attempt that has reached a final state and is never started again. A running container is stopped. An
-// exited container is removed once its logs expire or its job is removed. The container may be nil.
-func (s *State) finalAttempt(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
+// cleanUpFinalAttempt cleans up after an attempt that has reached a final state and is never started again. A running container is stopped.
+// An exited container is removed once its logs expire or its job is removed. The container may be nil.
+func (s *State) cleanUpFinalAttempt(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
 	switch {
 	case c == nil:
 		return nil
@@ -96,9 +98,9 @@ func (s *State) finalAttempt(k record.SlotKey, a *record.Assignment, c *action.C
 	return nil
 }
 
-// isEnding reports whether the assignment is an unfinished attempt on this node that must be stopped. This is the case if it is marked
+// mustStop reports whether the assignment is an unfinished attempt on this node that must be stopped. This is the case if it is marked
 // as stopping, the job no longer wants the slot, or the node's drain deadline has passed.
-func (s *State) isEnding(k record.SlotKey, a *record.Assignment) bool {
+func (s *State) mustStop(k record.SlotKey, a *record.Assignment) bool {
 	if a == nil || a.Owner() != s.Self || !s.isCurrent(k) || a.State.Final() {
 		return false
 	}
@@ -110,7 +112,7 @@ func (s *State) isEnding(k record.SlotKey, a *record.Assignment) bool {
 func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	// A batch task that finished on its own counts as complete, not as stopped.
 	if c := action.ContainerOf(a, containers); c != nil && s.completedBeforeStop(k, a, c) {
-		return s.containerExited(k, a, c)
+		return s.reconcileExited(k, a, c)
 	}
 
 	var out []action.Action
@@ -123,7 +125,7 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 	case a.State == api.Stopping:
 		why = reason.FromText(a.Reason) // keep the original reason for the stop
 	default:
-		why = reason.New(reason.DrainOver)
+		why = reason.New(reason.DrainTimedOut)
 	}
 
 	for _, c := range containers {
@@ -166,10 +168,10 @@ func (s *State) completedBeforeStop(k record.SlotKey, a *record.Assignment, c *a
 	return !stopRequested || c.FinishedAt.Before(requestedAt)
 }
 
-// containerRuns returns the actions for an attempt whose container has not exited. Usually it only reports changes to the slot's
+// reconcileRunning returns the actions for an attempt whose container has not exited. Usually it only reports changes to the slot's
 // record. It stops a container that has lost its shared network, or that the record shows to have turned unhealthy. It fails an updated
 // task that is not ready within its start timeout. A paused container counts as running, because a user paused it on purpose.
-func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
+func (s *State) reconcileRunning(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
 	if stop := s.stopHalfStarted(a, c); stop != nil {
 		return stop
 	}
@@ -190,7 +192,7 @@ func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.
 		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
 	}
 
-	if why := s.whyNotInTime(a, c); why != nil {
+	if why := s.whyStartTimedOut(a, c); why != nil {
 		report.State = api.Failed
 		report.Failed = true
 		report.Reason = why.String()
@@ -223,11 +225,11 @@ func (s *State) neverRestarts(k record.SlotKey) bool {
 	return !record.LifecycleOf(&spec).Batch && spec.Restart.Policy == "no"
 }
 
-// noContainer returns the actions for an attempt that has no container. It starts the task, fails the attempt if the start has timed
-// out, or applies the restart policy if the container has disappeared. A container that has disappeared is given the exit code -1.
-func (s *State) noContainer(k record.SlotKey, a *record.Assignment) []action.Action {
+// reconcileNoContainer returns the actions for an attempt that has no container. It starts the task, fails the attempt if the start has
+// timed out, or applies the restart policy if the container has disappeared. A container that has disappeared is given the exit code -1.
+func (s *State) reconcileNoContainer(k record.SlotKey, a *record.Assignment) []action.Action {
 	if s.Jobs[k.Job].Lifecycle().AtMostOnce && a.State != api.Accepted {
-		return s.vanished(k, a)
+		return s.reconcileVanished(k, a)
 	}
 	if a.RestartPending() {
 		return s.applyRestartPolicy(k, a, -1, a.FinishedAt, "its container is gone")
@@ -250,7 +252,7 @@ func (s *State) noContainer(k record.SlotKey, a *record.Assignment) []action.Act
 // startOverdue reports whether the attempt has exceeded its start timeout without running. The timeout counts from the last change to
 // the record, so pull progress extends it. It does not apply while the attempt waits for a shared network or for capacity.
 func (s *State) startOverdue(k record.SlotKey, a *record.Assignment) bool {
-	waits := a.AwaitsNetwork() || a.AwaitsRoom()
+	waits := a.AwaitsNetwork() || a.AwaitsPreemption()
 	return a.State != api.Running && !waits && s.Now.Sub(s.Changed(k)) > time.Duration(s.Jobs[k.Job].Spec.StartTimeout)
 }
 
@@ -270,10 +272,10 @@ func (s *State) awaitAward(k record.SlotKey, a *record.Assignment) []action.Acti
 	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why, Declined: true}}
 }
 
-// vanished handles an at-most-once task that was starting or running but has no container. The task may have run, so it is reported as
-// failed instead of being started again. The report is delayed by awardWait, because the engine may still be starting the container for
-// a previous agent process.
-func (s *State) vanished(k record.SlotKey, a *record.Assignment) []action.Action {
+// reconcileVanished handles an at-most-once task that was starting or running but has no container. The task may have run, so it is
+// reported as failed instead of being started again. The report is delayed by awardWait, because the engine may still be starting the
+// container for a previous agent process.
+func (s *State) reconcileVanished(k record.SlotKey, a *record.Assignment) []action.Action {
 	if s.Now.Sub(s.Changed(k)) < awardWait {
 		return nil
 	}
@@ -292,7 +294,7 @@ func (s *State) stopHalfStarted(a *record.Assignment, c *action.Container) []act
 		return nil
 	}
 
-	stop := action.Stop{Container: *c, Why: reason.New(reason.HalfStarted)}
+	stop := action.Stop{Container: *c, Why: reason.New(reason.StartInterrupted)}
 
 	// A batch task gets no grace period: if it exited cleanly with code 0, it would count as complete.
 	if c.State == runtime.Running && !j.Lifecycle().Batch {

@@ -30,6 +30,6 @@
 //   - A container of an unknown job is stopped only after this node has synced with every live node. Its own disk
 //     may be older than the job.
 //   - When a partition heals, a node whose healthy task was replaced meanwhile reclaims the slot with a higher epoch, and
-//     the replacement stops, see [State.Outlasts]. Otherwise a host that loses its link for a moment would come back
+//     the replacement stops, see [State.WinsOverReplacement]. Otherwise a host that loses its link for a moment would come back
 //     with all tasks of the cluster. That never undoes a failover, a move or a complete run.
 package reconcile

@@ -15,9 +15,9 @@ import (
 // interruptedByRestart is the reason given for a task whose exit no agent saw; see [runtime.Container.Interrupted].
 const interruptedByRestart = "interrupted by a restart of the host or Docker"
 
-// containerExited returns the actions for an attempt whose container has exited. It determines the cause of the exit, and then applies
+// reconcileExited returns the actions for an attempt whose container has exited. It determines the cause of the exit, and then applies
 // the job's restart policy.
-func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
+func (s *State) reconcileExited(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
 	why := describeExit(c)
 	code, spec := c.ExitCode, s.Jobs[k.Job].Spec
 	requestedAt, stopRequested := s.StopRequested[c.ID]
@@ -26,7 +26,7 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 	if stopped && spec.NetworkOf() != "" && !c.StartedAt.IsZero() && !s.endedUnhealthy(a, c) {
 		// This node stopped the sidecar so that it can join the new network of its owner.
 		slot, _ := NetworkOwners(&spec, k.Slot, s.Jobs, nil)
-		why = reason.New(reason.NewNetwork, slot).String()
+		why = reason.New(reason.NetworkOwnerRestarted, slot).String()
 		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: why}}
 	}
 
@@ -135,7 +135,7 @@ func (s *State) markOverAfterRollback(a *record.Assignment, r *action.Report) {
 	}
 	if !j.Lifecycle().Batch && j.Rollback != nil && a.Replaces != "" {
 		r.Over = true
-		r.Reason = reason.Join(r.Reason, reason.New(reason.FailedTwice, j.Rollback.From, a.Key.Job).String())
+		r.Reason = reason.Join(r.Reason, reason.New(reason.RollbackAlsoFailed, j.Rollback.From, a.Key.Job).String())
 	}
 }
 

@@ -20,9 +20,9 @@ type Leftover struct {
 	Now               time.Time
 }
 
-// WhyEnd returns why a dead node's container should be stopped and removed, or nil if it may stay. As long as the node may return, an
+// WhyRemove returns why a dead node's container should be stopped and removed, or nil if it may stay. As long as the node may return, an
 // exited container is kept for the usual log retention period.
-func (o Leftover) WhyEnd() *reason.Reason {
+func (o Leftover) WhyRemove() *reason.Reason {
 	labels := o.Labels
 	j := o.Job
 	a := o.Slot

@@ -49,7 +49,7 @@ func PathsToPin(j *record.Job, a *record.Assignment, pin *record.Pin, self api.N
 		return nil, nil
 	case pin == nil || pin.Node == "":
 		return paths, nil
-	case pin.Node != self && len(pin.Holds(spec)) > 0:
+	case pin.Node != self && len(pin.PinnedPaths(spec)) > 0:
 		// Taking over the pin would start the task without its data.
 		return nil, action.ElsewhereError{Why: pin.Describe(spec)}
 	case pin.Node != self:

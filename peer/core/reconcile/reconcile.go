@@ -74,7 +74,7 @@ func Reconcile(s *State) []action.Action {
 	bySlot := action.BySlot(s.Containers)
 	for k, containers := range bySlot {
 		if !s.Busy[k] {
-			out = append(out, s.strays(k, containers)...)
+			out = append(out, s.reconcileStrays(k, containers)...)
 		}
 	}
 
@@ -85,12 +85,12 @@ func Reconcile(s *State) []action.Action {
 
 		var own []action.Action
 		if a.Owner() == s.Self {
-			own = s.ownAttempt(k, a, bySlot[k])
+			own = s.reconcileOwnAttempt(k, a, bySlot[k])
 		}
 
 		// Handle the old instance only if the latest attempt needs nothing or has ended, so that a slot never has two starts at once.
 		if len(own) == 0 || a.State.Final() {
-			own = append(own, s.tendEarlierInstance(k, a, bySlot[k])...)
+			own = append(own, s.superviseEarlierInstance(k, a, bySlot[k])...)
 		}
 		out = append(out, own...)
 	}

@@ -92,7 +92,7 @@ func drawHeld(t *rapid.T, w *localWorld, k record.SlotKey, epoch uint64) {
 	h := w.held(fmt.Sprintf("c%d.%d", k.Slot, epoch), epoch, state)
 	h.Labels.Slot = k.Slot
 	h.Labels.TemplateHash = rapid.SampledFrom([]string{w.job.Hash, "old"}).Draw(t, "container hash")
-	if a := w.Slots[k]; a != nil && a.Owner() == me && a.Ran() == epoch {
+	if a := w.Slots[k]; a != nil && a.Owner() == me && a.RunEpoch() == epoch {
 		h.Labels.TemplateHash = a.Hash // an owner starts its task with the hash in its record
 	}
 	if state == runtime.Running {

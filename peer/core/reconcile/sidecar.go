@@ -54,7 +54,7 @@ func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers 
 	latestHere := owner != nil && owner.Owner() == s.Self && !owner.State.Final()
 	earlierHere := owner != nil && owner.Earlier != nil && owner.Earlier.Node == s.Self
 	if !latestHere && !earlierHere {
-		r := giveBack(k, a, containers, fmt.Sprintf("%s, whose network this task shares, no longer runs on this node", slot))
+		r := abandonAttempt(k, a, containers, fmt.Sprintf("%s, whose network this task shares, no longer runs on this node", slot))
 		r.Declined = a.State == api.Accepted && s.Jobs[k.Job].Lifecycle().AtMostOnce // the task never ran, so it may be awarded again
 		return []action.Action{r}
 	}
@@ -80,5 +80,5 @@ func (s *State) whyNetworkLost(k record.SlotKey, a *record.Assignment, c *action
 	if len(running) == 0 || slices.ContainsFunc(running, func(owner action.Container) bool { return !c.LeftNetworkOf(&owner) }) {
 		return nil
 	}
-	return reason.New(reason.NewNetwork, slot)
+	return reason.New(reason.NetworkOwnerRestarted, slot)
 }

@@ -17,9 +17,9 @@ import (
 // A stray is a local container that does not belong to this node's current attempt at a slot. It comes from an earlier attempt, a
 // removed job, or an attempt whose record was lost.
 
-// strays returns the actions for a slot's containers that do not belong to this node's current attempt. Each container is removed,
+// reconcileStrays returns the actions for a slot's containers that do not belong to this node's current attempt. Each container is removed,
 // stopped, left alone, or adopted, which means that the slot's record is rebuilt from its labels.
-func (s *State) strays(k record.SlotKey, containers []action.Container) []action.Action {
+func (s *State) reconcileStrays(k record.SlotKey, containers []action.Container) []action.Action {
 	a := s.Slots[k]
 	var own *action.Container
 	if a != nil && a.Owner() == s.Self && s.isCurrent(k) {
@@ -38,7 +38,7 @@ func (s *State) strays(k record.SlotKey, containers []action.Container) []action
 		switch {
 		case c.State == runtime.Exited && (excess[c.ID] || s.mayRemove(k, c)):
 			out = append(out, action.Remove{Container: *c})
-		case s.isEnding(k, a):
+		case s.mustStop(k, a):
 			// endAttempt stops all that is left of the slot.
 		case s.Wanted(k) && s.outranks(c, a):
 			out = append(out, action.Adopt{Container: *c}) // even if it has exited, so that its result is recorded
@@ -72,12 +72,12 @@ func (s *State) whyStop(k record.SlotKey, a *record.Assignment, c *action.Contai
 	case a == nil || s.outranks(c, a):
 		return nil // the container will be adopted
 	}
-	return s.whyGiveWay(j, a, c)
+	return s.whySuperseded(j, a, c)
 }
 
-// whyGiveWay returns why an old container should stop in favor of the slot's latest assignment, or nil if it should keep serving for
+// whySuperseded returns why an old container should stop in favor of the slot's latest assignment, or nil if it should keep serving for
 // now.
-func (s *State) whyGiveWay(j *record.Job, a *record.Assignment, c *action.Container) *reason.Reason {
+func (s *State) whySuperseded(j *record.Job, a *record.Assignment, c *action.Container) *reason.Reason {
 	switch {
 	case a.State == api.Complete:
 		return reason.New(reason.TaskComplete)
@@ -86,12 +86,12 @@ func (s *State) whyGiveWay(j *record.Job, a *record.Assignment, c *action.Contai
 		return reason.New(reason.Superseded)
 	case a.Owner() == s.Self && (a.StopFirst || len(c.Kept) > 0):
 		// The new attempt needs this container's resources or anonymous volumes.
-		return reason.New(reason.MakesRoom)
+		return reason.New(reason.StopsBeforeReplacement)
 	case a.Good() && (s.Trusted(a.Owner()) || j.Spec.Frozen()):
 		// The replacement is ready.
-		return reason.New(reason.Followed) // a frozen task counts even while its node is unreachable
+		return reason.New(reason.ReplacementRunning) // a frozen task counts even while its node is unreachable
 	case s.DrainExpired:
-		return reason.New(reason.DrainOver)
+		return reason.New(reason.DrainTimedOut)
 	}
 	return nil
 }
@@ -149,10 +149,10 @@ func (s *State) logsExpired(c *action.Container) bool {
 	return !s.ClockInDoubt && s.Now.Sub(c.FinishedAt) > record.LogsKept
 }
 
-// Outlasts reports whether this node's original attempt should be kept instead of the replacement that another node started during a
-// partition. The original must have owned the slot for longer, and its task must be running, healthy and up to date. The replacement
-// always wins if it has finished, or if it is the healthy result of a user's rebalance.
-func (s *State) Outlasts(original, replacement *record.Assignment) bool {
+// WinsOverReplacement reports whether this node's original attempt should be kept instead of the replacement that another node started
+// during a partition. The original must have owned the slot for longer, and its task must be running, healthy and up to date. The
+// replacement always wins if it has finished, or if it is the healthy result of a user's rebalance.
+func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bool {
 	k := original.Key
 	mustStay := replacement.Unreadable || replacement.Over || replacement.Epoch() >= bidding.MaxEpoch-1
 	if !s.Wanted(k) || mustStay || original.OwnedSince() >= replacement.OwnedSince() {

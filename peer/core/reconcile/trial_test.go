@@ -39,7 +39,7 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 		{"it serves its domain", next(time.Minute, "8080 9000", "x", withDomain), good},
 		{"it does not serve its domain yet", next(time.Minute, "8080", "x", withDomain), nil},
 		{"it never serves its domain", next(6*time.Minute, "8080", "x", withDomain),
-			[]string{"report web.0@3 failed: " + reason.New(reason.LateDomainPort, 9000, "x.lan").String() + " [c3] (failed)"}},
+			[]string{"report web.0@3 failed: " + reason.New(reason.DomainPortTimeout, 9000, "x.lan").String() + " [c3] (failed)"}},
 		{"its ports are deferred",
 			next(6*time.Minute, "9100", "x", func(w *localWorld) { w.Slots[w.job.Slot(0)].PortsDeferred = true }), good},
 		{"a new form listens", next(time.Minute, "8080", "x", nil), good},

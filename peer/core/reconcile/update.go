@@ -53,9 +53,9 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, listAge tim
 	return (a.Replaces != "" || a.MissesPorts()) && !healthySince.IsZero() && s.Now.Sub(healthySince)-listAge >= trial
 }
 
-// whyNotInTime returns a failure reason if an updated task has not become healthy or opened a required port within its start timeout.
+// whyStartTimedOut returns a failure reason if an updated task has not become healthy or opened a required port within its start timeout.
 // Otherwise it returns nil. There is no timeout if the old instance had to stop first, for example because both write to the same data.
-func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.Reason {
+func (s *State) whyStartTimedOut(a *record.Assignment, c *action.Container) *reason.Reason {
 	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
 	onTrial := a.Replaces != "" && (a.Replaces != a.Hash || a.OnRebalanceTrial())
 	timedOut := s.Now.Sub(a.StartedAt) > time.Duration(spec.StartTimeout)
@@ -64,29 +64,29 @@ func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.
 	}
 
 	if c.Health != "" && a.HealthyAt.IsZero() {
-		return reason.New(reason.LateHealth, a.HealthReport)
+		return reason.New(reason.HealthTimeout, a.HealthReport)
 	}
 	if a.PortsDeferred {
 		return nil
 	}
 	if d := a.MissingDomain(spec); d.Port != 0 {
-		return reason.New(reason.LateDomainPort, d.Port, d.Name+d.Path)
+		return reason.New(reason.DomainPortTimeout, d.Port, d.Name+d.Path)
 	}
 	if port := a.MissingAuthPort(); port != 0 {
-		return reason.New(reason.LateAuthPort, port)
+		return reason.New(reason.AuthPortTimeout, port)
 	}
 	if port := a.MissingPort(spec); port != 0 {
-		return reason.New(reason.LatePort, port)
+		return reason.New(reason.PortTimeout, port)
 	}
 	return nil
 }
 
-// tendEarlierInstance supervises the old instance on this node that keeps serving a slot until the latest attempt is ready. Like any
+// superviseEarlierInstance supervises the old instance on this node that keeps serving a slot until the latest attempt is ready. Like any
 // task, the old instance is stopped if it turns unhealthy, and restarted if it exits.
 //
 // Once the latest attempt has ended, its owner no longer updates the slot's record, so this node records which instance is serving. If
 // two nodes have an old instance, the first one recorded stays in the record.
-func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
+func (s *State) superviseEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	if a.State == api.Complete || a.Good() || !s.Wanted(k) || s.Unlisted[s.Jobs[k.Job].Spec.Driver] {
 		return nil
 	}
@@ -105,12 +105,12 @@ func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, cont
 	case c == nil:
 		return s.restartEarlierInstance(k, a, containers)
 	}
-	return s.earlierInstanceRuns(k, a, c)
+	return s.reconcileEarlierRunning(k, a, c)
 }
 
-// earlierInstanceRuns returns the actions for a running old instance that still serves its slot. If the slot's latest attempt has
+// reconcileEarlierRunning returns the actions for a running old instance that still serves its slot. If the slot's latest attempt has
 // ended, it keeps the record of the old instance up to date. It stops the instance if it has turned unhealthy.
-func (s *State) earlierInstanceRuns(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
+func (s *State) reconcileEarlierRunning(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
 	earlier := a.Earlier
 	recorded := earlier != nil && earlier.ContainerID == c.ID && !c.StartedAt.After(earlier.StartedAt)
 	turnedHealthy := recorded && earlier.HealthyAt.IsZero() && c.Health == runtime.Healthy

@@ -20,16 +20,16 @@ func (s *State) mustWait(k record.SlotKey, a *record.Assignment, containers []ac
 	})
 }
 
-// awaitRoom handles an attempt that is waiting for preempted tasks to free capacity. It does nothing while any task on this node is
+// awaitPreemption handles an attempt that is waiting for preempted tasks to free capacity. It does nothing while any task on this node is
 // stopping. If none is, the capacity will never become free, so it ends the attempt.
-func (s *State) awaitRoom(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
+func (s *State) awaitPreemption(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	for key, other := range s.Slots {
-		if s.isEnding(key, other) {
+		if s.mustStop(key, other) {
 			return nil
 		}
 	}
 
-	r := giveBack(k, a, containers, reason.New(reason.RoomNotMade).String())
+	r := abandonAttempt(k, a, containers, reason.New(reason.PreemptionInsufficient).String())
 	r.Declined = s.Jobs[k.Job].Lifecycle().AtMostOnce // the task never ran, so it may be awarded again
 	return []action.Action{r}
 }

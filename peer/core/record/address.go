@@ -26,7 +26,7 @@ type Address struct {
 
 // AddressKind declares the records ip/ADDRESS.
 var AddressKind = declare(Kind[netip.Addr, *Address]{
-	Traits: Traits{Prefix: AddressPrefix, Subject: called("floating address"), Created: incarnationOf},
+	Traits: Traits{Prefix: AddressPrefix, Subject: subjectWithNoun("floating address"), Created: incarnationOf},
 	Key:    parseAddressKey,
 	Decode: decodeAddress,
 	Restore: func(a *Address, fresh gossip.Stamp) {

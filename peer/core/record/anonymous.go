@@ -100,7 +100,7 @@ func (s *AnonymousSet) Exists() bool { return s != nil && !s.Removed }
 
 // Predates reports whether the set was recorded for an earlier attempt at the slot than the given assignment.
 func (s *AnonymousSet) Predates(a *Assignment) bool {
-	return cmp.Or(cmp.Compare(s.Incarnation, a.Key.Incarnation), cmp.Compare(s.Epoch, a.Ran())) < 0
+	return cmp.Or(cmp.Compare(s.Incarnation, a.Key.Incarnation), cmp.Compare(s.Epoch, a.RunEpoch())) < 0
 }
 
 // Paths lists the paths of the volumes.

@@ -229,9 +229,9 @@ func (a *Assignment) WhyEnded() string {
 // Epoch returns the number of the attempt. It rises with each award of the slot.
 func (a *Assignment) Epoch() uint64 { return a.Stamp.Major }
 
-// Ran returns the epoch in which the attempt ran. It is lower than Epoch once a batch task is complete, since such a record gets
+// RunEpoch returns the epoch in which the attempt ran. It is lower than Epoch once a batch task is complete, since such a record gets
 // the highest possible epoch.
-func (a *Assignment) Ran() uint64 {
+func (a *Assignment) RunEpoch() uint64 {
 	if a.RanEpoch != 0 {
 		return a.RanEpoch
 	}
@@ -242,7 +242,7 @@ func (a *Assignment) Ran() uint64 {
 func (a *Assignment) Owner() api.NodeID { return api.NodeID(a.Stamp.Mid) }
 
 // OwnedSince returns the epoch since which the owner has had the slot without a break.
-func (a *Assignment) OwnedSince() uint64 { return cmp.Or(a.Since, a.Ran()) }
+func (a *Assignment) OwnedSince() uint64 { return cmp.Or(a.Since, a.RunEpoch()) }
 
 // Involves reports whether the node owns the slot, or has the old instance that serves it until the current attempt is good.
 func (a *Assignment) Involves(id api.NodeID) bool {
@@ -307,8 +307,8 @@ func (a *Assignment) AwaitsNetwork() bool {
 	return (a.State == api.Starting || a.State == api.Accepted) && a.ReasonKind == reason.KindAwaitsNetwork
 }
 
-// AwaitsRoom reports whether the attempt's start waits until the tasks that it preempts are gone.
-func (a *Assignment) AwaitsRoom() bool {
+// AwaitsPreemption reports whether the attempt's start waits until the tasks that it preempts are gone.
+func (a *Assignment) AwaitsPreemption() bool {
 	return a.State == api.Accepted && a.ReasonKind == reason.KindAwaitsRoom
 }
 
@@ -331,7 +331,7 @@ func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
 	if a.Unproven() && a.passesChecks() {
 		pending, timeout = true, timeout+spec.Monitor()
 	}
-	waits := a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsRoom()
+	waits := a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsPreemption()
 	return !spec.Frozen() && !waits && pending && unchangedFor > timeout
 }
 

@@ -64,9 +64,9 @@ func (a *Assignment) WhyUnhealthy() *reason.Reason {
 	case "", runtime.Healthy:
 		return nil
 	case runtime.HealthStarting:
-		return reason.New(reason.Unchecked)
+		return reason.New(reason.AwaitsHealthCheck)
 	}
-	return reason.New(reason.OfHealth, a.Health)
+	return reason.New(reason.HealthIs, a.Health)
 }
 
 // SteadyAt reports whether the task had been working for at least [SteadyAfter] at the given time, so that earlier failures no longer

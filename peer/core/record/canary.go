@@ -8,9 +8,9 @@ import "slices"
 // HasCanaries reports whether the job is in a canary update, where only some slots run its current version. The job may be nil.
 func (j *Job) HasCanaries() bool { return j != nil && j.Spec.Update.Canary > 0 && j.Previous != nil }
 
-// Holds reports whether a slot stays on the stable version during a canary update. The canaries are the lowest-numbered slots. A global
-// job lists its canaries explicitly, because its slots come and go with nodes. The job may be nil.
-func (j *Job) Holds(slot int) bool {
+// HoldsAtStable reports whether a slot stays on the stable version during a canary update. The canaries are the lowest-numbered slots. A
+// global job lists its canaries explicitly, because its slots come and go with nodes. The job may be nil.
+func (j *Job) HoldsAtStable(slot int) bool {
 	switch {
 	case !j.HasCanaries():
 		return false
@@ -22,7 +22,7 @@ func (j *Job) Holds(slot int) bool {
 
 // HashFor returns the template hash that the task in the given slot should have.
 func (j *Job) HashFor(slot int) string {
-	if j.Holds(slot) {
+	if j.HoldsAtStable(slot) {
 		return j.Previous.Template
 	}
 	return j.Hash
@@ -31,7 +31,7 @@ func (j *Job) HashFor(slot int) string {
 // ForSlot returns the job version to place and start in the given slot. If a canary update holds the slot at the stable version, the
 // result is a copy with the current and previous specs swapped, and must not be stored. The job may be nil.
 func (j *Job) ForSlot(slot int) *Job {
-	if !j.Holds(slot) {
+	if !j.HoldsAtStable(slot) {
 		return j
 	}
 	stable := *j
@@ -40,7 +40,7 @@ func (j *Job) ForSlot(slot int) *Job {
 	stable.Spec.Priority = j.Spec.Priority
 	stable.Spec.Update.Canary = 0
 	stable.Hash = j.Previous.Template
-	stable.Previous = j.AsRead()
+	stable.Previous = j.PublicSpec()
 	return &stable
 }
 

@@ -157,7 +157,7 @@ func (s Schedule) Next(t time.Time) time.Time {
 		return s.nextElapsed(t)
 	}
 
-	for wall := onWall(t.In(s.zone)); ; {
+	for wall := wallClockAsUTC(t.In(s.zone)); ; {
 		wall = s.fields.Next(wall)
 		if wall.IsZero() {
 			return wall
@@ -173,18 +173,18 @@ func (s Schedule) Next(t time.Time) time.Time {
 func (s Schedule) nextElapsed(t time.Time) time.Time {
 	for {
 		local := t.In(s.zone)
-		wall := s.fields.Next(onWall(local))
+		wall := s.fields.Next(wallClockAsUTC(local))
 		if wall.IsZero() {
 			return wall
 		}
-		candidate := t.Add(wall.Sub(onWall(local)))
+		candidate := t.Add(wall.Sub(wallClockAsUTC(local)))
 		_, transition := local.ZoneBounds()
 		if transition.IsZero() || candidate.Before(transition) {
 			return candidate.UTC()
 		}
 
 		// The UTC offset changes before the candidate time. Check the instant of the change, and then search on from there.
-		if first := onWall(transition.In(s.zone)); s.fields.Next(first.Add(-time.Second)).Equal(first) {
+		if first := wallClockAsUTC(transition.In(s.zone)); s.fields.Next(first.Add(-time.Second)).Equal(first) {
 			return transition.UTC()
 		}
 		t = transition
@@ -209,8 +209,8 @@ func (s Schedule) Last(lowerBound, now time.Time) time.Time {
 	}
 }
 
-// onWall returns the local date and time of day of its argument, relabeled as UTC.
-func onWall(t time.Time) time.Time {
+// wallClockAsUTC returns the local date and time of day of its argument, relabeled as UTC.
+func wallClockAsUTC(t time.Time) time.Time {
 	_, offset := t.Zone()
 	return t.UTC().Add(time.Duration(offset) * time.Second)
 }
@@ -225,7 +225,7 @@ func (s Schedule) at(wall time.Time) time.Time {
 	for _, near := range []time.Duration{day, -day} {
 		_, offset := wall.Add(-near).In(s.zone).Zone()
 		t = wall.Add(-time.Duration(offset) * time.Second)
-		if onWall(t.In(s.zone)).Equal(wall) {
+		if wallClockAsUTC(t.In(s.zone)).Equal(wall) {
 			return t.UTC()
 		}
 	}

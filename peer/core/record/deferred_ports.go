@@ -31,8 +31,8 @@ func (a *Assignment) DeferPorts(spec *api.Job, keep func(target int) bool) {
 	a.PortsDeferred = a.RequiresPorts()
 }
 
-// OwesPort reports whether the task has yet to listen on a port that its update waits for. See [Assignment.DeferPorts].
-func (a *Assignment) OwesPort(j *Job) bool {
+// AwaitsRequiredPort reports whether the task has yet to listen on a port that its update waits for. See [Assignment.DeferPorts].
+func (a *Assignment) AwaitsRequiredPort(j *Job) bool {
 	return a.PortsDeferred && a.MissingPort(j.SpecFor(a)) != 0
 }
 
@@ -44,5 +44,5 @@ func (a *Assignment) DefersDomainPort() bool {
 // HoldsUpUpdate reports whether the job's rolling update is waiting for this running task, either to finish its monitoring period or to
 // open a required port.
 func (a *Assignment) HoldsUpUpdate(j *Job) bool {
-	return a.Unproven() || a.State == api.Running && a.OwesPort(j)
+	return a.Unproven() || a.State == api.Running && a.AwaitsRequiredPort(j)
 }

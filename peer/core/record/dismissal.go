@@ -12,23 +12,23 @@ import (
 // DismissalPrefix begins the key of every dismissal in the table. Earlier releases pass these records on.
 const DismissalPrefix = "d/"
 
-// DismissalKey names the alerts of one kind about one job or, if OfVolume or OfNode says so, about one volume or node.
+// DismissalKey names the alerts of one kind about one job or, if IsAboutVolume or IsAboutNode says so, about one volume or node.
 type DismissalKey struct {
 	Kind   api.AlertKind
 	Name   string
 	Engine string // that has the volume, for the kind data_found; else ""
 }
 
-// OfVolume reports whether the key names a volume.
-func (k DismissalKey) OfVolume() bool {
+// IsAboutVolume reports whether the key names a volume.
+func (k DismissalKey) IsAboutVolume() bool {
 	return k.Kind == api.AlertDataSetAside || k.Kind == api.AlertDataFound || k.Kind == api.AlertFailedOver
 }
 
-// OfData reports whether the alert is about data. A user must name such an alert explicitly to dismiss it.
-func (k DismissalKey) OfData() bool { return k.OfVolume() || k.Kind == api.AlertDataLeft }
+// IsAboutData reports whether the alert is about data. A user must name such an alert explicitly to dismiss it.
+func (k DismissalKey) IsAboutData() bool { return k.IsAboutVolume() || k.Kind == api.AlertDataLeft }
 
-// OfNode reports whether the key's name is a node ID.
-func (k DismissalKey) OfNode() bool {
+// IsAboutNode reports whether the key's name is a node ID.
+func (k DismissalKey) IsAboutNode() bool {
 	return k.Kind == api.AlertOnlyRelay || k.Kind == api.AlertAgentCrashed
 }
 

@@ -38,7 +38,7 @@ type Certificate struct {
 
 // CertificateKind declares the records c/NAME.
 var CertificateKind = declare(Kind[string, *Certificate]{
-	Traits: Traits{Prefix: CertificatePrefix, Subject: called("the certificate of"), Sealed: "this certificate"},
+	Traits: Traits{Prefix: CertificatePrefix, Subject: subjectWithNoun("the certificate of"), Sealed: "this certificate"},
 	Key:    nameIn[string],
 	Decode: decodeCertificate,
 	Seal: func(c *Certificate, seal Sealer) (*Certificate, bool) {
@@ -65,7 +65,7 @@ func (c *Certificate) Record(now time.Time) (gossip.Record, error) {
 
 // decodeCertificate decodes the record of a certificate.
 func decodeCertificate(r gossip.Record) (*Certificate, error) {
-	c, name, err := decode[Certificate](r, domainAfter(CertificatePrefix))
+	c, name, err := decode[Certificate](r, domainKeyParser(CertificatePrefix))
 	if err == nil {
 		c.Name = name
 		c.Stamp = r.Stamp
@@ -111,7 +111,7 @@ func (o *Order) Record(now time.Time) (gossip.Record, error) {
 
 // decodeOrder decodes the record of an order.
 func decodeOrder(r gossip.Record) (*Order, error) {
-	o, name, err := decode[Order](r, domainAfter(OrderPrefix))
+	o, name, err := decode[Order](r, domainKeyParser(OrderPrefix))
 	if err == nil {
 		o.Name = name
 		o.Stamp = r.Stamp
@@ -120,8 +120,8 @@ func decodeOrder(r gossip.Record) (*Order, error) {
 	return o, err
 }
 
-// domainAfter returns a parser for keys that consist of the prefix and a domain name.
-func domainAfter(prefix string) func(string) (string, error) {
+// domainKeyParser returns a parser for keys that consist of the prefix and a domain name.
+func domainKeyParser(prefix string) func(string) (string, error) {
 	return func(key string) (string, error) {
 		name, ok := strings.CutPrefix(key, prefix)
 		if !ok || !api.ValidDomainName(name) {

@@ -36,7 +36,7 @@ type Job struct {
 	// Previous is the specification before this one, or the last one that worked, with its generation and ETag. A rollback
 	// returns to it.
 	Previous *api.Job `json:"previous,omitempty"`
-	// CanarySlots are the slots of a global job that have its canaries, see [Job.Holds].
+	// CanarySlots are the slots of a global job that have its canaries, see [Job.HoldsAtStable].
 	CanarySlots []int `json:"canary_slots,omitempty"`
 	// Keys has the idempotency keys of the last requests that changed the job, oldest first. Entries that name a token come
 	// before them, see [SignatureOf] and [ConfinementPrefix].
@@ -76,7 +76,7 @@ type Job struct {
 
 // JobKind declares the records j/NAME. It has no Decode, since [DecodeJob] needs time zones.
 var JobKind = declare(Kind[string, *Job]{
-	Traits: Traits{Prefix: JobPrefix, Subject: called("job"), Created: incarnationOf},
+	Traits: Traits{Prefix: JobPrefix, Subject: subjectWithNoun("job"), Created: incarnationOf},
 	Key:    nameIn[string],
 })
 
@@ -173,8 +173,8 @@ func (j *Job) SpecOf(hash string) *api.Job {
 // version is no longer known.
 func (j *Job) SpecFor(a *Assignment) *api.Job { return cmp.Or(j.SpecOf(a.Hash), &j.Spec) }
 
-// AsRead returns a copy of the job's specification as users read it, with id, generation, ETag and times filled in.
-func (j *Job) AsRead() *api.Job {
+// PublicSpec returns a copy of the job's specification as users read it, with id, generation, ETag and times filled in.
+func (j *Job) PublicSpec() *api.Job {
 	spec := j.Spec.Spec()
 	spec.ID = fmt.Sprintf("%s-%d", j.Spec.Name, j.Incarnation())
 	spec.Generation = j.Version()

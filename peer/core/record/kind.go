@@ -196,8 +196,8 @@ func (k *Kind[K, V]) restore(r gossip.Record, seal Sealer, fresh gossip.Stamp) (
 // nameIn returns the part of a key after its prefix. It serves as Kind.Key for kinds whose keys need no further parsing.
 func nameIn[K ~string](key string) (K, error) { return K(key[len(PrefixOf(key)):]), nil }
 
-// called returns a Traits.Subject function that puts the noun before a record's name, as in "job web".
-func called(noun string) func(string) string {
+// subjectWithNoun returns a Traits.Subject function that puts the noun before a record's name, as in "job web".
+func subjectWithNoun(noun string) func(string) string {
 	return func(name string) string { return noun + " " + name }
 }
 

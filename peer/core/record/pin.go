@@ -112,8 +112,8 @@ func FencedVolumes(spec *api.Job, slot int) (names []string) {
 // IsPath reports whether an entry of Pin.Sources is a host path, and not the name of a volume.
 func IsPath(source string) bool { return strings.HasPrefix(source, "/") }
 
-// Holds lists the paths that the job's tasks write to and whose data exists only on the pinned node. The pin may be nil.
-func (p *Pin) Holds(spec *api.Job) []string {
+// PinnedPaths lists the paths that the job's tasks write to and whose data exists only on the pinned node. The pin may be nil.
+func (p *Pin) PinnedPaths(spec *api.Job) []string {
 	if p == nil || p.Node == "" {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (p *Pin) MovedAway(spec *api.Job, slot int, target api.NodeID) (dirs []stri
 
 // Describe returns a message for users that names the node with the task's data, and the paths of that data.
 func (p *Pin) Describe(spec *api.Job) *reason.Reason {
-	return reason.New(reason.HasData, cmp.Or(p.NodeName, p.Node.Short()), strings.Join(p.Holds(spec), ", "))
+	return reason.New(reason.HasData, cmp.Or(p.NodeName, p.Node.Short()), strings.Join(p.PinnedPaths(spec), ", "))
 }
 
 // pinWeeks is the number of weeks that a pin outlives its job. Pins of batch jobs expire after one week. Pins cannot be kept forever,

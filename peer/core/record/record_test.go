@@ -83,8 +83,8 @@ func TestRecordRoundTrips(t *testing.T) {
 	if got, err := record.DecodeAssignment(nodetest.Encode(t, (*record.Assignment).Record, a)); err != nil || !reflect.DeepEqual(got, a) {
 		t.Errorf("got %+v, %v, want %+v", got, err, a)
 	}
-	if a.Epoch() != 5 || a.Ran() != 1 || a.Owner() != "n" {
-		t.Errorf("got epoch %d, ran %d, owner %s, want 5, 1 and n", a.Epoch(), a.Ran(), a.Owner())
+	if a.Epoch() != 5 || a.RunEpoch() != 1 || a.Owner() != "n" {
+		t.Errorf("got epoch %d, ran %d, owner %s, want 5, 1 and n", a.Epoch(), a.RunEpoch(), a.Owner())
 	}
 
 	m := &record.Member{ID: nodetest.Somebody, Name: "one", Address: "127.0.0.1:7071",

@@ -42,7 +42,7 @@ type Secret struct {
 
 // SecretKind declares the records s/NAME.
 var SecretKind = declare(Kind[string, *Secret]{
-	Traits: Traits{Prefix: SecretPrefix, Subject: called("secret"), Created: incarnationOf, Sealed: "this secret"},
+	Traits: Traits{Prefix: SecretPrefix, Subject: subjectWithNoun("secret"), Created: incarnationOf, Sealed: "this secret"},
 	Key:    nameIn[string],
 	Decode: DecodeSecret,
 	Seal: func(s *Secret, seal Sealer) (*Secret, bool) {

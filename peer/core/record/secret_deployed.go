@@ -52,7 +52,7 @@ type Deployed struct {
 
 // DeployedKind declares the records f/PROJECT/SECRET/VERSION. They are not quarantined: one that comes back is collected again.
 var DeployedKind = declare(Kind[DeployedKey, *Deployed]{
-	Traits: Traits{Prefix: DeployedPrefix, Subject: called("deployed value"), Sealed: "this value"},
+	Traits: Traits{Prefix: DeployedPrefix, Subject: subjectWithNoun("deployed value"), Sealed: "this value"},
 	Key:    parseDeployedKey,
 	Decode: DecodeDeployed,
 	Seal: func(d *Deployed, seal Sealer) (*Deployed, bool) {

@@ -32,7 +32,7 @@ type Token struct {
 // TokenKind declares the records t/NAME. An unreadable record disables the token, because the previous version may allow something that
 // the new one forbids.
 var TokenKind = declare(Kind[string, *Token]{
-	Traits:     Traits{Prefix: TokenPrefix, Subject: called("API token"), Created: incarnationOf},
+	Traits:     Traits{Prefix: TokenPrefix, Subject: subjectWithNoun("API token"), Created: incarnationOf},
 	Key:        nameIn[string],
 	Decode:     DecodeToken,
 	Unreadable: func(r gossip.Record, _ error) *Token { return blankToken(r) },

@@ -211,18 +211,18 @@ func (v *Volume) MayHaveLateWrites(snapshot *time.Time) bool {
 	return v.Role() == RoleDiverged && snapshot != nil && !snapshot.After(v.LeftAt)
 }
 
-// WhyAside returns a message for users that describes the data preserved in this volume, and whether the data has arrived yet. The Aside
-// field must be set.
-func (v *Volume) WhyAside(hasArrived bool) *reason.Reason {
+// DescribeSetAside returns a message for users that describes the data preserved in this volume, and whether the data has arrived yet. The
+// Aside field must be set.
+func (v *Volume) DescribeSetAside(hasArrived bool) *reason.Reason {
 	if hasArrived {
 		return reason.New(reason.SetAside, v.Aside.Why)
 	}
-	return reason.New(reason.ToSetAside, v.Aside.Why)
+	return reason.New(reason.BeingSetAside, v.Aside.Why)
 }
 
-// WhyGone returns a message for users that the data preserved in this volume is missing from the node. Set engineHasVolume if only the
-// volume's directory is missing. The Aside field must be set.
-func (v *Volume) WhyGone(node string, engineHasVolume bool) *reason.Reason {
+// DescribeSetAsideLost returns a message for users that the data preserved in this volume is missing from the node. Set engineHasVolume if
+// only the volume's directory is missing. The Aside field must be set.
+func (v *Volume) DescribeSetAsideLost(node string, engineHasVolume bool) *reason.Reason {
 	dir := (api.Volume{Type: "volume", Options: v.Options}).Directory()
 	switch {
 	case engineHasVolume:

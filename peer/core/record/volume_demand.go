@@ -27,8 +27,8 @@ type Ask struct {
 	Count       int    `json:"count"`
 }
 
-// AllAsks lists each job's request for copies. It also handles records from older nodes, which store only a single request.
-func (d *ReplicaDemand) AllAsks() []Ask {
+// CopyRequests lists each job's request for copies. It also handles records from older nodes, which store only a single request.
+func (d *ReplicaDemand) CopyRequests() []Ask {
 	if len(d.Asks) == 0 && d.Job != "" {
 		return []Ask{d.Ask}
 	}
@@ -39,5 +39,5 @@ func (d *ReplicaDemand) AllAsks() []Ask {
 // those versions set Every. The receiver may be nil.
 func (d *ReplicaDemand) OutlastsJobs() bool { return d != nil && d.Every != 0 }
 
-// Patience returns how long a copy counts as up to date. It allows for one missed update, plus one minute.
-func (d *ReplicaDemand) Patience() time.Duration { return 2*time.Duration(d.Every) + time.Minute }
+// MaxReplicaAge returns how long a copy counts as up to date. It allows for one missed update, plus one minute.
+func (d *ReplicaDemand) MaxReplicaAge() time.Duration { return 2*time.Duration(d.Every) + time.Minute }

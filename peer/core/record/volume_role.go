@@ -15,7 +15,7 @@ import "time"
 //	UndoReplica     replica that was left     left
 //	Reinstate       left, demoting            primary
 //	GiveUp          primary                   given up
-//	Succeed         given up                  primary
+//	TakeOverFrom    given up                  primary
 //	AdoptReplica    new                       replica
 //	Writer.Remove   any                       removed
 //	Writer.Restore  removed                   the role before
@@ -109,9 +109,9 @@ func (v *Volume) Promote(priority int) {
 // Outrank sets the volume's priority to one above the other volume's. Both may be the same record.
 func (v *Volume) Outrank(other *Volume) { v.Priority = other.Priority + 1 }
 
-// Succeed takes over the priority and the requested copies from the record that this one replaces on the same engine. If the old volume
-// was given up, the priority becomes 0.
-func (v *Volume) Succeed(old *Volume) {
+// TakeOverFrom takes over the priority and the requested copies from the record that this one replaces on the same engine. If the old
+// volume was given up, the priority becomes 0.
+func (v *Volume) TakeOverFrom(old *Volume) {
 	v.Priority = max(old.Priority, 0)
 	v.Demand = old.Demand
 }

@@ -25,7 +25,7 @@ func (c *Cluster) mayUseOptions(token api.Token, next *api.Job, d api.Domain) er
 	}
 
 	sameAuth := func(o api.Domain) bool { return o.ForwardAuth == d.ForwardAuth && o.AuthPrefix == d.AuthPrefix }
-	if d.ForwardAuth == "" || alreadyUsed(sameAuth) || c.mayAsk(token, next, d) {
+	if d.ForwardAuth == "" || alreadyUsed(sameAuth) || c.mayUseAuthService(token, next, d) {
 		return nil
 	}
 
@@ -34,9 +34,9 @@ func (c *Cluster) mayUseOptions(token api.Token, next *api.Job, d api.Domain) er
 		next.Name, name, token.Name).WithHint("ask an admin to set the option; later deploys with this token can keep it")
 }
 
-// mayAsk reports whether the job may use the domain's forward-auth service. In an isolated cluster, the service must belong to the
-// token's projects, or be reachable over one of the job's networks.
-func (c *Cluster) mayAsk(token api.Token, next *api.Job, d api.Domain) bool {
+// mayUseAuthService reports whether the job may use the domain's forward-auth service. In an isolated cluster, the service must belong to
+// the token's projects, or be reachable over one of the job's networks.
+func (c *Cluster) mayUseAuthService(token api.Token, next *api.Job, d api.Domain) bool {
 	if !c.Isolated {
 		return true
 	}

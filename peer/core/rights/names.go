@@ -9,9 +9,9 @@ import (
 
 // A job that holds a name or a port receives the traffic meant for it, so a token must not take names or ports of other projects.
 
-// mayName returns a Forbidden error if a job name starts with the prefix of another project. orch deploy gives such names to that
+// mayUseName returns a Forbidden error if a job name starts with the prefix of another project. orch deploy gives such names to that
 // project's jobs, and other programs may connect to them.
-func (c *Cluster) mayName(token api.Token, name string) error {
+func (c *Cluster) mayUseName(token api.Token, name string) error {
 	if owner := c.owner(token, name, "-"); owner != "" && !slices.Contains(token.Projects, owner) {
 		return api.Errorf(api.Forbidden, "the name %s belongs to project %s, but token %s is limited to %s",
 			name, owner, token.Name, projects(token)).

@@ -16,7 +16,7 @@ import (
 // token's projects neither own nor use already.
 func (c *Cluster) mayShare(token api.Token, version *api.Job) error {
 	if name := version.NetworkOf(); name != "" && !c.usedBy(token, func(j *api.Job) bool { return j.NetworkOf() == name }) {
-		err := c.mayName(token, name)
+		err := c.mayUseName(token, name)
 		if networkOwner := c.job(name); networkOwner != nil {
 			err = token.MayHave(*networkOwner.Versions[0])
 		}
@@ -55,7 +55,7 @@ func (c *Cluster) OwnsSecret(token api.Token, name string) error {
 
 	// Tasks cannot read the certificate or passwords of a domain. Such a use blocks other projects, but does not confer ownership.
 	needs := func(j *api.Job) bool { return uses(j) || j.HasCertificate(name) || j.HasPasswords(name) }
-	if err := c.unshared(token, "secret "+name, needs); err != nil || c.usedBy(token, uses) {
+	if err := c.checkUnshared(token, "secret "+name, needs); err != nil || c.usedBy(token, uses) {
 		return err
 	}
 	return c.ownsByName(token, "secret", name, c.Secrets[name])
@@ -63,7 +63,7 @@ func (c *Cluster) OwnsSecret(token api.Token, name string) error {
 
 // OwnsVolume returns a Forbidden error unless the volume belongs exclusively to the token's projects.
 func (c *Cluster) OwnsVolume(token api.Token, name string) error {
-	err := c.unshared(token, "volume "+name, func(j *api.Job) bool { return reads(j, name) })
+	err := c.checkUnshared(token, "volume "+name, func(j *api.Job) bool { return reads(j, name) })
 	if err != nil || c.usedBy(token, func(j *api.Job) bool { return writes(j, name) }) {
 		return err
 	}
@@ -132,9 +132,9 @@ func (c *Cluster) usedBy(token api.Token, predicate func(*api.Job) bool) bool {
 	return slices.ContainsFunc(c.Jobs, func(j Job) bool { return !j.Gone && token.Has(*j.Versions[0]) && predicate(j.Versions[0]) })
 }
 
-// unshared returns a Forbidden error if any version of a job outside the token's projects uses a volume or secret, as reported by the
+// checkUnshared returns a Forbidden error if any version of a job outside the token's projects uses a volume or secret, as reported by the
 // callback. The subject names the volume or secret in the message.
-func (c *Cluster) unshared(token api.Token, subject string, uses func(*api.Job) bool) error {
+func (c *Cluster) checkUnshared(token api.Token, subject string, uses func(*api.Job) bool) error {
 	for j, version := range c.versions() {
 		if uses(version) && !token.Has(*j.Versions[0]) {
 			return api.Errorf(api.Forbidden, "job %s uses %s, but token %s is limited to %s",

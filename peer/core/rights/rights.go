@@ -1,7 +1,7 @@
 // Package rights decides what the holder of a token with the role deploy may do with jobs, tasks, volumes and secrets.
 //
 // A token may change, run commands in, and set the secrets of only what it could have created itself.
-// [Cluster.couldMake] checks that for one version of a job, and for all jobs that a program in that version can
+// [Cluster.checkNoEscalation] checks that for one version of a job, and for all jobs that a program in that version can
 // gain control of. The rest of the package finds the versions to check, or decides to which project a name
 // belongs.
 //
@@ -61,19 +61,19 @@ func (c *Cluster) MayStore(token api.Token, next api.Job) error {
 
 	switch {
 	case old == nil:
-		if err := c.mayName(token, next.Name); err != nil {
+		if err := c.mayUseName(token, next.Name); err != nil {
 			return err
 		}
 	case OnlyScales(*current, next):
 		return nil
 	default:
 		// A token may change only a job that it could have created itself.
-		if err := c.couldMake(token, old.Versions...); err != nil {
+		if err := c.checkNoEscalation(token, old.Versions...); err != nil {
 			return refuse(err, "change job "+next.Name)
 		}
 	}
 
-	return cmp.Or(c.mayShare(token, &next), c.couldMake(token, &next), c.mayResolveAs(token, current, &next),
+	return cmp.Or(c.mayShare(token, &next), c.checkNoEscalation(token, &next), c.mayResolveAs(token, current, &next),
 		c.mayPublish(token, current, &next),
 		c.mayServe(token, &next), mayPrioritize(token, current, &next))
 }
@@ -112,16 +112,16 @@ func OnlyScales(old, next api.Job) bool {
 	return len(normalize(old).Differs(normalize(next))) == 0
 }
 
-// MayEnter returns a Forbidden error unless the token may run a command in a task of the job. The task argument lists the job versions
+// MayExecIn returns a Forbidden error unless the token may run a command in a task of the job. The task argument lists the job versions
 // that this task may be running.
-func (c *Cluster) MayEnter(token api.Token, job api.Job, task Job) error {
+func (c *Cluster) MayExecIn(token api.Token, job api.Job, task Job) error {
 	if err := token.MayHave(job); err != nil {
 		return err
 	}
 	if task.Unknown {
 		return unknownVersion(token, job.Name)
 	}
-	return refuse(c.couldMake(token, task.Versions...), "run a command in this task")
+	return refuse(c.checkNoEscalation(token, task.Versions...), "run a command in this task")
 }
 
 // MaySetSecret returns a Forbidden error unless the token may change a secret's value. The value influences the jobs that use it, so the
@@ -136,13 +136,13 @@ func (c *Cluster) MaySetSecret(token api.Token, name string) error {
 			consumers = append(consumers, version)
 		}
 	}
-	return refuse(c.couldMake(token, consumers...), "set secret "+name)
+	return refuse(c.checkNoEscalation(token, consumers...), "set secret "+name)
 }
 
-// couldMake prevents privilege escalation. It returns a Forbidden error unless the token could have created the given job versions, and
-// every job that their programs could take control of. Control spreads transitively through shared network namespaces, and from a job
+// checkNoEscalation prevents privilege escalation. It returns a Forbidden error unless the token could have created the given job versions,
+// and every job that their programs could take control of. Control spreads transitively through shared network namespaces, and from a job
 // that writes a volume to the jobs that mount it.
-func (c *Cluster) couldMake(token api.Token, versions ...*api.Job) error {
+func (c *Cluster) checkNoEscalation(token api.Token, versions ...*api.Job) error {
 	// Search breadth first. The map marks visited versions, and describes how each was reached for the error message.
 	queue, paths := slices.Clone(versions), map[*api.Job]string{}
 	for _, version := range versions {

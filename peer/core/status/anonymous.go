@@ -16,7 +16,7 @@ func showAnonymous(w *world.World, t *api.Task, j *record.Job, k record.SlotKey)
 	}
 
 	// A task that should not run has no node, so show where its volumes are. Its move is complete once they arrive.
-	if !w.IsToRun(j, k) && t.Home == "" {
+	if !w.IsRunningOrDue(j, k) && t.Home == "" {
 		t.Home = set.Node
 	}
 
@@ -29,16 +29,16 @@ func showAnonymous(w *world.World, t *api.Task, j *record.Job, k record.SlotKey)
 		t.Stays = reason.New(reason.CannotMove, set.Error).String()
 	}
 
-	if awaited && t.State == api.Pending && w.IsToRun(j, k) {
-		t.Reason = reason.Join(reason.New(reason.AnonymousFirst, reason.List(set.Paths()), from).String(), set.Error)
+	if awaited && t.State == api.Pending && w.IsRunningOrDue(j, k) {
+		t.Reason = reason.Join(reason.New(reason.AwaitsAnonymousCopy, reason.List(set.Paths()), from).String(), set.Error)
 	}
 }
 
-// leftOn returns a message for each task that leaves anonymous volumes behind on a draining or leaving node. The result is used for
-// [api.Node.Leaves].
-func leftOn(w *world.World, n *world.Node) (all []string) {
+// describeVolumesLeftOn returns a message for each task that leaves anonymous volumes behind on a draining or leaving node. The result is
+// used for [api.Node.Leaves].
+func describeVolumesLeftOn(w *world.World, n *world.Node) (all []string) {
 	draining := n.Record != nil && n.Record.Draining
-	if !draining && !n.Moving() {
+	if !draining && !n.IsEvacuating() {
 		return nil
 	}
 
@@ -67,7 +67,7 @@ func whyLeftOn(w *world.World, j *record.Job, k record.SlotKey, n *world.Node) (
 		return set.Left.Paths, reason.FromText(set.Left.Why)
 	case set.Node != n.ID:
 		return nil, nil
-	case policy.Anonymous(w).WhyStay(set) == nil && !w.IsToRun(j, k):
+	case policy.Anonymous(w).WhyStay(set) == nil && !w.IsRunningOrDue(j, k):
 		// The volumes of this idle task can move, so only a migration error keeps them here.
 		return set.Paths(), reason.FromText(set.Error)
 	}

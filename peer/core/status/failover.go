@@ -27,7 +27,7 @@ func whyAllRefuse(w *world.World, k record.SlotKey, name string) (why *reason.Re
 
 		n := w.Node(w.NodeOfVolume(v))
 		refusal := cmp.Or(w.WhyCannotRead(n, k), reason.FromText(v.Refusal))
-		if n.Moving() {
+		if n.IsEvacuating() {
 			refusal = reason.New(reason.ReplicaDrains, w.NameOf(n.ID))
 		}
 		if refusal == nil {

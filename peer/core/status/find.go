@@ -90,8 +90,8 @@ func prefer(nodes []*world.Node, wanted func(*world.Node) bool) []*world.Node {
 	return nodes
 }
 
-// IsAway reports whether a node with the given status cannot answer requests.
-func IsAway(s api.NodeStatus) bool {
+// IsUnreachable reports whether a node with the given status cannot answer requests.
+func IsUnreachable(s api.NodeStatus) bool {
 	return s == api.NodeFailed || s == api.NodeLeft || s == api.NodeRestarting
 }
 

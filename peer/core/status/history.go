@@ -16,7 +16,7 @@ func History(w *world.World, j *record.Job) []api.Generation {
 	versions := versionsOf(w, j)
 	out := make([]api.Generation, 0, len(versions))
 	for i, v := range versions {
-		spec := v.AsRead()
+		spec := v.PublicSpec()
 		g := api.Generation{
 			Generation: spec.Generation, ETag: spec.ETag, ID: spec.ID, Time: spec.UpdatedAt,
 			Image: spec.Image, Digest: spec.Digest, Replicas: spec.Replicas,
@@ -72,7 +72,7 @@ func isUnproven(j *record.Job, versions []index.Version, i int) bool {
 func Version(w *world.World, j *record.Job, ref string) *api.Job {
 	for _, v := range versionsOf(w, j) {
 		if ref == v.ETag || ref == strconv.FormatUint(v.Version(), 10) && !v.Void {
-			spec := v.AsRead()
+			spec := v.PublicSpec()
 			if v.Job != j {
 				spec.Update.Canary = 0 // a rollback to this version must not pause at canaries
 			}

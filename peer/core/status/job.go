@@ -15,7 +15,7 @@ import (
 
 // Job returns the API representation of the job, including its status and its coordinator.
 func Job(w *world.World, j *record.Job) api.Job {
-	out := *j.AsRead()
+	out := *j.PublicSpec()
 
 	// The result must not share memory with the record.
 	out.Command = slices.Clone(out.Command)
@@ -71,10 +71,10 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 
 	showSchedule(w, j, &s)
 	if s.State == api.JobRunning && s.Running > 1 {
-		s.OnlyNode = w.NeedlessOnlyNode(j)
+		s.OnlyNode = w.AvoidableSingleNode(j)
 	}
 	if j.Lifecycle().Global && s.Wanted == 0 {
-		s.State, s.Reason = api.JobPending, reason.New(reason.NobodyMay).String()
+		s.State, s.Reason = api.JobPending, reason.New(reason.NoEligibleNode).String()
 	}
 	return &s
 }
@@ -104,7 +104,7 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 	case state == api.Running && unknown != nil:
 		why = unknown
 	case state == api.Running && a.Health == runtime.HealthStarting:
-		return reason.New(reason.TaskIs, k, reason.New(reason.Unchecked))
+		return reason.New(reason.TaskIs, k, reason.New(reason.AwaitsHealthCheck))
 	case state == api.Complete, state == api.Running && a.IsCurrent(j):
 		return nil
 	case state == api.Running:
@@ -134,7 +134,7 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 // unreachable. Otherwise it returns nil.
 func whyNotRolledBack(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	updateFailed := a.State == api.Failed && a.Hash == j.Hash && a.Replaces != "" && !a.OnRebalanceTrial()
-	if !updateFailed || !j.MayRollBack() || w.SeesHalf() || w.SeesAllDataOf(j) {
+	if !updateFailed || !j.MayRollBack() || w.SeesHalfOfMembers() || w.SeesAllDataOf(j) {
 		return nil
 	}
 	alive, all := w.MembersAlive()
@@ -156,7 +156,7 @@ func showSchedule(w *world.World, j *record.Job, s *api.Status) {
 		}
 	case w.IsDue(j) && !w.Node(j.Awarder.Node).IsAwarderOf(j):
 		// Only one node, the awarder, may start the runs of an at-most-once job, and that node is unavailable.
-		s.Reason = reason.New(reason.RunsAwarderAway, w.NameOf(j.Awarder.Node)).String()
+		s.Reason = reason.New(reason.RunsAwarderUnreachable, w.NameOf(j.Awarder.Node)).String()
 	case j.Awarder.Node == w.Self && w.Clock == world.ClockWrong:
 		s.Reason = reason.New(reason.RunsClockWrong, w.NameOf(w.Self)).String()
 	}

@@ -45,15 +45,15 @@ func HomeAfterMove(w *world.World, t api.Task, target api.NodeID) api.NodeID {
 // volumesToEvacuate returns the volumes that must move off the node before it can finish draining or leaving. It returns nil once the drain
 // deadline has passed.
 func volumesToEvacuate(w *world.World, n *world.Node) []*record.Volume {
-	if !n.Alive || !n.Moving() || w.IsDrainOver(n) {
+	if !n.Alive || !n.IsEvacuating() || w.DrainTimedOut(n) {
 		return nil
 	}
 	return policy.Moves(w).NeededOn(n.ID)
 }
 
-// whyNotEmpty explains which volumes are stuck on a draining or leaving node, for [api.Node.Stays]. It returns nil while any of these
+// whyNotDrained explains which volumes are stuck on a draining or leaving node, for [api.Node.Stays]. It returns nil while any of these
 // volumes is still moving. Volumes with an active task are skipped, because the task reports its own reason.
-func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
+func whyNotDrained(w *world.World, n *world.Node) (all []string) {
 	active := func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }
 	for _, v := range volumesToEvacuate(w, n) {
 		slots := policy.Moves(w).SlotsNeeding(v)
@@ -91,7 +91,7 @@ func whyVolumeStays(w *world.World, n *world.Node, v *record.Volume, k record.Sl
 // node.
 func WhyStuck(w *world.World, v *record.Volume) (k record.SlotKey, why *reason.Reason) {
 	n := w.Node(w.NodeOfVolume(v))
-	if !n.Up() || v.MigrateTo == "" && !n.Moving() {
+	if !n.Up() || v.MigrateTo == "" && !n.IsEvacuating() {
 		return k, nil
 	}
 

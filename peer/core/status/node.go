@@ -25,8 +25,8 @@ func Node(w *world.World, n *world.Node) api.Node {
 		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
 
-	out.Stays = whyNotEmpty(w, n)
-	out.Leaves = leftOn(w, n)
+	out.Stays = whyNotDrained(w, n)
+	out.Leaves = describeVolumesLeftOn(w, n)
 	if n.IsSilent() {
 		out.Silent = true
 		out.Reason = reason.New(reason.MachineSilent).String()
@@ -65,9 +65,9 @@ func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
 		return api.NodeLeft
-	case n.Alive && n.Moving() && n.Tasks == 0 && len(volumesToEvacuate(w, n))+len(policy.Anonymous(w).ToSend(n)) == 0:
+	case n.Alive && n.IsEvacuating() && n.Tasks == 0 && len(volumesToEvacuate(w, n))+len(policy.Anonymous(w).ToSend(n)) == 0:
 		return api.NodeDrained
-	case n.Alive && n.Moving():
+	case n.Alive && n.IsEvacuating():
 		return api.NodeDraining
 	case n.Alive:
 		return api.NodeStatus(n.State)

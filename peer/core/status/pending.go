@@ -57,7 +57,7 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 			continue
 		} else if why := whyStays(w, j, k); why != nil {
 			out[i] = Pending{Why: why.String(), Epoch: w.Slots(k).Epoch()}
-		} else if soon := whyReplacedSoon(w, j, k); soon != nil {
+		} else if soon := whyReplacementWaits(w, j, k); soon != nil {
 			out[i] = Pending{Soon: soon.String(), Code: soon.Kind().Public(), Epoch: w.Slots(k).Epoch()}
 		}
 	}

@@ -35,14 +35,14 @@ func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 	failover := primary.Failover
 	from := w.NameOf(primary.Failover.Node)
 	if kept := divergedVolume(w, primary.Key.Name, failover); kept != "" {
-		return reason.New(reason.LaterKept, failover.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
+		return reason.New(reason.LateWritesSetAside, failover.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
 	}
 
 	// The writes have not been set aside, but may still be on a former primary that was seen alive after the snapshot.
 	for _, v := range w.Volumes(primary.Key.Name) {
 		if v.AwaitsDemotion && v.Key.Engine == failover.Engine && failover.Seen.After(failover.SnapshotTime) {
 			missing := failover.Seen.Sub(failover.SnapshotTime).Round(time.Second)
-			return reason.New(reason.LaterThere, failover.SnapshotTime.UTC().Format(time.RFC3339), from, missing)
+			return reason.New(reason.LateWritesOnOldPrimary, failover.SnapshotTime.UTC().Format(time.RFC3339), from, missing)
 		}
 	}
 	return nil
@@ -85,12 +85,12 @@ func hasReplicas(w *world.World, j *record.Job, k record.SlotKey) bool {
 	})
 }
 
-// whySpare returns advice that a volume copy can be removed, because no copies are wanted or enough other copies are current and have a
-// longer history. It takes the copy's record, its entry in a volume listing, and the whole listing.
+// whyReplicaRemovable returns advice that a volume copy can be removed, because no copies are wanted or enough other copies are current and
+// have a longer history. It takes the copy's record, its entry in a volume listing, and the whole listing.
 //
 // It returns nil if the copy is needed. That includes any problem with the primary or with replication, since the copy may then hold data
 // that no other node has.
-func whySpare(w *world.World, v *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
+func whyReplicaRemovable(w *world.World, v *record.Volume, entry api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
 	if !v.IsReplica() || w.LacksPrimary(v.Key.Name) {
 		return nil
 	}
@@ -112,7 +112,7 @@ func whySpare(w *world.World, v *record.Volume, entry api.VolumeCopy, list []api
 	switch wanted := policy.Replicas(w).Wanted(group.Volumes...); {
 	case wanted == 0:
 		return reason.New(reason.ReplicaUnwanted, v.Key.Name, entry.NodeName)
-	case countBetter(w, v, dueTime(w, primary, entry.Shows), list) >= wanted:
+	case countBetterReplicas(w, v, oldestAcceptableSnapshot(w, primary, entry.Shows), list) >= wanted:
 		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, entry.NodeName)
 	}
 	return nil
@@ -139,7 +139,7 @@ func whyOutdated(w *world.World, v *record.Volume, entry api.VolumeCopy) *reason
 		return reason.New(reason.UpgradeNode, entry.NodeName)
 	case !n.MovesByVolume && entry.Used && len(policy.Replicas(w).CopyGroupOf(v.Key.Name).Volumes) > 1:
 		// Release 0.4.0 completes a volume group without consulting the copy's node, using a stamp that beats [record.Overruling].
-		return reason.New(reason.UpgradeToYield, entry.NodeName)
+		return reason.New(reason.UpgradeToKeepFailover, entry.NodeName)
 	}
 	return nil
 }
@@ -150,12 +150,12 @@ func isAheadOfFailover(snapshot *time.Time, f *record.Failover) bool {
 	return snapshot != nil && f != nil && snapshot.After(f.SnapshotTime) && !snapshot.After(f.At)
 }
 
-// dueTime returns the oldest snapshot time that another copy may have in order to replace a copy with the given snapshot, which may be nil.
-// The substitute must be at least as new, up to date, and taken from the current primary: a former primary may have been rolled back, so
-// its later snapshots can hold older data.
-func dueTime(w *world.World, primary *record.Volume, snapshot *time.Time) time.Time {
+// oldestAcceptableSnapshot returns the oldest snapshot time that another copy may have in order to replace a copy with the given snapshot,
+// which may be nil. The substitute must be at least as new, up to date, and taken from the current primary: a former primary may have been
+// rolled back, so its later snapshots can hold older data.
+func oldestAcceptableSnapshot(w *world.World, primary *record.Volume, snapshot *time.Time) time.Time {
 	demand, _ := policy.Replicas(w).DemandOf(primary.Key.Name)
-	times := []time.Time{w.Now.Add(-demand.Patience())}
+	times := []time.Time{w.Now.Add(-demand.MaxReplicaAge())}
 	if snapshot != nil {
 		times = append(times, *snapshot)
 	}
@@ -165,9 +165,9 @@ func dueTime(w *world.World, primary *record.Volume, snapshot *time.Time) time.T
 	return slices.MaxFunc(times, time.Time.Compare)
 }
 
-// countBetter counts the copies in a volume listing that could replace the given copy. Such a copy is undamaged, is reachable, was created
-// earlier, and has a snapshot no older than the cutoff.
-func countBetter(w *world.World, v *record.Volume, cutoff time.Time, list []api.VolumeCopy) (count int) {
+// countBetterReplicas counts the copies in a volume listing that could replace the given copy. Such a copy is undamaged, is reachable, was
+// created earlier, and has a snapshot no older than the cutoff.
+func countBetterReplicas(w *world.World, v *record.Volume, cutoff time.Time, list []api.VolumeCopy) (count int) {
 	for _, entry := range list {
 		other := w.Index.Volume(record.VolumeKey{Name: entry.Name, Engine: entry.Engine})
 		if entry.Name != v.Key.Name || !other.IsReplica() || other.Damaged {

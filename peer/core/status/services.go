@@ -116,11 +116,11 @@ func whyNoneReady(j *record.Job, tasks []api.ServiceTask, firstReason *reason.Re
 	case j.Spec.Replicas == 0:
 		return reason.New(reason.NoTasks)
 	case len(tasks) == 0:
-		return reason.New(reason.NoneRuns)
+		return reason.New(reason.NoTaskRunning)
 	case firstReason.Is(reason.NotListening), firstReason.Is(reason.NetworkOwnerPorts):
 		return firstReason // this is normal for a program that is only a client
 	}
-	return reason.New(reason.NobodyAnswers, tasks[0].Task, firstReason)
+	return reason.New(reason.NoTaskReady, tasks[0].Task, firstReason)
 }
 
 // serviceTasks lists the service's placed tasks by slot number and marks the ones that accept connections. It also returns why the first
@@ -166,7 +166,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 			continue
 		}
 
-		why := cmp.Or(whyClosed(j, a), a.WhyUnhealthy())
+		why := cmp.Or(whyNoConnections(j, a), a.WhyUnhealthy())
 		if e := w.Earlier(j, k); e != nil && !a.Good() {
 			addTask(k, e.Epoch, e.Node, e.Listens, nil)
 			if out[len(out)-1].Ready {
@@ -175,10 +175,10 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 		}
 
 		if a.Accepted() && !a.State.Final() {
-			if opensEarly(w, j, a) {
+			if servesBeforeHealthy(w, j, a) {
 				fallbacks = append(fallbacks, len(out))
 			}
-			addTask(k, a.Ran(), a.Owner(), a.Listens, why)
+			addTask(k, a.RunEpoch(), a.Owner(), a.Listens, why)
 		}
 	}
 
@@ -208,27 +208,27 @@ func avoidSilentNodes(w *world.World, j *record.Job, tasks []api.ServiceTask) {
 	}
 }
 
-// opensEarly reports whether a task that has never been healthy may receive connections while its service has no ready task. This lets a
-// health check connect to its own service's name. Checks that the node performs itself use no names, so tasks with such checks must become
-// healthy first.
-func opensEarly(w *world.World, j *record.Job, a *record.Assignment) bool {
+// servesBeforeHealthy reports whether a task that has never been healthy may receive connections while its service has no ready task. This
+// lets a health check connect to its own service's name. Checks that the node performs itself use no names, so tasks with such checks must
+// become healthy first.
+func servesBeforeHealthy(w *world.World, j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
-	awaitsHealth := whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero()
+	awaitsHealth := whyNoConnections(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero()
 	return awaitsHealth && open && w.Node(a.Owner()).TakesConnections() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
-// whyClosed explains why the assignment's task cannot accept connections even if its node is alive: the task is stopping, not running, or
-// paused. Otherwise it returns nil.
-func whyClosed(j *record.Job, a *record.Assignment) *reason.Reason {
+// whyNoConnections explains why the assignment's task cannot accept connections even if its node is alive: the task is stopping, not
+// running, or paused. Otherwise it returns nil.
+func whyNoConnections(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case !j.Wants(a.Key.Slot), a.State == api.Stopping:
-		return reason.New(reason.Ending)
+		return reason.New(reason.BeingStopped)
 	case a.RestartPending():
-		return reason.New(reason.HasEnded, a.Reason)
+		return reason.New(reason.HasExited, a.Reason)
 	case a.State != api.Running:
 		return reason.New(reason.NotRunning, a.State)
 	case a.Paused():
-		return reason.New(reason.OfHealth, "paused")
+		return reason.New(reason.HealthIs, "paused")
 	}
 	return nil
 }

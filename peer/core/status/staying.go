@@ -27,7 +27,7 @@ func shouldReplace(w *world.World, j *record.Job, a *record.Assignment) bool {
 func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	a, stay := w.Slots(k), w.MemoryOf(k).Stay
 	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && shouldReplace(w, j, a) {
-		return reason.New(reason.StaysOnce)
+		return reason.New(reason.StaysAtMostOnce)
 	}
 
 	// An up-to-date task may be held on its node by data or by the task whose network it joins.
@@ -44,13 +44,13 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 		return reason.New(reason.UpdatePaused, j.Spec.Name)
 	}
 	if outdated && j.Wants(k.Slot) {
-		if why := cmp.Or(w.WhyNoSecret(j), WhyDataApart(w, j, k)); why != nil {
+		if why := cmp.Or(w.WhyNoSecret(j), WhyDataSplit(w, j, k)); why != nil {
 			return reason.New(reason.NotReplaced, why)
 		}
 	}
 
 	// Otherwise report the result of the last auction, if it still applies.
-	if stay.Why == "" || !stayHolds(w, j, a, stay) {
+	if stay.Why == "" || !stayStillApplies(w, j, a, stay) {
 		return nil
 	}
 	if !a.IsCurrent(j) {
@@ -59,19 +59,19 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	return reason.New(reason.CannotMove, stay.Why)
 }
 
-// WhyDataApart returns a reason if the slot's data is split across several nodes, so that no node can run the slot. Otherwise it returns
+// WhyDataSplit returns a reason if the slot's data is split across several nodes, so that no node can run the slot. Otherwise it returns
 // nil.
-func WhyDataApart(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	if h := w.DataHolders(j, k); h != nil && len(h.Nodes) == 0 && h.Why.Is(reason.Both) {
-		return reason.New(reason.DataApart, h.Why, k)
+func WhyDataSplit(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	if h := w.DataHolders(j, k); h != nil && len(h.Nodes) == 0 && h.Why.Is(reason.JoinedByComma) {
+		return reason.New(reason.DataSplit, h.Why, k)
 	}
 	return nil
 }
 
-// whyReplacedSoon explains what the replacement of the slot's task is waiting for. Either another node is still preparing, for example by
-// pulling the image, or this node must first catch up with other nodes. It returns nil if neither applies.
-func whyReplacedSoon(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	if s := w.MemoryOf(k).Stay; s.Soon != "" && stayHolds(w, j, w.Slots(k), s) {
+// whyReplacementWaits explains what the replacement of the slot's task is waiting for. Either another node is still preparing, for example
+// by pulling the image, or this node must first catch up with other nodes. It returns nil if neither applies.
+func whyReplacementWaits(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	if s := w.MemoryOf(k).Stay; s.Soon != "" && stayStillApplies(w, j, w.Slots(k), s) {
 		return reason.New(reason.ReplacedSoon, s.Soon)
 	}
 	if why := w.WhyJobStale(j); why != nil && ShouldReplace(w, j, k) {
@@ -80,9 +80,9 @@ func whyReplacedSoon(w *world.World, j *record.Job, k record.SlotKey) *reason.Re
 	return nil
 }
 
-// stayHolds reports whether the result of an earlier auction still explains why the task stays on its node. The task must still need
+// stayStillApplies reports whether the result of an earlier auction still explains why the task stays on its node. The task must still need
 // replacing, and neither the assignment nor the job may have changed since the auction.
-func stayHolds(w *world.World, j *record.Job, a *record.Assignment, s world.Stay) bool {
+func stayStillApplies(w *world.World, j *record.Job, a *record.Assignment, s world.Stay) bool {
 	return shouldReplace(w, j, a) && w.Wants(j, a.Key.Slot) && a.Epoch() == s.Epoch && j.Hash == s.Hash
 }
 
@@ -94,7 +94,7 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 	}
 
 	holders := w.Holders(j, a.Key)
-	if holders == nil || !w.Node(a.Owner()).Moving() || !slices.Contains(w.EligibleHolders(holders), a.Owner()) {
+	if holders == nil || !w.Node(a.Owner()).IsEvacuating() || !slices.Contains(w.EligibleHolders(holders), a.Owner()) {
 		return nil
 	}
 	if holders.Sidecar {
@@ -110,7 +110,7 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 
 	// These reasons already contain better advice than copying the data by hand.
 	if kind := why.Kind(); kind == reason.KindAdvisesMove || kind == reason.KindNoWholeCopy {
-		return reason.New(reason.StaysSince, why)
+		return reason.New(reason.CannotMoveBecause, why)
 	}
 	return reason.New(reason.DataStays, holders.Why, why, dataSlot.Job, dataSlot)
 }

@@ -22,7 +22,7 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		t.Storage = w.Storage(j.ForSlot(k.Slot), k)
 	}
 	if j.HasCanaries() && t.TemplateHash == j.HashFor(k.Slot) {
-		t.Held = j.Holds(k.Slot)
+		t.Held = j.HoldsAtStable(k.Slot)
 		t.Canary = !t.Held
 	}
 	return t
@@ -41,7 +41,7 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	// A slot of an earlier run shows only what was recorded.
 	if k.Incarnation != j.Incarnation() {
 		if a := w.Slots(k); a != nil {
-			t.Epoch, t.State = a.Ran(), a.State
+			t.Epoch, t.State = a.RunEpoch(), a.State
 			t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
 			showAttempt(w, &t, j, a)
 		}
@@ -66,7 +66,7 @@ func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		return t
 	}
 
-	t.Epoch = a.Ran()
+	t.Epoch = a.RunEpoch()
 	t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
 	t.Serving = showOldInstance(w, k, w.Earlier(j, k))
 	t.State = TaskState(w, j, k)
@@ -144,7 +144,7 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 		why = reason.New(reason.Migrating, a.Migration)
 	}
 
-	setReason(t, cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(j, a), why))
+	setReason(t, cmp.Or(whyReplacementWaits(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(j, a), why))
 	t.Reason = reason.Join(t.Reason, whyNotRolledBack(w, j, a).String())
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStays(w, j, a.Key).String()
 	unknown := whyUnknown(w, j, a)
@@ -184,13 +184,13 @@ func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	n := w.Node(a.Owner())
 	switch {
 	case t.State == api.Running && !n.Up():
-		setReason(t, reason.New(reason.AsFarAsKnown, ownerAway(t.NodeName, n)))
+		setReason(t, reason.New(reason.PresumedRunning, describeUnreachableOwner(t.NodeName, n)))
 		t.Reason = reason.Join(t.Reason, failover)
 		if h := w.AbsentHolders(j, a.Key); h != nil && h.Why.Is(reason.OldPrimaryMayWrite) {
 			t.Reason = reason.Join(t.Reason, h.Why.String())
 		}
 	case t.State == api.Running && t.Unknown != "":
-		setReason(t, reason.New(reason.AsFarAsKnown, t.Unknown))
+		setReason(t, reason.New(reason.PresumedRunning, t.Unknown))
 	case t.Unknown != "":
 		t.Reason = reason.Join(t.Reason, t.Unknown)
 	}
@@ -278,7 +278,7 @@ func whyUnproven(j *record.Job, a *record.Assignment) *reason.Reason {
 	case port != 0:
 		return reason.New(reason.AwaitsPort, port)
 	}
-	return reason.New(reason.AwaitsTime, api.Duration(j.Spec.Monitor()))
+	return reason.New(reason.AwaitsMonitorPeriod, api.Duration(j.Spec.Monitor()))
 }
 
 // whyUnknown explains why the task's actual state is unknown: its engine is not responding, or its node is not updating the record. It
@@ -301,12 +301,12 @@ func whyOwnerSilent(w *world.World, j *record.Job, a *record.Assignment) *reason
 	case n.Alive:
 		return reason.New(reason.OwnerSilent, w.NameOf(n.ID), "starting")
 	default:
-		return ownerAway(w.NameOf(n.ID), n)
+		return describeUnreachableOwner(w.NameOf(n.ID), n)
 	}
 }
 
-// ownerAway returns the message that a task's node is unreachable, including the cause if known.
-func ownerAway(name string, n *world.Node) *reason.Reason {
+// describeUnreachableOwner returns the message that a task's node is unreachable, including the cause if known.
+func describeUnreachableOwner(name string, n *world.Node) *reason.Reason {
 	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("unreachable, "+n.Reason, ", "))
 }
 
@@ -329,7 +329,7 @@ func whyEngineSilent(w *world.World, j *record.Job, a *record.Assignment) *reaso
 
 	code := reason.EngineSilent
 	if !j.Lifecycle().Global && w.Wants(j, a.Key.Slot) && w.BoundNodes(j, a.Key) != nil {
-		code = reason.DataSilent
+		code = reason.EngineSilentWithData
 	}
 	engine := strings.Replace("driver "+driver, "driver docker", "Docker", 1)
 	return reason.New(code, engine, w.NameOf(n.ID), reason.Silence(w.Now.Sub(since)))

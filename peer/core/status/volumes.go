@@ -71,11 +71,11 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []string) *reason.Reason {
 	switch {
 	case v.Awaited():
-		return reason.New(reason.NotTakenYet, v.Key.Name)
+		return reason.New(reason.NotAdoptedYet, v.Key.Name)
 	case v.IsReplica() || !n.Up():
 		return nil
 	case v.Aside != nil && len(jobs) == 0:
-		return v.WhyAside(v.Aside.Filled)
+		return v.DescribeSetAside(v.Aside.Filled)
 	case !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
 		if k, anonymous, ok := policy.Anonymous(w).SlotWith(v.Key.Name, v.Key.Engine); ok {
 			return reason.New(reason.AnonymousOfTask, anonymous.Path, k)
@@ -194,7 +194,7 @@ func AdviseOnVolumes(w *world.World, entries []api.VolumeCopy) {
 		advice := whyIrreplaceable(v, entry.Shows)
 		var upgrade *reason.Reason
 		if slices.ContainsFunc(w.Index.Volumes[entry.Name], (*record.Volume).IsReplica) {
-			advice = cmp.Or(advice, whySpare(w, v, *entry, entries))
+			advice = cmp.Or(advice, whyReplicaRemovable(w, v, *entry, entries))
 			upgrade = whyOutdated(w, v, *entry)
 		}
 		entry.Reason = reason.Join(entry.Reason, advice.String(), upgrade.String())

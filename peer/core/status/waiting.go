@@ -18,7 +18,7 @@ func WhyWaits(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if !w.Wants(j, k.Slot) {
 		return nil
 	}
-	if why := cmp.Or(whyAtMostOnce(w, j, k), whyDataAway(w, j, k)); why != nil {
+	if why := cmp.Or(whyAtMostOnce(w, j, k), whyDataUnavailable(w, j, k)); why != nil {
 		return why
 	}
 	if v := w.VacancyOf(k); v != nil {
@@ -66,9 +66,9 @@ func whyAtMostOnce(w *world.World, j *record.Job, k record.SlotKey) *reason.Reas
 	case condition == world.Unserved && !w.AwarderRemains(j):
 		return reason.New(reason.AwarderLeft)
 	case condition == world.Unserved && !awarder.IsAwarderOf(j):
-		return reason.New(reason.AwarderAway, awarder.NameOr(j.Awarder.Node.Short()))
+		return reason.New(reason.AwarderUnreachable, awarder.NameOr(j.Awarder.Node.Short()))
 	case condition == world.Undecided && a.State == record.Awarded:
-		return reason.New(reason.NotDecided, w.NameOf(a.Owner()))
+		return reason.New(reason.AwardUnanswered, w.NameOf(a.Owner()))
 	case condition == world.Spent && !a.State.Final():
 		ran := reason.MayHaveRun
 		if a.State == api.Running {
@@ -79,10 +79,10 @@ func whyAtMostOnce(w *world.World, j *record.Job, k record.SlotKey) *reason.Reas
 	return nil
 }
 
-// whyDataAway explains which unavailable dependency the slot is waiting for: a secret, a volume copy that it reads, the node that has its
-// data, or the node on which it was deployed. Where possible, the reason tells the user how to start the task elsewhere. It returns nil if
-// the slot is waiting for none of these.
-func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+// whyDataUnavailable explains which unavailable dependency the slot is waiting for: a secret, a volume copy that it reads, the node that
+// has its data, or the node on which it was deployed. Where possible, the reason tells the user how to start the task elsewhere. It returns
+// nil if the slot is waiting for none of these.
+func whyDataUnavailable(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if why := cmp.Or(w.WhyNoSecret(j), policy.Replicas(w).WhyNoReplica(j, k)); why != nil {
 		return why
 	}
@@ -104,55 +104,56 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if why := policy.Recovery(w).WhyAwaits(j, k); why != nil {
 		return why
 	}
-	return whyHoldersAway(w, j, k, absent)
+	return whyHoldersUnavailable(w, j, k, absent)
 }
 
-// whyHoldersAway explains that the slot is waiting for the unavailable nodes that hold its data, and lists the user's recovery options.
-func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, holders *world.Holders) *reason.Reason {
-	options := reason.New(reason.StartsWithout, k)
+// whyHoldersUnavailable explains that the slot is waiting for the unavailable nodes that hold its data, and lists the user's recovery
+// options.
+func whyHoldersUnavailable(w *world.World, j *record.Job, k record.SlotKey, holders *world.Holders) *reason.Reason {
+	options := reason.New(reason.HintMoveWithoutData, k)
 	copyAdvice := policy.Recovery(w).AdviseReplica(k)
 	if emptyAdvice := policy.Recovery(w).AdviseEmpty(j, k); copyAdvice != nil && emptyAdvice != nil {
-		copyAdvice = reason.New(reason.OneAndOther, copyAdvice, emptyAdvice)
+		copyAdvice = reason.New(reason.JoinedBySemicolon, copyAdvice, emptyAdvice)
 	}
 	if holders.Why.Is(reason.OnlyReplicas) && copyAdvice != nil {
-		return reason.New(reason.OneAndOther, holders.Why, copyAdvice)
+		return reason.New(reason.JoinedBySemicolon, holders.Why, copyAdvice)
 	}
 
 	// An empty list of holders means that no single node has all of the data.
 	warning := whyUnfenced(w, j, k)
 	if len(holders.Nodes) == 0 && warning != nil {
-		return reason.New(reason.OneAndOther, reason.New(reason.DataApart, holders.Why, k), warning)
+		return reason.New(reason.JoinedBySemicolon, reason.New(reason.DataSplit, holders.Why, k), warning)
 	}
 	if len(holders.Nodes) == 0 {
-		return afterBackup(w, j, k, reason.New(reason.DataApart, holders.Why, k))
+		return withBackupAdvice(w, j, k, reason.New(reason.DataSplit, holders.Why, k))
 	}
 
 	// Choose the advice for starting the task on another node.
 	if holders.Fenced {
-		options = reason.New(reason.StartsIfSure, k)
+		options = reason.New(reason.HintMoveOnceStopped, k)
 	} else if copyAdvice != nil {
 		options = copyAdvice
 	} else if old, hint := policy.Recovery(w).LiveOldData(j, k, policy.Recovery(w).OldDataOf(j, k)); hint != nil {
-		options = reason.New(reason.OneAndOther, old, hint)
+		options = reason.New(reason.JoinedBySemicolon, old, hint)
 	}
 	if !holders.Fenced && copyAdvice == nil && !j.Lifecycle().Global {
-		options = reason.New(reason.OneAndOther, adviseRestore(w, j, k, holders.Nodes[0]), options)
+		options = reason.New(reason.JoinedBySemicolon, adviseRestore(w, j, k, holders.Nodes[0]), options)
 	}
 
 	// Each step prepends its text, so the failover status comes first, then the warning, then the recovery options.
-	options = afterBackup(w, j, k, options)
+	options = withBackupAdvice(w, j, k, options)
 	if warning != nil {
-		options = reason.New(reason.OneAndOther, warning, options)
+		options = reason.New(reason.JoinedBySemicolon, warning, options)
 	}
 	if failover := WhyNoFailoverYet(w, j, k); failover != nil {
-		options = reason.New(reason.OneAndOther, failover, options)
+		options = reason.New(reason.JoinedBySemicolon, failover, options)
 	}
 
 	last := lastSeen(w, holders.Nodes)
 	if !last.IsMember() {
-		return reason.New(reason.DataLeft, holders.Why, options)
+		return reason.New(reason.DataNodeLeft, holders.Why, options)
 	}
-	return reason.New(reason.DataGone, holders.Why, last.AbsentSince.UTC().Format(time.RFC3339), options)
+	return reason.New(reason.DataNodeUnreachable, holders.Why, last.AbsentSince.UTC().Format(time.RFC3339), options)
 }
 
 // lastSeen returns the node that became unreachable most recently. The list must not be empty. Nodes that are no longer members are
@@ -203,7 +204,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 			continue
 		}
 		if primary.Quorum.OpensFailover() || len(primary.Quorum.Voters) == 1 {
-			return reason.New(reason.LostTooSoon)
+			return reason.New(reason.LostDuringPrimaryChange)
 		}
 
 		// Count the voters that are still members, and how many of them are up.
@@ -231,9 +232,9 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 // adviseRestore tells the user how to start the slot with data restored from a backup or a disk, while the holder of the original data is
 // unreachable.
 func adviseRestore(w *world.World, j *record.Job, k record.SlotKey, holder api.NodeID) *reason.Reason {
-	advice := reason.New(reason.StartsRestored, k)
+	advice := reason.New(reason.HintMoveAfterRestore, k)
 	if name := successor(w, holderName(w, j, k, holder)); name != "" {
-		advice = reason.New(reason.StartsOnSuccessor, name, k)
+		advice = reason.New(reason.HintMoveToSuccessor, name, k)
 	}
 	if deployedOn(j) == holder {
 		advice = reason.New(reason.DeployThere, advice)
@@ -241,12 +242,12 @@ func adviseRestore(w *world.World, j *record.Job, k record.SlotKey, holder api.N
 	return advice
 }
 
-// afterBackup prepends instructions for restoring a backup to the advice if one of the slot's volumes is gone. The instructions cover the
-// first such volume. Otherwise the advice is returned unchanged.
-func afterBackup(w *world.World, j *record.Job, k record.SlotKey, advice *reason.Reason) *reason.Reason {
+// withBackupAdvice prepends instructions for restoring a backup to the advice if one of the slot's volumes is gone. The instructions cover
+// the first such volume. Otherwise the advice is returned unchanged.
+func withBackupAdvice(w *world.World, j *record.Job, k record.SlotKey, advice *reason.Reason) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if policy.Recovery(w).IsGone(name) {
-			return reason.New(reason.OneAndOther, policy.Recovery(w).AdviseBackup(name, "NODE"), advice)
+			return reason.New(reason.JoinedBySemicolon, policy.Recovery(w).AdviseBackup(name, "NODE"), advice)
 		}
 	}
 	return advice
@@ -307,9 +308,9 @@ func whyDeployedElsewhere(w *world.World, j *record.Job) *reason.Reason {
 	case n.Up():
 		return nil
 	case successor(w, w.NameOf(id)) != "":
-		return reason.New(reason.HeldToEarlier, w.NameOf(id))
+		return reason.New(reason.TiedToReplacedNode, w.NameOf(id))
 	case !n.IsMember():
-		return reason.New(reason.HeldToLeft)
+		return reason.New(reason.TiedToDepartedNode)
 	}
 	return nil
 }

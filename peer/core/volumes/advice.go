@@ -45,8 +45,8 @@ func VolumesLeftBehind(w *world.World, plan *Migration) string {
 			messages = append(messages, reason.New(reason.StaysBehind, name, w.NameOf(w.NodeOfVolume(primary))).String())
 		}
 	}
-	if pin := w.Pin(j, k); pin != nil && pin.Node != node && len(pin.Holds(&j.Spec)) > 0 {
-		messages = append(messages, reason.New(reason.DirsStayBehind, reason.List(pin.Holds(&j.Spec)), w.NameOf(node)).String())
+	if pin := w.Pin(j, k); pin != nil && pin.Node != node && len(pin.PinnedPaths(&j.Spec)) > 0 {
+		messages = append(messages, reason.New(reason.DirsStayBehind, reason.List(pin.PinnedPaths(&j.Spec)), w.NameOf(node)).String())
 	}
 	return reason.Join(messages...)
 }
@@ -94,7 +94,7 @@ func PickReplica(
 			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), startEmpty))
 	}
 	return "", api.Errorf(api.NotMovable, "no node has a complete copy of %s", names).
-		WithHint(reason.TrySomeReplicas, k, w.NameOf(copies.Nodes[0]))
+		WithHint(reason.TryRepairReplicas, k, w.NameOf(copies.Nodes[0]))
 }
 
 // sameEngine reports whether two nodes are the same or share a container engine, and so have the same volumes.
@@ -135,7 +135,7 @@ func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record,
 // LostAtPrimary returns the error for a user who moves a slot to its primary node after that node has lost the listed volumes.
 func LostAtPrimary(w *world.World, k record.SlotKey, primary api.NodeID, lost []string) error {
 	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(primary), strings.Join(lost, ", ")).
-		WithHint("%s; %s", policy.Recovery(w).AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(primary)))
+		WithHint("%s; %s", policy.Recovery(w).AdviseReplica(k), reason.New(reason.HintStartEmpty, k, w.NameOf(primary)))
 }
 
 // MountsLeftOut returns a warning that file systems mounted inside a task's volumes stay on the node when the task moves. It returns "" if
@@ -199,7 +199,7 @@ func RefuseMove(w *world.World, k record.SlotKey, target api.NodeID, withoutData
 	if why := w.WhyCannotRead(w.Node(target), w.GroupOf(k).Slots...); why != nil && !hasAllData(w, k, target) {
 		return api.Errorf(api.NotMovable, "%s", why)
 	}
-	if held := policy.GateAtHome(w, w.Job(k.Job), k).In(policy.DataUnfilled); held != nil && !withoutData {
+	if held := policy.GateAtHolder(w, w.Job(k.Job), k).In(policy.DataUnfilled); held != nil && !withoutData {
 		return api.Errorf(api.NotMovable, "%s %s", k, held.Why)
 	}
 	if withoutData || target == "" {
@@ -225,7 +225,7 @@ func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) e
 			continue
 		}
 
-		if misfit := w.WhyMisfit(j, w.Node(to)); misfit != nil {
+		if misfit := w.WhyConstraintUnmet(j, w.Node(to)); misfit != nil {
 			return api.Errorf(api.NotMovable, "%s mounts host directories on %s, and %s %s", slot, w.NameOf(a.Owner()), w.NameOf(to), misfit).
 				WithHint("stop %s, copy the directories to %s, move the task, and deploy it there", slot.Job, w.NameOf(to))
 		}

@@ -30,7 +30,7 @@ func (m *Manager) RecordAnonymous(a *record.Assignment, container *runtime.Conta
 	if len(container.Anonymous) == 0 && m.index.Anonymous[a.Key.Pin()] == nil || !world.RecordsAnonymous(spec, a.Key.Slot) {
 		return
 	}
-	if !world.IsStep(spec) && m.isRecorded(a, container, spec) {
+	if !world.IsPreStartStep(spec) && m.isRecorded(a, container, spec) {
 		return
 	}
 
@@ -54,7 +54,7 @@ func (m *Manager) isRecorded(a *record.Assignment, container *runtime.Container,
 	case set.Node != m.self:
 		// The volumes were migrated to another node. That record stands unless the same attempt is running here again, which happens if the
 		// new node fails immediately.
-		sameAttempt := set.Incarnation == a.Key.Incarnation && set.Epoch == a.Ran()
+		sameAttempt := set.Incarnation == a.Key.Incarnation && set.Epoch == a.RunEpoch()
 		return !sameAttempt || container.State != runtime.Running || m.host.Busy(a.Key)
 	}
 
@@ -96,12 +96,12 @@ func (m *Manager) nextAnonymous(w *world.World, a *record.Assignment, c *runtime
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
 
-	if world.IsStep(spec) {
+	if world.IsPreStartStep(spec) {
 		return m.withStepVolumes(w, next, owner, mounted, inherited)
 	}
 
 	next.Incarnation = a.Key.Incarnation
-	next.Epoch = a.Ran()
+	next.Epoch = a.RunEpoch()
 
 	// Volumes that the container no longer mounts stay in the record, marked as idle.
 	for i := range next.Volumes {
@@ -149,7 +149,7 @@ func (m *Manager) withStepVolumes(
 	next.Volumes = merged(next.Volumes, created)
 	next.Incarnation = owner.Incarnation
 	if a != nil {
-		next.Epoch = a.Ran()
+		next.Epoch = a.RunEpoch()
 	}
 	return next
 }
@@ -210,7 +210,7 @@ func (m *Manager) recordListed(now time.Time) {
 		if len(c.Anonymous) == 0 || a == nil || a.Owner() != m.self || a.ContainerID != c.ID {
 			continue
 		}
-		if j := m.index.Jobs[a.Key.Job]; j == nil || world.IsStep(&j.Spec) {
+		if j := m.index.Jobs[a.Key.Job]; j == nil || world.IsPreStartStep(&j.Spec) {
 			continue
 		}
 

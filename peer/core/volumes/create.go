@@ -91,7 +91,7 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 
 		switch {
 		case own == nil: // the volume is new on this engine
-		case own.Removed && m.index.MissedBy(own) == nil: // delete the removed volume first, so that its data is not reused
+		case own.Removed && m.index.JobMissedByRemoval(own) == nil: // delete the removed volume first, so that its data is not reused
 			todo.Discard = action.DiscardOf(own)
 		case own.Removed: // a job still uses it, so RestoreRemoved is about to undo the removal
 		default:
@@ -102,15 +102,15 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 	return out, nil
 }
 
-// Made pairs a request to create a volume with the volume that the engine returned.
-type Made struct {
+// CreatedVolume pairs a request to create a volume with the volume that the engine returned.
+type CreatedVolume struct {
 	ToMake
 	runtime.Volume
 }
 
 // RecordVolumes returns the new or changed records for volumes that this node's engine has just created or found. The caller must
 // store them durably before the task starts.
-func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
+func (m *Manager) RecordVolumes(made []CreatedVolume) (out []*record.Volume) {
 	for _, got := range made {
 		v := &record.Volume{
 			Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made,
@@ -132,7 +132,7 @@ func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 		case m.keepsRecord(old, got):
 			continue
 		default:
-			v.Succeed(old)
+			v.TakeOverFrom(old)
 			v.Stamp = m.writer.Next(old.Stamp)
 		}
 		out = append(out, v)
@@ -141,7 +141,7 @@ func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 }
 
 // keepsRecord reports whether the existing record of a local volume should stay unchanged when a task starts with the volume.
-func (m *Manager) keepsRecord(old *record.Volume, got Made) bool {
+func (m *Manager) keepsRecord(old *record.Volume, got CreatedVolume) bool {
 	switch {
 	case got.Unbound && old.IsReplica():
 		// The task mounts the empty volume that is stored next to the copy. If it were recorded as a regular volume, it would take over the
@@ -158,8 +158,8 @@ func (m *Manager) keepsRecord(old *record.Volume, got Made) bool {
 // WithdrawVolumes resolves a race in which another node created one of the slot's volumes first, and so became its primary. It returns
 // records that remove the volumes just created here, which would otherwise tie the task to this node. Volumes that other tasks may use are
 // kept.
-func (m *Manager) WithdrawVolumes(k record.SlotKey, made []Made) (out []*record.Volume) {
-	hasPrimaryElsewhere := func(got Made) bool {
+func (m *Manager) WithdrawVolumes(k record.SlotKey, made []CreatedVolume) (out []*record.Volume) {
+	hasPrimaryElsewhere := func(got CreatedVolume) bool {
 		primary := record.PrimaryOf(m.index.Volumes[got.Source])
 		return primary != nil && primary.Key.Engine != m.engine
 	}
@@ -233,16 +233,16 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKe
 		return err
 	}
 
-	var made []Made
+	var made []CreatedVolume
 	for _, v := range todo {
 		got, err := f.makeVolume(driver, v)
 		if err != nil {
 			return fmt.Errorf("volume %s: %w", v.Source, err)
 		}
-		if err := mayMount(m.index, job, Made{v, got}, m.engine); err != nil {
+		if err := mayMount(m.index, job, CreatedVolume{v, got}, m.engine); err != nil {
 			return err
 		}
-		made = append(made, Made{v, got})
+		made = append(made, CreatedVolume{v, got})
 	}
 
 	recs := m.RecordVolumes(made)
@@ -322,7 +322,7 @@ func (f *volumeFlow) createVolume(driver string, v api.Volume, project string) e
 
 // mayMount returns an error if the token that created the job is not permitted to use the volume as it exists on the engine. A nil job, or
 // a job without a recorded creator, may mount anything.
-func mayMount(x *index.Index, j *record.Job, m Made, engine string) error {
+func mayMount(x *index.Index, j *record.Job, m CreatedVolume, engine string) error {
 	if j == nil || j.Creator() == nil {
 		return nil
 	}

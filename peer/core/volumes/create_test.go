@@ -85,7 +85,7 @@ func TestAVolumeIsMadeOnce(t *testing.T) {
 }
 
 // withdraw returns the records with which the node gives up volumes that it has made.
-func withdraw(v *nodetest.VolumeNode, made []volumes.Made) []gossip.Record {
+func withdraw(v *nodetest.VolumeNode, made []volumes.CreatedVolume) []gossip.Record {
 	v.T.Helper()
 	recs, err := record.EncodeVolumes(v.Volumes.WithdrawVolumes(v.Key, made), v.Now)
 	testkit.Must(v.T, err)

@@ -34,9 +34,9 @@ func isLowered(w *world.World, volumes ...string) bool {
 	})
 }
 
-// keepDemands saves the requested replication settings of each given volume whose primary is on this node. It does not wait for the next
+// saveDemands saves the requested replication settings of each given volume whose primary is on this node. It does not wait for the next
 // round of replication, because the requesting job may be removed before then.
-func (m *Manager) keepDemands(w *world.World, volumes []string) {
+func (m *Manager) saveDemands(w *world.World, volumes []string) {
 	for _, name := range volumes {
 		if m.isSource(w, name) && !isLowered(w, name) {
 			m.recordDemands(record.VolumeGroup{Volumes: []string{name}}, w.Now)

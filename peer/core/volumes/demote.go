@@ -71,7 +71,7 @@ func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 				m.demoteAt[name] = f.Now.Add(pause)
 			}
 		}
-		deferNextTry(whileRunning)
+		deferNextTry(inProgressPause)
 		if err := f.demote(a); err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Warn("failed to turn the former primary into a copy, retrying")
@@ -121,9 +121,9 @@ func (m *Manager) AsideName(volume string, now time.Time) string {
 	return policy.AsideName(volume, m.name, now)
 }
 
-// NoteAside returns the record for a volume that this node created to preserve data. The incarnation is the one that the engine stores with
-// the volume, and the origin describes where the data came from and why it was set aside.
-func (m *Manager) NoteAside(v api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
+// RecordSetAside returns the record for a volume that this node created to preserve data. The incarnation is the one that the engine stores
+// with the volume, and the origin describes where the data came from and why it was set aside.
+func (m *Manager) RecordSetAside(v api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
 	key := record.VolumeKey{Name: v.Source, Engine: m.engine}
 	next := &record.Volume{
 		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: incarnation, Origin: api.OriginManual, Key: key,
@@ -139,8 +139,8 @@ func (m *Manager) NoteAside(v api.Volume, incarnation int64, origin record.Aside
 	return record.EncodeVolumes([]*record.Volume{next}, now)
 }
 
-// OwnAsides lists the volumes in which this node's engine keeps data that was set aside, sorted by name. Only a user removes them.
-func OwnAsides(w *world.World) (out []*record.Volume) {
+// OwnSetAsideVolumes lists the volumes in which this node's engine keeps data that was set aside, sorted by name. Only a user removes them.
+func OwnSetAsideVolumes(w *world.World) (out []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
 		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); v.Exists() && v.Aside != nil {
 			out = append(out, v)
@@ -157,7 +157,7 @@ func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	if !own.Exists() || own.Fault == text {
 		return
 	}
-	if !m.awaitsDemotion(volume) && !m.holds(m.host.World(now), []string{volume}) { // other nodes may be writing the record
+	if !m.awaitsDemotion(volume) && !m.holdsLeases(m.host.World(now), []string{volume}) { // other nodes may be writing the record
 		return
 	}
 

@@ -22,7 +22,7 @@ import (
 
 const (
 	promotePause      = 2 * time.Second  // before a node tries again to promote its copy
-	whileRunning      = time.Hour        // a pause that keeps a promotion or demotion from beginning again while it runs
+	inProgressPause   = time.Hour        // a pause that keeps a promotion or demotion from beginning again while it runs
 	betterReplicaWait = 30 * time.Second // how long to wait for each node with a better copy that does not promote it
 )
 
@@ -40,7 +40,7 @@ type candidacy struct {
 // duePromotions returns a Promote action for each volume group whose primary is dead and that this node has copies of. The action's flow
 // then checks whether the local copies are the newest.
 func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
-	if m.engine == "" || w.Node(m.self).Moving() || !w.IsCurrent() {
+	if m.engine == "" || w.Node(m.self).IsEvacuating() || !w.IsCurrent() {
 		return nil
 	}
 
@@ -113,7 +113,7 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 		}
 
 		// Prevent a second attempt while this one is running.
-		saveAndDefer(whileRunning)
+		saveAndDefer(inProgressPause)
 		err := m.checkFit(a.Volumes, f.Now)
 		if err == nil {
 			err = f.checkNewest(a, &attempt)
@@ -122,7 +122,7 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 		// Save whether this node is the best candidate, so that nodes with older copies wait for it.
 		attempt.best = err == nil
 		if attempt.best {
-			saveAndDefer(whileRunning)
+			saveAndDefer(inProgressPause)
 			err = f.promote(a)
 			attempt.best = !errors.Is(err, errUnusable)
 		}
@@ -187,7 +187,7 @@ func (f *volumeFlow) checkNewest(a action.Promote, attempt *candidacy) error {
 		return nil
 	}
 
-	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
+	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Room: m.CanRunTasks(a.Volumes, f.Now)}
 	if own.SnapshotTime.IsZero() || local.Damaged {
 		return errors.New("the copies on this node are incomplete or damaged")
 	}
@@ -255,7 +255,7 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, voters int, err err
 		}
 		got, need := countVotes(m.index, primary.Quorum, granted, m.bug != planted.PromotesWithHalf) // only the simulator plants bugs
 		if got < need {
-			return got, need, reason.New(reason.TooFewAgree, got, need, primary.Key.Name).Err()
+			return got, need, reason.New(reason.TooFewVotes, got, need, primary.Key.Name).Err()
 		}
 
 		// A vote for a failover lasts only for the margin. After that, the voter may grant the volume to another node.

@@ -48,11 +48,11 @@ func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string)
 	return all
 }
 
-// HasRoom reports whether this node accepts new tasks and could run all tasks that use the volumes. The volumes must form one group.
-func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
+// CanRunTasks reports whether this node accepts new tasks and could run all tasks that use the volumes. The volumes must form one group.
+func (m *Manager) CanRunTasks(volumes []string, now time.Time) bool {
 	w := m.host.World(now)
 	slots := wantedSlots(w, policy.Replicas(w).CopyGroupOf(volumes[0]))
-	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() || m.whyBlocked(volumes) != nil {
+	if len(slots) == 0 || w.Node(m.self).IsEvacuating() || w.Node(m.self).Cordoned() || m.whyBlocked(volumes) != nil {
 		return false
 	}
 
@@ -74,7 +74,7 @@ func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	}
 
 	// A node that sees fewer than half of the members may be cut off itself, while the primary still writes these records.
-	if w.SeesHalf() {
+	if w.SeesHalfOfMembers() {
 		m.noteRefusal(volumes, why, now)
 	}
 	if why != "" {
@@ -117,7 +117,7 @@ func Successors(w *world.World, name string, k record.SlotKey) (nodes []api.Node
 			nodes = append(nodes, w.NodesWith(v)...)
 		}
 	}
-	return slices.DeleteFunc(nodes, func(id api.NodeID) bool { return !w.Node(id).Up() || w.Node(id).Moving() })
+	return slices.DeleteFunc(nodes, func(id api.NodeID) bool { return !w.Node(id).Up() || w.Node(id).IsEvacuating() })
 }
 
 // HasVotes reports whether the quorum would have enough live voters without the excluded node. If failover is set, it checks the majority

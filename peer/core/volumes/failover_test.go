@@ -40,11 +40,11 @@ func TestRoomIsWhatABidSays(t *testing.T) {
 	for bug, want := range map[planted.Bug]bool{planted.None: false, planted.PromotesUnfit: true} {
 		c := nodetest.NewPrimary(t, 1, "3", nil)
 		c.Plant(core.Faults{Bug: bug})
-		if !c.Volumes.HasRoom([]string{"data"}, c.Now) {
+		if !c.Volumes.CanRunTasks([]string{"data"}, c.Now) {
 			t.Error("got no room for a task that needs nothing")
 		}
 		editJob(c, func(j *api.Job) { j.Driver = "other" })
-		if got := c.Volumes.HasRoom([]string{"data"}, c.Now); got != want {
+		if got := c.Volumes.CanRunTasks([]string{"data"}, c.Now); got != want {
 			t.Errorf("with the bug %d, room without the driver: got %t, want %t", bug, got, want)
 		}
 	}

@@ -75,7 +75,7 @@ func (m *Manager) whyNoSource(group record.VolumeGroup, found *effect.InspectVol
 // whyBehind explains that the copy on the given node has newer data for the slot than this primary, and what a user can do about it.
 func whyBehind(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reason {
 	if n := w.Node(newer); n.Up() && !n.SetsAside {
-		return reason.New(reason.NewerOnOld, w.NameOf(newer))
+		return reason.New(reason.ReplicaAheadOfPrimary, w.NameOf(newer))
 	}
 	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), k)
 }
@@ -195,7 +195,7 @@ func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lo
 
 	// If no node has a usable copy of the whole group, settle for one that covers the lost volumes.
 	if err != nil && len(a.Volumes) > 1 {
-		parts, found, partsErr := f.findParts(a.Volumes, replicas.Nodes, lost)
+		parts, found, partsErr := f.findPartialReplicas(a.Volumes, replicas.Nodes, lost)
 		if partsErr != nil {
 			return fallbackReplica{}, partsErr
 		}
@@ -217,14 +217,15 @@ func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lo
 	}
 	if damaged && !slices.ContainsFunc(a.Volumes, acceptsDamage) {
 		names := strings.Join(volumes, ", ")
-		return fallbackReplica{}, reason.New(reason.NoneWhole, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
+		return fallbackReplica{}, reason.New(reason.NoIntactReplica, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
 	}
 	return fallbackReplica{id, volumes, damaged}, nil
 }
 
-// findParts looks for partial copies of a group by querying each volume separately. For each node, it returns the volumes in that node's
-// newest snapshot, and their combined state. If that snapshot lacks any of the lost volumes, its time is zeroed to mark it as unusable.
-func (f *volumeFlow) findParts(
+// findPartialReplicas looks for partial copies of a group by querying each volume separately. For each node, it returns the volumes in that
+// node's newest snapshot, and their combined state. If that snapshot lacks any of the lost volumes, its time is zeroed to mark it as
+// unusable.
+func (f *volumeFlow) findPartialReplicas(
 	volumes []string, nodes []api.NodeID, lost []string,
 ) (map[api.NodeID][]string, map[api.NodeID]effect.ReplicaState, error) {
 	parts, found := map[api.NodeID][]string{}, map[api.NodeID]effect.ReplicaState{}

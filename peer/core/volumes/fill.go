@@ -31,16 +31,16 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 }
 
 // noteFilled updates the restore progress ([record.Filling]) of the volumes that the assignment's task has run with. It skips attended
-// tasks, see [Manager.NoteProgram].
+// tasks, see [Manager.NoteFillProgress].
 func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
 	if j := m.index.Jobs[a.Key.Job]; j != nil && !j.Spec.Attended {
-		m.NoteProgram(a.Key, a.State == api.Complete, now)
+		m.NoteFillProgress(a.Key, a.State == api.Complete, now)
 	}
 }
 
-// NoteProgram updates the restore progress of volumes that are being filled from a backup, when the slot's task runs or succeeds. It must
-// be called directly for attended tasks, because orch run --rm removes its job before the table shows the outcome.
-func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
+// NoteFillProgress updates the restore progress of volumes that are being filled from a backup, when the slot's task runs or succeeds. It
+// must be called directly for attended tasks, because orch run --rm removes its job before the table shows the outcome.
+func (m *Manager) NoteFillProgress(k record.SlotKey, succeeded bool, now time.Time) {
 	j, a := m.index.Jobs[k.Job], m.index.Slot(k)
 	if j == nil || a == nil || len(j.Spec.Volumes) == 0 {
 		return
@@ -60,8 +60,8 @@ func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 		case j.Removed || !policy.Fills(j, v): // not a restore job
 			continue
 		case !succeeded && v.Filler == "": // a restore has begun
-			next.Filler, next.Program = k.Job, programOf(spec)
-		case succeeded && (v.Filler == k.Job || v.Program == programOf(spec)): // the restore, or a retry of the same command, has succeeded
+			next.Filler, next.Program = k.Job, commandHash(spec)
+		case succeeded && (v.Filler == k.Job || v.Program == commandHash(spec)): // the restore, or a retry of the same command, has succeeded
 			next.Filler, next.Program = "", ""
 		default:
 			continue
@@ -72,8 +72,8 @@ func (m *Manager) NoteProgram(k record.SlotKey, succeeded bool, now time.Time) {
 	}
 }
 
-// programOf returns a hash of the job's image and command, for [record.Filling.Program]. It identifies retries of the same restore.
-func programOf(spec *api.Job) string {
+// commandHash returns a hash of the job's image and command, for [record.Filling.Program]. It identifies retries of the same restore.
+func commandHash(spec *api.Job) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", spec.Image, spec.Entrypoint, spec.Command))
 	return hex.EncodeToString(sum[:8])
 }
@@ -91,9 +91,9 @@ func (m *Manager) slotsMounting(name string) (slots []record.SlotKey) {
 	return slots
 }
 
-// refuseApart returns an error if creating the named volume here would split a task's volumes across nodes. That is the case if another
+// refuseSplit returns an error if creating the named volume here would split a task's volumes across nodes. That is the case if another
 // member has already created an empty replacement for one of the task's volumes.
-func (m *Manager) refuseApart(name string) error {
+func (m *Manager) refuseSplit(name string) error {
 	for _, k := range m.slotsMounting(name) {
 		for _, other := range m.index.Jobs[k.Job].Spec.BindingVolumes(k.Slot) {
 			v := record.PrimaryOf(m.index.Volumes[other])
@@ -101,7 +101,7 @@ func (m *Manager) refuseApart(name string) error {
 				continue
 			}
 			if member := m.index.Members[v.Node]; member != nil && !member.Removed {
-				return reason.New(reason.FilledApart, k, other, v.NodeName, name).Err()
+				return reason.New(reason.OtherVolumeElsewhere, k, other, v.NodeName, name).Err()
 			}
 		}
 	}

@@ -110,21 +110,21 @@ func (m *Manager) hasQuorumHere(primary *record.Volume) bool {
 	return primary != nil && primary.Quorum != nil && primary.Key.Engine == m.engine
 }
 
-// heldUntil returns when this node's lease on a volume expires, based on the grants received so far. While the set of voters is changing,
+// leaseExpiry returns when this node's lease on a volume expires, based on the grants received so far. While the set of voters is changing,
 // the old voters' grants apply.
-func (m *Manager) heldUntil(w *world.World, primary *record.Volume) time.Time {
+func (m *Manager) leaseExpiry(w *world.World, primary *record.Volume) time.Time {
 	if primary.Quorum.OldVoters != nil {
 		return m.grantedUntil(w, primary, primary.Quorum.OldVoters, primary.Quorum.Unconfirmed)
 	}
 	return m.grantedUntil(w, primary, primary.Quorum.Voters, primary.Quorum.Unconfirmed)
 }
 
-// holds reports whether this node is the primary of all the volumes, and has a valid lease for each that has a quorum. Otherwise a
+// holdsLeases reports whether this node is the primary of all the volumes, and has a valid lease for each that has a quorum. Otherwise a
 // copy may have been promoted, or be about to be, and this node must not change the copies.
-func (m *Manager) holds(w *world.World, volumes []string) bool {
+func (m *Manager) holdsLeases(w *world.World, volumes []string) bool {
 	return !slices.ContainsFunc(volumes, func(name string) bool {
 		primary := record.PrimaryOf(m.index.Volumes[name])
-		return primary == nil || primary.Key.Engine != m.engine || primary.Quorum != nil && !m.heldUntil(w, primary).After(w.Now)
+		return primary == nil || primary.Key.Engine != m.engine || primary.Quorum != nil && !m.leaseExpiry(w, primary).After(w.Now)
 	})
 }
 
@@ -163,7 +163,7 @@ func (m *Manager) dueRenewal(w *world.World) []action.Action {
 		leaseTime := time.Duration(primary.Quorum.LeaseTime)
 		pause := min(renewPause, leaseTime/renewShare)
 		quorumChanging := primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil
-		if quorumChanging || m.heldUntil(w, primary).Before(w.Now.Add(leaseTime/2)) {
+		if quorumChanging || m.leaseExpiry(w, primary).Before(w.Now.Add(leaseTime/2)) {
 			pause = min(pause, renewSoon)
 		}
 		due = due || w.Now.Sub(m.renewedAt) >= pause
@@ -243,15 +243,15 @@ func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
 		return out
 	}
 	for _, primary := range m.withQuorum() {
-		if holdsAny(primary, directories) && !slices.Contains(out, primary) {
+		if containsAnyPath(primary, directories) && !slices.Contains(out, primary) {
 			out = append(out, primary)
 		}
 	}
 	return out
 }
 
-// holdsAny reports whether the volume is backed by a host directory that equals or contains one of the paths.
-func holdsAny(v *record.Volume, paths []string) bool {
+// containsAnyPath reports whether the volume is backed by a host directory that equals or contains one of the paths.
+func containsAnyPath(v *record.Volume, paths []string) bool {
 	dir := api.Volume{Type: "volume", Driver: v.Driver, Options: v.Options}.Directory()
 	return dir != "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path+"/", dir+"/") })
 }
@@ -262,7 +262,7 @@ func (m *Manager) MayWrite(w *world.World, k record.SlotKey, isRunning bool) boo
 	for _, primary := range m.quorumVolumesOf(k) {
 		graceEnd := m.collectsSince.Add(time.Duration(primary.Quorum.LeaseTime) / graceShare)
 		inGrace := isRunning && graceEnd.After(w.Now)
-		hasLease := m.heldUntil(w, primary).Add(-primary.Quorum.Margin()).After(w.Now)
+		hasLease := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin()).After(w.Now)
 		if !hasLease && !inGrace && m.bug != planted.WritesWithoutLease { // only the simulator plants bugs
 			return false
 		}

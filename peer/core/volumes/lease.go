@@ -28,7 +28,7 @@ const (
 func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
 	for _, primary := range m.quorumVolumesOf(k) {
 		// This is later than MayWrite turns false, so a live agent stops the task first.
-		end := m.heldUntil(w, primary).Add(-primary.Quorum.Margin() / 2)
+		end := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin() / 2)
 		if primary.Quorum.AllowsFailover() && (until.IsZero() || end.Before(until)) {
 			until = end
 		}

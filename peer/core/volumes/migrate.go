@@ -70,7 +70,7 @@ func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
 	// Clean up the migrations that are no longer wanted. One that is already stopping its tasks has to finish.
 	for _, name := range slices.Sorted(maps.Keys(m.migrations)) {
 		state := m.migrations[name]
-		state.noteIntruder(w, name)
+		state.failOnOutsideUse(w, name)
 		switch {
 		case wanted[name]: // keep it
 		case state.flow == nil:
@@ -83,10 +83,10 @@ func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
 	return out
 }
 
-// noteIntruder makes the migration fail if a slot outside its group starts to use the named volume during the final handover. That slot's
-// task was not stopped, so it could write after the last changes were sent. The check runs at every tick, because the slot's job may be
-// gone by the end of the handover.
-func (t *migration) noteIntruder(w *world.World, name string) {
+// failOnOutsideUse makes the migration fail if a slot outside its group starts to use the named volume during the final handover. That
+// slot's task was not stopped, so it could write after the last changes were sent. The check runs at every tick, because the slot's job may
+// be gone by the end of the handover.
+func (t *migration) failOnOutsideUse(w *world.World, name string) {
 	primary := w.PrimaryOf(name)
 	if !t.committed || primary == nil {
 		return
@@ -145,7 +145,7 @@ func (m *Manager) namedMigrations(w *world.World) (out []action.Migrate) {
 		}
 	}
 
-	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
+	if !w.Node(m.self).IsEvacuating() || m.host.AbandonsTasks(w.Now) {
 		return out
 	}
 	for _, primary := range policy.Moves(w).NeededOn(m.self) {
@@ -197,7 +197,7 @@ func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, w
 	case hasCandidates:
 		return lot, nil
 	case a.To != "":
-		return lot, reason.New(reason.TargetAway, w.NameOf(a.To))
+		return lot, reason.New(reason.TargetUnavailable, w.NameOf(a.To))
 	}
 	return lot, reason.New(reason.NoTarget)
 }

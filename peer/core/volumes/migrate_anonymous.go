@@ -18,8 +18,8 @@ import (
 // This file decides when anonymous volumes migrate, and when this node gives that up. migrate_anonymous_flow.go sends them.
 
 const (
-	maxUnsent  = 3                // after so many failed transfers, a task that has to leave does so without its anonymous volumes
-	arriveTime = 30 * time.Second // how long a task that has stopped for a move counts as being on its way
+	maxFailedTransfers = 3                // after so many failed transfers, a task that has to leave does so without its anonymous volumes
+	arriveTime         = 30 * time.Second // how long a task that has stopped for a move counts as being on its way
 )
 
 // anonymousIn returns the subset of the slots whose anonymous volumes this node must send when they move.
@@ -53,7 +53,7 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (o
 				set.Error = ""
 				set.GivenUp = false
 			})
-		case policy.Anonymous(w).Following(j, k) != nil && !policy.Moves(w).IsInOnlyRun(j, k):
+		case policy.Anonymous(w).Following(j, k) != nil && !policy.Moves(w).IsRunningAtMostOnce(j, k):
 			a.VolumeGroup = policy.Moves(w).GroupFrom([]record.SlotKey{k}, m.engine)
 			out = append(out, a)
 		}
@@ -109,7 +109,7 @@ func (m *Manager) hasTurn(w *world.World, a action.Migrate, begun []action.Actio
 		j, moving := m.index.Jobs[k.Job], 0
 		for i := range w.Wanted(j) {
 			other := j.Slot(i)
-			if !slices.Contains(a.Slots, other) && (m.isSending(other, begun) || isInMotion(w, other, k)) {
+			if !slices.Contains(a.Slots, other) && (m.isSending(other, begun) || isStartingOrMoving(w, other, k)) {
 				moving++
 			}
 		}
@@ -128,9 +128,9 @@ func (m *Manager) isSending(k record.SlotKey, begun []action.Action) bool {
 	return slices.ContainsFunc(begun, func(a action.Action) bool { return slices.Contains(a.(action.Migrate).Anonymous, k) })
 }
 
-// isInMotion reports whether a slot's task is moving or starting, in which case the waiting slot must not be interrupted yet. If both
-// migrate from different nodes, the lower slot goes first.
-func isInMotion(w *world.World, k, waiting record.SlotKey) bool {
+// isStartingOrMoving reports whether a slot's task is moving or starting, in which case the waiting slot must not be interrupted yet. If
+// both migrate from different nodes, the lower slot goes first.
+func isStartingOrMoving(w *world.World, k, waiting record.SlotKey) bool {
 	a := w.Slots(k)
 	switch {
 	case a == nil || a.Over || !w.Node(a.Owner()).Up():
@@ -143,27 +143,27 @@ func isInMotion(w *world.World, k, waiting record.SlotKey) bool {
 	return !a.State.Final() && !a.RestartPending()
 }
 
-// An unsentError marks a failure to transfer anonymous volumes, as opposed to a failure to find a node for their task.
-type unsentError struct{ error }
+// A transferError marks a failure to transfer anonymous volumes, as opposed to a failure to find a node for their task.
+type transferError struct{ error }
 
-func (e unsentError) Unwrap() error { return e.error }
+func (e transferError) Unwrap() error { return e.error }
 
 // asObstacle classifies an error that prevents a migration from starting. If the migration has only anonymous volumes, the error is wrapped
-// in an [unsentError], which counts toward abandoning them. It is not wrapped while an at-most-once task uses the volumes, because that
+// in an [transferError], which counts toward abandoning them. It is not wrapped while an at-most-once task uses the volumes, because that
 // obstacle disappears when the task exits.
 func (m *Manager) asObstacle(a action.Migrate, err error, now time.Time) error {
 	w := m.host.World(now)
-	isTemporary := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return policy.Moves(w).IsInOnlyRun(m.jobOf(k), k) })
+	isTemporary := slices.ContainsFunc(a.Slots, func(k record.SlotKey) bool { return policy.Moves(w).IsRunningAtMostOnce(m.jobOf(k), k) })
 	if len(a.Volumes) > 0 || isTemporary {
 		return err
 	}
-	return unsentError{err}
+	return transferError{err}
 }
 
-// noteUnsent stores a migration's error in the records of its anonymous volumes. If the transfer itself keeps failing, it lets the tasks
-// move without those volumes, unless a user chose the target.
-func (m *Manager) noteUnsent(a action.Migrate, state *migration, err error, now time.Time) {
-	unsent := errors.As(err, new(unsentError))
+// noteTransferError stores a migration's error in the records of its anonymous volumes. If the transfer itself keeps failing, it lets the
+// tasks move without those volumes, unless a user chose the target.
+func (m *Manager) noteTransferError(a action.Migrate, state *migration, err error, now time.Time) {
+	unsent := errors.As(err, new(transferError))
 	if unsent {
 		state.unsent++
 	}
@@ -173,7 +173,7 @@ func (m *Manager) noteUnsent(a action.Migrate, state *migration, err error, now 
 		return
 	}
 
-	givesUp := (isPermanent || state.unsent >= maxUnsent) && (a.To == "" || a.Forced)
+	givesUp := (isPermanent || state.unsent >= maxFailedTransfers) && (a.To == "" || a.Forced)
 	for _, k := range a.Anonymous {
 		w, j := m.host.World(now), m.jobOf(k)
 		own := w.AnonymousOf(j, k)

@@ -49,7 +49,7 @@ func (f *volumeFlow) inspectAnonymous(a action.Migrate) (*anonymousTransfer, err
 	}
 
 	if err := f.Do(found); err != nil {
-		return nil, unsentError{err}
+		return nil, transferError{err}
 	}
 	transfer.lost = found.Lost
 	return transfer, nil
@@ -147,10 +147,10 @@ func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration
 		return fmt.Errorf("%s: %w", target, err)
 	case err != nil:
 		state.avoided = send.To
-		return unsentError{fmt.Errorf("%s: %w", target, err)}
+		return transferError{fmt.Errorf("%s: %w", target, err)}
 	case len(send.Existing) > 0:
 		state.nameTaken = true
-		return unsentError{fmt.Errorf("%s already has a different volume named %s", target, send.Existing[0])}
+		return transferError{fmt.Errorf("%s already has a different volume named %s", target, send.Existing[0])}
 	}
 	return nil
 }
@@ -212,7 +212,7 @@ func (m *Manager) handedOver(w *world.World, k record.SlotKey, volumes []record.
 		Key: old.Key, Stamp: m.writer.First(nextTerm(old, k.Incarnation)),
 	}
 	if a := w.Slots(k); a != nil {
-		next.Epoch = a.Ran()
+		next.Epoch = a.RunEpoch()
 	}
 	return next
 }

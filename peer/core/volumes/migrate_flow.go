@@ -44,7 +44,7 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 			why = reason.FromError(err)
 		}
 		m.noteMigration(a.VolumeGroup, "", why, f.Now)
-		m.noteUnsent(a, state, err, f.Now)
+		m.noteTransferError(a, state, err, f.Now)
 	})
 	state.flow = f
 	return f
@@ -106,7 +106,7 @@ func (f *volumeFlow) migrate(a action.Migrate, state *migration) error {
 
 	// With a full disk, Docker lists a stopped container as running, and cannot restart it.
 	if m.host.DiskFull() {
-		return m.asObstacle(a, reason.New(reason.DiskHoldsTask, m.name).Err(), f.Now)
+		return m.asObstacle(a, reason.New(reason.FullDiskBlocksMove, m.name).Err(), f.Now)
 	}
 
 	// File systems mounted inside a volume are not sent, so only a user may decide to leave them behind.
@@ -353,7 +353,7 @@ func (f *volumeFlow) recordHandover(
 		}
 
 		state := m.migrations[name]
-		state.noteIntruder(w, name)
+		state.failOnOutsideUse(w, name)
 		if state.intruder != nil {
 			return state.intruder
 		}
@@ -373,7 +373,7 @@ func (f *volumeFlow) recordHandover(
 
 	// The local table decides the outcome. Once it names the new node, the handover stands even if Store failed.
 	_, err = f.Store(append(all, named...)...)
-	if m.stillHas(a, anonymous) {
+	if m.stillOwnsAny(a, anonymous) {
 		return errors.Join(errors.New("failed to record the new location of the volumes"), err)
 	}
 	for _, k := range a.Slots {
@@ -382,8 +382,8 @@ func (f *volumeFlow) recordHandover(
 	return nil
 }
 
-// stillHas reports whether the table still lists this node as the owner of any volume that the migration has sent.
-func (m *Manager) stillHas(a action.Migrate, anonymous *anonymousTransfer) bool {
+// stillOwnsAny reports whether the table still lists this node as the owner of any volume that the migration has sent.
+func (m *Manager) stillOwnsAny(a action.Migrate, anonymous *anonymousTransfer) bool {
 	for k := range anonymous.sets {
 		if set := m.index.Anonymous[k.Pin()]; set.Exists() && set.Node == m.self {
 			return true

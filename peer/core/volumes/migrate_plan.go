@@ -120,7 +120,7 @@ func (s *Migration) LeavesData(w *world.World) bool {
 func (s *Migration) Check(w *world.World) error {
 	j := w.Index.Jobs[s.Slot.Job]
 	for _, src := range s.Sources {
-		if policy.Moves(w).IsInOnlyRun(j, s.Slot) {
+		if policy.Moves(w).IsRunningAtMostOnce(j, s.Slot) {
 			return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", s.Slot).
 				WithHint("move the task after it exits")
 		}
@@ -173,8 +173,8 @@ func (m *Manager) Migrate(plan *Migration, now time.Time) ([]gossip.Record, erro
 	return record.EncodeVolumes(out, now)
 }
 
-// ByReach splits the volumes that move with the slot by whether their primary is reachable. Volumes without data is left out.
-func ByReach(w *world.World, k record.SlotKey) (reachable, unreachable []string) {
+// SplitByReachability splits the volumes that move with the slot by whether their primary is reachable. Volumes without data is left out.
+func SplitByReachability(w *world.World, k record.SlotKey) (reachable, unreachable []string) {
 	names := w.GroupOf(k).Volumes
 	if j := w.Index.Jobs[k.Job]; j != nil {
 		names = append(names, Without(j.Spec.BindingVolumes(k.Slot), names)...)

@@ -17,8 +17,8 @@ import (
 // When a user moves a task without its data, the data stays on the old node and becomes old data. A task must not start on it by
 // accident, so a node that has only old data refuses the task unless the user chose that node.
 
-// maxLeft is how many nodes with old data a slot's pin remembers.
-const maxLeft = 16
+// maxOldDataNodes is how many nodes with old data a slot's pin remembers.
+const maxOldDataNodes = 16
 
 // Move returns the records that tie the slot to the target node, or that free it to run anywhere if the target is the zero Node. It
 // transfers no data: the task starts with whatever its new node has. It returns no records if nothing changes.
@@ -90,7 +90,7 @@ func (m *Manager) MoveToReplica(k record.SlotKey, target api.Node, promoted Prom
 
 // hasLiveData reports whether any of the slot's data is on a node that is up.
 func hasLiveData(w *world.World, j *record.Job, k record.SlotKey) bool {
-	up, _ := ByReach(w, k)
+	up, _ := SplitByReachability(w, k)
 	pin := w.Pin(j, k)
 	return pin != nil && w.Node(pin.Node).Up() ||
 		slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool { return slices.Contains(up, name) })
@@ -126,7 +126,7 @@ func (m *Manager) movedPin(w *world.World, j *record.Job, k record.SlotKey, to a
 	if old.Node != "" && !old.Unused && len(paths) > 0 {
 		next.Left = append(next.Left, record.LeftData{Node: old.Node, Sources: paths, Until: w.Now.UTC()})
 	}
-	next.Left = next.Left[max(0, len(next.Left)-maxLeft):]
+	next.Left = next.Left[max(0, len(next.Left)-maxOldDataNodes):]
 	return next
 }
 

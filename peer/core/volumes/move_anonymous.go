@@ -51,20 +51,20 @@ func (m *Manager) MoveAnonymous(k record.SlotKey, target api.NodeID, withoutData
 
 // refuseAnonymousMove returns an error for the user if the slot cannot move to the target with its anonymous volumes.
 func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.AnonymousSet, target api.NodeID) error {
-	misfit := w.WhyMisfit(w.Job(k.Job), w.Node(target))
+	misfit := w.WhyConstraintUnmet(w.Job(k.Job), w.Node(target))
 	switch {
 	case target == set.Node: // canceling a move is always allowed
 		return nil
 	case target == "":
 		return api.Errorf(api.NotMovable, "a target node is required: %s is up and has the data of %s", w.NameOf(set.Node), k).
 			WithHint(reason.TryMoveWithData, k)
-	case policy.Moves(w).IsInOnlyRun(w.Job(k.Job), k):
+	case policy.Moves(w).IsRunningAtMostOnce(w.Job(k.Job), k):
 		return api.Errorf(api.NotMovable, "%s runs at most once and is still using its volumes", k).WithHint("move the task after it exits")
 	case misfit != nil:
 		return api.Errorf(api.NotMovable, "%s %s", w.NameOf(target), misfit).WithHint(reason.TryConstraint, k.Job)
-	case policy.Anonymous(w).WhyNoMoves() != nil:
-		return api.Errorf(api.NotMovable, "%s", policy.Anonymous(w).WhyNoMoves()).WithHint("upgrade all nodes, then move the task")
-	case w.IsDrainOver(w.Node(set.Node)):
+	case policy.Anonymous(w).WhyMigrationUnsupported() != nil:
+		return api.Errorf(api.NotMovable, "%s", policy.Anonymous(w).WhyMigrationUnsupported()).WithHint("upgrade all nodes, then move the task")
+	case w.DrainTimedOut(w.Node(set.Node)):
 		return api.Errorf(api.NotMovable, "cannot copy data from %s because its drain was forced", w.NameOf(set.Node)).
 			WithHint("resume the node before moving the task: orch node resume %s", w.NameOf(set.Node))
 	}

@@ -29,7 +29,7 @@ func originFor(spec *api.Job, v api.Volume) string {
 
 // setOwner fills in the project and origin of a new volume record. Values in the volume's existing records take precedence over the values
 // of the job that it was created for.
-func (m *Manager) setOwner(v *record.Volume, got Made) {
+func (m *Manager) setOwner(v *record.Volume, got CreatedVolume) {
 	others := m.index.Volumes[got.Source]
 	if len(others) == 0 {
 		v.Origin = got.Origin

@@ -9,17 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Others describes what other clusters run on this node's engine. All clusters on an engine share its volume names and host directories.
-type Others struct {
+// OtherClusters describes what other clusters run on this node's engine. All clusters on an engine share its volume names and host
+// directories.
+type OtherClusters struct {
 	Containers []runtime.OtherContainer
 	// Agents lists the other clusters' agents that are running or may restart. Only a restored cluster looks for them, because it may be a
 	// test restore next to the original cluster. The original still owns its data while a task is restarting or stopped.
 	Agents []runtime.OtherNode
 }
 
-// WhyTheirs returns a reason if this node must not touch a mount's data because another cluster on the same engine uses it. Otherwise it
-// returns nil.
-func (m *Manager) WhyTheirs(mount runtime.Mount, others Others) *reason.Reason {
+// WhyUsedByOtherCluster returns a reason if this node must not touch a mount's data because another cluster on the same engine uses it.
+// Otherwise it returns nil.
+func (m *Manager) WhyUsedByOtherCluster(mount runtime.Mount, others OtherClusters) *reason.Reason {
 	data := cmp.Or(mount.Volume, mount.Path)
 	var users []string // clusters with exited containers that mounted the data
 	for _, c := range others.Containers {
@@ -27,26 +28,26 @@ func (m *Manager) WhyTheirs(mount runtime.Mount, others Others) *reason.Reason {
 			continue
 		}
 		if c.Running {
-			return reason.New(reason.FormerHasData, m.name, reason.New(reason.OtherRuns, c.Name, c.Cluster, data))
+			return reason.New(reason.FormerHasData, m.name, reason.New(reason.OtherClusterRuns, c.Name, c.Cluster, data))
 		}
 		users = append(users, c.Cluster)
 	}
 
 	// No container is using the data now. Unless this cluster already owns the volume, another cluster's agent may still use it again.
-	if m.hasTaken(mount.Volume) {
+	if m.hasAdopted(mount.Volume) {
 		return nil
 	}
 	for _, agent := range others.Agents {
 		if mount.Exists || slices.Contains(users, agent.Cluster) {
-			return reason.New(reason.FormerHasData, m.name, reason.New(reason.OtherAgent, data, agent.Cluster, agent.DataDir))
+			return reason.New(reason.FormerHasData, m.name, reason.New(reason.OtherClusterAgent, data, agent.Cluster, agent.DataDir))
 		}
 	}
 	return nil
 }
 
-// hasTaken reports whether this cluster has created or adopted the named volume on this node's engine. A record written by a user's move
+// hasAdopted reports whether this cluster has created or adopted the named volume on this node's engine. A record written by a user's move
 // alone does not count.
-func (m *Manager) hasTaken(name string) bool {
+func (m *Manager) hasAdopted(name string) bool {
 	own := m.OwnRecord(name)
 	return own != nil && (own.Incarnation != 0 || own.Driver != "" && !own.Removed)
 }

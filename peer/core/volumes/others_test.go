@@ -14,8 +14,8 @@ func TestDataOfOtherClusters(t *testing.T) {
 	read := runtime.Mount{Volume: "data", Path: "/volumes/data", Exists: true, ReadOnly: true}
 	dir := runtime.Mount{Path: "/srv/pg"}
 	socket := runtime.Mount{Path: "/run/docker.sock"}
-	runs := func(m runtime.Mount) volumes.Others {
-		return volumes.Others{Containers: []runtime.OtherContainer{{Cluster: "live", Running: true, Mounts: []runtime.Mount{m}}}}
+	runs := func(m runtime.Mount) volumes.OtherClusters {
+		return volumes.OtherClusters{Containers: []runtime.OtherContainer{{Cluster: "live", Running: true, Mounts: []runtime.Mount{m}}}}
 	}
 	ended := []runtime.OtherContainer{{Cluster: "live", Mounts: []runtime.Mount{data, dir}}}
 	agents := []runtime.OtherNode{{Cluster: "live"}}
@@ -24,7 +24,7 @@ func TestDataOfOtherClusters(t *testing.T) {
 	for name, tt := range map[string]struct {
 		node   *nodetest.VolumeNode
 		mount  runtime.Mount
-		others volumes.Others
+		others volumes.OtherClusters
 		want   bool
 	}{
 		"the same volume":                    {fresh, data, runs(data), true},
@@ -36,13 +36,13 @@ func TestDataOfOtherClusters(t *testing.T) {
 		"a directory beside theirs":          {fresh, runtime.Mount{Path: "/srv/pg2"}, runs(dir), false},
 		"a directory that they read":         {fresh, dir, runs(runtime.Mount{Path: "/srv", ReadOnly: true}), false},
 		"a socket":                           {fresh, socket, runs(socket), false},
-		"a cluster that is given up":         {fresh, data, volumes.Others{Containers: ended}, false},
-		"an idle volume beside a live agent": {fresh, data, volumes.Others{Agents: agents}, true},
-		"a directory whose task restarts":    {fresh, dir, volumes.Others{Containers: ended, Agents: agents}, true},
-		"a new volume beside a live agent":   {fresh, runtime.Mount{Volume: "new"}, volumes.Others{Agents: agents}, false},
-		"our own volume beside a rehearsal":  {owner, data, volumes.Others{Agents: agents}, false},
+		"a cluster that is given up":         {fresh, data, volumes.OtherClusters{Containers: ended}, false},
+		"an idle volume beside a live agent": {fresh, data, volumes.OtherClusters{Agents: agents}, true},
+		"a directory whose task restarts":    {fresh, dir, volumes.OtherClusters{Containers: ended, Agents: agents}, true},
+		"a new volume beside a live agent":   {fresh, runtime.Mount{Volume: "new"}, volumes.OtherClusters{Agents: agents}, false},
+		"our own volume beside a rehearsal":  {owner, data, volumes.OtherClusters{Agents: agents}, false},
 	} {
-		if why := tt.node.Volumes.WhyTheirs(tt.mount, tt.others); (why != nil) != tt.want {
+		if why := tt.node.Volumes.WhyUsedByOtherCluster(tt.mount, tt.others); (why != nil) != tt.want {
 			t.Errorf("%s: got the reason %q, want one: %t", name, why, tt.want)
 		}
 	}

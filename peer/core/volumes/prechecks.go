@@ -13,28 +13,28 @@ import (
 // This file contains the checks that a node makes right before it touches data. Some inputs require a call to the engine, so a check may
 // have a companion function that reports whether the input is needed.
 
-// WhyFormerRuns returns a reason if the cluster from whose backup this one was restored still uses this node's engine, or nil. It takes the
-// data directories of that cluster's running agents, and the names of its running tasks.
-func WhyFormerRuns(cluster string, agentDirs, tasks []string) *reason.Reason {
+// WhyFormerClusterRuns returns a reason if the cluster from whose backup this one was restored still uses this node's engine, or nil. It
+// takes the data directories of that cluster's running agents, and the names of its running tasks.
+func WhyFormerClusterRuns(cluster string, agentDirs, tasks []string) *reason.Reason {
 	switch {
 	case len(agentDirs) > 0:
-		return reason.New(reason.FormerAgent, agentDirs[0])
+		return reason.New(reason.FormerClusterAgent, agentDirs[0])
 	case len(tasks) > 0:
-		return reason.New(reason.FormerRuns, reason.List(tasks), cluster)
+		return reason.New(reason.FormerClusterRuns, reason.List(tasks), cluster)
 	}
 	return nil
 }
 
-// Use describes whether other clusters use a volume or directory. The zero value means that none does.
-type Use struct {
-	Former  error          // why the former cluster may still use the engine, see [WhyFormerRuns]
-	Theirs  *reason.Reason // see [Manager.WhyTheirs]
+// ForeignUse describes whether other clusters use a volume or directory. The zero value means that none does.
+type ForeignUse struct {
+	Former  error          // why the former cluster may still use the engine, see [WhyFormerClusterRuns]
+	Theirs  *reason.Reason // see [Manager.WhyUsedByOtherCluster]
 	Unknown error          // why Theirs could not be found out
 }
 
 // MayTouchData returns an error unless it is certain that no other cluster uses the data on the named node. After a restore, the former
 // cluster owns all volumes and directories for as long as it uses the engine.
-func MayTouchData(node string, use Use) error {
+func MayTouchData(node string, use ForeignUse) error {
 	switch {
 	case use.Former != nil:
 		return reason.New(reason.FormerHasData, node, use.Former).Err()
@@ -46,19 +46,19 @@ func MayTouchData(node string, use Use) error {
 	return nil
 }
 
-// WaitsForFormer reports whether a task with these mounts must not start while the former cluster uses the engine.
-func WaitsForFormer(mounts []api.Volume) bool { return api.Job{Volumes: mounts}.Writes() }
+// WaitsForFormerCluster reports whether a task with these mounts must not start while the former cluster uses the engine.
+func WaitsForFormerCluster(mounts []api.Volume) bool { return api.Job{Volumes: mounts}.Writes() }
 
-// Exclusive returns the mounts that two clusters must not share: named volumes, and writable host directories.
-func Exclusive(mounts []api.Volume) []api.Volume {
+// ExclusiveMounts returns the mounts that two clusters must not share: named volumes, and writable host directories.
+func ExclusiveMounts(mounts []api.Volume) []api.Volume {
 	return slices.DeleteFunc(slices.Clone(mounts), func(v api.Volume) bool {
 		writesToNode := v.OfNode() && !v.ReadOnly
 		return !v.Named() && !writesToNode
 	})
 }
 
-// Local holds what the table knows about one volume name on one node.
-type Local struct {
+// LocalVolume holds what the table knows about one volume name on one node.
+type LocalVolume struct {
 	Name      string         // of the volume
 	Node      string         // the name of the node
 	Record    *record.Volume // see [Manager.OwnRecord]
@@ -66,9 +66,9 @@ type Local struct {
 	TableLost bool           // the node has lost its table
 }
 
-// Revives reports whether an empty volume should be filled from the copy stored beside it, and whether a damaged copy is
+// ShouldFillFromReplica reports whether an empty volume should be filled from the copy stored beside it, and whether a damaged copy is
 // acceptable. This recovers a primary whose disk was rolled back to a time when it was a copy.
-func (l Local) Revives() (whole, damaged bool) {
+func (l LocalVolume) ShouldFillFromReplica() (whole, damaged bool) {
 	r := l.Record
 	if !r.IsOriginal() || r.WasLeft() {
 		return false, false
@@ -76,30 +76,32 @@ func (l Local) Revives() (whole, damaged bool) {
 	return true, r.MayBeEmpty // a person has just chosen this node
 }
 
-// MayBeFormer reports whether any data under this volume name would belong to the cluster from whose backup this one was restored.
-// [Local.MayReplace] needs the volume's contents only in that case.
-func (l Local) MayBeFormer() bool { return l.Restored && (l.Record == nil || l.Record.Removed) }
+// MayHoldFormerData reports whether any data under this volume name would belong to the cluster from whose backup this one was restored.
+// [LocalVolume.MayReplace] needs the volume's contents only in that case.
+func (l LocalVolume) MayHoldFormerData() bool {
+	return l.Restored && (l.Record == nil || l.Record.Removed)
+}
 
 // MayReplace returns an error if a migration would replace a volume or a copy that the former cluster has left.
-func (l Local) MayReplace(contents Contents) error {
-	if l.MayBeFormer() && contents != NoData {
-		return reason.New(reason.FormerInTheWay, l.Name).Err()
+func (l LocalVolume) MayReplace(contents Contents) error {
+	if l.MayHoldFormerData() && contents != NoData {
+		return reason.New(reason.BlockedByFormerData, l.Name).Err()
 	}
 	return nil
 }
 
-// MayBeFound reports whether any data under this volume name would belong to an earlier cluster. [Local.MayAdopt] needs the writer only in
-// that case. A node that has lost its table assumes that unrecorded volumes belong to this cluster.
-func (l Local) MayBeFound() bool { return l.Record == nil && !l.TableLost }
+// MayHoldFoundData reports whether any data under this volume name would belong to an earlier cluster. [LocalVolume.MayAdopt] needs the
+// writer only in that case. A node that has lost its table assumes that unrecorded volumes belong to this cluster.
+func (l LocalVolume) MayHoldFoundData() bool { return l.Record == nil && !l.TableLost }
 
 // MayAdopt returns an error if adopting the volume would give it a second writer. The writer argument names a running container that may
 // write to the volume, or is "". An active former cluster and an unresponsive engine are left to [MayTouchData], which runs next and gives
 // more detailed errors.
-func (l Local) MayAdopt(use Use, writer string) error {
+func (l LocalVolume) MayAdopt(use ForeignUse, writer string) error {
 	switch {
 	case use.Theirs != nil && use.Former == nil:
 		return use.Theirs.Err()
-	case l.MayBeFound() && writer != "":
+	case l.MayHoldFoundData() && writer != "":
 		return reason.New(reason.FoundInUse, writer, l.Name, l.Node).Err()
 	}
 	return nil

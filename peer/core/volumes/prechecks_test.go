@@ -15,8 +15,8 @@ import (
 
 var (
 	errSilent = errors.New("no answer")
-	errFormer = reason.New(reason.FormerAgent, "/old").Err()
-	otherRuns = reason.New(reason.OtherRuns, "db.0", "c2", "pg")
+	errFormer = reason.New(reason.FormerClusterAgent, "/old").Err()
+	otherRuns = reason.New(reason.OtherClusterRuns, "db.0", "c2", "pg")
 )
 
 // checkVerdict compares the result of a rule by its text, which users see.
@@ -35,11 +35,11 @@ func TestWhyFormerRuns(t *testing.T) {
 		want          *reason.Reason
 	}{
 		{"gone", nil, nil, nil},
-		{"agent", []string{"/old"}, nil, reason.New(reason.FormerAgent, "/old")},
-		{"task", nil, tasks, reason.New(reason.FormerRuns, reason.List(tasks), "c1")},
-		{"the agent has to stop first", []string{"/old"}, tasks, reason.New(reason.FormerAgent, "/old")},
+		{"agent", []string{"/old"}, nil, reason.New(reason.FormerClusterAgent, "/old")},
+		{"task", nil, tasks, reason.New(reason.FormerClusterRuns, reason.List(tasks), "c1")},
+		{"the agent has to stop first", []string{"/old"}, tasks, reason.New(reason.FormerClusterAgent, "/old")},
 	} {
-		if got := WhyFormerRuns("c1", tt.agents, tt.tasks); got.String() != tt.want.String() {
+		if got := WhyFormerClusterRuns("c1", tt.agents, tt.tasks); got.String() != tt.want.String() {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
 		}
 	}
@@ -49,17 +49,17 @@ func TestMayTouchData(t *testing.T) {
 	former := reason.New(reason.FormerHasData, "n1", errFormer).Err()
 	for _, tt := range []struct {
 		name string
-		use  Use
+		use  ForeignUse
 		want error
 	}{
-		{"unused", Use{}, nil},
-		{"former cluster", Use{Former: errFormer}, former},
-		{"other cluster", Use{Theirs: otherRuns}, otherRuns.Err()},
-		{"both", Use{Former: errFormer, Theirs: otherRuns}, former},
+		{"unused", ForeignUse{}, nil},
+		{"former cluster", ForeignUse{Former: errFormer}, former},
+		{"other cluster", ForeignUse{Theirs: otherRuns}, otherRuns.Err()},
+		{"both", ForeignUse{Former: errFormer, Theirs: otherRuns}, former},
 	} {
 		checkVerdict(t, tt.name, MayTouchData("n1", tt.use), tt.want)
 	}
-	if got := MayTouchData("n1", Use{Unknown: errSilent}); !errors.Is(got, errSilent) {
+	if got := MayTouchData("n1", ForeignUse{Unknown: errSilent}); !errors.Is(got, errSilent) {
 		t.Errorf("silent engine: got %v, want %v", got, errSilent)
 	}
 }
@@ -76,10 +76,10 @@ func TestGuardedMounts(t *testing.T) {
 		{api.Volume{Type: "image", Source: "site"}, false, false},
 	} {
 		mounts := []api.Volume{tt.mount}
-		if got := len(Exclusive(mounts)) == 1; got != tt.exclusive {
+		if got := len(ExclusiveMounts(mounts)) == 1; got != tt.exclusive {
 			t.Errorf("%v is exclusive: got %t, want %t", tt.mount, got, tt.exclusive)
 		}
-		if got := WaitsForFormer(mounts); got != tt.waits {
+		if got := WaitsForFormerCluster(mounts); got != tt.waits {
 			t.Errorf("%v waits: got %t, want %t", tt.mount, got, tt.waits)
 		}
 	}
@@ -98,7 +98,7 @@ func TestRevives(t *testing.T) {
 		{"removed", &record.Volume{Removed: true}, false, false},
 		{"left behind", &record.Volume{LeftAt: time.Unix(1, 0)}, false, false},
 	} {
-		whole, damaged := Local{Record: tt.record}.Revives()
+		whole, damaged := LocalVolume{Record: tt.record}.ShouldFillFromReplica()
 		if whole != tt.whole || damaged != tt.damaged {
 			t.Errorf("%s: got %t, %t, want %t, %t", tt.name, whole, damaged, tt.whole, tt.damaged)
 		}
@@ -106,19 +106,19 @@ func TestRevives(t *testing.T) {
 }
 
 func TestMayReplace(t *testing.T) {
-	inTheWay := reason.New(reason.FormerInTheWay, "pg").Err()
+	inTheWay := reason.New(reason.BlockedByFormerData, "pg").Err()
 	for _, tt := range []struct {
 		name  string
-		local Local
+		local LocalVolume
 		has   Contents
 		want  error
 	}{
-		{"not restored", Local{}, SomeData, nil},
-		{"empty", Local{Restored: true}, NoData, nil},
-		{"former data", Local{Restored: true}, SomeData, inTheWay},
-		{"former replica", Local{Restored: true}, OnlyReplica, inTheWay},
-		{"own data", Local{Restored: true, Record: &record.Volume{}}, SomeData, nil},
-		{"removed record", Local{Restored: true, Record: &record.Volume{Removed: true}}, SomeData, inTheWay},
+		{"not restored", LocalVolume{}, SomeData, nil},
+		{"empty", LocalVolume{Restored: true}, NoData, nil},
+		{"former data", LocalVolume{Restored: true}, SomeData, inTheWay},
+		{"former replica", LocalVolume{Restored: true}, OnlyReplica, inTheWay},
+		{"own data", LocalVolume{Restored: true, Record: &record.Volume{}}, SomeData, nil},
+		{"removed record", LocalVolume{Restored: true, Record: &record.Volume{Removed: true}}, SomeData, inTheWay},
 	} {
 		tt.local.Name = "pg"
 		checkVerdict(t, tt.name, tt.local.MayReplace(tt.has), tt.want)
@@ -128,18 +128,18 @@ func TestMayReplace(t *testing.T) {
 func TestMayAdopt(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
-		local  Local
-		use    Use
+		local  LocalVolume
+		use    ForeignUse
 		writer string
 		want   error
 	}{
-		{"unused", Local{}, Use{}, "", nil},
-		{"writer", Local{}, Use{}, "db", reason.New(reason.FoundInUse, "db", "pg", "n1").Err()},
-		{"writer of an own volume", Local{Record: &record.Volume{}}, Use{}, "db", nil},
-		{"writer after the loss of the table", Local{TableLost: true}, Use{}, "db", nil},
-		{"other cluster", Local{Record: &record.Volume{}}, Use{Theirs: otherRuns}, "", otherRuns.Err()},
-		{"former cluster", Local{}, Use{Theirs: otherRuns, Former: errFormer}, "", nil},
-		{"silent engine", Local{}, Use{Unknown: errSilent}, "", nil},
+		{"unused", LocalVolume{}, ForeignUse{}, "", nil},
+		{"writer", LocalVolume{}, ForeignUse{}, "db", reason.New(reason.FoundInUse, "db", "pg", "n1").Err()},
+		{"writer of an own volume", LocalVolume{Record: &record.Volume{}}, ForeignUse{}, "db", nil},
+		{"writer after the loss of the table", LocalVolume{TableLost: true}, ForeignUse{}, "db", nil},
+		{"other cluster", LocalVolume{Record: &record.Volume{}}, ForeignUse{Theirs: otherRuns}, "", otherRuns.Err()},
+		{"former cluster", LocalVolume{}, ForeignUse{Theirs: otherRuns, Former: errFormer}, "", nil},
+		{"silent engine", LocalVolume{}, ForeignUse{Unknown: errSilent}, "", nil},
 	} {
 		tt.local.Name, tt.local.Node = "pg", "n1"
 		checkVerdict(t, tt.name, tt.local.MayAdopt(tt.use, tt.writer), tt.want)

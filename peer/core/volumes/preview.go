@@ -21,14 +21,14 @@ func Preview(w *world.World, next *record.Job) []api.PlanData {
 	old := w.Index.Jobs[next.Spec.Name]
 	for i := range next.Spec.Replicas {
 		p := slotPreview{w: w, old: old, next: next, slot: next.Slot(i)}
-		out = append(out, p.ofMounts()...)
+		out = append(out, p.mountEntries()...)
 	}
 
 	if old != nil && !old.Removed {
 		for i := range old.Spec.Replicas {
 			p := slotPreview{w: w, old: old, next: next, slot: old.Slot(i)}
-			out = append(out, p.ofFormerMounts()...)
-			out = append(out, p.ofAnonymous()...)
+			out = append(out, p.formerMountEntries()...)
+			out = append(out, p.anonymousEntries()...)
 		}
 	}
 
@@ -76,8 +76,8 @@ func (p slotPreview) entry(effect api.DataEffect, v api.Volume, detail, hint *re
 	return api.PlanData{Effect: effect, Source: v.Source, Task: p.slot.String(), Detail: detail.String(), Hint: hint.String()}
 }
 
-// ofMounts returns a preview entry for each persistent mount in the job's next version.
-func (p slotPreview) ofMounts() (out []api.PlanData) {
+// mountEntries returns a preview entry for each persistent mount in the job's next version.
+func (p slotPreview) mountEntries() (out []api.PlanData) {
 	mounts := bindingMounts(p.next, p.slot.Slot)
 	if len(mounts) == 0 {
 		return nil
@@ -90,7 +90,7 @@ func (p slotPreview) ofMounts() (out []api.PlanData) {
 
 	nodes := p.candidates()
 	for _, v := range mounts {
-		out = append(out, p.ofMount(v, nodes))
+		out = append(out, p.mountEntry(v, nodes))
 	}
 	return out
 }
@@ -101,16 +101,16 @@ func (p slotPreview) candidates() []api.NodeID {
 		return h.Nodes
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.w.Nodes)), func(id api.NodeID) bool {
-		return p.w.Node(id).Left || p.w.WhyMisfit(p.next, p.w.Node(id)) != nil
+		return p.w.Node(id).Left || p.w.WhyConstraintUnmet(p.next, p.w.Node(id)) != nil
 	})
 }
 
-// ofMount predicts what the task would find in a mount if it started on one of the nodes: its existing data, no data, or different data. If
-// it could start on none of them, the entry explains why.
-func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
-	allowed := slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return p.whyHeld(v, id) != nil })
+// mountEntry predicts what the task would find in a mount if it started on one of the nodes: its existing data, no data, or different data.
+// If it could start on none of them, the entry explains why.
+func (p slotPreview) mountEntry(v api.Volume, nodes []api.NodeID) api.PlanData {
+	allowed := slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return p.whyGateBlocks(v, id) != nil })
 	if len(allowed) == 0 && len(nodes) > 0 {
-		return p.held(v, nodes[0])
+		return p.blockedEntry(v, nodes[0])
 	}
 
 	dataNode := p.nodeWithData(v)
@@ -120,7 +120,7 @@ func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
 		dataNode = p.nodeWithData(former)
 		isOther := func(id api.NodeID) bool { return !sameEngine(p.w, id, dataNode) }
 		if i := slices.IndexFunc(allowed, isOther); i >= 0 {
-			detail := reason.New(reason.PlanOther, p.slot, p.w.NameOf(allowed[i]), placeOf(v), placeOf(former), p.w.NameOf(dataNode))
+			detail := reason.New(reason.PlanOutdatedData, p.slot, p.w.NameOf(allowed[i]), placeOf(v), placeOf(former), p.w.NameOf(dataNode))
 			return p.entry(api.DataOther, v, detail, p.adviseKeeping(former, v))
 		}
 	}
@@ -131,9 +131,9 @@ func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
 	return p.entry(api.DataKept, v, reason.New(reason.PlanKept, p.slot, describeMount(v), p.w.NameOf(dataNode)), nil)
 }
 
-// whyHeld returns a reason if [policy.Gate] would block the slot on the node because of the given mount, or nil.
-func (p slotPreview) whyHeld(v api.Volume, node api.NodeID) *reason.Reason {
-	for _, verdict := range policy.Gate(p.w, p.next, p.slot, node, policy.Seen{}) {
+// whyGateBlocks returns a reason if [policy.Gate] would block the slot on the node because of the given mount, or nil.
+func (p slotPreview) whyGateBlocks(v api.Volume, node api.NodeID) *reason.Reason {
+	for _, verdict := range policy.Gate(p.w, p.next, p.slot, node, policy.EngineFindings{}) {
 		if verdict.Source == v.Source && verdict.Why != nil {
 			return verdict.Why
 		}
@@ -141,15 +141,15 @@ func (p slotPreview) whyHeld(v api.Volume, node api.NodeID) *reason.Reason {
 	return nil
 }
 
-// held returns the preview entry for a mount that blocks the task on every node. Normally the task waits for its data. Waiting is pointless
-// if the mount is a host directory whose data has moved to another node as a volume, because no move brings the data back to a job that
-// does not mount that volume.
-func (p slotPreview) held(v api.Volume, node api.NodeID) api.PlanData {
-	if volume, ok := p.volumeAround(v.Source); ok && !sameEngine(p.w, node, p.nodeWithData(volume)) {
-		detail := reason.New(reason.PlanBarred, p.slot, p.w.NameOf(node), v.Source, volume.Source, p.w.NameOf(p.nodeWithData(volume)))
+// blockedEntry returns the preview entry for a mount that blocks the task on every node. Normally the task waits for its data. Waiting is
+// pointless if the mount is a host directory whose data has moved to another node as a volume, because no move brings the data back to a
+// job that does not mount that volume.
+func (p slotPreview) blockedEntry(v api.Volume, node api.NodeID) api.PlanData {
+	if volume, ok := p.volumeContaining(v.Source); ok && !sameEngine(p.w, node, p.nodeWithData(volume)) {
+		detail := reason.New(reason.PlanDataElsewhere, p.slot, p.w.NameOf(node), v.Source, volume.Source, p.w.NameOf(p.nodeWithData(volume)))
 		return p.entry(api.DataBarred, v, detail, p.adviseVolume(volume))
 	}
-	return p.entry(api.DataAwaited, v, reason.New(reason.PlanAwaited, p.slot, describeMount(v), p.whyHeld(v, node)), nil)
+	return p.entry(api.DataAwaited, v, reason.New(reason.PlanAwaited, p.slot, describeMount(v), p.whyGateBlocks(v, node)), nil)
 }
 
 // nodeWithData returns the node with the newest data for one of the slot's mounts, or "" if the table knows of none.
@@ -163,8 +163,8 @@ func (p slotPreview) nodeWithData(v api.Volume) api.NodeID {
 	return ""
 }
 
-// volumeAround returns the volume that is backed by the given host directory or one of its parents.
-func (p slotPreview) volumeAround(dir string) (api.Volume, bool) {
+// volumeContaining returns the volume that is backed by the given host directory or one of its parents.
+func (p slotPreview) volumeContaining(dir string) (api.Volume, bool) {
 	for _, name := range slices.Sorted(maps.Keys(p.w.Index.Volumes)) {
 		primary := p.w.PrimaryOf(name)
 		if primary == nil {
@@ -199,7 +199,7 @@ func (p slotPreview) formerName(v api.Volume, nodes []api.NodeID) (api.Volume, b
 	if v.Named() {
 		return api.Volume{Type: "bind", Source: dir}, true
 	}
-	volume, ok := p.volumeAround(dir)
+	volume, ok := p.volumeContaining(dir)
 	return volume, ok && p.old != nil && p.next.Spec.Project() != "" // for any other job, a path means what its own node has there
 }
 
@@ -223,7 +223,7 @@ func (p slotPreview) adviseKeeping(former, replacement api.Volume) *reason.Reaso
 	case former.Named():
 		return p.adviseVolume(former)
 	case p.nodeWithData(replacement) == "":
-		return reason.New(reason.PlanTakeThere, replacement.Source, p.w.NameOf(p.nodeWithData(former)), former.Source)
+		return reason.New(reason.PlanAdoptDirectory, replacement.Source, p.w.NameOf(p.nodeWithData(former)), former.Source)
 	}
 	return reason.New(reason.PlanKeepMount)
 }
@@ -233,8 +233,8 @@ func (p slotPreview) adviseVolume(v api.Volume) *reason.Reason {
 	return reason.New(reason.PlanKeepVolume, v.Source, policy.Replicas(p.w).Wanted(v.Source))
 }
 
-// ofFormerMounts returns a preview entry for each volume or directory that the slot uses now and the next version would leave behind.
-func (p slotPreview) ofFormerMounts() (out []api.PlanData) {
+// formerMountEntries returns a preview entry for each volume or directory that the slot uses now and the next version would leave behind.
+func (p slotPreview) formerMountEntries() (out []api.PlanData) {
 	for _, was := range bindingMounts(p.old, p.slot.Slot) {
 		same := func(v api.Volume) bool {
 			v = v.For(p.slot.Slot)
@@ -255,7 +255,7 @@ func DataLeftOut(w *world.World, k record.SlotKey, target api.NodeID, sent []str
 	var messages []string
 	for _, v := range bindingMounts(w.Index.Jobs[k.Job], k.Slot) {
 		if node := p.nodeWithData(v); node != "" && !OnEngineOf(w, target, node) && !slices.Contains(sent, v.Source) {
-			messages = append(messages, reason.New(reason.MovesWithout, describeMount(v), w.NameOf(node)).String())
+			messages = append(messages, reason.New(reason.MovesWithoutData, describeMount(v), w.NameOf(node)).String())
 		}
 	}
 	return reason.Join(messages...)

@@ -7,9 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// ofAnonymous returns a preview entry for each of the slot's anonymous volumes, stating whether the job's next version keeps the volume or
-// leaves it behind.
-func (p slotPreview) ofAnonymous() (out []api.PlanData) {
+// anonymousEntries returns a preview entry for each of the slot's anonymous volumes, stating whether the job's next version keeps the
+// volume or leaves it behind.
+func (p slotPreview) anonymousEntries() (out []api.PlanData) {
 	set := p.w.AnonymousOf(p.old, p.slot)
 	if set == nil || p.slot.Slot >= p.next.Spec.Replicas {
 		return nil

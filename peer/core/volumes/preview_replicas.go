@@ -64,30 +64,30 @@ func replicasAfter(w *world.World, name string, group []string) api.PlanData {
 		if v.IsReplica() {
 			node := w.NameOf(w.NodeOfVolume(v))
 			nodes = append(nodes, node)
-			commands = append(commands, reason.New(reason.PlanEndCopy, name, node).String())
+			commands = append(commands, reason.New(reason.PlanDeleteCopy, name, node).String())
 		}
 	}
 
 	entry := func(effect api.DataEffect, detail, hint *reason.Reason) api.PlanData {
 		return api.PlanData{Effect: effect, Source: name, Detail: detail.String(), Hint: hint.String()}
 	}
-	nodeList, ask := strings.Join(nodes, ", "), highestAsk(w, group)
+	nodeList, ask := strings.Join(nodes, ", "), highestRequest(w, group)
 	kept := reason.New(reason.PlanCopiesKept, name, nodeList)
 	switch surplus := len(nodes) - policy.Replicas(w).Wanted(group...); {
 	case surplus > 0 && isLowered(w, group...):
-		return entry(api.CopiesEnded, reason.New(reason.PlanCopiesEnded, name, surplus, nodeList), nil)
+		return entry(api.CopiesEnded, reason.New(reason.PlanCopiesDeleted, name, surplus, nodeList), nil)
 	case len(nodes) > 0 && ask.Count == 0:
-		return entry(api.CopiesKept, kept, reason.New(reason.PlanEndCopies, strings.Join(commands, " && ")))
+		return entry(api.CopiesKept, kept, reason.New(reason.PlanDeleteCopies, strings.Join(commands, " && ")))
 	case len(nodes) > ask.Count:
-		return entry(api.CopiesKept, kept, reason.New(reason.PlanSpareCopies))
+		return entry(api.CopiesKept, kept, reason.New(reason.PlanSurplusCopies))
 	case ask.Count > 0:
 		return entry(api.CopiesAsked, reason.New(reason.PlanCopiesAsked, name, ask.Job, ask.Count), nil)
 	}
 	return api.PlanData{}
 }
 
-// highestAsk returns the largest request for copies that any job makes for any of the volumes.
-func highestAsk(w *world.World, volumes []string) (highest record.Ask) {
+// highestRequest returns the largest request for copies that any job makes for any of the volumes.
+func highestRequest(w *world.World, volumes []string) (highest record.Ask) {
 	for _, name := range volumes {
 		d, _ := policy.Replicas(w).DemandOf(name)
 		for _, ask := range d.Asks {

@@ -20,7 +20,7 @@ import (
 func (m *Manager) UpdateQuorums(w *world.World) {
 	m.dropLeftQuorums(w)
 	replicated := m.index.ReplicatedVolumes()
-	m.keepDemands(w, replicated)
+	m.saveDemands(w, replicated)
 
 	replicated = m.withGroups(w, replicated)
 
@@ -117,7 +117,7 @@ func (m *Manager) onlyBindMountsWrite(primary *record.Volume) bool {
 		if j.Spec.WritesVolume(primary.Key.Name) {
 			return false
 		}
-		found = found || holdsAny(primary, j.Spec.Data())
+		found = found || containsAnyPath(primary, j.Spec.Data())
 	}
 	return found
 }
@@ -149,7 +149,7 @@ func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, wantsFailov
 	switch {
 	case q == nil && len(voters) > 1: // form the first quorum
 		return &record.Quorum{Voters: voters, OldVoters: onlySelf, LeaseTime: leaseTime}, false
-	case q == nil || !m.heldUntil(w, primary).After(w.Now): // without the lease, a failover may be in progress
+	case q == nil || !m.leaseExpiry(w, primary).After(w.Now): // without the lease, a failover may be in progress
 		return q, false
 	case q.Unconfirmed: // holding the lease proves that a majority knows of the promotion
 		return &record.Quorum{Voters: q.Voters, OldVoters: q.OldVoters, LeaseTime: q.LeaseTime}, true

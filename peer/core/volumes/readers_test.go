@@ -32,7 +32,7 @@ func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
 
 		reader := readerOfData()
 		mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, OnlyRead: true, Incarnation: 1}
-		got := c.Volumes.RecordVolumes([]volumes.Made{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
+		got := c.Volumes.RecordVolumes([]volumes.CreatedVolume{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
 		if len(got) != want {
 			t.Errorf("with the bug %d: got the records %+v, want %d", bug, got, want)
 		}

@@ -41,7 +41,7 @@ func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
 			restoredTooLate = append(restoredTooLate, v)
 		case !v.Removed, deleted: // nothing to delete
 		case attempted && now.Before(d.retryAt): // too early to retry
-		case m.index.MissedBy(v) != nil: // a job still uses the volume, so its removal will be undone
+		case m.index.JobMissedByRemoval(v) != nil: // a job still uses the volume, so its removal will be undone
 		default:
 			m.deletions[k] = &deletion{v.Incarnation, now.Add(discardPause)}
 			out = append(out, action.DiscardOf(v))
@@ -63,7 +63,7 @@ func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
 func (m *Manager) RestoreRemoved(w *world.World) {
 	var missed []*record.Volume
 	for _, v := range m.index.VolumeRecords {
-		if j := m.index.MissedBy(v); j != nil && w.Coordinator(j) == m.self {
+		if j := m.index.JobMissedByRemoval(v); j != nil && w.Coordinator(j) == m.self {
 			missed = append(missed, v)
 		}
 	}
@@ -76,7 +76,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now))
 		}
 
-		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.MissedBy(v).Spec.Name).
+		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.JobMissedByRemoval(v).Spec.Name).
 			Warn("keeping a removed volume: the node that removed it did not know that a job uses it")
 		m.host.Put(next.Record, w.Now)
 	}
@@ -85,7 +85,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 // Undeleted lists the removed volumes that may still exist on the engine, including volumes whose deletion has just failed.
 func (m *Manager) Undeleted() (out []action.Discard) {
 	for k, v := range m.index.VolumeRecords {
-		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.MissedBy(v) != nil {
+		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.JobMissedByRemoval(v) != nil {
 			continue
 		}
 		if d := m.deletions[k]; d == nil || d.incarnation != v.Incarnation || !d.retryAt.IsZero() {

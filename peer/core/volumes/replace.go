@@ -21,7 +21,7 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 	w := m.host.World(now)
 	primary := w.PrimaryOf(name)
 	if primary != nil && primary.Key.Engine == m.engine {
-		return missing && !primary.MayBeEmpty && policy.Recovery(w).CanRemake(name)
+		return missing && !primary.MayBeEmpty && policy.Recovery(w).CanRecreate(name)
 	}
 	// A restore into old data would mix the two, and a volume that is being deleted would take the new data along.
 	own := m.OwnRecord(name)
@@ -40,7 +40,7 @@ func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
 
 	hadData := !primary.MayBeEmpty && len(primary.Options) == 0 // with options, the data is stored outside the engine
 	slots := m.slotsMounting(name)
-	if !hadData || policy.Recovery(w).CanRemake(name) || len(slots) == 0 {
+	if !hadData || policy.Recovery(w).CanRecreate(name) || len(slots) == 0 {
 		return nil
 	}
 	return api.Errorf(api.VolumeDiffers, "%s", policy.Recovery(w).WhyVolumeLost(slots[0], m.name, name)).WithHint(reason.TryBackupInstead)
@@ -54,7 +54,7 @@ func (m *Manager) Replace(name string, replacement runtime.Volume, contents Cont
 	if primary == nil || primary.Key.Engine != m.engine && !policy.Recovery(w).IsGone(name) {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed or removed by another node", name)
 	}
-	if err := m.MayTake(name, contents); err != nil {
+	if err := m.MayAdoptAsReplacement(name, contents); err != nil {
 		return nil, err
 	}
 

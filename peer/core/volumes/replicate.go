@@ -74,7 +74,7 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 		}
 
 		migrating := slices.ContainsFunc(g.Volumes, func(name string) bool { return m.isMigrating(name, w.Now) })
-		if !m.holds(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || migrating {
+		if !m.holdsLeases(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || migrating {
 			continue
 		}
 
@@ -221,7 +221,7 @@ func (m *Manager) canHoldReplica(w *world.World, group record.VolumeGroup, n *wo
 	return !slices.ContainsFunc(policy.Replicas(w).WriterSlots(group), func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
 		lacksDriver := !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up()
-		return lacksDriver || w.WhyMisfit(j, n) != nil || w.WhyCannotRead(n, k) != nil
+		return lacksDriver || w.WhyConstraintUnmet(j, n) != nil || w.WhyCannotRead(n, k) != nil
 	})
 }
 
@@ -296,7 +296,7 @@ func (m *Manager) whyNotReplicated(w *world.World, state *replication, placement
 		_, obstacle := m.blocksGroup(w, state, n)
 		why := cmp.Or(obstacle.String(), state.failures[engine], "the node has not responded")
 		if !n.Up() {
-			why = reason.New(reason.ReplicaNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
+			why = reason.New(reason.ReplicaNodeUnreachable, n.AbsentSince.UTC().Format(time.RFC3339)).String()
 		}
 
 		if snapshotTime.IsZero() {

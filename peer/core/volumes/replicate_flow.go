@@ -96,7 +96,7 @@ func (f *volumeFlow) replicate(state *replication) *reason.Reason {
 func (m *Manager) whyNotCopyable(group record.VolumeGroup, now time.Time) *reason.Reason {
 	w := m.host.World(now)
 	if !policy.Replicas(w).CanCopy(group.Volumes[0]) {
-		return reason.New(reason.MigratesOnlyLocal)
+		return reason.New(reason.CannotMigrateCustomDriver)
 	}
 	for _, k := range group.Slots {
 		s := m.index.Slot(k)
@@ -111,7 +111,7 @@ func (m *Manager) whyNotCopyable(group record.VolumeGroup, now time.Time) *reaso
 // node is still the group's primary and holds the lease. Another node may have been promoted while the flow waited, and that node's data
 // must not be removed.
 func (f *volumeFlow) storeReplicas(state *replication, recs []*record.Volume) (superseded bool, err error) {
-	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.Now), state.Volumes) {
+	if len(recs) > 0 && !f.m.holdsLeases(f.m.host.World(f.Now), state.Volumes) {
 		return false, errors.New("too few other nodes are reachable")
 	}
 	return f.StoreVolumes(recs...)
@@ -217,7 +217,7 @@ func (f *volumeFlow) assignReplicas(state *replication, nodes ...*world.Node) *r
 // node with free capacity for all of the group's tasks, then for one that could run them if it had capacity, and finally for one that could
 // run just the writers.
 func (f *volumeFlow) nodeForReplica(state *replication, copyEngines []string) (target api.NodeID, why *reason.Reason) {
-	for _, need := range []replicaNeed{roomForAll, fitForAll, fitForWriters} {
+	for _, need := range []replicaNeed{capacityForAll, fitForAll, fitForWriters} {
 		w := f.m.host.World(f.Now)
 		nodes, obstacle := f.m.replicaCandidates(w, state, copyEngines)
 		if len(nodes) == 0 {
@@ -239,7 +239,7 @@ func (f *volumeFlow) nodeForReplica(state *replication, copyEngines []string) (t
 			slots = writers
 		}
 
-		auction := &effect.DryAuction{Lot: f.m.replicaLot(w, slots, nodes, copyEngines, need == roomForAll)}
+		auction := &effect.DryAuction{Lot: f.m.replicaLot(w, slots, nodes, copyEngines, need == capacityForAll)}
 		if err := f.Do(auction); err != nil {
 			return "", reason.FromText(err.Error())
 		}
@@ -255,7 +255,7 @@ func (f *volumeFlow) nodeForReplica(state *replication, copyEngines []string) (t
 type replicaNeed int
 
 const (
-	roomForAll replicaNeed = iota
+	capacityForAll replicaNeed = iota
 	fitForAll
 	fitForWriters
 )
@@ -296,7 +296,7 @@ func (m *Manager) replicaCandidates(w *world.World, state *replication, engines 
 		switch {
 		case n.Engine() == "", !n.Up(), n.Engine() == m.engine, slices.Contains(engines, n.Engine()): // unavailable, or has the data
 		case !n.CanMigrate():
-			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
+			why = reason.New(reason.TooOldToMigrate, w.NameOf(n.ID))
 		case !m.canHoldReplica(w, state.VolumeGroup, n):
 			why = cmp.Or(w.WhyCannotRead(n, policy.Replicas(w).WriterSlots(state.VolumeGroup)...), why)
 		case w.Now.Before(state.refusedUntil[n.Engine()]):
@@ -323,7 +323,7 @@ func blocksReplica(v *record.Volume, node string) (blocks bool, why *reason.Reas
 	case v.IsPlaceholder():
 		return false, nil
 	case !v.Replica && v.Incarnation != 0 && !v.WasLeft():
-		return true, reason.New(reason.OwnInTheWay, node, v.Key.Name)
+		return true, reason.New(reason.BlockedByUnusedVolume, node, v.Key.Name)
 	case v.AwaitsDemotion:
 		return !v.Replica, reason.New(reason.NotDemoted, node, v.Key.Name)
 	}
@@ -421,7 +421,7 @@ func (m *Manager) correctedReplicas(engine string, incarnations map[string]int64
 // updatePrimaries applies a change to the primary record of each volume in the group, and writes the records that changed. It does nothing
 // unless this node is the primary and holds the lease.
 func (m *Manager) updatePrimaries(group record.VolumeGroup, now time.Time, change func(*record.Volume)) {
-	if !m.holds(m.host.World(now), group.Volumes) {
+	if !m.holdsLeases(m.host.World(now), group.Volumes) {
 		return
 	}
 	for _, name := range group.Volumes {

@@ -30,8 +30,8 @@ const (
 // Awaits reports whether the cluster was restored from a backup and is still waiting for a node to provide the named volume.
 func (m *Manager) Awaits(name string) bool { return record.PrimaryOf(m.index.Volumes[name]).Awaited() }
 
-// AsBefore fills in the driver and options that a lost or awaited volume used to have, unless the caller has specified either.
-func (m *Manager) AsBefore(v api.Volume) api.Volume {
+// WithFormerOptions fills in the driver and options that a lost or awaited volume used to have, unless the caller has specified either.
+func (m *Manager) WithFormerOptions(v api.Volume) api.Volume {
 	if v.Driver != "" || len(v.Options) > 0 {
 		return v
 	}
@@ -43,9 +43,10 @@ func (m *Manager) AsBefore(v api.Volume) api.Volume {
 	return v
 }
 
-// MayTake checks whether this node may replace a lost or awaited volume with a local one. A volume with data is always accepted. An empty
-// volume is rejected if a job that is not stopped would start with it, or if it belongs on another node with the task's other volumes.
-func (m *Manager) MayTake(name string, contents Contents) error {
+// MayAdoptAsReplacement checks whether this node may replace a lost or awaited volume with a local one. A volume with data is always
+// accepted. An empty volume is rejected if a job that is not stopped would start with it, or if it belongs on another node with the task's
+// other volumes.
+func (m *Manager) MayAdoptAsReplacement(name string, contents Contents) error {
 	if contents != NoData {
 		return nil
 	}
@@ -57,14 +58,15 @@ func (m *Manager) MayTake(name string, contents Contents) error {
 	if len(starting) > 0 {
 		return reason.New(reason.WouldBeEmpty, strings.Join(starting, ", "), strings.Join(starting, " ")).Err()
 	}
-	return m.refuseApart(name)
+	return m.refuseSplit(name)
 }
 
-// Take adopts a local volume in place of one that a restored cluster is waiting for. Each call returns the next record to store, or nil
-// when done. The awaited record is deleted last, because a node that saw no record at all would start the task with an empty volume.
+// AdoptAwaited adopts a local volume in place of one that a restored cluster is waiting for. Each call returns the next record to store, or
+// nil when done. The awaited record is deleted last, because a node that saw no record at all would start the task with an empty volume.
 //
-// If the engine has only a copy, Take records it as a copy and the tasks keep waiting, because a promotion would discard its snapshots.
-func (m *Manager) Take(name string, local runtime.Volume, contents Contents, now time.Time) (*record.Volume, error) {
+// If the engine has only a copy, AdoptAwaited records it as a copy and the tasks keep waiting, because a promotion would
+// discard its snapshots.
+func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Contents, now time.Time) (*record.Volume, error) {
 	key := record.VolumeKey{Name: name, Engine: m.engine}
 	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
 	primary := record.PrimaryOf(m.index.Volumes[name])
@@ -80,7 +82,7 @@ func (m *Manager) Take(name string, local runtime.Volume, contents Contents, now
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
 	}
 
-	if err := m.MayTake(name, contents); err != nil {
+	if err := m.MayAdoptAsReplacement(name, contents); err != nil {
 		return nil, err
 	}
 

@@ -18,7 +18,7 @@ func TestVolumesOfATaskAreFilledOnOneNode(t *testing.T) {
 			j.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}, {Type: "volume", Source: "wal", Target: "/wal"}}
 		})
 		c.Write(change.Stop("app", api.WriteOptions{}))
-		if err := c.Volumes.MayTake("wal", volumes.NoData); (err != nil) != refused {
+		if err := c.Volumes.MayAdoptAsReplacement("wal", volumes.NoData); (err != nil) != refused {
 			t.Errorf("with the other volume on %s: got %v, want a refusal: %t", node, err, refused)
 		}
 	}

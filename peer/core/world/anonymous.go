@@ -49,15 +49,15 @@ func RecordsAnonymous(spec *api.Job, slot int) bool {
 	if kind.Global || spec.Labels[api.LabelLike] != "" {
 		return false
 	}
-	return !kind.Batch || slot == 0 || IsStep(spec)
+	return !kind.Batch || slot == 0 || IsPreStartStep(spec)
 }
 
-// IsStep reports whether the job is a pre_start step. Such a step uses the anonymous volumes of the service that it prepares.
-func IsStep(spec *api.Job) bool { return spec.Labels[api.LabelPreStartOf] != "" }
+// IsPreStartStep reports whether the job is a pre_start step. Such a step uses the anonymous volumes of the service that it prepares.
+func IsPreStartStep(spec *api.Job) bool { return spec.Labels[api.LabelPreStartOf] != "" }
 
 // AnonymousOf returns the recorded anonymous volumes that the slot's task mounts and will keep using, or nil if there are none.
 func (w *World) AnonymousOf(j *record.Job, k record.SlotKey) *record.AnonymousSet {
-	if j == nil || IsStep(&j.Spec) {
+	if j == nil || IsPreStartStep(&j.Spec) {
 		return nil
 	}
 	return w.AnonymousFor(&j.Spec, k).Only(func(v record.AnonymousVolume) bool { return !v.Idle && j.Spec.Keeps(v.Storage()) })
@@ -95,7 +95,7 @@ func (w *World) AnonymousFor(spec *api.Job, k record.SlotKey) *record.AnonymousS
 // AnonymousOwner returns the slot under which a task's anonymous volumes are recorded. That is normally the task's own slot, but a
 // pre_start step uses the matching slot of its service. If that service does not exist yet, the returned key has incarnation 0.
 func (w *World) AnonymousOwner(spec *api.Job, k record.SlotKey) record.SlotKey {
-	if !IsStep(spec) {
+	if !IsPreStartStep(spec) {
 		return k
 	}
 
@@ -133,19 +133,19 @@ func (w *World) IsWithinReach(j *record.Job, set *record.AnonymousSet) bool {
 	return n.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone
 }
 
-// IsUnwelcome reports whether the slot should not run on the node, because the node is draining or leaving, or because the job's placement
-// rules exclude it.
-func (w *World) IsUnwelcome(j *record.Job, k record.SlotKey, n *Node) bool {
+// ShouldLeaveNode reports whether the slot should not run on the node, because the node is draining or leaving, or because the job's
+// placement rules exclude it.
+func (w *World) ShouldLeaveNode(j *record.Job, k record.SlotKey, n *Node) bool {
 	if a := w.Slots(k); a != nil && a.Owner() == n.ID {
-		return n.Moving() || w.WhyMisplaced(j, a) != nil
+		return n.IsEvacuating() || w.WhyMisplaced(j, a) != nil
 	}
-	return n.Moving() || w.WhyMisfit(j, n) != nil
+	return n.IsEvacuating() || w.WhyConstraintUnmet(j, n) != nil
 }
 
 // anonymousHolder returns the node that stores the slot's anonymous volumes, if the slot's next task should run there. It returns nil if
 // the volumes were abandoned or are unavailable, or if the slot has to leave that node.
 func (w *World) anonymousHolder(j *record.Job, k record.SlotKey, set *record.AnonymousSet) *Holders {
-	if set.GivenUp || !w.IsWithinReach(j, set) || w.IsUnwelcome(j, k, w.Node(set.Node)) {
+	if set.GivenUp || !w.IsWithinReach(j, set) || w.ShouldLeaveNode(j, k, w.Node(set.Node)) {
 		return nil
 	}
 	return &Holders{Nodes: []api.NodeID{set.Node}, Why: w.DescribeAnonymous(set)}

@@ -21,7 +21,7 @@ type SharedSet struct {
 
 // SharesAnonymous reports whether the job's tasks may mount the anonymous volumes of other tasks.
 func SharesAnonymous(spec *api.Job) bool {
-	return IsStep(spec) || spec.Labels[api.LabelVolumesFrom] != ""
+	return IsPreStartStep(spec) || spec.Labels[api.LabelVolumesFrom] != ""
 }
 
 // SharedWith lists the anonymous volumes that the slot mounts from other tasks, as a pre_start step or through volumes_from. If the job has
@@ -44,8 +44,8 @@ func (w *World) SharedWith(j *record.Job, k record.SlotKey) (all []SharedSet) {
 		all = append(all, SharedSet{set, owner, readOnly})
 	}
 
-	if IsStep(&j.Spec) {
-		add(w.ofService(j, k), w.AnonymousOwner(&j.Spec, k), false)
+	if IsPreStartStep(&j.Spec) {
+		add(w.serviceAnonymousSet(j, k), w.AnonymousOwner(&j.Spec, k), false)
 	}
 
 	for _, source := range j.Spec.VolumesFrom() {
@@ -65,8 +65,9 @@ func (w *World) SharedWith(j *record.Job, k record.SlotKey) (all []SharedSet) {
 	return all
 }
 
-// ofService returns the anonymous volumes that a pre_start step mounts from its service, or nil. The job and slot are the step's own.
-func (w *World) ofService(j *record.Job, k record.SlotKey) *record.AnonymousSet {
+// serviceAnonymousSet returns the anonymous volumes that a pre_start step mounts from its service, or nil. The job and slot are the step's
+// own.
+func (w *World) serviceAnonymousSet(j *record.Job, k record.SlotKey) *record.AnonymousSet {
 	set := w.AnonymousFor(&j.Spec, k).Only(func(v record.AnonymousVolume) bool {
 		return !v.Idle && (j.Spec.Keeps(v.Storage()) || v.Declared && !j.Spec.MountsAt(v.Path))
 	})
@@ -77,7 +78,8 @@ func (w *World) ofService(j *record.Job, k record.SlotKey) *record.AnonymousSet 
 	// A deploy that moves the service to another node runs its steps there. The step may then go without a disposable volume such as
 	// node_modules, but never without a volume that the image declares with VOLUME.
 	holders := w.DataHolders(j, k)
-	canRunThere := holders == nil && w.WhyMisfit(j, w.Node(set.Node)) == nil || holders != nil && slices.Contains(holders.Nodes, set.Node)
+	canRunThere := holders == nil && w.WhyConstraintUnmet(j, w.Node(set.Node)) == nil ||
+		holders != nil && slices.Contains(holders.Nodes, set.Node)
 	if !canRunThere && !set.HasDeclared() {
 		return nil
 	}
@@ -88,18 +90,18 @@ func (w *World) ofService(j *record.Job, k record.SlotKey) *record.AnonymousSet 
 // with the slot's own data, or nil if it has none. If no node meets all requirements, the result lists no nodes and explains why.
 func (w *World) withShared(j *record.Job, k record.SlotKey, holders *Holders) *Holders {
 	for _, shared := range w.SharedWith(j, k) {
-		why := reason.New(reason.HasShared, w.NameOf(shared.Node), shared.Owner, reason.List(shared.Paths()))
-		misfit := w.WhyMisfit(j, w.Node(shared.Node))
+		why := reason.New(reason.HasSharedVolumes, w.NameOf(shared.Node), shared.Owner, reason.List(shared.Paths()))
+		misfit := w.WhyConstraintUnmet(j, w.Node(shared.Node))
 
 		switch {
 		case holders == nil && misfit != nil:
-			return &Holders{Why: reason.New(reason.SharedMisfit, why, misfit, shared.Owner), Sidecar: true}
+			return &Holders{Why: reason.New(reason.SharedVolumesMisplaced, why, misfit, shared.Owner), Sidecar: true}
 		case holders == nil:
 			holders = &Holders{Nodes: []api.NodeID{shared.Node}, Why: why, Sidecar: true}
 		case slices.Contains(holders.Nodes, shared.Node):
 			holders = &Holders{Nodes: []api.NodeID{shared.Node}, Why: holders.Why, Sidecar: true}
 		default:
-			return &Holders{Why: reason.New(reason.SharedApart, holders.Why, why, shared.Owner), Sidecar: true}
+			return &Holders{Why: reason.New(reason.SharedVolumesSplit, holders.Why, why, shared.Owner), Sidecar: true}
 		}
 	}
 	return holders

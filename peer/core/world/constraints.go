@@ -14,9 +14,9 @@ import (
 // or refuse. A task on an excluded node is moved, as if the node were draining. Data overrides these rules: a job that has already run
 // stays with its data, because no other node can run it. A new job waits instead, see [World.WhyDataMisplaced].
 
-// WhyMisfit names a constraint of the job that the node does not meet, or returns nil. It also returns nil if the node's member record is
-// missing, in which case that node checks the constraints itself.
-func (w *World) WhyMisfit(j *record.Job, n *Node) *reason.Reason {
+// WhyConstraintUnmet names a constraint of the job that the node does not meet, or returns nil. It also returns nil if the node's member
+// record is missing, in which case that node checks the constraints itself.
+func (w *World) WhyConstraintUnmet(j *record.Job, n *Node) *reason.Reason {
 	if traits, known := n.traits(); known && !j.Spec.Anywhere() {
 		return reason.FromText(j.Spec.Misfit(traits))
 	}
@@ -41,7 +41,7 @@ func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.R
 	}
 
 	for _, id := range holders.Nodes {
-		misfit := w.WhyMisfit(j, w.Node(id))
+		misfit := w.WhyConstraintUnmet(j, w.Node(id))
 		if misfit == nil || !w.Node(id).Up() {
 			return nil
 		}
@@ -106,7 +106,7 @@ func (n *Node) ZoneOf(j *record.Job) string {
 func (w *World) AnnotateCandidates(j *record.Job, slots []int, nodes []bidding.Candidate) {
 	for i := range nodes {
 		n := w.Node(nodes[i].ID)
-		nodes[i].Misfit, nodes[i].Zone = cmp.Or(w.WhyMisfit(j, n), w.lacksReplicasForAll(j, slots, n.ID)).String(), n.ZoneOf(j)
+		nodes[i].Misfit, nodes[i].Zone = cmp.Or(w.WhyConstraintUnmet(j, n), w.lacksReplicasForAll(j, slots, n.ID)).String(), n.ZoneOf(j)
 	}
 }
 
@@ -114,11 +114,11 @@ func (w *World) AnnotateCandidates(j *record.Job, slots []int, nodes []bidding.C
 // job's tasks than MaxPerNode allows. It returns nil if the task may stay.
 func (w *World) WhyMisplaced(j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
-	if why := w.WhyMisfit(j, n); why != nil {
+	if why := w.WhyConstraintUnmet(j, n); why != nil {
 		return reason.New(reason.Misplaced, n.NameOr("its node"), why)
 	}
 	if w.surplus(j)[a.Key.Slot] {
-		return reason.New(reason.TooMany, n.NameOr("its node"), j.Spec.MaxPerNode, j.Spec.Name)
+		return reason.New(reason.ExceedsMaxPerNode, n.NameOr("its node"), j.Spec.MaxPerNode, j.Spec.Name)
 	}
 	return nil
 }

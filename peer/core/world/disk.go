@@ -29,12 +29,12 @@ const (
 	Unwritten Shortage = "w" // not even the table can be written
 )
 
-// A disk is full when fewer than leastBytes or leastInodes are free. On a small disk, the threshold is 1/leastShare of the total instead. A
-// full disk recovers only at twice the threshold, so that its state does not flap.
+// A disk is full when fewer than minFreeBytes or minFreeInodes are free. On a small disk, the threshold is 1/minFreeShare of the total
+// instead. A full disk recovers only at twice the threshold, so that its state does not flap.
 const (
-	leastBytes  = 32 << 20
-	leastInodes = 256
-	leastShare  = 32
+	minFreeBytes  = 32 << 20
+	minFreeInodes = 256
+	minFreeShare  = 32
 )
 
 // Shortage returns what the disk has run out of, or "" if it is not full. If there was a previous shortage, the disk needs twice the usual
@@ -47,9 +47,9 @@ func (d Disk) Shortage(previous Shortage) Shortage {
 	switch {
 	case d.Unwritten:
 		return Unwritten
-	case d.Free < factor*min(leastBytes, d.Size/leastShare):
+	case d.Free < factor*min(minFreeBytes, d.Size/minFreeShare):
 		return NoBytes
-	case d.Inodes > 0 && d.FreeInodes < factor*min(leastInodes, d.Inodes/leastShare+1):
+	case d.Inodes > 0 && d.FreeInodes < factor*min(minFreeInodes, d.Inodes/minFreeShare+1):
 		return NoInodes
 	}
 	return ""

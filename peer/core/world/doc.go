@@ -1,9 +1,9 @@
 // Package world is what one node knows of the cluster at one instant, and what follows from that.
 //
-// A [World] combines the replicated table (jobs, slots, volumes, pins), the gossiped state of each [Node], and this node's local [Memory]
-// of slots. The core builds it. The scheduler (package plan), the volume manager and package status all query it, so they get the same
-// answers. Nothing here does I/O, reads a clock or changes the table. A method whose name begins with Why returns a reason, or nil if there
-// is none.
+// A [World] combines the replicated table (jobs, slots, volumes, pins), the gossiped state of each [Node], and this node's local
+// [SlotMemory] of slots. The core builds it. The scheduler (package plan), the volume manager and package status all query it, so they get
+// the same answers. Nothing here does I/O, reads a clock or changes the table. A method whose name begins with Why returns a reason, or nil
+// if there is none.
 //
 // A World knows where data is stored, because that determines where a slot may run. The rules for using, replicating, moving and recovering
 // data is in package volumes/policy. The queue and preemption are in package capacity.

@@ -20,7 +20,7 @@ func (w *World) IsEligible(n *Node, j *record.Job) bool {
 func (n *Node) TakesTasks() bool { return n.InService() && n.State == StateReady }
 
 // InService reports whether the node takes new tasks, or will once it has finished starting.
-func (n *Node) InService() bool { return n.Up() && !n.Moving() && !n.Cordoned() }
+func (n *Node) InService() bool { return n.Up() && !n.IsEvacuating() && !n.Cordoned() }
 
 // CanRun reports whether the node has the job's driver, and runs a version of orch that can read the job's record.
 func (n *Node) CanRun(j *record.Job) bool { return n.HasDriver(j.Spec.Driver) && n.CanRead(j.Format) }
@@ -29,12 +29,14 @@ func (n *Node) CanRun(j *record.Job) bool { return n.HasDriver(j.Spec.Driver) &&
 func (n *Node) HasDriver(driver string) bool { return slices.Contains(n.Drivers, driver) }
 
 // MeetsConstraints reports whether the node satisfies the job's constraints, as far as its properties are known.
-func (w *World) MeetsConstraints(n *Node, j *record.Job) bool { return w.WhyMisfit(j, n) == nil }
+func (w *World) MeetsConstraints(n *Node, j *record.Job) bool {
+	return w.WhyConstraintUnmet(j, n) == nil
+}
 
 // MayTake reports whether the node could run the slot now. Unlike [World.IsEligible], it also checks free capacity and whether the slot is
 // tied to particular nodes.
 func (w *World) MayTake(n *Node, j *record.Job, k record.SlotKey) bool {
-	return w.hasRoom(n, j, k) && w.Suits(n, j, k)
+	return w.hasCapacity(n, j, k) && w.Suits(n, j, k)
 }
 
 // Suits reports whether the node could run the slot, ignoring free capacity.
@@ -50,9 +52,9 @@ func (w *World) Suits(n *Node, j *record.Job, k record.SlotKey) bool {
 	return n.TakesTasks() && w.MeetsConstraints(n, j) && w.LacksReplicas(j, k, n.ID) == nil
 }
 
-// hasRoom reports whether the node has enough free CPU and memory for the slot. A node that already has an instance of the slot always
+// hasCapacity reports whether the node has enough free CPU and memory for the slot. A node that already has an instance of the slot always
 // qualifies, because it can stop that instance first.
-func (w *World) hasRoom(n *Node, j *record.Job, k record.SlotKey) bool {
+func (w *World) hasCapacity(n *Node, j *record.Job, k record.SlotKey) bool {
 	if j.Spec.Resources.Fits(n.Free) {
 		return true
 	}
@@ -60,9 +62,9 @@ func (w *World) hasRoom(n *Node, j *record.Job, k record.SlotKey) bool {
 	return a != nil && (a.Owner() == n.ID || a.Earlier != nil && a.Earlier.Node == n.ID)
 }
 
-// NeedlessOnlyNode detects a service whose tasks are all on one node although another node could run them, and returns the name of their
+// AvoidableSingleNode detects a service whose tasks are all on one node although another node could run them, and returns the name of their
 // node. It returns "" otherwise, and for jobs that ask to be packed.
-func (w *World) NeedlessOnlyNode(j *record.Job) string {
+func (w *World) AvoidableSingleNode(j *record.Job) string {
 	if j.Lifecycle().Batch || j.Spec.Pack {
 		return ""
 	}

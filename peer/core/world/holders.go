@@ -52,7 +52,7 @@ func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 		return nil
 	}
 	if n := w.nodeOfGlobalSlot(k.Slot); j.Lifecycle().Global && n != nil {
-		return &Holders{Nodes: []api.NodeID{n.ID}, Why: reason.New(reason.OwnTask, w.NameOf(n.ID))}
+		return &Holders{Nodes: []api.NodeID{n.ID}, Why: reason.New(reason.BelongsToNode, w.NameOf(n.ID))}
 	}
 	if pin := w.FencingPin(j, k); pin != nil {
 		return &Holders{Nodes: []api.NodeID{pin.Node}, Why: reason.New(reason.MayWrite, w.NameOf(pin.Node)), Fenced: true}
@@ -78,7 +78,7 @@ func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 		default:
 			nodes := w.NodesWith(primary)
 			holders.Nodes = slices.DeleteFunc(holders.Nodes, func(id api.NodeID) bool { return !slices.Contains(nodes, id) })
-			holders.Why = reason.New(reason.Both, holders.Why, w.DescribeVolume(primary))
+			holders.Why = reason.New(reason.JoinedByComma, holders.Why, w.DescribeVolume(primary))
 		}
 	}
 	return holders
@@ -91,7 +91,7 @@ func (w *World) Pin(j *record.Job, k record.SlotKey) *record.Pin {
 		return nil
 	}
 	pin := w.Pins(k.Pin())
-	if len(pin.Holds(&j.Spec)) == 0 {
+	if len(pin.PinnedPaths(&j.Spec)) == 0 {
 		return nil
 	}
 	return pin
@@ -222,10 +222,10 @@ func (w *World) PreferredNodesOf(j *record.Job, slots []int) (nodes []api.NodeID
 	return slices.Compact(nodes)
 }
 
-// OnlyHolders restricts an auction to the holders, the nodes to which its slots are tied. It returns the candidates to ask for bids, and an
-// explanation for the skipped ones. Holders are asked even if they are draining or cordoned. If there are no holders, all candidates are
-// asked.
-func (w *World) OnlyHolders(
+// RestrictToHolders restricts an auction to the holders, the nodes to which its slots are tied. It returns the candidates to ask for bids,
+// and an explanation for the skipped ones. Holders are asked even if they are draining or cordoned. If there are no holders, all candidates
+// are asked.
+func (w *World) RestrictToHolders(
 	j *record.Job, slots []int, holders []api.NodeID, candidates []bidding.Candidate,
 ) (ask []bidding.Candidate, skipped []api.NotAsked) {
 	if len(holders) == 0 {

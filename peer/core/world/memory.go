@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Memory is a node's local scheduling state for one slot. It is neither replicated nor stored, and is lost when the agent exits.
-type Memory struct {
+// SlotMemory is a node's local scheduling state for one slot. It is neither replicated nor stored, and is lost when the agent exits.
+type SlotMemory struct {
 	Vacancy *Vacancy       // nil unless the slot is wanted and nobody serves it
 	MoveAt  time.Time      // the slot is not moved before this time, since no node took it in the last auction
 	SpareAt time.Time      // when to try again to place a spare
@@ -21,12 +21,12 @@ type Memory struct {
 	Rebalancing Rebalancing // the last request of a user to move the slot
 }
 
-// MemoryOf returns a shallow copy of this node's local state for the slot, or the zero Memory.
-func (w *World) MemoryOf(k record.SlotKey) Memory {
+// MemoryOf returns a shallow copy of this node's local state for the slot, or the zero SlotMemory.
+func (w *World) MemoryOf(k record.SlotKey) SlotMemory {
 	if m := w.Memory[k]; m != nil {
 		return *m
 	}
-	return Memory{}
+	return SlotMemory{}
 }
 
 // A Vacancy is a node's local state for a slot that should be running but has no node.

@@ -131,8 +131,8 @@ func (n *Node) Coordinates() bool {
 	return n.Alive && (n.State == StateReady || n.State == StateDraining)
 }
 
-// Moving reports whether the node is draining or leaving, so that its tasks must move elsewhere.
-func (n *Node) Moving() bool { return n.State == StateDraining || n.State == StateLeaving }
+// IsEvacuating reports whether the node is draining or leaving, so that its tasks must move elsewhere.
+func (n *Node) IsEvacuating() bool { return n.State == StateDraining || n.State == StateLeaving }
 
 // Cordoned reports whether the node's member record says that it takes no new tasks.
 func (n *Node) Cordoned() bool { return n.Record != nil && !n.Record.Removed && n.Record.Cordoned }
@@ -265,9 +265,9 @@ func (w *World) MembersAlive() (alive, all int) {
 	return alive, all
 }
 
-// SeesHalf reports whether at least half of the members are up. A node that sees fewer may be the one that is cut off, and
+// SeesHalfOfMembers reports whether at least half of the members are up. A node that sees fewer may be the one that is cut off, and
 // tasks may fail because of that.
-func (w *World) SeesHalf() bool {
+func (w *World) SeesHalfOfMembers() bool {
 	alive, all := w.MembersAlive()
 	return 2*alive >= all
 }
@@ -287,7 +287,7 @@ func (w *World) SeesAllDataOf(j *record.Job) bool {
 	return true
 }
 
-// IsDrainOver reports whether the node's drain deadline has passed, so that it no longer waits for its tasks and data to move.
-func (w *World) IsDrainOver(n *Node) bool {
+// DrainTimedOut reports whether the node's drain deadline has passed, so that it no longer waits for its tasks and data to move.
+func (w *World) DrainTimedOut(n *Node) bool {
 	return n.Record != nil && !n.Record.DrainBy.IsZero() && !w.Now.Before(n.Record.DrainBy) && n.State != StateLeaving
 }

@@ -23,9 +23,9 @@ type OfferChange int
 
 // The changes of an offer.
 const (
-	NoBetter   OfferChange = iota // the node can take nothing that it could not take before
-	MoreRoom                      // the node has more free CPU or memory
-	OtherOffer                    // the node is new, takes tasks again, or has other labels or drivers
+	NoBetter     OfferChange = iota // the node can take nothing that it could not take before
+	MoreCapacity                    // the node has more free CPU or memory
+	OtherOffer                      // the node is new, takes tasks again, or has other labels or drivers
 )
 
 // Change reports whether and how a node's next offer improves on this one. The receiver is nil if the node was unreachable.
@@ -34,7 +34,7 @@ func (o *Offer) Change(next *Offer) OfferChange {
 	case o == nil, next.Open && !o.Open, next.Record != o.Record, !slices.Equal(next.Drivers, o.Drivers):
 		return OtherOffer
 	case next.Free.CPUs > o.Free.CPUs, next.Free.Memory > o.Free.Memory:
-		return MoreRoom
+		return MoreCapacity
 	}
 	return NoBetter
 }

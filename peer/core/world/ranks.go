@@ -160,9 +160,9 @@ func mix(x uint64) uint64 {
 	return x ^ x>>33
 }
 
-// memberSpread is how long after the last write to a job some nodes may still lack the member record of the writer. It
+// memberPropagation is how long after the last write to a job some nodes may still lack the member record of the writer. It
 // allows for two clocks that differ by [record.ClockLimit].
-const memberSpread = 2 * record.ClockLimit
+const memberPropagation = 2 * record.ClockLimit
 
 // IsAwarderOf reports whether the node can currently award the tasks of a job that runs at most once. It must be called on the node named
 // in the job's Awarder field. That node qualifies if it may coordinate jobs, and has not left and rejoined since it was chosen.
@@ -175,7 +175,7 @@ func (n *Node) IsAwarderOf(j *record.Job) bool {
 func (w *World) AwarderRemains(j *record.Job) bool {
 	n := w.Node(j.Awarder.Node)
 	if n.Joined == 0 {
-		return w.Now.Sub(j.UpdatedAt).Abs() < memberSpread // the node's member record may not have arrived yet
+		return w.Now.Sub(j.UpdatedAt).Abs() < memberPropagation // the node's member record may not have arrived yet
 	}
 	return n.IsMember() && n.Joined == j.Awarder.Joined
 }

@@ -21,7 +21,7 @@ func (w *World) MayExec(token api.Token, k record.SlotKey, epoch uint64) error {
 
 	// The task may run an older version of the job, so look up that version by its template hash.
 	var hashes []string
-	if a.Epoch() == epoch || a.Ran() == epoch {
+	if a.Epoch() == epoch || a.RunEpoch() == epoch {
 		hashes = append(hashes, a.Hash)
 	}
 	if earlier := a.Earlier; earlier != nil && earlier.Epoch == epoch {
@@ -30,7 +30,7 @@ func (w *World) MayExec(token api.Token, k record.SlotKey, epoch uint64) error {
 
 	task := w.Index.VersionsWith(j, k.Incarnation, hashes)
 	task.Unknown = task.Unknown || len(hashes) == 0
-	return w.Rights().MayEnter(token, j.Spec, task)
+	return w.Rights().MayExecIn(token, j.Spec, task)
 }
 
 // UnknownVolumes lists the named volumes in the spec that have no record in the table and that no job mounts. It checks only the first 16

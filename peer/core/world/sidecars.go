@@ -49,7 +49,7 @@ func (w *World) networkOwnerOf(j *record.Job, k record.SlotKey) (node api.NodeID
 	earlier := w.Earlier(owner, slot)
 	switch {
 	case !w.Wants(owner, slot.Slot):
-		return "", reason.New(reason.NetworkOwnerEnds, slot)
+		return "", reason.New(reason.NetworkOwnerNotWanted, slot)
 	case earlier != nil && w.Node(earlier.Node).Up():
 		node = earlier.Node // the old instance has the network until the new one is good
 	case a != nil && a.State == api.Running && w.Node(a.Owner()).Up():
@@ -71,7 +71,7 @@ func (w *World) withNetworkOwner(j *record.Job, k record.SlotKey, holders *Holde
 	case holders == nil || slices.Contains(holders.Nodes, node):
 		return &Holders{Nodes: []api.NodeID{node}, Why: why, Sidecar: true}
 	}
-	return &Holders{Why: reason.New(reason.NetworkOwnerApart, holders.Why, why, k, w.NameOf(node)), Sidecar: true}
+	return &Holders{Why: reason.New(reason.NetworkOwnerElsewhere, holders.Why, why, k, w.NameOf(node)), Sidecar: true}
 }
 
 // withSidecars returns the nodes that have the data of the slot's sidecars, or nil if the sidecars have no data. If no single node has all
@@ -93,7 +93,7 @@ func (w *World) withSidecars(j *record.Job, k record.SlotKey) (all *Holders) {
 
 		common := slices.DeleteFunc(slices.Clone(all.Nodes), func(id api.NodeID) bool { return !slices.Contains(h.Nodes, id) })
 		if len(common) > 0 {
-			all.Nodes, all.Why = common, reason.New(reason.OneAndOther, all.Why, explanation)
+			all.Nodes, all.Why = common, reason.New(reason.JoinedBySemicolon, all.Why, explanation)
 		}
 	}
 	return all
@@ -106,7 +106,7 @@ func (w *World) WhyNoNetwork(j *record.Job, a *record.Assignment) *reason.Reason
 		return nil
 	}
 	if node, why := w.networkOwnerOf(j, a.Key); node != a.Owner() {
-		return reason.New(reason.CutOff, why)
+		return reason.New(reason.HasNoNetwork, why)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 		return Spent
 	case j.Spec.Frozen() && w.Node(a.Owner()).Unsynced:
 		return Undecided
-	case !a.State.Live() && !endsBeforeNext(j, a):
+	case !a.State.Live() && !mustExitFirst(j, a):
 		return Unserved
 	}
 
@@ -89,9 +89,9 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 	return Served
 }
 
-// endsBeforeNext reports whether the assignment's task is stopping and must exit before its slot is placed again. That includes a preempted
+// mustExitFirst reports whether the assignment's task is stopping and must exit before its slot is placed again. That includes a preempted
 // task, which would otherwise keep running until its replacement is healthy.
-func endsBeforeNext(j *record.Job, a *record.Assignment) bool {
+func mustExitFirst(j *record.Job, a *record.Assignment) bool {
 	return a.State == api.Stopping && (j.Spec.StopFirst() || a.Preempted())
 }
 
@@ -143,7 +143,7 @@ func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason 
 	case a.Declined:
 		return reason.New(reason.AwardDeclined, a.Reason)
 	case a.State == api.Failed:
-		return reason.New(reason.AttemptFailed, a.Ran(), a.Reason)
+		return reason.New(reason.AttemptFailed, a.RunEpoch(), a.Reason)
 	case a.Preempted():
 		return reason.FromText(a.Reason)
 	case !a.State.Live():
@@ -183,7 +183,7 @@ func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
 		}
 	}
 
-	if n := w.Node(a.Owner()); n.Moving() {
+	if n := w.Node(a.Owner()); n.IsEvacuating() {
 		return reason.New(reason.NodeMoving, n.NameOr("node"), n.State)
 	}
 
@@ -216,7 +216,7 @@ func (w *World) EarlierOf(a *record.Assignment) *record.Earlier {
 		return nil
 	}
 	return &record.Earlier{
-		Epoch: a.Ran(), Node: a.Owner(), Hash: a.Hash, ContainerID: a.ContainerID,
+		Epoch: a.RunEpoch(), Node: a.Owner(), Hash: a.Hash, ContainerID: a.ContainerID,
 		StartedAt: a.StartedAt, Listens: a.Listens, HealthyAt: a.HealthyAt,
 	}
 }

@@ -62,13 +62,13 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
 	n.MovesAnonymous = n.MovesByVolume && tags[TagKeeps] != "2"
 	n.MeasuresCPU = n.MovesAnonymous // both came with 0.6.0, and the tags have no space for another one
-	n.KnowsSpares = KnowsSilence(tags)
+	n.KnowsSpares = DetectsSilence(tags)
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
 }
 
-// KnowsSilence reports whether a node with these tags detects unresponsive nodes, and takes its tasks back from spares. Both features were
-// added in 0.6.0, which gossips feature level 3 in [TagKeeps].
-func KnowsSilence(tags map[string]string) bool {
+// DetectsSilence reports whether a node with these tags detects unresponsive nodes, and takes its tasks back from spares. Both features
+// were added in 0.6.0, which gossips feature level 3 in [TagKeeps].
+func DetectsSilence(tags map[string]string) bool {
 	return !slices.Contains([]string{"", "1", "2"}, tags[TagKeeps])
 }
 
@@ -80,9 +80,9 @@ func (n *Node) Reserve(r index.Reserved) {
 	n.Tasks = max(n.Tasks, r.Tasks)
 }
 
-// OnlyFiguresDiffer reports whether two sets of tags of a node are equal apart from its free resources, the number of its tasks, and the
+// OnlyUsageDiffers reports whether two sets of tags of a node are equal apart from its free resources, the number of its tasks, and the
 // size and free bytes of its disk.
-func OnlyFiguresDiffer(a, b map[string]string) bool {
+func OnlyUsageDiffers(a, b map[string]string) bool {
 	for k, v := range b {
 		if k != TagFree && k != TagTasks && k != TagDisk && a[k] != v {
 			return false

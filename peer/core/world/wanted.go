@@ -43,7 +43,7 @@ func (w *World) Wanted(j *record.Job) iter.Seq[int] {
 // node retries and users are told if that fails.
 func (w *World) WantsOn(j *record.Job, n *Node, isRunning bool) bool {
 	j = j.ForSlot(api.NodeIndex(n.ID))
-	if n.PresenceAt(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.WhyMisfit(j, n) != nil {
+	if n.PresenceAt(w.Now, j.FailoverAfter()) == Gone || n.IsEvacuating() || w.WhyConstraintUnmet(j, n) != nil {
 		return false
 	}
 
@@ -86,8 +86,8 @@ func (w *World) nodeOfGlobalSlot(i int) *Node {
 	return w.Nodes[w.globalNodes[i]]
 }
 
-// IsToRun reports whether the slot's task is running or should start, as opposed to being stopped or finished.
-func (w *World) IsToRun(j *record.Job, k record.SlotKey) bool {
+// IsRunningOrDue reports whether the slot's task is running or should start, as opposed to being stopped or finished.
+func (w *World) IsRunningOrDue(j *record.Job, k record.SlotKey) bool {
 	condition := w.Condition(j, k)
 	return w.Wants(j, k.Slot) && condition != Done && condition != Spent
 }

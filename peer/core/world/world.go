@@ -46,8 +46,8 @@ type World struct {
 
 	EmptySince map[api.NodeID]time.Time // since when nodes have had no task of a replicated service; up to a minute old
 
-	Memory   map[record.SlotKey]*Memory // what this node remembers of slots; most slots have no entry
-	Auctions map[string]bool            // the names of the jobs for which this node holds an auction now
+	Memory   map[record.SlotKey]*SlotMemory // what this node remembers of slots; most slots have no entry
+	Auctions map[string]bool                // the names of the jobs for which this node holds an auction now
 
 	// Caches.
 	RankCache   *RankCache                   // the order of nodes for each job; nil to compute it each time

@@ -134,7 +134,7 @@ func withEvents(w *world.World, alarms []alerts.Alarm) map[string]Alarm {
 	for _, a := range alarms {
 		if a.Event != "" {
 			out[a.Key()] = Alarm{
-				Kind: a.Cause.Names().Event, Node: a.Node, Name: w.NameOf(a.Node), What: a.Event, Over: a.Closing(), Since: a.Since,
+				Kind: a.Cause.Names().Event, Node: a.Node, Name: w.NameOf(a.Node), What: a.Event, Over: a.ClearedMessage(), Since: a.Since,
 			}
 		}
 	}

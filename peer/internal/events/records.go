@@ -155,7 +155,7 @@ func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time)
 		before = nil
 	}
 	var out []api.Event
-	if before == nil || before.Ran() != after.Ran() || before.Owner() != after.Owner() {
+	if before == nil || before.RunEpoch() != after.RunEpoch() || before.Owner() != after.Owner() {
 		if before != nil && !before.State.Final() && !lost {
 			out = append(out,
 				b.event(api.EventTaskSuperseded, before, at, fmt.Sprintf("by %s on %s", AttemptOf(after), b.Name(after.Owner()))))
@@ -205,14 +205,14 @@ func (b Builder) progress(before, after *record.Assignment, at time.Time) (out [
 
 // AttemptOf returns the name of a record's attempt: "web.1@2".
 func AttemptOf(a *record.Assignment) string {
-	return api.TaskID{Job: a.Key.Job, Index: a.Key.Slot, Epoch: a.Ran()}.String()
+	return api.TaskID{Job: a.Key.Job, Index: a.Key.Slot, Epoch: a.RunEpoch()}.String()
 }
 
 // event returns an event about an attempt on its node.
 func (b Builder) event(t api.EventType, a *record.Assignment, at time.Time, detail string) api.Event {
 	e := api.Event{
-		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(),
-		NodeName: b.Name(a.Owner()), UID: UID(t, a.Key, a.Ran(), a.Owner(), a.Restarts),
+		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.RunEpoch(), Node: a.Owner(),
+		NodeName: b.Name(a.Owner()), UID: UID(t, a.Key, a.RunEpoch(), a.Owner(), a.Restarts),
 	}
 	e.Message = AttemptOf(a) + " on " + e.NodeName
 	if detail != "" {
@@ -226,7 +226,7 @@ func (b Builder) placed(a *record.Assignment, at time.Time) api.Event {
 		at = a.AcceptedAt
 	}
 	e := b.event(api.EventTaskPlaced, a, at, "")
-	e.UID = UID(e.Type, a.Key, a.Ran(), a.Owner())
+	e.UID = UID(e.Type, a.Key, a.RunEpoch(), a.Owner())
 	e.Message = AttemptOf(a) + " → " + e.NodeName
 	why := a.WinReason
 	if a.AuctionKind != reason.KindFirstPlacement {
@@ -307,7 +307,7 @@ func (o VacancyEvent) Lost() bool { return o.kind == api.EventTaskLost }
 func (b Builder) Vacant(before VacancyEvent, s VacantSlot, now time.Time) ([]api.Event, VacancyEvent) {
 	is := VacancyEvent{flaps: s.OwnerFlaps}
 	if s.Record != nil {
-		is.epoch, is.owner = s.Record.Ran(), s.Record.Owner()
+		is.epoch, is.owner = s.Record.RunEpoch(), s.Record.Owner()
 	}
 	same := is.epoch == before.epoch && is.owner == before.owner && is.flaps == before.flaps
 	switch {
@@ -340,7 +340,7 @@ func (b Builder) Vacant(before VacancyEvent, s VacantSlot, now time.Time) ([]api
 // Returned returns the event that a lost slot is served again by the same attempt, since its node is back, or none if that is not so.
 // The record of the slot is a, or nil.
 func (b Builder) Returned(before VacancyEvent, a *record.Assignment, now time.Time) []api.Event {
-	same := a != nil && a.Ran() == before.epoch && a.Owner() == before.owner
+	same := a != nil && a.RunEpoch() == before.epoch && a.Owner() == before.owner
 	if !before.Lost() || !same || a.State.Final() {
 		return nil
 	}

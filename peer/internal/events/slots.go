@@ -51,7 +51,7 @@ func (t *Tracker) history(k record.SlotKey) *slotHistory {
 
 // supersede adds the attempt of the record old to the history of its slot, if the record next has another attempt.
 func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
-	if old == nil || !old.Accepted() || old.Ran() == next.Ran() && old.Owner() == next.Owner() {
+	if old == nil || !old.Accepted() || old.RunEpoch() == next.RunEpoch() && old.Owner() == next.Owner() {
 		return
 	}
 	a := attemptOf(old)
@@ -77,7 +77,7 @@ func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
 // attemptOf returns what a record says about its attempt.
 func attemptOf(a *record.Assignment) api.Attempt {
 	out := api.Attempt{
-		Attempt: AttemptOf(a), Epoch: a.Ran(), Node: a.Owner(), From: a.AcceptedAt.UTC(),
+		Attempt: AttemptOf(a), Epoch: a.RunEpoch(), Node: a.Owner(), From: a.AcceptedAt.UTC(),
 		Because: a.AuctionReason, Reason: a.Reason, Auction: a.Auction,
 	}
 	if a.State.Final() {

@@ -28,7 +28,7 @@ func (l *Loop) openAuctions() {
 	handlers := auctions.Handlers{Bid: l.bid, Award: l.award}
 	l.Auctioneer = auctions.New(auctions.Config{
 		Host: l.state.RPC.Host, Self: l.state.ID, Boot: l.state.Boot, Name: l.cfg.Name, Local: handlers, BeforeSend: l.beforeAward,
-		Settle: l.settle, Alive: l.mayAnswer,
+		Settle: l.handleAwardAnswer, Alive: l.mayAnswer,
 		VersionsOf: l.protocolsOf, Log: l.log,
 	})
 	l.auctions = auctions.Serve(l.state.RPC.Host, handlers, l.log)
@@ -165,9 +165,11 @@ func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
 	}
 }
 
-// settle processes the winner's answer to an award. It merges the records from the answer into the table, and returns the outcome for each
-// awarded slot.
-func (l *Loop) settle(_ context.Context, winner api.NodeID, award bidding.Award, answer bidding.Answer) (outcomes []bidding.Outcome) {
+// handleAwardAnswer processes the winner's answer to an award. It merges the records from the answer into the table, and returns the
+// outcome for each awarded slot.
+func (l *Loop) handleAwardAnswer(
+	_ context.Context, winner api.NodeID, award bidding.Award, answer bidding.Answer,
+) (outcomes []bidding.Outcome) {
 	if peerID, err := l.state.RPC.PeerID(winner); err == nil && winner != l.state.ID {
 		recs := core.AnswerRecords(answer)
 		l.state.Table.ReceiveAsync(peerID, recs...) // if the table rejects the records, the next sync delivers them

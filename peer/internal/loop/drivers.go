@@ -144,7 +144,7 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 	l.ListContainers(ctx)
 
 	// Health checks get their own goroutine, because a hung engine blocks the loop below.
-	watchers.Go(func() { l.keepChecking(ctx) })
+	watchers.Go(func() { l.watchDrivers(ctx) })
 
 	ticker := timing.NewTicker(relistEvery)
 	defer ticker.Stop()
@@ -162,8 +162,8 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 	}
 }
 
-// keepChecking checks the health of the drivers periodically and on request, until ctx is done.
-func (l *Loop) keepChecking(ctx context.Context) {
+// watchDrivers checks the health of the drivers periodically and on request, until ctx is done.
+func (l *Loop) watchDrivers(ctx context.Context) {
 	check := timing.NewTicker(checkEvery)
 	defer check.Stop()
 	for {

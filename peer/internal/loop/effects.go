@@ -80,9 +80,9 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	case effect.RunHooks:
 		return w.runHooks(ctx, e)
 	case effect.End:
-		return w.end(ctx, e)
+		return w.stopContainer(ctx, e)
 	case effect.EndAll:
-		return w.endAll(ctx, e)
+		return w.removeContainers(ctx, e)
 	case effect.Withdraw:
 		return w.withdraw(ctx)
 	case effect.Delete:
@@ -202,8 +202,8 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	return err
 }
 
-// end stops a container.
-func (w *worker) end(ctx context.Context, e effect.End) error {
+// stopContainer stops a container.
+func (w *worker) stopContainer(ctx context.Context, e effect.End) error {
 	err := w.state.Drivers[e.Container.Driver].Stop(ctx, e.Container.ID, e.Grace)
 	if err == nil {
 		w.state.Metrics.Stops.WithLabelValues(e.Container.Driver).Inc()

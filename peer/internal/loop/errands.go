@@ -14,9 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// runErrands runs the functions that other parts of the node submit with [state.State.AskLoop], each in its own goroutine, until ctx is
+// runSubmitted runs the functions that other parts of the node submit with [state.State.AskLoop], each in its own goroutine, until ctx is
 // done.
-func (l *Loop) runErrands(ctx context.Context) error {
+func (l *Loop) runSubmitted(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():

@@ -27,7 +27,7 @@ func (w *worker) runHooks(ctx context.Context, e effect.RunHooks) error {
 			return err
 		}
 
-		var out tail
+		var out tailBuffer
 		exit, err := driver.Exec(ctx, e.Container.ID, hook.Exec(), api.ExecClient{Stdout: &out, Stderr: &out})
 		switch {
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -41,13 +41,13 @@ func (w *worker) runHooks(ctx context.Context, e effect.RunHooks) error {
 	return nil
 }
 
-// A tail keeps the last hookOutputLimit bytes that are written to it. It is safe for concurrent use.
-type tail struct {
+// A tailBuffer keeps the last hookOutputLimit bytes that are written to it. It is safe for concurrent use.
+type tailBuffer struct {
 	mu   sync.Mutex
 	last []byte
 }
 
-func (t *tail) Write(b []byte) (int, error) {
+func (t *tailBuffer) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.last = append(t.last, b[max(0, len(b)-hookOutputLimit):]...)
@@ -56,7 +56,7 @@ func (t *tail) Write(b []byte) (int, error) {
 }
 
 // String returns the retained output as a single line of valid UTF-8.
-func (t *tail) String() string {
+func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return strings.Join(strings.Fields(strings.ToValidUTF8(string(t.last), "")), " ")

@@ -25,8 +25,8 @@ func (l *Loop) Depart() {
 	run(context.Background())
 }
 
-// endAll stops and removes the given containers concurrently. A container that no longer exists is not an error.
-func (w *worker) endAll(ctx context.Context, e effect.EndAll) error {
+// removeContainers stops and removes the given containers concurrently. A container that no longer exists is not an error.
+func (w *worker) removeContainers(ctx context.Context, e effect.EndAll) error {
 	errs := make([]error, len(e.Containers))
 	var wg sync.WaitGroup
 	for i, container := range e.Containers {

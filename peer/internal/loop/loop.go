@@ -84,12 +84,12 @@ func New(s *state.State, volumes Volumes, network Network, transfers *images.Ima
 
 	for _, d := range s.Drivers {
 		if r, ok := d.(runtime.RegistryDriver); ok {
-			r.UseLogins(l.login)
+			r.UseLogins(l.registryCredentials)
 		}
 	}
 
 	// This reads files with the core locked, which is acceptable because there is little contention at startup.
-	s.Update(l.loadReplaced)
+	s.Update(l.loadHistories)
 
 	l.openAuctions()
 	l.registerHandlers()
@@ -100,7 +100,7 @@ func New(s *state.State, volumes Volumes, network Network, transfers *images.Ima
 func (l *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	for _, f := range []func(context.Context) error{
-		l.runTicks, l.watchContainers, l.watchSiblings, l.watchClocks, l.watchdog, l.watchTwins, l.runErrands,
+		l.runTicks, l.watchContainers, l.watchLeftovers, l.watchClocks, l.watchdog, l.watchTwins, l.runSubmitted,
 	} {
 		work.Go(func() error { return f(ctx) })
 	}

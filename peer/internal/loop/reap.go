@@ -20,9 +20,9 @@ const reapEvery = 10 * time.Second
 // each agent lists the tasks of all other agents.
 const reapShare = 20
 
-// watchSiblings periodically stops the containers that dead nodes have left on a container engine shared with this node. The core decides
+// watchLeftovers periodically stops the containers that dead nodes have left on a container engine shared with this node. The core decides
 // which containers are leftovers. It runs until ctx is done.
-func (l *Loop) watchSiblings(ctx context.Context) error {
+func (l *Loop) watchLeftovers(ctx context.Context) error {
 	var searchTime time.Duration
 
 	// The jitter keeps the nodes on one host from all searching at the same time.

@@ -24,8 +24,9 @@ func (l *Loop) unseal(e *effect.Unseal) error {
 	return nil
 }
 
-// login returns the credentials that the cluster stores for an image registry. It returns false if they are missing or unreadable.
-func (l *Loop) login(registry string) (login api.Login, ok bool) {
+// registryCredentials returns the credentials that the cluster stores for an image registry. It returns false if they are missing or
+// unreadable.
+func (l *Loop) registryCredentials(registry string) (login api.Login, ok bool) {
 	name := api.LoginPrefix + registry
 	var sealed []record.SealedValue
 	l.state.Read(func(c *core.Core) { sealed = c.Table.SealedValues(name) })

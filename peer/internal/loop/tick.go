@@ -201,7 +201,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 		}
 	}
 
-	if saveHistory := l.beginSaveReplaced(c); saveHistory != nil {
+	if saveHistory := l.beginSaveHistories(c); saveHistory != nil {
 		work = append(work, saveHistory)
 	}
 	return work

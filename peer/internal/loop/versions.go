@@ -19,14 +19,14 @@ import (
 // This file stores the earlier versions of jobs in the directory identity.Replaced, with one file per job. The table also holds the most
 // recent of these versions, so little is lost if the agent crashes before writing a file.
 
-// replacedPath returns the path of the file that stores the earlier versions of a job.
-func (l *Loop) replacedPath(job string) string {
+// historyPath returns the path of the file that stores the earlier versions of a job.
+func (l *Loop) historyPath(job string) string {
 	return filepath.Join(l.cfg.Dir.Path, identity.Replaced, job+".json")
 }
 
-// loadReplaced reads the earlier versions of jobs from disk into the core. It deletes every file in the history directory that does not
+// loadHistories reads the earlier versions of jobs from disk into the core. It deletes every file in the history directory that does not
 // belong to a job in the table. Errors are only logged, because a node can run without the history.
-func (l *Loop) loadReplaced(c *core.Core) {
+func (l *Loop) loadHistories(c *core.Core) {
 	dir := filepath.Join(l.cfg.Dir.Path, identity.Replaced)
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -59,9 +59,9 @@ func (l *Loop) loadReplaced(c *core.Core) {
 	}
 }
 
-// beginSaveReplaced returns a function that writes the changed job histories to disk. It returns nil if no history has changed, or if a
+// beginSaveHistories returns a function that writes the changed job histories to disk. It returns nil if no history has changed, or if a
 // previous write is still in progress. The core must be locked.
-func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
+func (l *Loop) beginSaveHistories(c *core.Core) func(context.Context) {
 	if l.savingHistory {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 	l.savingHistory = true
 	return func(context.Context) {
 		for _, job := range jobs {
-			if err := l.saveReplaced(job); err != nil {
+			if err := l.saveHistory(job); err != nil {
 				l.log.WithError(err).WithField("job", job).
 					Warn("failed to store the job history; this node may lose earlier versions when it restarts")
 			}
@@ -82,10 +82,10 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 	}
 }
 
-// saveReplaced writes the earlier versions of one job to disk, or deletes its file if there are none.
-func (l *Loop) saveReplaced(job string) error {
+// saveHistory writes the earlier versions of one job to disk, or deletes its file if there are none.
+func (l *Loop) saveHistory(job string) error {
 	history := state.Get(l.state, func(c *core.Core) index.Replaced { return c.Table.History(job) })
-	path := l.replacedPath(job)
+	path := l.historyPath(job)
 	if len(history) == 0 {
 		return atomicfile.Wipe(path)
 	}

@@ -10,8 +10,8 @@ import (
 // A node whose loop hangs still looks alive to the other nodes, so the watchdog terminates the process. A node that is merely slow is left
 // running, because its tasks would move to nodes that may be just as busy.
 const (
-	stuckAfter = 10 // seconds without a tick, if nobody has locked the core either
-	stillAfter = 60 // seconds without a tick, even if others lock the core
+	stuckAfter  = 10 // seconds without a tick, if nobody has locked the core either
+	noTickLimit = 60 // seconds without a tick, even if others lock the core
 )
 
 // watchdogState holds the watchdog's counters between checks.
@@ -21,7 +21,7 @@ type watchdogState struct {
 }
 
 // check reports whether the node has just become stuck. It is called once a second with the total numbers of ticks and of acquisitions of
-// the core's lock. The node is stuck if neither number has changed for stuckAfter checks, or if the loop has not ticked for stillAfter
+// the core's lock. The node is stuck if neither number has changed for stuckAfter checks, or if the loop has not ticked for noTickLimit
 // checks.
 func (s *watchdogState) check(ticks, locks uint64, overloaded bool) (stuck bool) {
 	if ticks != s.ticks {
@@ -39,7 +39,7 @@ func (s *watchdogState) check(ticks, locks uint64, overloaded bool) (stuck bool)
 
 	// Compare for equality, so that a hang is reported only once.
 	lockStuck := s.held == stuckAfter
-	loopStuck := s.still == stillAfter && s.held < stuckAfter
+	loopStuck := s.still == noTickLimit && s.held < stuckAfter
 	return lockStuck || loopStuck
 }
 

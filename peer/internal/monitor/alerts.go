@@ -112,7 +112,7 @@ func (m *Monitor) OnlyRelayOf(relay api.NodeID) reason.List {
 
 // ClusterAlarms returns the alarms of [api.Cluster], also while this node is not ready, and never nil.
 func (m *Monitor) ClusterAlarms(w *world.World, v api.View) []api.Alarm {
-	var local alerts.Local
+	var local alerts.LocalObservations
 	m.state.Read(func(c *core.Core) { local = m.state.Local(c, m.network) })
 	local.View = v
 	return append([]api.Alarm{}, alerts.ForAPI(alerts.Alarms(w, local))...)

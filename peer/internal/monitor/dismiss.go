@@ -57,9 +57,9 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 		switch {
 		case who.Role == api.AdminRole:
 			return nil
-		case e.Key.OfData():
+		case e.Key.IsAboutData():
 			return who.Refuse("dismissing alerts about data")
-		case e.Key.OfNode():
+		case e.Key.IsAboutNode():
 			return who.Refuse("dismissing alerts about nodes")
 		}
 		return who.MayHave(in.World.Job(e.Key.Name).Spec)
@@ -80,7 +80,7 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 			return true
 		}
 		if len(ids) == 0 {
-			return e.Key.OfData() || e.Key.OfNode()
+			return e.Key.IsAboutData() || e.Key.IsAboutNode()
 		}
 		return !slices.Contains(ids, e.Alert.ID)
 	})

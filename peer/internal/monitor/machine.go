@@ -49,7 +49,7 @@ type machine struct {
 func (m *machine) look(w *world.World) []alerts.Condition {
 	var data world.Disk
 	var sample world.MemorySample
-	var local alerts.Local
+	var local alerts.LocalObservations
 	var listing action.Listing
 	m.state.Read(func(c *core.Core) {
 		data, listing = c.Machine.Disk(), c.Machine.Listing()
@@ -73,7 +73,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	if d := state.DriverWith[runtime.LimitDriver](m.state); d != nil && d.DropsMemoryLimits() {
 		found = append(found, alerts.NoMemoryLimit(w)...)
 	}
-	m.last = alerts.Continue(m.last, found, w.Now)
+	m.last = alerts.CarryOver(m.last, found, w.Now)
 	return m.last
 }
 
@@ -123,7 +123,7 @@ func (m *machine) loadVaried() {
 
 // noteVersions notes since when the members have run different versions, also on the disk. If that fails, it tries at the next call.
 func (m *machine) noteVersions(w *world.World) {
-	m.varied = alerts.VariedSince(w, m.varied)
+	m.varied = alerts.MixedVersionsSince(w, m.varied)
 	if m.varied.Equal(m.stored) {
 		return
 	}

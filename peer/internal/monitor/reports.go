@@ -34,7 +34,7 @@ type reports struct {
 	own     []alerts.Condition
 	seq     uint64    // of own; 0 until this node has looked
 	changed time.Time // when seq last rose
-	heard   map[api.NodeID]alerts.Heard
+	heard   map[api.NodeID]alerts.ReceivedConditions
 	told    map[api.NodeID]told
 }
 
@@ -46,7 +46,7 @@ type told struct {
 }
 
 func newReports(s *state.State) *reports {
-	return &reports{state: s, heard: map[api.NodeID]alerts.Heard{}, told: map[api.NodeID]told{}}
+	return &reports{state: s, heard: map[api.NodeID]alerts.ReceivedConditions{}, told: map[api.NodeID]told{}}
 }
 
 // serveReport takes the report of the node that calls, and returns that of this one. It is the handler of rpc.Report.
@@ -119,7 +119,7 @@ func (r *reports) due(w *world.World) (out []*world.Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	gone := func(id api.NodeID) bool { return w.Nodes[id] == nil || w.Nodes[id].Left }
-	maps.DeleteFunc(r.heard, func(id api.NodeID, _ alerts.Heard) bool { return gone(id) })
+	maps.DeleteFunc(r.heard, func(id api.NodeID, _ alerts.ReceivedConditions) bool { return gone(id) })
 	maps.DeleteFunc(r.told, func(id api.NodeID, _ told) bool { return gone(id) })
 	for id, n := range w.Nodes {
 		t := r.told[id]

@@ -239,7 +239,7 @@ func showStats(w *world.World, sample Sample) (out []api.TaskStats) {
 		if j := w.Job(l.Job); j != nil {
 			project = j.Spec.Project()
 			if a := w.Slots(j.Slot(l.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == t.Container.ID {
-				id.Epoch = a.Ran() // the labels are those of the container's first attempt
+				id.Epoch = a.RunEpoch() // the labels are those of the container's first attempt
 			}
 		}
 		out = append(out, api.TaskStats{

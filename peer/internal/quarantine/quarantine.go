@@ -191,7 +191,7 @@ func (q *Store) show(h quarantinedJob) api.Aside {
 		return a
 	}
 	a.Job, a.Life = h.job.Spec.Name, h.job.Incarnation()
-	a.Spec, a.Stopped = h.job.AsRead(), h.job.Stopped
+	a.Spec, a.Stopped = h.job.PublicSpec(), h.job.Stopped
 	there := q.state.View().Job(a.Job)
 	a.Taken = there != nil && !there.Removed
 	if h.file.Peer == "" {

@@ -182,8 +182,8 @@ func failedLogs(w *world.World, tracker *events.Tracker, j *record.Job, k record
 		epochs = epochs[max(0, len(epochs)-1):]
 	}
 	// This node may have started since, or have heard of the next attempt before it heard of the failure.
-	if j.Rollback != nil && j.Rollback.CausedBy(k) && a.Hash == j.Hash && a.Ran() > 1 {
-		epochs = append(epochs, a.Ran()-1)
+	if j.Rollback != nil && j.Rollback.CausedBy(k) && a.Hash == j.Hash && a.RunEpoch() > 1 {
+		epochs = append(epochs, a.RunEpoch()-1)
 	}
 	for _, epoch := range epochs {
 		if t, err := findLogTask(w, tracker, j, k, epoch); err == nil && t.run != "" {
@@ -232,12 +232,12 @@ func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 	}
 	a := w.Slots(k)
 	switch {
-	case epoch != 0 && (a == nil || a.Ran() < epoch):
+	case epoch != 0 && (a == nil || a.RunEpoch() < epoch):
 		return t, api.Errorf(api.TaskNotFound, "attempt %s does not exist yet", t.id)
 	case a == nil || !a.Accepted():
 		return t, nil
-	case epoch == 0 || epoch == a.Ran():
-		t.id.Epoch = a.Ran()
+	case epoch == 0 || epoch == a.RunEpoch():
+		t.id.Epoch = a.RunEpoch()
 		t.state = a.State
 		t.nodes = []api.NodeID{a.Owner()}
 		if a.ContainerID != "" {
@@ -263,11 +263,11 @@ func logTaskBefore(w *world.World, tracker *events.Tracker, j *record.Job, k rec
 		t.soon = w.Wants(j, k.Slot) && status.WhyWaits(w, j, k) == nil
 		return t, nil
 	}
-	last := a.Ran() - 1
+	last := a.RunEpoch() - 1
 	if all := tracker.EarlierAttempts(k); len(all) > 0 {
 		last = all[len(all)-1].Epoch
 	}
-	if last == 0 || last >= a.Ran() {
+	if last == 0 || last >= a.RunEpoch() {
 		t.soon = a.State.Live()
 		return t, nil
 	}

@@ -32,7 +32,7 @@ func (rq *Requests) NodeLoss(ctx context.Context, node string) (api.NodeLoss, er
 			unseen := specs[i].Image != "" && !w.Node(w.Self).HasDriver(specs[i].Driver)
 			if t := &byTable.Tasks[i]; t.Fate == api.FateMoves && unseen {
 				t.Fate = api.FateUnknown
-				t.Reason = reason.New(reason.LossImageUnseen, rq.cfg.Name).String()
+				t.Reason = reason.New(reason.LossImageUnchecked, rq.cfg.Name).String()
 			}
 		}
 		return byTable, nil

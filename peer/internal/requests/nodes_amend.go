@@ -77,7 +77,7 @@ func (rq *Requests) LabelNode(ctx context.Context, id string, change api.LabelCh
 // with the given advice.
 func (rq *Requests) reachableNode(ctx context.Context, id, advice string) (api.Node, error) {
 	n, err := rq.Node(ctx, id)
-	if err == nil && status.IsAway(n.Status) {
+	if err == nil && status.IsUnreachable(n.Status) {
 		err = api.Errorf(api.NodeUnreachable, "node %s is %s: %s", n.Name, n.Status, advice)
 	}
 	return n, err

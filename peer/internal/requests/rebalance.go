@@ -65,7 +65,7 @@ func (rq *Requests) Rebalance(ctx context.Context, o api.RebalanceOptions, each 
 		if err != nil || len(moves) == 0 {
 			return err
 		}
-		moves = rebalance.Together(moves)
+		moves = rebalance.ConcurrentMoves(moves)
 		done, err := rq.makeMoves(ctx, w, moves, each)
 		if err != nil {
 			return err
@@ -90,7 +90,7 @@ func (rq *Requests) planMoves(
 	if err := w.Ready(); err != nil {
 		return nil, nil, nil, err
 	}
-	if old := rebalance.TooOld(w); len(old) > 0 {
+	if old := rebalance.OutdatedNodes(w); len(old) > 0 {
 		return nil, nil, nil, api.Errorf(api.NewerRelease, "orch on %s is too old to take part in a rebalance", reason.List(old)).
 			WithHint("upgrade first; for details, run: orch upgrade --help")
 	}

@@ -17,12 +17,12 @@ type Services interface {
 
 // Local measures what the alarms of this node are made of, but for its view, which no event or report needs: see
 // [State.Visible]. It has to be called inside the Update or Read that has handed out c.
-func (s *State) Local(c *core.Core, services Services) alerts.Local {
+func (s *State) Local(c *core.Core, services Services) alerts.LocalObservations {
 	faults := map[string]string{}
 	for name := range s.Drivers {
 		faults[name] = c.Machine.DriverFault(name)
 	}
-	return alerts.Local{
+	return alerts.LocalObservations{
 		ClockOff:       c.Clock.Offset(),
 		TableFullSince: s.Table.FullSince(),
 		Conflicts:      s.Membership.VersionConflicts(),

@@ -14,7 +14,7 @@ const offMembersValue = "off-members"
 
 // loadOffMembers tells the core which members were off when the previous boot ended. The caller holds the lock.
 func (s *State) loadOffMembers() {
-	s.core.Freshness.LoadOffMembers(parseOffMembers(s.Table.Value(offMembersValue)))
+	s.core.Freshness.LoadDownMembers(parseOffMembers(s.Table.Value(offMembersValue)))
 }
 
 func parseOffMembers(lines []byte) (ids []api.NodeID) {
@@ -32,7 +32,7 @@ func (s *State) KeepViewCurrent(c *core.Core, now time.Time) {
 			s.Table.StartSync(pid)
 		}
 	}
-	if ids, changed := c.Freshness.OffMembersToStore(); changed {
+	if ids, changed := c.Freshness.DownMembersToStore(); changed {
 		var lines []byte
 		for _, id := range ids {
 			lines = append(lines, id+"\n"...)

@@ -31,7 +31,7 @@ func (s *State) WatchLoss(ctx context.Context) error {
 	for {
 		s.lock()
 		lost := s.core.Table.Loss() != nil
-		back := s.core.TableIsBack(time.Now())
+		back := s.core.TableRecovered(time.Now())
 		s.unlock()
 		if !lost {
 			<-ctx.Done()

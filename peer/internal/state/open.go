@@ -73,7 +73,7 @@ func (s *State) openGossip(ctx context.Context, links Links) (err error) {
 		Standing: s.firstStanding(), Recorded: s.recordedAddress,
 		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake, OnTags: s.tagsChanged,
 		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Log: s.Log,
-		Circuits: links.Circuits, Filter: links.Filter, Paths: links.Paths, Pulse: pulse, KnowsSilence: world.KnowsSilence,
+		Circuits: links.Circuits, Filter: links.Filter, Paths: links.Paths, Pulse: pulse, KnowsSilence: world.DetectsSilence,
 	})
 	if err != nil {
 		return fmt.Errorf("open gossip: %w", err)
@@ -83,7 +83,7 @@ func (s *State) openGossip(ctx context.Context, links Links) (err error) {
 		return fmt.Errorf("open gossip: %w", err)
 	}
 	if s.core.Table.Alone() && len(s.Config.Seeds) == 0 && s.Membership.BookEmpty() {
-		s.core.Membership.WaitForNobody() // this node is all that is left of its cluster
+		s.core.Membership.SkipPeerWait() // this node is all that is left of its cluster
 	}
 	s.watchBreaks()
 	return nil
@@ -194,7 +194,7 @@ func (s *State) Addresses() (gossipAddr, peerAddr string) {
 // StoreMembership stores the cluster's secret and this machine's hardware before the node begins to act. From then on, the data directory
 // belongs to the cluster. Without the secret, the next agent would take its contents for the remains of a failed join.
 func (s *State) StoreMembership() error {
-	time.AfterFunc(core.NewFor+time.Millisecond, s.Wake) // a node that has acted for that long coordinates its jobs
+	time.AfterFunc(core.NewNodeGrace+time.Millisecond, s.Wake) // a node that has acted for that long coordinates its jobs
 	if err := s.Config.Dir.SetHardware(s.Config.Hardware); err != nil {
 		s.Log.WithError(err).Warn("a clone of this host may replace this node while the agent restarts")
 	}

@@ -35,12 +35,12 @@ func (s *State) forwards(id peer.ID) bool {
 // awaiting returns the nodes that wait for records which this node has just put into the table.
 func (s *State) awaiting(recs []gossip.Record) []peer.ID {
 	s.CatchUp(recs)
-	return peerIDs(s.RPC, Get(s, func(c *core.Core) []api.NodeID { return c.Awaiting(recs) }))
+	return peerIDs(s.RPC, Get(s, func(c *core.Core) []api.NodeID { return c.UrgentRecipients(recs) }))
 }
 
 // tagsChanged is called when the tags of a node have changed. Other figures need no tick at once.
 func (s *State) tagsChanged(before, after map[string]string) {
-	if world.OnlyFiguresDiffer(before, after) {
+	if world.OnlyUsageDiffers(before, after) {
 		Signal(s.Nudged)
 	} else {
 		s.Wake()

@@ -157,7 +157,7 @@ func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient
 
 // noteProgram tells the core that the program of the attended task in slot k begins, or has succeeded. It may fill a volume.
 func (x *Executor) noteProgram(k record.SlotKey, succeeded bool) {
-	x.state.Update(func(c *core.Core) { c.Volumes.NoteProgram(k, succeeded, time.Now()) })
+	x.state.Update(func(c *core.Core) { c.Volumes.NoteFillProgress(k, succeeded, time.Now()) })
 }
 
 // execThere has another node run a command.

@@ -70,7 +70,7 @@ func (a *applier) apply(ctx context.Context, c console.Client) error {
 	}
 	a.observer.Observe(result)
 
-	return a.endOrphans(ctx, c, orphans)
+	return a.cleanUpOrphans(ctx, c, orphans)
 }
 
 // rollOutAll rolls out all services concurrently and waits for them to finish. The results are left in a.rollouts.
@@ -178,7 +178,7 @@ func (a *applier) awaitDependencies(ctx context.Context, s *rollout) error {
 			a.observer.Observe(DependencyAwaited{Job: s.Job.Name, Dependency: after.Service})
 		}
 
-		if err := dependency.until(after.Condition); err != nil {
+		if err := dependency.awaitCondition(after.Condition); err != nil {
 			a.observer.Observe(RolloutSkipped{Job: s.Job.Name, Dependency: after.Service, Interrupted: ctx.Err() != nil})
 			return exit.Status(exit.Code(err))
 		}
@@ -192,9 +192,9 @@ func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 	j := a.observer.Watch(c, s.Job.Name, a.opts.Timeout.Limit)
 	j.Stable = time.Second
 	j.AfterFailure = s.Job.Monitor()
-	j.Monitor = firstMonitor(s.Job, a.plan.stored[s.Job.Name])
-	j.Healthy = a.opts.WaitHealthy || a.plan.awaitedAs(s.Name, compose.Healthy)
-	j.Ended = a.plan.awaitedAs(s.Name, compose.Ended)
+	j.Monitor = initialMonitorPeriod(s.Job, a.plan.stored[s.Job.Name])
+	j.Healthy = a.opts.WaitHealthy || a.plan.hasDependent(s.Name, compose.Healthy)
+	j.Ended = a.plan.hasDependent(s.Name, compose.Ended)
 	j.Runs = func() { close(s.runs) }
 	return j
 }
@@ -203,21 +203,21 @@ func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 // promotion. With --detach, it waits only if another service depends on this one.
 func (a *applier) watches(s *rollout) bool {
 	staysStopped := a.plan.purpose == toPromote && isStopped(a.plan.stored[s.Job.Name])
-	return s.Job.Schedule == "" && !staysStopped && (!a.opts.Detach || a.plan.awaitedAs(s.Name, ""))
+	return s.Job.Schedule == "" && !staysStopped && (!a.opts.Detach || a.plan.hasDependent(s.Name, ""))
 }
 
-// firstMonitor returns how long the deploy command itself must monitor the job's new tasks for failures. Nodes monitor a task only if it
-// replaces a working one, so the command does it when the stored job is missing or has no running tasks.
-func firstMonitor(job, stored api.Job) time.Duration {
+// initialMonitorPeriod returns how long the deploy command itself must monitor the job's new tasks for failures. Nodes monitor a task only
+// if it replaces a working one, so the command does it when the stored job is missing or has no running tasks.
+func initialMonitorPeriod(job, stored api.Job) time.Duration {
 	if job.Replicas == 0 || stored.Status != nil && stored.Status.Running > 0 {
 		return 0
 	}
 	return job.Monitor()
 }
 
-// until blocks until the service meets the given depends_on condition, so that a dependent service can start. If the rollout finishes
-// without meeting the condition, until returns the rollout's error.
-func (s *rollout) until(condition string) error {
+// awaitCondition blocks until the service meets the given depends_on condition, so that a dependent service can start. If the rollout
+// finishes without meeting the condition, until returns the rollout's error.
+func (s *rollout) awaitCondition(condition string) error {
 	if condition == compose.Healthy || condition == compose.Ended {
 		<-s.done
 		return s.err

@@ -12,14 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// endOrphans cleans up the project's jobs that are no longer in the plan. A rollback stops them. A deploy removes them with --prune, and
-// otherwise only reports them.
-func (a *applier) endOrphans(ctx context.Context, c console.Client, orphans []string) error {
+// cleanUpOrphans cleans up the project's jobs that are no longer in the plan. A rollback stops them. A deploy removes them with --prune,
+// and otherwise only reports them.
+func (a *applier) cleanUpOrphans(ctx context.Context, c console.Client, orphans []string) error {
 	if a.plan.purpose == toRollBack {
 		return a.stopAdded(ctx, c, orphans)
 	}
 
-	orphans = slices.DeleteFunc(orphans, a.plan.sparesOneOff)
+	orphans = slices.DeleteFunc(orphans, a.plan.keepsOneOff)
 
 	// Removal must be explicit, because forgetting to pass one of the Compose files also produces orphans.
 	if len(orphans) > 0 && !a.opts.Prune {

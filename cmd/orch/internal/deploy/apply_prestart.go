@@ -166,7 +166,7 @@ func (p *preStart) watch() *progress.Job {
 // cluster therefore always has a job that explains why the service was stopped.
 func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, generation uint64) error {
 	// Pin the placeholder to the node that the step's dry run chose.
-	placeholder := idleJob(steps[0])
+	placeholder := pullOnlyJob(steps[0])
 	for _, slot := range slices.Backward(steps[0].Plan.Slots) {
 		switch {
 		case slot.Action != "create":
@@ -195,9 +195,9 @@ func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, generation 
 	return nil
 }
 
-// idleJob returns a placeholder batch job whose only effect is that a node pulls the given job's image. The placeholder has the same name,
-// resources and constraints as the job, but its command is never executed.
-func idleJob(job api.Job) api.Job {
+// pullOnlyJob returns a placeholder batch job whose only effect is that a node pulls the given job's image. The placeholder has the same
+// name, resources and constraints as the job, but its command is never executed.
+func pullOnlyJob(job api.Job) api.Job {
 	idle := api.NewJob()
 	idle.Name = job.Name
 	idle.Labels = maps.Clone(job.Labels)

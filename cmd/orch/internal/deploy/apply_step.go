@@ -24,14 +24,14 @@ const labelRun = "orch.run"
 // placeWait is how long a step may wait for a node before it is given up.
 const placeWait = 20 * time.Second
 
-// A stepEnd is the outcome of waiting for a step.
-type stepEnd int
+// A stepOutcome is the outcome of waiting for a step.
+type stepOutcome int
 
 const (
-	stepMayRun    stepEnd = iota // the wait ended, but the step may still be running
-	stepSucceeded                // all its tasks are complete
-	stepFailed                   // the step finished unsuccessfully or was rejected
-	stepUnplaced                 // no node accepted the step, so it was stopped to keep it from running later
+	stepMayRun    stepOutcome = iota // the wait ended, but the step may still be running
+	stepSucceeded                    // all its tasks are complete
+	stepFailed                       // the step finished unsuccessfully or was rejected
+	stepUnplaced                     // no node accepted the step, so it was stopped to keep it from running later
 )
 
 // A stepRunner runs steps and waits for them to finish.
@@ -45,7 +45,7 @@ func newStepRunner(observer Observer, c console.Client, timeout time.Duration) s
 }
 
 // run starts a new run of the step's job and waits for it to finish. The error is nil only if the outcome is stepSucceeded.
-func (r stepRunner) run(ctx context.Context, job api.Job) (stepEnd, error) {
+func (r stepRunner) run(ctx context.Context, job api.Job) (stepOutcome, error) {
 	if ctx.Err() != nil {
 		return stepFailed, ctx.Err()
 	}
@@ -70,7 +70,7 @@ func (r stepRunner) run(ctx context.Context, job api.Job) (stepEnd, error) {
 // await waits for the current run of a stored step to finish, streams its output, and reports any failure to the observer. A task on an
 // unreachable node counts as still running. An attended job, which is used here only to pull an image, succeeds as soon as its container is
 // running.
-func (r stepRunner) await(ctx context.Context, job api.Job) (stepEnd, error) {
+func (r stepRunner) await(ctx context.Context, job api.Job) (stepOutcome, error) {
 	watch := &stepWatch{w: r.waiter, job: job, placedAt: r.waiter.Now(), output: newStepOutput(ctx, r)}
 	err := r.waiter.Poll(ctx, watch.poll)
 	if err == nil && watch.end != stepMayRun {
@@ -114,7 +114,7 @@ type stepWatch struct {
 	job      api.Job
 	placedAt time.Time // when the step last had a task on a node, or when the wait began
 	state    string    // the status of the step's first incomplete task, for messages
-	end      stepEnd
+	end      stepOutcome
 	output   *stepOutput // nil if the output is not printed
 }
 

@@ -39,7 +39,7 @@ func (a *applier) write(ctx context.Context, c console.Client, s *rollout, watch
 	opts.IfMatch = cmp.Or(s.etag, opts.IfMatch) // s.etag is set if the job was stopped for a pre_start step
 	w, err := a.plan.ports.put(ctx, c, a.plan.withDomainsKept(s.Job), opts)
 	if err == nil {
-		err = a.checkSent(s.Job, w.Job)
+		err = a.checkSecretVersions(s.Job, w.Job)
 	}
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout
 		return written, nil
 	}
 
-	if watch.Retried || s.staysDown(oldStatus, written.Job) {
+	if watch.Retried || s.needsRestart(oldStatus, written.Job) {
 		s.changed = true
 		if a.plan.purpose == toRollBack && written.Job.Schedule != "" { // a rollback resumes the schedule without starting a run
 			return c.Restart(ctx, written.Job.Name, api.WriteOptions{NoRun: true})
@@ -103,9 +103,9 @@ func (a *applier) restartIfDue(ctx context.Context, c console.Client, s *rollout
 	return c.Restart(ctx, written.Job.Name, api.WriteOptions{IfMatch: written.Job.ETag})
 }
 
-// staysDown reports whether the service's job needs an explicit restart after being written. It does if it was stopped, or if it had exited
-// permanently, is unchanged and has no schedule.
-func (s *rollout) staysDown(oldStatus progress.Status, written api.Job) bool {
+// needsRestart reports whether the service's job needs an explicit restart after being written. It does if it was stopped, or if it had
+// exited permanently, is unchanged and has no schedule.
+func (s *rollout) needsRestart(oldStatus progress.Status, written api.Job) bool {
 	if written.ID != oldStatus.Job.ID && written.Schedule == "" {
 		return false // changing a batch job creates a new run, which is not stopped
 	}
@@ -129,9 +129,9 @@ func (a *applier) mayRetry(job api.Job) bool {
 	return exists && (a.plan.purpose != toRollBack || job.Schedule == "")
 }
 
-// checkSent verifies that the job as stored by the cluster uses the secret versions that this deploy uploaded. A mismatch means that the
-// secret was changed concurrently.
-func (a *applier) checkSent(requested, stored api.Job) error {
+// checkSecretVersions verifies that the job as stored by the cluster uses the secret versions that this deploy uploaded. A mismatch means
+// that the secret was changed concurrently.
+func (a *applier) checkSecretVersions(requested, stored api.Job) error {
 	for _, f := range requested.Spec().Secrets {
 		uploaded := f.Version != "" && slices.ContainsFunc(a.plan.Values, func(v compose.Value) bool { return v.Name == f.Secret })
 		if uploaded && !slices.Contains(stored.Secrets, f) {

@@ -91,7 +91,7 @@ func (op *operation) applyAsRelease(ctx context.Context, c console.Client) error
 	err := op.applier.apply(ctx, c)
 	op.releases.end(ctx, op.releases.outcome(ctx, err))
 
-	if err != nil && op.plan.undoesFailure() && ctx.Err() == nil {
+	if err != nil && op.plan.rollsBackOnFailure() && ctx.Err() == nil {
 		return append(console.ErrorsIn(err), console.ErrorsIn(op.undo(ctx, c))...)
 	}
 	return err

@@ -116,7 +116,7 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 	}
 
 	// The nodes pull the image by running a temporary job that does nothing.
-	idle := idleJob(s.Job)
+	idle := pullOnlyJob(s.Job)
 	idle.Name = pu.plan.temporaryJobName(s.Name, "pull")
 	idle.Labels = map[string]string{api.LabelProject: pu.plan.Project}
 	idle.Digest, idle.Pull, idle.Resources = "", "always", compose.DefaultReservation
@@ -131,13 +131,13 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 	}
 
 	idle.Digest = planned.Digest
-	places, err := placesOf(requestCtx, c, s.Job)
+	places, err := nodeConstraintsOf(requestCtx, c, s.Job)
 	if err != nil {
 		return err
 	}
 
 	pu.report.Notef("pulling %s for %s", idle.Image, s.Name)
-	if err := pu.fetchAt(ctx, c, idle, places); err != nil {
+	if err := pu.pullOnNodes(ctx, c, idle, places); err != nil {
 		return err
 	}
 
@@ -148,9 +148,9 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 	return nil
 }
 
-// placesOf returns one set of constraints for each node that may be running a task of the job. Each set selects exactly that node. If there
-// is no such node, the only set is the job's own constraints.
-func placesOf(ctx context.Context, c console.Client, job api.Job) (places [][]string, err error) {
+// nodeConstraintsOf returns one set of constraints for each node that may be running a task of the job. Each set selects exactly that node.
+// If there is no such node, the only set is the job's own constraints.
+func nodeConstraintsOf(ctx context.Context, c console.Client, job api.Job) (places [][]string, err error) {
 	tasks, err := c.Tasks(ctx, api.TaskFilter{Job: job.Name})
 	if err != nil && api.CodeOf(err) != api.JobNotFound {
 		return nil, err
@@ -170,8 +170,8 @@ func placesOf(ctx context.Context, c console.Client, job api.Job) (places [][]st
 	return places, nil
 }
 
-// fetchAt pulls an image onto nodes by running the placeholder job once for each set of constraints. It removes the job afterwards.
-func (pu *puller) fetchAt(ctx context.Context, c console.Client, placeholder api.Job, constraintSets [][]string) error {
+// pullOnNodes pulls an image onto nodes by running the placeholder job once for each set of constraints. It removes the job afterwards.
+func (pu *puller) pullOnNodes(ctx context.Context, c console.Client, placeholder api.Job, constraintSets [][]string) error {
 	runner := newStepRunner(pu.observer, c, 0)
 	defer runner.remove(ctx, placeholder.Name)
 

@@ -82,7 +82,7 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (j
 		toStart = append(toStart, oo.exitedDependencies(name)...)
 	}
 	if len(toStart) > 0 {
-		if err := oo.startFirst(ctx, c, toStart); err != nil {
+		if err := oo.deployDependencies(ctx, c, toStart); err != nil {
 			return job, err
 		}
 		if err := oo.plan.readJobs(ctx, c); err != nil {
@@ -96,7 +96,7 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (j
 
 	// From here on, the plan contains only the service and the Compose jobs that must run before it.
 	oo.plan.Keep(toRun)
-	oo.lendImages()
+	oo.useReleaseImages()
 	if err := oo.checkAndSend(ctx, c); err != nil {
 		return job, err
 	}
@@ -105,7 +105,7 @@ func (oo *oneOff) prepare(ctx context.Context, c console.Client, name string) (j
 		if s.Name == name {
 			job = s.Job
 		} else if !oo.opts.DryRun {
-			if err := oo.runFirst(ctx, c, s); err != nil {
+			if err := oo.runDependency(ctx, c, s); err != nil {
 				return job, err
 			}
 		}
@@ -124,9 +124,9 @@ func (oo *oneOff) checkAndSend(ctx context.Context, c console.Client) error {
 	return oo.op.preparer.prepare(ctx, c)
 }
 
-// startFirst deploys the given dependencies of a one-off command, leaving all other services unchanged. It returns an error instead if the
-// command is not allowed to start dependencies.
-func (oo *oneOff) startFirst(ctx context.Context, c console.Client, services []string) error {
+// deployDependencies deploys the given dependencies of a one-off command, leaving all other services unchanged. It returns an error instead
+// if the command is not allowed to start dependencies.
+func (oo *oneOff) deployDependencies(ctx context.Context, c console.Client, services []string) error {
 	if !oo.startsDependencies {
 		return api.Errorf(api.NotRunning, "dependency %s is not running", services[0]).
 			WithHint("to start it, run: orch deploy %s", services[0])
@@ -226,9 +226,9 @@ func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, toRun m
 	return nil
 }
 
-// lendImages makes a one-off command run the same code as the current release. If a service uses an image that another service builds, it
-// gets the exact image with which that other service is deployed. This is skipped if the user forces a new build.
-func (oo *oneOff) lendImages() {
+// useReleaseImages makes a one-off command run the same code as the current release. If a service uses an image that another service
+// builds, it gets the exact image with which that other service is deployed. This is skipped if the user forces a new build.
+func (oo *oneOff) useReleaseImages() {
 	for _, builder := range oo.plan.Builders {
 		stored, deployed := oo.plan.stored[builder.Job.Name]
 		for i := range oo.plan.Services {
@@ -239,9 +239,9 @@ func (oo *oneOff) lendImages() {
 	}
 }
 
-// runFirst runs a Compose job that a one-off command depends on, and waits for it to finish. It runs under a temporary name and is removed
-// if it succeeds.
-func (oo *oneOff) runFirst(ctx context.Context, c console.Client, s compose.Service) error {
+// runDependency runs a Compose job that a one-off command depends on, and waits for it to finish. It runs under a temporary name and is
+// removed if it succeeds.
+func (oo *oneOff) runDependency(ctx context.Context, c console.Client, s compose.Service) error {
 	job := s.Job
 	job.Name = oo.plan.temporaryJobName(s.Name, "run")
 	job.Schedule, job.TimeZone = "", ""
@@ -277,18 +277,18 @@ func MarkOneOff(job *api.Job) {
 // IsOneOff reports whether job is a one-off command of a project.
 func IsOneOff(job api.Job) bool { return job.Labels[api.LabelOneOff] != "" }
 
-// sparesOneOff reports whether the named job is a one-off command that the deploy must keep. A one-off job is removed only with --prune,
+// keepsOneOff reports whether the named job is a one-off command that the deploy must keep. A one-off job is removed only with --prune,
 // and only if it is no longer running.
-func (p *plan) sparesOneOff(name string) bool {
+func (p *plan) keepsOneOff(name string) bool {
 	job := p.stored[name]
 	complete := job.Status != nil && job.Status.State == api.JobComplete
 	mayRun := !complete && !isOver(job) && !isStopped(job)
 	return IsOneOff(job) && (!p.opts.Prune || mayRun)
 }
 
-// FileMayHave reports whether the Compose file in the working directory may define a service or job with the given name. It also returns
+// FileMayDefine reports whether the Compose file in the working directory may define a service or job with the given name. It also returns
 // true if the file exists but cannot be loaded.
-func FileMayHave(ctx context.Context, env *console.Env, name string) bool {
+func FileMayDefine(ctx context.Context, env *console.Env, name string) bool {
 	source := compose.Source{Services: []string{name}, Environ: env.Environ(), Stdin: env.Stdin, OneOff: true}
 	if compose.Name(ctx, source) == "" {
 		return false

@@ -51,8 +51,10 @@ type BuildOptions struct {
 	PullBases bool     // ask the registry for newer base images
 }
 
-// buildsAgain reports whether the options require rebuilding images even if their inputs are unchanged.
-func (o Options) buildsAgain() bool { return o.Build.Force || o.Build.NoCache || o.Pull == PullAlways }
+// forcesRebuild reports whether the options require rebuilding images even if their inputs are unchanged.
+func (o Options) forcesRebuild() bool {
+	return o.Build.Force || o.Build.NoCache || o.Pull == PullAlways
+}
 
 // A PullPolicy says when a deploy asks the registry for an image.
 type PullPolicy string

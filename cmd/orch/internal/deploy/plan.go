@@ -56,12 +56,12 @@ type plan struct {
 // finish prepares the plan for the applier: it separates the pre_start steps from the services, and keeps completed batch jobs from running
 // again. It must be called after the last change to images and files.
 func (p *plan) finish() {
-	p.takeSteps()
+	p.extractSteps()
 	p.placement().KeepCompleted()
 }
 
-// undoesFailure reports whether a failure triggers an automatic rollback. That is true for an atomic deploy, but not for its rollback.
-func (p *plan) undoesFailure() bool { return p.opts.Atomic && p.purpose != toRollBack }
+// rollsBackOnFailure reports whether a failure triggers an automatic rollback. That is true for an atomic deploy, but not for its rollback.
+func (p *plan) rollsBackOnFailure() bool { return p.opts.Atomic && p.purpose != toRollBack }
 
 // readJobs loads the cluster's jobs into p.stored and p.others, and chooses the image digest for each service. It fails if the name of a
 // planned job is taken by a job outside the project.
@@ -135,8 +135,8 @@ func (p *plan) jobsAfter() []api.Job {
 	return append(untouched, p.Jobs()...)
 }
 
-// awaitedAs reports whether a service of the plan depends on the named service with the given condition. The condition "" matches any.
-func (p *plan) awaitedAs(name, condition string) bool {
+// hasDependent reports whether a service of the plan depends on the named service with the given condition. The condition "" matches any.
+func (p *plan) hasDependent(name, condition string) bool {
 	matches := func(a compose.Condition) bool {
 		return a.Service == name && (condition == "" || a.Condition == condition)
 	}

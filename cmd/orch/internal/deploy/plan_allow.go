@@ -25,7 +25,7 @@ const restartTimeout = 30 * time.Second
 // checkAllowances fails if services need permissions, such as host mounts, that the nodes do not grant (see orch start --allow). If root is
 // deploying interactively on the node itself, it first offers to grant them.
 func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
-	unmet, err := pc.needsAnywhere(ctx, c)
+	unmet, err := pc.missingPermissions(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -56,9 +56,9 @@ func (pc *placer) checkAllowances(ctx context.Context, c console.Client) error {
 			node.Name, setting, pc.env.AgentEnvFile(), console.ReloadCommand(node.Version))
 }
 
-// needsAnywhere returns the permissions required by services that no live node would permit to run. It ignores services that are tied to
-// the project's host, because their requirements are collected when they are placed.
-func (pc *placer) needsAnywhere(ctx context.Context, c console.Client) (needs []string, err error) {
+// missingPermissions returns the permissions required by services that no live node would permit to run. It ignores services that are tied
+// to the project's host, because their requirements are collected when they are placed.
+func (pc *placer) missingPermissions(ctx context.Context, c console.Client) (needs []string, err error) {
 	var nodes []api.Node
 	for _, s := range pc.plan.Services {
 		required := s.Job.Access().Needs()

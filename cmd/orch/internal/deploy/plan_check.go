@@ -59,7 +59,7 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 		pl.checkWrites,
 		pl.data.checkPaths,
 		pl.data.checkData,
-		pl.warnOfMisfits,
+		pl.warnOfUnplaceable,
 	)
 }
 

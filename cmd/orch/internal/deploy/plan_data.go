@@ -43,7 +43,7 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 	// The next check reads the local file system, so it works only when deploying from the project's host.
 	isOnHost := !dc.site.remote && dc.site.host.ID == dc.site.self.ID
 	if err == nil && !dc.opts.WithoutData && isOnHost {
-		err = dc.checkStandIns()
+		err = dc.checkPlaceholders()
 	}
 	if err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
@@ -51,9 +51,9 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// checkStandIns fails if a service would start using a local directory that is only an empty placeholder, because this host has a copy of
-// the volume and not the primary. The cluster cannot detect this if the project has been both moved and renamed.
-func (dc *dataChecker) checkStandIns() error {
+// checkPlaceholders fails if a service would start using a local directory that is only an empty placeholder, because this host has a copy
+// of the volume and not the primary. The cluster cannot detect this if the project has been both moved and renamed.
+func (dc *dataChecker) checkPlaceholders() error {
 	for _, s := range dc.plan.Services {
 		var dirs []string
 		if _, exists := dc.plan.stored[s.Job.Name]; !exists {
@@ -62,7 +62,7 @@ func (dc *dataChecker) checkStandIns() error {
 		for _, v := range s.Adopts {
 			dirs = append(dirs, v.Directory())
 		}
-		if i := slices.IndexFunc(dirs, isStandIn); i >= 0 {
+		if i := slices.IndexFunc(dirs, isPlaceholder); i >= 0 {
 			return preview.OtherData(fmt.Sprintf("%s would start with an empty %s: this host has a copy of the data, not the primary",
 				s.Name, dirs[i]),
 				"deploy the project from its previous path, with x-orch-copies set on the service")
@@ -71,8 +71,8 @@ func (dc *dataChecker) checkStandIns() error {
 	return nil
 }
 
-// isStandIn reports whether the directory is the placeholder of a volume copy: it is empty, and the copy is stored next to it.
-func isStandIn(dir string) bool {
+// isPlaceholder reports whether the directory is the placeholder of a volume copy: it is empty, and the copy is stored next to it.
+func isPlaceholder(dir string) bool {
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
 		return false
 	}
@@ -85,16 +85,16 @@ func isStandIn(dir string) bool {
 // deploy therefore looks for earlier data in two places: at the same path on the other nodes, and in the node directory used by the last
 // deploy from this machine.
 
-// A placeNote records the node directory of a project's last deploy. Unlike other notes, it is stored by project name, not job name.
-type placeNote struct {
+// A locationNote records the node directory of a project's last deploy. Unlike other notes, it is stored by project name, not job name.
+type locationNote struct {
 	NodeDir compose.NodeDir `json:"node_directory"`
 }
 
-func (placeNote) kind() string { return "placed" }
+func (locationNote) kind() string { return "placed" }
 
-// checkElsewhere keeps a service from starting with an empty directory while its data is somewhere else. Given a newly mounted path that is
-// empty or missing, it fails if the corresponding path has files on another node or in the project's previous node directory.
-func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, mount hostPath) error {
+// checkDataElsewhere keeps a service from starting with an empty directory while its data is somewhere else. Given a newly mounted path
+// that is empty or missing, it fails if the corresponding path has files on another node or in the project's previous node directory.
+func (dc *dataChecker) checkDataElsewhere(ctx context.Context, c console.Client, mount hostPath) error {
 	// Only a writable path in a node directory can have earlier data. If the stored job already has a mount at this target,
 	// hostPath.refusal has checked it.
 	if !dc.plan.hasNodeDir() || dc.opts.WithoutData || mount.before != "" || mount.readOnly || mount.original == "" {
@@ -109,14 +109,14 @@ func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, mou
 	}
 
 	rel, _ := filepath.Rel(dc.plan.NodeDir.Dir, mount.path) // both are absolute
-	places := dc.otherPlaces(nodes)
+	places := dc.otherLocations(nodes)
 	found := make([]api.PathContent, len(places))
 	var group errgroup.Group
 	group.SetLimit(maxParallelQueries)
 	for i, place := range places {
 		group.Go(func() error {
 			candidate := hostPath{node: place.node, path: path.Join(place.dir, rel)}
-			found[i], _ = askPath(ctx, c, candidate, false) // ignore errors, so that one failing node does not block every new service
+			found[i], _ = inspectPath(ctx, c, candidate, false) // ignore errors, so that one failing node does not block every new service
 			return nil
 		})
 	}
@@ -136,26 +136,26 @@ func (dc *dataChecker) checkElsewhere(ctx context.Context, c console.Client, mou
 		fmt.Sprintf("to use those files, add --node-directory %s:%s", name, dir))
 }
 
-// A place is a project directory on a specific node.
-type place struct {
+// A projectLocation is a project directory on a specific node.
+type projectLocation struct {
 	node api.Node
 	dir  string
 }
 
-// otherPlaces returns the locations where the project may have left data. The node directory of the last deploy comes first, followed by
+// otherLocations returns the locations where the project may have left data. The node directory of the last deploy comes first, followed by
 // the current directory on every other node. Only live nodes that allow host mounts are considered.
-func (dc *dataChecker) otherPlaces(nodes []api.Node) (places []place) {
-	var last placeNote
+func (dc *dataChecker) otherLocations(nodes []api.Node) (places []projectLocation) {
+	var last locationNote
 	dc.notes.read(dc.plan.Project, &last)
 	for _, n := range nodes {
 		if !check.IsAlive(n) || !slices.Contains(n.Allow, api.AllowHostMounts) {
 			continue
 		}
 		if isNamed(n, last.NodeDir.Node) && last.NodeDir != dc.plan.NodeDir {
-			places = slices.Insert(places, 0, place{n, last.NodeDir.Dir})
+			places = slices.Insert(places, 0, projectLocation{n, last.NodeDir.Dir})
 		}
 		if n.ID != dc.site.host.ID {
-			places = append(places, place{n, dc.plan.NodeDir.Dir})
+			places = append(places, projectLocation{n, dc.plan.NodeDir.Dir})
 		}
 	}
 	return places

@@ -126,7 +126,7 @@ func (dc *dataChecker) pathsOf(ctx context.Context, c console.Client, s compose.
 // checkPath asks a node to inspect a path that a service will mount. It fails if the service would start without its data or files, and
 // tells the user if a new path is empty or cannot be checked. A missing directory that may be created is added to plan.newDirs.
 func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, p hostPath) (err error) {
-	p.found, err = askPath(ctx, c, p, false)
+	p.found, err = inspectPath(ctx, c, p, false)
 	switch code := api.CodeOf(err); {
 	case code == api.NodeUnreachable && p.same:
 		// The mount is unchanged, so an unreachable node need not block the deploy.
@@ -141,7 +141,7 @@ func (dc *dataChecker) checkPath(ctx context.Context, c console.Client, p hostPa
 
 	// An empty directory may mean that the project has left its data in another place.
 	if p.found == api.PathEmpty || p.found == api.PathMissing {
-		if err := dc.checkElsewhere(ctx, c, p); err != nil {
+		if err := dc.checkDataElsewhere(ctx, c, p); err != nil {
 			return err
 		}
 	}
@@ -213,9 +213,9 @@ func hasFiles(dir string) bool {
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".git") })
 }
 
-// askPath asks a node what exists at a host path. If create is set, the node also creates a missing directory, and the result describes the
-// path before that.
-func askPath(ctx context.Context, c console.Client, p hostPath, create bool) (api.PathContent, error) {
+// inspectPath asks a node what exists at a host path. If create is set, the node also creates a missing directory, and the result describes
+// the path before that.
+func inspectPath(ctx context.Context, c console.Client, p hostPath, create bool) (api.PathContent, error) {
 	preparer, err := console.As[api.PathPreparer](c)
 	if err != nil {
 		return "", err

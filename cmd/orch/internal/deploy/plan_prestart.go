@@ -20,9 +20,9 @@ import (
 // The step jobs remain in the cluster until the service is written. If a deploy is killed, they tell the next deploy what to wait for, and
 // tell the nodes why the service is stopped.
 
-// takeSteps moves the pre_start steps from the plan's list of services to p.steps. Each service inherits the prerequisites of its steps:
+// extractSteps moves the pre_start steps from the plan's list of services to p.steps. Each service inherits the prerequisites of its steps:
 // their dependencies, and the obsolete jobs that must be stopped first.
-func (p *plan) takeSteps() {
+func (p *plan) extractSteps() {
 	p.steps = map[string][]api.Job{}
 	serviceOf := map[string]string{}
 	var services []compose.Service
@@ -133,15 +133,15 @@ func planStep(ctx context.Context, c console.Client, step, oldService, newServic
 	if sameImage {
 		step.Digest = newService.Digest
 	}
-	if err := followData(ctx, c, &step, oldService); err != nil {
+	if err := pinStepToData(ctx, c, &step, oldService); err != nil {
 		return step, err
 	}
 	return c.Plan(ctx, step, false, api.WriteOptions{KeepDigest: sameImage})
 }
 
-// followData pins a pre_start step to the node that holds the service's data, if the step bind-mounts any of that data. A named volume
+// pinStepToData pins a pre_start step to the node that holds the service's data, if the step bind-mounts any of that data. A named volume
 // would attract the step automatically, but a directory ties only the job that wrote it to its node.
-func followData(ctx context.Context, c console.Client, step *api.Job, service api.Job) error {
+func pinStepToData(ctx context.Context, c console.Client, step *api.Job, service api.Job) error {
 	isServiceData := func(v api.Volume) bool { return v.OfNode() && slices.Contains(service.Data(), v.Source) }
 	if service.Type == api.GlobalJob || !slices.ContainsFunc(step.Volumes, isServiceData) {
 		return nil

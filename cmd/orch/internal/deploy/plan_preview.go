@@ -37,7 +37,7 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 	for _, name := range pl.plan.orphans() {
 		if pl.plan.purpose == toRollBack {
 			result.Changes = append(result.Changes, "stop "+name)
-		} else if pl.opts.Prune && !pl.plan.sparesOneOff(name) {
+		} else if pl.opts.Prune && !pl.plan.keepsOneOff(name) {
 			result.Changes = append(result.Changes, "remove "+name)
 		}
 	}

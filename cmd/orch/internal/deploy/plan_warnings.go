@@ -120,9 +120,9 @@ func (pl *planner) warnOfMissingImages(ctx context.Context, c console.Client) {
 	}
 }
 
-// warnOfMisfits warns about services whose constraints or reservations no node could satisfy, even with no other tasks. This is not an
+// warnOfUnplaceable warns about services whose constraints or reservations no node could satisfy, even with no other tasks. This is not an
 // error, because a suitable node may be about to join.
-func (pl *planner) warnOfMisfits(ctx context.Context, c console.Client) error {
+func (pl *planner) warnOfUnplaceable(ctx context.Context, c console.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	nodes, err := c.Nodes(ctx)

@@ -169,7 +169,7 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 				unreachable = append(unreachable, n.Name)
 			}
 			for _, container := range containers {
-				conflict = cmp.Or(conflict, dc.clash(eligible, container, n))
+				conflict = cmp.Or(conflict, dc.writerConflict(eligible, container, n))
 			}
 			return nil
 		})
@@ -185,9 +185,9 @@ func (dc *dataChecker) checkComposeWriters(ctx context.Context, c console.Client
 	return conflict
 }
 
-// clash returns an error if a docker compose container writes to the same data as a starting service, and belongs to the same project or
-// runs the same image. Unrelated programs are allowed to share the data.
-func (dc *dataChecker) clash(starting []compose.Service, other api.ComposeContainer, node api.Node) error {
+// writerConflict returns an error if a docker compose container writes to the same data as a starting service, and belongs to the same
+// project or runs the same image. Unrelated programs are allowed to share the data.
+func (dc *dataChecker) writerConflict(starting []compose.Service, other api.ComposeContainer, node api.Node) error {
 	for _, s := range starting {
 		data := s.Job.BothWrite(api.Job{Volumes: other.Volumes})
 		related := other.Project == dc.plan.Project || other.Dir == dc.plan.dir ||

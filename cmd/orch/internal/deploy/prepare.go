@@ -67,14 +67,14 @@ func (pr *preparer) prepare(ctx context.Context, c console.Client) error {
 // plan.newDirs. Otherwise they are created on this machine.
 func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
 	for _, p := range pr.plan.newDirs {
-		if _, err := askPath(ctx, c, p, true); err != nil {
+		if _, err := inspectPath(ctx, c, p, true); err != nil {
 			return fmt.Errorf("cannot create the directory that %s mounts: %w", p.service, err)
 		}
 		pr.report.Notef("%s did not exist on %s: created an empty directory%s", p.path, p.node.Name, p.notUploadedNote())
 	}
 
 	if pr.plan.hasNodeDir() {
-		pr.rememberPlace()
+		pr.rememberLocation()
 		return nil
 	}
 
@@ -92,10 +92,10 @@ func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
 	return nil
 }
 
-// rememberPlace saves the plan's node directory, so that later deploys can look for data there. Errors are ignored, because they only make
-// that search less thorough.
-func (pr *preparer) rememberPlace() {
-	_ = pr.notes.store(pr.plan.Project, placeNote{pr.plan.NodeDir})
+// rememberLocation saves the plan's node directory, so that later deploys can look for data there. Errors are ignored, because they only
+// make that search less thorough.
+func (pr *preparer) rememberLocation() {
+	_ = pr.notes.store(pr.plan.Project, locationNote{pr.plan.NodeDir})
 }
 
 // adopt registers the services' existing volumes on the project's host with the cluster. If the node refuses, because it runs an older
@@ -191,7 +191,7 @@ func (pr *preparer) sendPrebuilt(ctx context.Context, c console.Client) (map[str
 // same inputs. This matters on fresh machines such as CI runners, where a rebuild could produce a different image and replace the tasks.
 // The result covers all images together, because one image may be based on another.
 func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client) bool {
-	return pr.site.remote && !pr.opts.buildsAgain() && !slices.ContainsFunc(pr.plan.Builds(), func(s *compose.Service) bool {
+	return pr.site.remote && !pr.opts.forcesRebuild() && !slices.ContainsFunc(pr.plan.Builds(), func(s *compose.Service) bool {
 		old := pr.plan.stored[s.Job.Name]
 		hash := hashOf(s)
 

@@ -39,7 +39,7 @@ func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool)
 	}
 
 	// Reuse the deployed image if its inputs are unchanged. A rebuild could produce a different image and replace the tasks.
-	if hash != "" && old.Labels[api.LabelBuild] == hash && !b.opts.buildsAgain() {
+	if hash != "" && old.Labels[api.LabelBuild] == hash && !b.opts.forcesRebuild() {
 		if inCluster || b.engine.hasName(ctx, old.Image) {
 			return old.Image, nil
 		}

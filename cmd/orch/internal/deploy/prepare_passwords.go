@@ -13,9 +13,9 @@ import (
 // Secrets that are used only by the auth option of domains are not part of a release, so neither a rollback nor a failed deploy restores a
 // removed user's access. A deploy sets them just before it writes the jobs, after all checks have passed.
 
-// takePasswords sets aside, in vs.passwords, the values that are used by a domain's auth option and are not mounted by any job. It returns
-// the remaining values.
-func (vs *valueSender) takePasswords(values []compose.Value) (others []compose.Value) {
+// extractPasswords sets aside, in vs.passwords, the values that are used by a domain's auth option and are not mounted by any job. It
+// returns the remaining values.
+func (vs *valueSender) extractPasswords(values []compose.Value) (others []compose.Value) {
 	jobs := vs.plan.Jobs()
 	for _, v := range values {
 		usedForAuth := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.HasPasswords(v.Name) })
@@ -29,7 +29,7 @@ func (vs *valueSender) takePasswords(values []compose.Value) (others []compose.V
 	return others
 }
 
-// setPasswords stores the domain passwords that takePasswords set aside.
+// setPasswords stores the domain passwords that extractPasswords set aside.
 func (vs *valueSender) setPasswords(ctx context.Context, c console.Client) error {
 	for _, v := range vs.passwords {
 		if err := vs.storePasswords(ctx, c, v); err != nil {

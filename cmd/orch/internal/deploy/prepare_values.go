@@ -35,7 +35,7 @@ func (vs *valueSender) send(ctx context.Context, c console.Client) error {
 		return err
 	}
 
-	values = vs.takePasswords(values)
+	values = vs.extractPasswords(values)
 	versions := map[string]string{}
 	for _, v := range values {
 		sent, err := vs.sendValue(ctx, c, v)
@@ -136,16 +136,16 @@ func (vs *valueSender) setSecrets(ctx context.Context, c console.Client, values 
 		}
 	}
 
-	err := vs.awaitFollowers(ctx, c)
+	err := vs.awaitSecretUpdates(ctx, c)
 	if len(vs.plan.followed) > 0 {
 		vs.report.Warnf("%s. Until it is upgraded, changed files reach all services at once, and cannot be rolled back", reason)
 	}
 	return err
 }
 
-// awaitFollowers waits up to followWait for the cluster to update the jobs whose secrets were just changed. It reloads the stored jobs and
-// records the updated ones in plan.followed.
-func (vs *valueSender) awaitFollowers(ctx context.Context, c console.Client) error {
+// awaitSecretUpdates waits up to secretUpdateWait for the cluster to update the jobs whose secrets were just changed. It reloads the stored
+// jobs and records the updated ones in plan.followed.
+func (vs *valueSender) awaitSecretUpdates(ctx context.Context, c console.Client) error {
 	secrets, err := c.Secrets(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot determine which files have changed: %w", err)
@@ -156,7 +156,7 @@ func (vs *valueSender) awaitFollowers(ctx context.Context, c console.Client) err
 	}
 	oldJobs := vs.plan.stored
 	vs.plan.followed = map[string]bool{}
-	err = vs.observer.Waiter(c, followWait).Poll(ctx, func(ctx context.Context) (done bool, err error) {
+	err = vs.observer.Waiter(c, secretUpdateWait).Poll(ctx, func(ctx context.Context) (done bool, err error) {
 		if err := vs.plan.readJobs(ctx, c); err != nil {
 			return false, err
 		}
@@ -182,6 +182,6 @@ func (vs *valueSender) awaitFollowers(ctx context.Context, c console.Client) err
 	return err
 }
 
-// followWait is how long a deploy waits for jobs to pick up changed secrets. If a job is updated later, the deploy's own write of that job
-// is rejected as stale.
-const followWait = 3 * time.Second
+// secretUpdateWait is how long a deploy waits for jobs to pick up changed secrets. If a job is updated later, the deploy's own write of
+// that job is rejected as stale.
+const secretUpdateWait = 3 * time.Second

@@ -68,7 +68,7 @@ func (rl *releaseLog) end(ctx context.Context, outcome api.DeployOutcome) {
 func (rl *releaseLog) outcome(ctx context.Context, err error) api.DeployOutcome {
 	// A timeout or a lost connection counts as a failure only in an atomic deploy.
 	isFailure := func(err error) bool {
-		return rl.plan.undoesFailure() || exit.Code(err) != exit.Waiting && exit.Code(err) != exit.Unreachable
+		return rl.plan.rollsBackOnFailure() || exit.Code(err) != exit.Waiting && exit.Code(err) != exit.Unreachable
 	}
 	switch {
 	case err == nil && !rl.opts.Detach:

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	renewEvery   = api.ProjectLockTime / 5
-	askEvery     = time.Second            // the polling interval while another deploy holds the lock
-	spreadTime   = 200 * time.Millisecond // how long to wait for a competing grant from another node to arrive
-	closeTimeout = 10 * time.Second       // the timeout of each cleanup request, which is sent even after Ctrl-C
+	renewEvery      = api.ProjectLockTime / 5
+	askEvery        = time.Second            // the polling interval while another deploy holds the lock
+	propagationTime = 200 * time.Millisecond // how long to wait for a competing grant from another node to arrive
+	closeTimeout    = 10 * time.Second       // the timeout of each cleanup request, which is sent even after Ctrl-C
 )
 
 // A projectLock is one command's handle for taking, renewing and releasing a project's lock.
@@ -46,13 +46,13 @@ func (l *projectLock) try(ctx context.Context) (api.ProjectLock, error) {
 	if err != nil || !lock.Granted {
 		return lock, err
 	}
-	timing.Sleep(ctx, spreadTime)
+	timing.Sleep(ctx, propagationTime)
 	return l.ask(ctx, api.LockRenew, console.RequestTimeout)
 }
 
-// keep renews the lock periodically until the context is canceled. It returns an error as soon as it finds that another deploy has taken
-// the lock. Failed requests are ignored, because the deploy itself also waits for an unreachable node.
-func (l *projectLock) keep(ctx context.Context) error {
+// keepRenewing renews the lock periodically until the context is canceled. It returns an error as soon as it finds that another deploy has
+// taken the lock. Failed requests are ignored, because the deploy itself also waits for an unreachable node.
+func (l *projectLock) keepRenewing(ctx context.Context) error {
 	for {
 		if !timing.Sleep(ctx, renewEvery) {
 			return nil
@@ -95,7 +95,7 @@ func (rl *releaseLog) withLock(ctx context.Context, c console.Client, fn func(co
 	var lostErr error
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
-		lostErr = l.keep(lockCtx)
+		lostErr = l.keepRenewing(lockCtx)
 		cancel()
 	})
 

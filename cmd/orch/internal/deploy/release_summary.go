@@ -64,7 +64,7 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	}
 
 	summary := Summary{
-		Project: rl.plan.Project, Newest: rl.history[0], WayBack: wayBack(rl.history),
+		Project: rl.plan.Project, Newest: rl.history[0], WayBack: defaultRollbackTarget(rl.history),
 		Groups: groupByRelease(rl.history, jobs), KeptImages: rl.kept, FilesStay: len(rl.plan.followed) > 0,
 	}
 	summary.Unaffected = stillRunning(rl.history, jobs) != nil && !summary.FilesStay
@@ -126,11 +126,11 @@ func currentOf(releases []api.ProjectRelease) *api.ProjectRelease {
 	return nil
 }
 
-// wayBack returns the number of the release that a rollback restores by default, or 0 if there is none. That is the last successful release
-// before the newest one. The releases must be ordered newest first.
+// defaultRollbackTarget returns the number of the release that a rollback restores by default, or 0 if there is none. That is the last
+// successful release before the newest one. The releases must be ordered newest first.
 //
 // A successful rollback counts as the release that it restored, so repeated rollbacks go further back instead of undoing each other.
-func wayBack(releases []api.ProjectRelease) int {
+func defaultRollbackTarget(releases []api.ProjectRelease) int {
 	if len(releases) == 0 {
 		return 0
 	}

@@ -22,7 +22,7 @@ func (d Deployer) RollBack(ctx context.Context, project string, release int, opt
 
 // newRollback creates the operation that restores the given release of a project.
 func (d Deployer) newRollback(project string, release int, options Options) *operation {
-	// Services added by later releases must give up their ports and data. A rollback only stops them; see [applier.endOrphans].
+	// Services added by later releases must give up their ports and data. A rollback only stops them; see [applier.cleanUpOrphans].
 	options.Prune = true
 	op := d.newOperation(toRollBack, compose.Source{Project: project}, options)
 	op.plan.target = &api.ProjectRelease{Number: release}

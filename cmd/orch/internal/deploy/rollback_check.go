@@ -34,7 +34,7 @@ func (rp *rollbackPlanner) makePlan(ctx context.Context, c console.Client) error
 		return err
 	}
 
-	number := cmp.Or(rp.plan.target.Number, wayBack(releases))
+	number := cmp.Or(rp.plan.target.Number, defaultRollbackTarget(releases))
 	if number == 0 {
 		return api.Errorf(api.JobNotFound, "no earlier successful release found").
 			WithHint("to list releases, run: orch history -p %s; to roll back a single job, run: orch rollback JOB", project)
@@ -89,7 +89,7 @@ func (rp *rollbackPlanner) skipsRollback(ctx context.Context, c console.Client) 
 	}
 
 	i := slices.IndexFunc(releases, func(r api.ProjectRelease) bool { return r.Number == good.Number })
-	rp.observer.Observe(RollbackSkipped{Project: rp.plan.Project, Release: good.Number, Earlier: wayBack(releases[i:])})
+	rp.observer.Observe(RollbackSkipped{Project: rp.plan.Project, Release: good.Number, Earlier: defaultRollbackTarget(releases[i:])})
 	return true
 }
 
@@ -133,7 +133,7 @@ func (rp *rollbackPlanner) checkContents(ctx context.Context, c console.Client) 
 	for _, s := range rp.plan.Services {
 		for _, image := range s.Job.Images() {
 			if slices.Contains(rp.plan.target.Missing, image) {
-				return rp.lacks(fmt.Sprintf("the image %s of %s", image, s.Name))
+				return rp.unavailableError(fmt.Sprintf("the image %s of %s", image, s.Name))
 			}
 		}
 	}
@@ -147,8 +147,8 @@ func (rp *rollbackPlanner) checkContents(ctx context.Context, c console.Client) 
 	return err
 }
 
-// lacks returns the error for an item, such as an image, that the target release needs but that is no longer available.
-func (rp *rollbackPlanner) lacks(item string) error {
+// unavailableError returns the error for an item, such as an image, that the target release needs but that is no longer available.
+func (rp *rollbackPlanner) unavailableError(item string) error {
 	return api.Errorf(api.ImageNotFound,
 		"release %d requires %s, which is not available from any live node or registry", rp.plan.target.Number, item).
 		WithHint("deploy the files of that release again, or choose another release: orch history -p %s", rp.plan.Project)

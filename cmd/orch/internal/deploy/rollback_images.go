@@ -50,7 +50,7 @@ func (rp *rollbackPlanner) keepImages(services []*rollbackService, history relea
 	}
 
 	var keptNames, revertedNames []string
-	for kept, reverted := range splits(services, history) {
+	for kept, reverted := range mismatchedPairs(services, history) {
 		keptNames, revertedNames = append(keptNames, kept.name), append(revertedNames, reverted.name)
 	}
 	if len(keptNames) == 0 {
@@ -69,7 +69,7 @@ func (rp *rollbackPlanner) keepImages(services []*rollbackService, history relea
 func keepGroups(services []*rollbackService, history releaseHistory) {
 	for changed := true; changed; {
 		changed = false
-		for kept, other := range splits(services, history) {
+		for kept, other := range mismatchedPairs(services, history) {
 			if !sameImage(other.current, other.target) {
 				other.stays, other.staysWith = true, kept.name
 				changed = true
@@ -78,9 +78,9 @@ func keepGroups(services []*rollbackService, history releaseHistory) {
 	}
 }
 
-// splits yields each pair of services that share an image but would run different versions after the rollback. The first service of a pair
-// keeps its current image, and the second is rolled back.
-func splits(services []*rollbackService, history releaseHistory) iter.Seq2[*rollbackService, *rollbackService] {
+// mismatchedPairs yields each pair of services that share an image but would run different versions after the rollback. The first service
+// of a pair keeps its current image, and the second is rolled back.
+func mismatchedPairs(services []*rollbackService, history releaseHistory) iter.Seq2[*rollbackService, *rollbackService] {
 	return func(yield func(kept, reverted *rollbackService) bool) {
 		for _, a := range services {
 			for _, b := range services {

@@ -45,7 +45,7 @@ func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 	}
 
 	// The specification is inconclusive, so check whether the service has run to completion.
-	end := f.lastEnd(spec.Name)
+	end := f.lastFinalState(spec.Name)
 	_, exists := f.jobs[spec.Name]
 	switch {
 	case s.End == api.ServiceCompleted, end == api.ServiceCompleted:
@@ -56,10 +56,10 @@ func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 	return maybeOneTime
 }
 
-// lastEnd returns whether the named job last completed or was stopped, or "" if it is still running or the answer is unknown. It checks the
-// job, then its tasks, and then the release history. The cluster remembers the tasks of a removed job for a while, which helps on nodes
-// that do not record this information in releases.
-func (f rollbackFacts) lastEnd(job string) api.ServiceEnd {
+// lastFinalState returns whether the named job last completed or was stopped, or "" if it is still running or the answer is unknown. It
+// checks the job, then its tasks, and then the release history. The cluster remembers the tasks of a removed job for a while, which helps
+// on nodes that do not record this information in releases.
+func (f rollbackFacts) lastFinalState(job string) api.ServiceEnd {
 	stored, exists := f.jobs[job]
 	tasks := f.tasks[job]
 	switch {

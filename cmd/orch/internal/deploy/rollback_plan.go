@@ -69,7 +69,7 @@ func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) (services []*
 	rp.plan.described = map[string]api.DeployedService{}
 	for _, released := range rp.plan.target.Services {
 		if released.Spec == nil {
-			return nil, rp.lacks("its version of " + released.Service.Name)
+			return nil, rp.unavailableError("its version of " + released.Service.Name)
 		}
 		rp.plan.described[released.Service.Job] = released.Service
 		if !slices.Contains(rp.keptValues, released.Service.Job) && !rp.skipOneTime(released, facts) {

@@ -37,7 +37,7 @@ func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) 
 		case currentMount.Target != "" && !currentMount.OfImage() && (isWritable(oldMount) || holdsData(currentMount)):
 			// The source has changed, and the old source would have outdated data.
 			mounts = append(mounts, currentMount)
-		case !isWritable(oldMount) || mayReturn(oldMount, current, imageData):
+		case !isWritable(oldMount) || mayRestoreMount(oldMount, current, imageData):
 			mounts = append(mounts, oldMount)
 		}
 	}
@@ -58,10 +58,10 @@ func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) 
 	return job
 }
 
-// mayReturn reports whether a rollback may restore a writable mount that the current job no longer has. It must not if the mount would hide
-// current data, either in another mount or in one of the image's VOLUME paths (imageData). A bind mount is also not restored if the job has
-// volume copies, because the job could not keep them.
-func mayReturn(oldMount api.Volume, current api.Job, imageData []string) bool {
+// mayRestoreMount reports whether a rollback may restore a writable mount that the current job no longer has. It must not if the mount
+// would hide current data, either in another mount or in one of the image's VOLUME paths (imageData). A bind mount is also not restored if
+// the job has volume copies, because the job could not keep them.
+func mayRestoreMount(oldMount api.Volume, current api.Job, imageData []string) bool {
 	hidesMount := slices.ContainsFunc(current.Volumes, func(v api.Volume) bool {
 		return isWritable(v) && !isScratch(current, v) && isBelow(oldMount.Target, v.Target)
 	})

@@ -138,7 +138,7 @@ func TestWhichServicesARollbackWouldSplit(t *testing.T) {
 		web.stays = true
 
 		got := false
-		for range splits([]*rollbackService{web, service(c.worker)}, releaseHistory{{State: api.ReleaseCurrent}}) {
+		for range mismatchedPairs([]*rollbackService{web, service(c.worker)}, releaseHistory{{State: api.ReleaseCurrent}}) {
 			got = true
 		}
 		if got != c.want {

@@ -29,7 +29,7 @@ func (r *Run) FindLike(ctx context.Context, name string) (job api.Job, err error
 
 	missing := badName != nil || api.CodeOf(err) == api.JobNotFound
 	switch {
-	case missing && deploy.FileMayHave(ctx, r.Session.Env, name):
+	case missing && deploy.FileMayDefine(ctx, r.Session.Env, name):
 		job, err = deployview.NewDeployer(r.Session, r.Results).PrepareOneOff(ctx, deploy.OneOff{
 			Source: deploy.SourceIn(r.Session.Env, compose.Source{}), Service: name, Options: deploy.Options{DryRun: r.DryRun, MayAsk: true},
 		})

@@ -40,7 +40,7 @@ func Observe(w *world.World) {
 		if m := w.Memory[k]; m != nil && m.Vacancy != nil && v != nil {
 			*m.Vacancy = *v // tests change it further
 		} else {
-			w.Memory[k] = &world.Memory{Vacancy: v}
+			w.Memory[k] = &world.SlotMemory{Vacancy: v}
 		}
 	}
 }

@@ -52,13 +52,13 @@ func (v *VolumeNode) Award(epoch uint64, lost ...string) *api.Refusal {
 }
 
 // MakeVolumes makes the volumes that an attempt needs.
-func (v *VolumeNode) MakeVolumes(epoch uint64) []volumes.Made {
+func (v *VolumeNode) MakeVolumes(epoch uint64) []volumes.CreatedVolume {
 	v.T.Helper()
 	todo, err := v.Volumes.VolumesToMake(v.Key, epoch, v.Now)
 	testkit.Must(v.T, err)
-	var made []volumes.Made
+	var made []volumes.CreatedVolume
 	for _, m := range todo {
-		made = append(made, volumes.Made{ToMake: m, Volume: runtime.Volume{Made: m.Incarnation}})
+		made = append(made, volumes.CreatedVolume{ToMake: m, Volume: runtime.Volume{Made: m.Incarnation}})
 	}
 	recs, err := record.EncodeVolumes(v.Volumes.RecordVolumes(made), v.Now)
 	testkit.Must(v.T, err)

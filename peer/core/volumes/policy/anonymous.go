@@ -30,9 +30,9 @@ type anonymousFacts interface {
 	AnyUp(h *world.Holders) bool
 	EligibleHolders(h *world.Holders) []api.NodeID
 	Holders(j *record.Job, k record.SlotKey) *world.Holders
-	IsDrainOver(n *world.Node) bool
-	IsToRun(j *record.Job, k record.SlotKey) bool
-	IsUnwelcome(j *record.Job, k record.SlotKey, n *world.Node) bool
+	DrainTimedOut(n *world.Node) bool
+	IsRunningOrDue(j *record.Job, k record.SlotKey) bool
+	ShouldLeaveNode(j *record.Job, k record.SlotKey, n *world.Node) bool
 	IsWithinReach(j *record.Job, set *record.AnonymousSet) bool
 	NameOf(id api.NodeID) string
 	Node(id api.NodeID) *world.Node
@@ -62,15 +62,15 @@ func (r AnonymousRules) WhyStay(set *record.AnonymousSet) *reason.Reason {
 	if set.GivenUp {
 		return reason.FromText(set.Error)
 	}
-	if r.facts.IsDrainOver(r.facts.Node(set.Node)) {
+	if r.facts.DrainTimedOut(r.facts.Node(set.Node)) {
 		return reason.New(reason.AnonymousForced)
 	}
-	return r.WhyNoMoves()
+	return r.WhyMigrationUnsupported()
 }
 
-// WhyNoMoves returns a reason if any live node is too old to support migrating anonymous volumes, or nil. Such a node would auction or
-// accept a task regardless of where the task's volumes were sent.
-func (r AnonymousRules) WhyNoMoves() *reason.Reason {
+// WhyMigrationUnsupported returns a reason if any live node is too old to support migrating anonymous volumes, or nil. Such a node would
+// auction or accept a task regardless of where the task's volumes were sent.
+func (r AnonymousRules) WhyMigrationUnsupported() *reason.Reason {
 	var first *world.Node
 	for _, n := range r.nodes {
 		if n.Alive && !n.MovesAnonymous && (first == nil || n.ID < first.ID) {
@@ -93,7 +93,7 @@ func (r AnonymousRules) MustLeave(j *record.Job, k record.SlotKey, set *record.A
 		}
 		return r.facts.EligibleHolders(holders)[0], true
 	}
-	return "", r.facts.IsUnwelcome(j, k, r.facts.Node(set.Node))
+	return "", r.facts.ShouldLeaveNode(j, k, r.facts.Node(set.Node))
 }
 
 // AwaitsMove reports whether the slot's auction must wait until its anonymous volumes have migrated.
@@ -112,7 +112,7 @@ func (r AnonymousRules) ToSend(n *world.Node) []record.SlotKey {
 	return slices.DeleteFunc(r.SlotsOn(n.ID), func(k record.SlotKey) bool {
 		j := r.index.Jobs[k.Job].ForSlot(k.Slot)
 		set := r.Following(j, k)
-		return set == nil || set.Error != "" && !r.facts.IsToRun(j, k)
+		return set == nil || set.Error != "" && !r.facts.IsRunningOrDue(j, k)
 	})
 }
 

@@ -38,8 +38,9 @@ const (
 	DataIncomplete DataState = "incomplete" // that copy has no snapshot yet
 )
 
-// Seen holds what a node has learned about named volumes by querying its engine. With the zero value, [Gate] relies on the table alone.
-type Seen struct {
+// EngineFindings holds what a node has learned about named volumes by querying its engine. With the zero value, [Gate] relies on the table
+// alone.
+type EngineFindings struct {
 	Lost       []string          // volumes that should be on the engine but are missing
 	Unknown    []string          // missing volumes that a lost table may have recorded on another node
 	Empty      []string          // volumes that await a restore from a backup and are still empty
@@ -59,8 +60,8 @@ type Verdict struct {
 // Verdicts has one verdict for each mount that binds a task to its data.
 type Verdicts []Verdict
 
-// Held returns the first verdict that makes the task wait, or nil if it may start.
-func (all Verdicts) Held() *Verdict {
+// FirstBlocking returns the first verdict that makes the task wait, or nil if it may start.
+func (all Verdicts) FirstBlocking() *Verdict {
 	return all.first(func(v Verdict) bool { return v.Why != nil })
 }
 
@@ -81,7 +82,7 @@ func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
 // award, and before each start. The job need not be in the table.
 //
 // Scratch volumes get no verdict. Anonymous volumes get one while they must follow their task, or while a restored cluster waits for them.
-func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen Seen) (all Verdicts) {
+func Gate(w *world.World, j *record.Job, k record.SlotKey, node api.NodeID, seen EngineFindings) (all Verdicts) {
 	if j == nil || w.Bug == planted.SkipsGate { // only the simulator plants bugs
 		return nil
 	}
@@ -125,7 +126,7 @@ type gate struct {
 	job  *record.Job
 	slot record.SlotKey
 	node api.NodeID
-	seen Seen
+	seen EngineFindings
 	old  []OldData // outdated data on which the task must not start
 }
 
@@ -158,7 +159,7 @@ func (g gate) volumes() []string {
 // replicaVerdict checks that the node has a complete copy of the named volume, for a task that reads the copy.
 func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 	if slices.Contains(g.seen.Incomplete, name) {
-		return DataIncomplete, reason.New(reason.ReplicaNotWhole, name)
+		return DataIncomplete, reason.New(reason.ReplicaIncomplete, name)
 	}
 	if why := g.facts.WhyLacksReplica(name, g.node); why != nil {
 		return DataNoReplica, why
@@ -193,7 +194,7 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 	}
 
 	// Without a primary, the task would silently use whatever this node has left of the volume.
-	if why := g.whyOld(func(o OldData) bool { return o.volume == name }); why != nil {
+	if why := g.whyOutdated(func(o OldData) bool { return o.volume == name }); why != nil {
 		return DataOld, why
 	}
 	if slices.ContainsFunc(g.volumeRecords(name), func(v *record.Volume) bool { return v.Shared }) {
@@ -223,14 +224,14 @@ func (g gate) primaryVerdict(primary *record.Volume) (DataState, *reason.Reason)
 
 // directoryVerdict returns the state of a host directory that the task writes to, and a reason if the task must not start with it.
 func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
-	old := g.whyOld(func(o OldData) bool { return slices.Contains(o.paths, path) })
+	old := g.whyOutdated(func(o OldData) bool { return slices.Contains(o.paths, path) })
 	if why := cmp.Or(g.whyDirectoryLeft(path, g.node), old); why != nil {
 		return DataOld, why
 	}
 
 	pin := g.facts.Pin(g.job, g.slot)
 	switch {
-	case !slices.Contains(pin.Holds(&g.job.Spec), path):
+	case !slices.Contains(pin.PinnedPaths(&g.job.Spec), path):
 		return DataNew, nil
 	case pin.Awaited():
 		return DataAwaited, g.recovery.WhyAwaits(g.job, g.slot)
@@ -240,8 +241,8 @@ func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
 	return DataNewest, nil
 }
 
-// whyOld returns a reason if the node has outdated data that matches the isMounted predicate, or nil.
-func (g gate) whyOld(isMounted func(OldData) bool) *reason.Reason {
+// whyOutdated returns a reason if the node has outdated data that matches the isMounted predicate, or nil.
+func (g gate) whyOutdated(isMounted func(OldData) bool) *reason.Reason {
 	for _, o := range g.old {
 		if o.node == g.node && isMounted(o) {
 			return reason.New(reason.OnlyOldData, o, g.slot, o.nodeName)
@@ -250,13 +251,13 @@ func (g gate) whyOld(isMounted func(OldData) bool) *reason.Reason {
 	return nil
 }
 
-// GateAtHome runs [Gate] for the node that, according to the table, has all of the slot's data. It returns nil if there is no such node.
-func GateAtHome(w *world.World, j *record.Job, k record.SlotKey) Verdicts {
+// GateAtHolder runs [Gate] for the node that, according to the table, has all of the slot's data. It returns nil if there is no such node.
+func GateAtHolder(w *world.World, j *record.Job, k record.SlotKey) Verdicts {
 	h := w.DataHolders(j, k)
 	if h == nil || len(h.Nodes) == 0 {
 		return nil
 	}
-	return Gate(w, j, k, h.Nodes[0], Seen{})
+	return Gate(w, j, k, h.Nodes[0], EngineFindings{})
 }
 
 // whyDirectoryLeft returns a reason if the host path belongs to a volume whose data has moved from the given node to another one. The

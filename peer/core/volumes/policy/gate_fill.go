@@ -35,7 +35,7 @@ func (g gate) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *
 		switch {
 		case !Fills(filler, v): // not a restore job
 		case !g.hasSucceeded(filler):
-			return reason.New(reason.StillFilled, name, v.Key.Name)
+			return reason.New(reason.AwaitsFillJob, name, v.Key.Name)
 		case name == v.Filler:
 			abandoned = false
 		}

@@ -16,7 +16,7 @@ func TestGate(t *testing.T) {
 	replica := record.Volume{Replica: true, Priority: record.GivenUp}
 	for _, tt := range []struct {
 		on   on
-		seen policy.Seen
+		seen policy.EngineFindings
 		want policy.DataState
 	}{
 		{want: policy.DataNew},
@@ -27,10 +27,10 @@ func TestGate(t *testing.T) {
 		{on: on{"n2": replica}, want: policy.DataElsewhere},
 		{on: on{"n2": {Priority: record.GivenUp}}, want: policy.DataOld},
 		{on: on{"n2": {Filling: record.Filling{FillFor: []string{"pg"}, Filler: "gone"}}}, want: policy.DataUnfilled},
-		{on: on{"n2": {}}, seen: policy.Seen{Empty: name}, want: policy.DataUnfilled},
-		{on: on{"n2": {}}, seen: policy.Seen{Lost: name}, want: policy.DataLost},
-		{seen: policy.Seen{Unknown: name}, want: policy.DataUnknown},
-		{seen: policy.Seen{Writers: map[string]string{"pgdata": "old"}}, want: policy.DataForeign},
+		{on: on{"n2": {}}, seen: policy.EngineFindings{Empty: name}, want: policy.DataUnfilled},
+		{on: on{"n2": {}}, seen: policy.EngineFindings{Lost: name}, want: policy.DataLost},
+		{seen: policy.EngineFindings{Unknown: name}, want: policy.DataUnknown},
+		{seen: policy.EngineFindings{Writers: map[string]string{"pgdata": "old"}}, want: policy.DataForeign},
 	} {
 		c := nodetest.NewWatched(t, 0)
 		for node, v := range tt.on {
@@ -41,7 +41,7 @@ func TestGate(t *testing.T) {
 		}}}
 		got := policy.Gate(c.World(c.Now), j, j.Slot(0), nodetest.ID("n2"), tt.seen)
 		passes := slices.Contains([]policy.DataState{policy.DataNew, policy.DataNewest, policy.DataAccepted}, tt.want)
-		if len(got) != 1 || got[0].State != tt.want || (got.Held() == nil) != passes {
+		if len(got) != 1 || got[0].State != tt.want || (got.FirstBlocking() == nil) != passes {
 			t.Errorf("got %v, want one verdict %q that passes: %t", got, tt.want, passes)
 		}
 	}
@@ -57,7 +57,7 @@ func TestEmptiedDirectoryIsNotMounted(t *testing.T) {
 	c.Take(r)
 	for source, refused := range map[string]bool{"/srv/photos": true, "/srv/photos/2026": true, "/srv/photos-old": false} {
 		j := &record.Job{Spec: api.Job{Volumes: []api.Volume{{Type: "bind", Source: source, Target: "/data"}}}}
-		if got := policy.Gate(c.World(c.Now), j, j.Slot(0), nodetest.ID("n1"), policy.Seen{}).Held(); (got != nil) != refused {
+		if got := policy.Gate(c.World(c.Now), j, j.Slot(0), nodetest.ID("n1"), policy.EngineFindings{}).FirstBlocking(); (got != nil) != refused {
 			t.Errorf("%s: got %v, want a refusal: %t", source, got, refused)
 		}
 	}

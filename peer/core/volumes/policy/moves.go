@@ -28,7 +28,7 @@ type moveFacts interface {
 	EligibleHolders(h *world.Holders) []api.NodeID
 	HasData(name string) bool
 	IsActiveOn(k record.SlotKey, engine string) bool
-	IsToRun(j *record.Job, k record.SlotKey) bool
+	IsRunningOrDue(j *record.Job, k record.SlotKey) bool
 	LacksPrimary(name string) bool
 	NameOf(id api.NodeID) string
 	Node(id api.NodeID) *world.Node
@@ -125,8 +125,8 @@ func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
 	return runnable
 }
 
-// IsInOnlyRun reports whether the slot has an active task that runs at most once, and therefore must not be stopped.
-func (r MoveRules) IsInOnlyRun(j *record.Job, k record.SlotKey) bool {
+// IsRunningAtMostOnce reports whether the slot has an active task that runs at most once, and therefore must not be stopped.
+func (r MoveRules) IsRunningAtMostOnce(j *record.Job, k record.SlotKey) bool {
 	a := r.slotRecord(k)
 	return j.Lifecycle().AtMostOnce && a != nil && !a.State.Final() && r.facts.Node(a.Owner()).Up()
 }
@@ -143,11 +143,11 @@ func (r MoveRules) WhyNotSendable(v *record.Volume) *reason.Reason {
 		}
 	}
 	if slices.ContainsFunc(mounts, func(m api.Volume) bool { return m.Source == v.Key.Name && !m.CanCopy() }) {
-		return reason.New(reason.MigratesOnlyLocal)
+		return reason.New(reason.CannotMigrateCustomDriver)
 	}
 
 	if nodes := r.facts.NodesWith(v); !slices.ContainsFunc(nodes, func(id api.NodeID) bool { return r.facts.Node(id).CanMigrate() }) {
-		return reason.New(reason.ReleaseCannotMigrate, r.facts.NameOf(nodes[0]))
+		return reason.New(reason.TooOldToMigrate, r.facts.NameOf(nodes[0]))
 	}
 	return nil
 }
@@ -172,13 +172,13 @@ func (r MoveRules) WhyGroupStays(group record.VolumeGroup, target api.NodeID) *r
 
 // whySlotStays returns a reason if the slot cannot migrate to the target with the given volumes, or nil. An empty target means any node.
 func (r MoveRules) whySlotStays(j *record.Job, k record.SlotKey, volumes []string, target api.NodeID) *reason.Reason {
-	if r.IsInOnlyRun(j, k) {
-		return reason.New(reason.MigratesNoAtMostOnce)
+	if r.IsRunningAtMostOnce(j, k) {
+		return reason.New(reason.CannotMigrateAtMostOnce)
 	}
 
 	// Directories are not sent, so the task would arrive without them.
 	if pin := r.facts.Pin(j, k); pin != nil && pin.Node != target {
-		return reason.New(reason.MigratesNoDirectories)
+		return reason.New(reason.CannotMigrateBindMounts)
 	}
 
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
@@ -243,7 +243,7 @@ func (r MoveRules) SharersOf(k record.SlotKey) (slots []record.SlotKey) {
 		}
 		for i := range j.Spec.Replicas {
 			slot := j.Slot(i)
-			finished := j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled && !r.facts.IsToRun(j, slot)
+			finished := j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled && !r.facts.IsRunningOrDue(j, slot)
 			if !finished && slices.ContainsFunc(r.facts.SharedWith(j, slot), func(s world.SharedSet) bool { return s.Owner == k }) {
 				slots = append(slots, slot)
 			}

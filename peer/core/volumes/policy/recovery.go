@@ -58,13 +58,13 @@ func Recovery(w *world.World) RecoveryRules {
 func (r RecoveryRules) whyLostOn(j *record.Job, k record.SlotKey, name string, node api.NodeID) *reason.Reason {
 	nodeName := r.facts.NameOf(node)
 	advice := cmp.Or(r.AdviseReplica(k), r.AdviseOldData(j, k, node))
-	if advice == nil && r.CanRemake(name) {
+	if advice == nil && r.CanRecreate(name) {
 		advice = r.AdviseBackup(name, nodeName)
 	}
 	if advice == nil {
 		return reason.New(reason.VolumeLost, name, k, nodeName)
 	}
-	return reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.StartsEmpty, k, nodeName))
+	return reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.HintStartEmpty, k, nodeName))
 }
 
 // WhyVolumeLost explains that the named node has lost one of the slot's volumes, and what a user can do about it. Options that preserve
@@ -77,9 +77,9 @@ func (r RecoveryRules) WhyVolumeLost(k record.SlotKey, node, volume string) *rea
 	lost := reason.New(reason.PrimaryLost, node, volume)
 	others := slices.DeleteFunc(r.facts.GroupOf(k).Volumes, func(name string) bool { return name == volume })
 	if len(others) > 0 && r.facts.ReplicasOf(k) != nil {
-		lost = reason.New(reason.OneAndOther, lost, reason.New(reason.OthersInDoubt, strings.Join(others, ", ")))
+		lost = reason.New(reason.JoinedBySemicolon, lost, reason.New(reason.OtherVolumesPaused, strings.Join(others, ", ")))
 	}
-	return reason.New(reason.OneAndOther, lost, reason.New(reason.OneAndOther, advice, reason.New(reason.StartsEmpty, k, node)))
+	return reason.New(reason.JoinedBySemicolon, lost, reason.New(reason.JoinedBySemicolon, advice, reason.New(reason.HintStartEmpty, k, node)))
 }
 
 // AdviseReplica tells a user how to start the slot from the best known copy of its data, or why that copy cannot be used. It returns nil if
@@ -93,7 +93,7 @@ func (r RecoveryRules) AdviseReplica(k record.SlotKey) *reason.Reason {
 	nodeName, name := r.facts.NameOf(r.facts.NodeOfVolume(best)), best.Key.Name
 	switch {
 	case !r.facts.IsReachable(best):
-		return reason.New(reason.ReplicaAway, nodeName, name)
+		return reason.New(reason.ReplicaUnreachable, nodeName, name)
 	case best.Damaged:
 		return reason.New(reason.ReplicaDamaged, nodeName, name, k)
 	case r.whyRefusesWith(best, k) != nil:
@@ -142,7 +142,7 @@ func (r RecoveryRules) bestReplica(k record.SlotKey) (best *record.Volume) {
 // node, because users are never advised to delete a copy.
 func (r RecoveryRules) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
 	if free := r.NodeWithoutData(j, k, r.OldDataOf(j, k)); free != "" {
-		return reason.New(reason.StartsEmpty, k, r.facts.NameOf(free))
+		return reason.New(reason.HintStartEmpty, k, r.facts.NameOf(free))
 	}
 	return nil
 }
@@ -267,11 +267,11 @@ func (r RecoveryRules) LiveOldData(j *record.Job, k record.SlotKey, old []OldDat
 	o = old[i]
 	alternative := reason.New(reason.DeletePaths, strings.Join(o.paths, ", "), o.nodeName)
 	if free := r.NodeWithoutData(j, k, old); free != "" {
-		alternative = reason.New(reason.StartsFree, k, r.facts.NameOf(free))
+		alternative = reason.New(reason.HintSkipOldData, k, r.facts.NameOf(free))
 	} else if o.volume != "" {
 		alternative = reason.New(reason.DeleteVolume, o.volume, o.nodeName)
 	}
-	return o, reason.New(reason.StartsOld, k, o.nodeName, alternative)
+	return o, reason.New(reason.HintUseOldData, k, o.nodeName, alternative)
 }
 
 // AdviseOldData tells a user how to start the slot from the newest old data on a live node, ignoring the excluded node. It returns nil if

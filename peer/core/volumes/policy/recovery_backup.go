@@ -18,9 +18,9 @@ func (r RecoveryRules) IsGone(name string) bool {
 	return primary != nil && !primary.Awaited() && !r.isOnMember(primary) && !r.memberHasReplica(name)
 }
 
-// CanRemake reports whether the named volume may be recreated on its primary node after the engine has lost it. It may not if a member
+// CanRecreate reports whether the named volume may be recreated on its primary node after the engine has lost it. It may not if a member
 // still has a copy, or if the volume has driver options, in which case its disk may just be unmounted.
-func (r RecoveryRules) CanRemake(name string) bool {
+func (r RecoveryRules) CanRecreate(name string) bool {
 	primary := r.facts.PrimaryOf(name)
 	return primary != nil && len(primary.Options) == 0 && !r.memberHasReplica(name)
 }
@@ -52,7 +52,7 @@ func (r RecoveryRules) AdviseNotCreated(name string) *reason.Reason {
 	case r.memberHasReplica(name):
 		return reason.New(reason.ReplicaRemains)
 	case r.IsGone(name):
-		return reason.New(reason.OldInTheWay, r.facts.NameOf(r.self), name)
+		return reason.New(reason.BlockedByOldData, r.facts.NameOf(r.self), name)
 	}
 	return reason.New(reason.RemoveFirst, r.facts.NameOf(r.facts.NodeOfVolume(primary)))
 }
@@ -102,7 +102,7 @@ func (r RecoveryRules) WhyAwaits(j *record.Job, k record.SlotKey) (why *reason.R
 
 	appendReason := func(next *reason.Reason) {
 		if why != nil && next != nil {
-			next = reason.New(reason.OneAndOther, why, next)
+			next = reason.New(reason.JoinedBySemicolon, why, next)
 		}
 		why = cmp.Or(next, why)
 	}
@@ -127,6 +127,6 @@ func (r RecoveryRules) WhyAwaits(j *record.Job, k record.SlotKey) (why *reason.R
 		appendReason(reason.New(reason.AwaitsAnonymous, reason.List(awaited.Anonymous), awaited.On, k.Job, awaited.Anonymous[0]))
 	}
 
-	appendReason(reason.New(reason.StartsAfresh, k, node))
+	appendReason(reason.New(reason.HintStartWithAnyData, k, node))
 	return why
 }

@@ -69,7 +69,7 @@ func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason 
 	}
 
 	demand, _ := r.DemandOf(name)
-	overdue := r.now.Sub(snapshot) - demand.Patience()
+	overdue := r.now.Sub(snapshot) - demand.MaxReplicaAge()
 	if overdue <= 0 {
 		return nil
 	}
@@ -134,9 +134,9 @@ func (r ReplicaRules) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reas
 		switch {
 		case up: // a copy of this volume is available
 		case len(nodes) > 0:
-			return reason.New(reason.ReplicasAway, name, r.facts.NameOf(nodes[0].ID), nodes[0].AbsentSince.UTC().Format(time.RFC3339))
+			return reason.New(reason.ReplicaUnreachableSince, name, r.facts.NameOf(nodes[0].ID), nodes[0].AbsentSince.UTC().Format(time.RFC3339))
 		case replicating >= 0:
-			return reason.New(reason.ReplicaSoon, name, jobs[replicating], r.ReplicationError(name))
+			return reason.New(reason.ReplicaPending, name, jobs[replicating], r.ReplicationError(name))
 		case len(jobs) > 0:
 			return reason.New(reason.NoReplicas, name, jobs[0])
 		case len(r.volumeRecords(name)) > 0:

@@ -19,14 +19,14 @@ import (
 // A job that only reads the volume can request extra copies and later give them up. It cannot reduce the number or change the timing that
 // other jobs have requested.
 func (r ReplicaRules) DemandOf(name string) (demand record.ReplicaDemand, lowered bool) {
-	recorded, asking := r.keptDemand(name), r.askingJobs(name)
-	demand, lowered = r.settleDemand(name, asking, recorded)
+	recorded, asking := r.recordedDemand(name), r.requestingJobs(name)
+	demand, lowered = r.mergeDemand(name, asking, recorded)
 	if r.bug == planted.ReadersLowerDemand { // only the simulator plants bugs
 		return demand, lowered
 	}
 
 	writers := slices.DeleteFunc(asking, func(j *record.Job) bool { return onlyReads(j, name) })
-	writerDemand, _ := r.settleDemand(name, writers, r.withoutReaders(name, recorded))
+	writerDemand, _ := r.mergeDemand(name, writers, r.withoutReaders(name, recorded))
 
 	// A reader must not take away copies that the volume's writers have asked for.
 	if demand.Count < writerDemand.Count {
@@ -47,26 +47,26 @@ func onlyReads(j *record.Job, volume string) bool {
 
 // withoutReaders returns a volume's recorded replication settings, minus the copies requested by jobs that only read the volume.
 func (r ReplicaRules) withoutReaders(name string, kept record.ReplicaDemand) record.ReplicaDemand {
-	kept.Asks = slices.DeleteFunc(slices.Clone(kept.AllAsks()), func(a record.Ask) bool { return onlyReads(r.index.Jobs[a.Job], name) })
+	kept.Asks = slices.DeleteFunc(slices.Clone(kept.CopyRequests()), func(a record.Ask) bool { return onlyReads(r.index.Jobs[a.Job], name) })
 	kept.Ask = record.Ask{Count: kept.Count - kept.ForReaders}
 	return kept
 }
 
-// settleDemand merges a volume's recorded replication settings with what the given jobs request now. It also reports whether a user has
+// mergeDemand merges a volume's recorded replication settings with what the given jobs request now. It also reports whether a user has
 // lowered the number of copies, see [ReplicaRules.DemandOf].
-func (r ReplicaRules) settleDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (d record.ReplicaDemand, lowered bool) {
+func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (d record.ReplicaDemand, lowered bool) {
 	d = strictestDemand(jobs)
-	lowered = d.Count < stored.Count && slices.ContainsFunc(stored.AllAsks(), func(a record.Ask) bool {
+	lowered = d.Count < stored.Count && slices.ContainsFunc(stored.CopyRequests(), func(a record.Ask) bool {
 		return lowers(r.index.Jobs[a.Job], a, name)
 	})
 	hasNewRequest := slices.ContainsFunc(d.Asks, func(a record.Ask) bool {
 		same := func(b record.Ask) bool { return a.Job == b.Job && a.Count == b.Count }
-		return namesNumber(r.index.Jobs[a.Job], name) && !slices.ContainsFunc(stored.AllAsks(), same)
+		return setsCopyCount(r.index.Jobs[a.Job], name) && !slices.ContainsFunc(stored.CopyRequests(), same)
 	})
 
 	// A job that is removed or rolled back must not take the copies with it. Only a user lowers their number.
 	if stored.Count > d.Count && !lowered && !hasNewRequest && r.bug != planted.ForgetsDemand { // only the simulator plants bugs
-		d.Ask = record.Ask{Count: max(d.Count, r.notRemoved(name, stored.Count))}
+		d.Ask = record.Ask{Count: max(d.Count, r.countAfterRemovals(name, stored.Count))}
 	}
 
 	d.Every = cmp.Or(d.Every, stored.Every, replicaDefaults.CopyEvery)
@@ -75,9 +75,9 @@ func (r ReplicaRules) settleDemand(name string, jobs []*record.Job, stored recor
 	return d, lowered
 }
 
-// namesNumber reports whether a user explicitly set the job's number of copies for the volume. A number does not count if it came from a
+// setsCopyCount reports whether a user explicitly set the job's number of copies for the volume. A number does not count if it came from a
 // rollback, or if the job already had it before mounting the volume.
-func namesNumber(j *record.Job, volume string) bool {
+func setsCopyCount(j *record.Job, volume string) bool {
 	predatesMount := j.Previous != nil && j.Previous.Copies == j.Spec.Copies && !j.Previous.Mounts(volume)
 	return j.Rollback == nil && !predatesMount
 }
@@ -94,8 +94,8 @@ func (r ReplicaRules) Wanted(volumes ...string) (count int) {
 	return count
 }
 
-// askingJobs lists the jobs that ask for copies of the named volume now, sorted.
-func (r ReplicaRules) askingJobs(name string) (asking []*record.Job) {
+// requestingJobs lists the jobs that ask for copies of the named volume now, sorted.
+func (r ReplicaRules) requestingJobs(name string) (asking []*record.Job) {
 	for job, j := range r.index.Jobs {
 		if j.Spec.Copies > 0 && !j.Removed && j.Spec.Mounts(name) && !r.index.IsScratch(name, []string{job}) {
 			asking = append(asking, j)
@@ -119,9 +119,9 @@ func strictestDemand(jobs []*record.Job) (demand record.ReplicaDemand) {
 	return demand
 }
 
-// keptDemand returns the replication settings recorded on the named volume's primary. Older versions of orch clear them when no job
+// recordedDemand returns the replication settings recorded on the named volume's primary. Older versions of orch clear them when no job
 // requests copies. If they are missing, the volume therefore keeps its current number of copies.
-func (r ReplicaRules) keptDemand(name string) record.ReplicaDemand {
+func (r ReplicaRules) recordedDemand(name string) record.ReplicaDemand {
 	if primary := r.facts.PrimaryOf(name); primary != nil && primary.Demand != nil {
 		return *primary.Demand
 	}
@@ -141,9 +141,9 @@ func lowers(j *record.Job, earlier record.Ask, volume string) bool {
 	return sameJob && j.Spec.Mounts(volume) && len(j.Spec.BindingVolumes(0)) > 0 && startsOnReplicas(j)
 }
 
-// notRemoved adjusts the wanted count of a volume's copies for removals by a user. If a user has removed a copy and fewer than count
-// remain, it returns the number that remain. Otherwise it returns count.
-func (r ReplicaRules) notRemoved(name string, count int) int {
+// countAfterRemovals adjusts the wanted count of a volume's copies for removals by a user. If a user has removed a copy and fewer than
+// count remain, it returns the number that remain. Otherwise it returns count.
+func (r ReplicaRules) countAfterRemovals(name string, count int) int {
 	remaining := 0
 	for _, v := range r.index.Volumes[name] {
 		if v.IsReplica() || v.AwaitsDemotion {

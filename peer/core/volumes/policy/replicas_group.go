@@ -56,12 +56,12 @@ func (r ReplicaRules) sourceOf(name string) source {
 // idleGroupOf returns the sorted group of a volume that no job mounts: the volume itself, and the volumes that were last used with it. They
 // keep sharing one snapshot, so that a job can later start from consistent copies.
 func (r ReplicaRules) idleGroupOf(name string) []string {
-	names, group := []string{name}, r.keptDemand(name).Group
+	names, group := []string{name}, r.recordedDemand(name).Group
 	if group == "" {
 		return names
 	}
 	for other := range r.index.Volumes {
-		together := other != name && r.keptDemand(other).Group == group && r.sourceOf(other) == r.sourceOf(name)
+		together := other != name && r.recordedDemand(other).Group == group && r.sourceOf(other) == r.sourceOf(name)
 		if together && slices.Equal(r.facts.ReplicaEngines(other), r.facts.ReplicaEngines(name)) {
 			names = append(names, other)
 		}

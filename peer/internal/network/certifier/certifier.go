@@ -190,8 +190,8 @@ func (c *Certifier) Challenge(site, path string) (answer string, ok bool) {
 }
 
 // name returns what decides about the certificate of a site in w.
-func (c *Certifier) name(w *world.World, s domains.Site) domains.Name {
-	n := domains.Name{Site: s, World: w, Account: c.checker.Account.Thumbprint}
+func (c *Certifier) name(w *world.World, s domains.Site) domains.CertState {
+	n := domains.CertState{Site: s, World: w, Account: c.checker.Account.Thumbprint}
 	if s.Source == api.SourceAuthority && n.Certificate() != nil {
 		_, err := c.bundleOf(w, s)
 		n.Unreadable = err != nil
@@ -203,7 +203,7 @@ func (c *Certifier) name(w *world.World, s domains.Site) domains.Name {
 func (c *Certifier) Statuses(w *world.World, sites []domains.Site) []api.DomainStatus {
 	all := make([]api.DomainStatus, 0, len(sites))
 	for _, s := range sites {
-		var own domains.Own
+		var own domains.UserCertificate
 		if s.Source == api.SourceSecret {
 			own = c.ownOf(w, s)
 		}

@@ -88,7 +88,7 @@ func (c *Certifier) Run(ctx context.Context) error {
 }
 
 // next returns what this node has to do for a name now, or nil. The result owns p until it has returned.
-func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
+func (c *Certifier) next(n domains.CertState, p *progress) func(context.Context) {
 	now := n.World.Now
 	current := n.World.IsCurrent() // the nodes before this one may have had to wait too
 	if !n.IsDue() || !current {
@@ -103,10 +103,10 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 	}
 	switch {
 	case n.Order().By == n.World.Self: // an earlier agent has ended during a try
-		return func(ctx context.Context) { c.writeOrder(ctx, n.Site, domains.Name.Abandon) }
+		return func(ctx context.Context) { c.writeOrder(ctx, n.Site, domains.CertState.Abandon) }
 	case n.MayBegin(p.dueSince):
 		return func(ctx context.Context) { c.try(ctx, n) }
-	case n.Waits() && !now.Before(p.checkAt):
+	case n.IsBackingOff() && !now.Before(p.checkAt):
 		p.checkAt = now.Add(checkEvery)
 		if c.state.Config.Profile == presence.ProfileFast {
 			p.checkAt = now.Add(checkEvery / 10)
@@ -114,10 +114,10 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 		if n.Turn() == 0 {
 			return func(ctx context.Context) { c.checkAgain(ctx, n) }
 		}
-	case n.MayAsk(p.askSince) && !now.Before(p.askAt):
+	case n.MayRequestAdvice(p.askSince) && !now.Before(p.askAt):
 		return func(ctx context.Context) {
 			if err := c.askWhen(ctx, n); err != nil {
-				p.askAt = now.Add(domains.AskEvery(n.Certificate()))
+				p.askAt = now.Add(domains.AdviceInterval(n.Certificate()))
 				c.state.Log.WithField("domain", n.Name).WithError(err).Debug("failed to get the renewal time from the certificate authority")
 			}
 		}
@@ -133,21 +133,21 @@ func (c *Certifier) client(w *world.World) *acme.Client {
 }
 
 // check says why a name does not lead to the cluster, or returns "".
-func (c *Certifier) check(ctx context.Context, n domains.Name) string {
+func (c *Certifier) check(ctx context.Context, n domains.CertState) string {
 	return c.checker.Check(ctx, n.Name, domains.IsPublic(domains.Authority(n.World)))
 }
 
 // checkAgain records what a check finds of a name whose order has failed.
-func (c *Certifier) checkAgain(ctx context.Context, n domains.Name) {
+func (c *Certifier) checkAgain(ctx context.Context, n domains.CertState) {
 	if fault := c.check(ctx, n); ctx.Err() == nil {
-		c.writeOrder(ctx, n.Site, func(n domains.Name, by record.Writer) *record.Order { return n.Checked(fault, by) })
+		c.writeOrder(ctx, n.Site, func(n domains.CertState, by record.Writer) *record.Order { return n.Checked(fault, by) })
 	}
 }
 
 // try orders a certificate once, and records how that has ended.
-func (c *Certifier) try(ctx context.Context, n domains.Name) {
+func (c *Certifier) try(ctx context.Context, n domains.CertState) {
 	tries := n.Order().Tries
-	if !c.writeOrder(ctx, n.Site, func(now domains.Name, by record.Writer) *record.Order {
+	if !c.writeOrder(ctx, n.Site, func(now domains.CertState, by record.Writer) *record.Order {
 		if !now.IsDue() || now.Order().Tries != tries {
 			return nil // another node has begun
 		}
@@ -155,7 +155,7 @@ func (c *Certifier) try(ctx context.Context, n domains.Name) {
 	}) {
 		return
 	}
-	trying, cancel := context.WithTimeout(ctx, domains.TryTime-storeTime)
+	trying, cancel := context.WithTimeout(ctx, domains.OrderTimeout-storeTime)
 	defer cancel()
 	fault := c.awaitReach(trying, n)
 	old, _ := c.bundleOf(n.World, n.Site) // it is nil if there is none
@@ -184,7 +184,7 @@ func (c *Certifier) try(ctx context.Context, n domains.Name) {
 	default:
 		log.WithError(err).Warn("failed to obtain a certificate")
 		f := domains.Failure{Error: err.Error(), Fault: fault, Hold: client.Hold(), Outage: acme.IsOutage(err)}
-		c.writeOrder(storing, n.Site, func(now domains.Name, by record.Writer) *record.Order {
+		c.writeOrder(storing, n.Site, func(now domains.CertState, by record.Writer) *record.Order {
 			if now.Order().Goal != n.Order().Goal {
 				return nil // the failure says nothing about the order from another authority
 			}
@@ -200,7 +200,7 @@ func (c *Certifier) try(ctx context.Context, n domains.Name) {
 }
 
 // awaitReach waits a moment for a name to lead to the cluster, and says why it does not, or returns "".
-func (c *Certifier) awaitReach(ctx context.Context, n domains.Name) string {
+func (c *Certifier) awaitReach(ctx context.Context, n domains.CertState) string {
 	for until := time.Now().Add(spreadTime); ; {
 		fault := c.check(ctx, n)
 		if fault == "" || time.Now().After(until) {
@@ -215,12 +215,12 @@ func (c *Certifier) awaitReach(ctx context.Context, n domains.Name) string {
 var errOtherAuthority = errors.New("the cluster's certificate authority changed during the order")
 
 // store puts a certificate into the table that was ordered when the node knew n.
-func (c *Certifier) store(ctx context.Context, n domains.Name, b *acme.Bundle) error {
+func (c *Certifier) store(ctx context.Context, n domains.CertState, b *acme.Bundle) error {
 	issued := record.Certificate{
 		Sealed: c.seal(n.Name, b), Issuer: issuerOf(b.Leaf),
 		NotBefore: b.Leaf.NotBefore, NotAfter: b.Leaf.NotAfter, Authority: domains.Authority(n.World),
 	}
-	_, err := c.write(ctx, n.Site, func(n domains.Name) (encoder, error) {
+	_, err := c.write(ctx, n.Site, func(n domains.CertState) (encoder, error) {
 		if next := n.Issued(issued, c.writer); next != nil {
 			return next.Record, nil
 		}
@@ -230,7 +230,7 @@ func (c *Certifier) store(ctx context.Context, n domains.Name, b *acme.Bundle) e
 }
 
 // askWhen asks the authority when to renew the certificate of a name, and records the answer.
-func (c *Certifier) askWhen(ctx context.Context, n domains.Name) error {
+func (c *Certifier) askWhen(ctx context.Context, n domains.CertState) error {
 	b, err := c.bundleOf(n.World, n.Site)
 	if err != nil {
 		return err
@@ -241,11 +241,11 @@ func (c *Certifier) askWhen(ctx context.Context, n domains.Name) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.write(ctx, n.Site, func(now domains.Name) (encoder, error) {
+	_, err = c.write(ctx, n.Site, func(now domains.CertState) (encoder, error) {
 		if has := now.Certificate(); has == nil || has.Stamp.Major != n.Certificate().Stamp.Major {
 			return nil, nil
 		}
-		next := now.Advised(domains.Advice(a), c.writer)
+		next := now.WithAdvice(domains.Advice(a), c.writer)
 		next.Sealed = c.seal(n.Name, b) // this write may beat the one that seals it with the cluster's next secret
 		return next.Record, nil
 	})
@@ -261,7 +261,7 @@ func (c *Certifier) seal(name string, b *acme.Bundle) []byte {
 type encoder func(time.Time) (gossip.Record, error)
 
 // write stores the record that next makes of what the node knows of a site, unless it makes none, and reports whether it has.
-func (c *Certifier) write(ctx context.Context, s domains.Site, next func(domains.Name) (encoder, error)) (bool, error) {
+func (c *Certifier) write(ctx context.Context, s domains.Site, next func(domains.CertState) (encoder, error)) (bool, error) {
 	return c.state.WriteRecord(ctx, "the certificate of "+s.Name, func(node *core.Core, now time.Time) (*gossip.Record, error) {
 		encode, err := next(c.name(node.World(now), s))
 		if encode == nil {
@@ -273,8 +273,8 @@ func (c *Certifier) write(ctx context.Context, s domains.Site, next func(domains
 }
 
 // writeOrder is write for the record of an order. It logs an error, since the next look tries again.
-func (c *Certifier) writeOrder(ctx context.Context, s domains.Site, next func(domains.Name, record.Writer) *record.Order) bool {
-	wrote, err := c.write(ctx, s, func(n domains.Name) (encoder, error) {
+func (c *Certifier) writeOrder(ctx context.Context, s domains.Site, next func(domains.CertState, record.Writer) *record.Order) bool {
+	wrote, err := c.write(ctx, s, func(n domains.CertState) (encoder, error) {
 		if o := next(n, c.writer); o != nil {
 			return o.Record, nil
 		}

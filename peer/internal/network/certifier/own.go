@@ -17,20 +17,20 @@ import (
 )
 
 // ownOf returns what the certificate is worth that the table has for a site.
-func (c *Certifier) ownOf(w *world.World, s domains.Site) domains.Own {
+func (c *Certifier) ownOf(w *world.World, s domains.Site) domains.UserCertificate {
 	b, err := c.bundleOf(w, s)
 	return describeOwn(s.Name, b, err)
 }
 
 // describeOwn says what b is worth for the named site. Err is why there is no b.
-func describeOwn(site string, b *acme.Bundle, err error) domains.Own {
+func describeOwn(site string, b *acme.Bundle, err error) domains.UserCertificate {
 	if errors.Is(err, errMissing) {
-		return domains.Own{Fault: err.Error()}
+		return domains.UserCertificate{Fault: err.Error()}
 	}
 	if err != nil {
-		return domains.Own{Fault: "expected PEM with the certificate, then its chain, and an unencrypted key: " + err.Error()}
+		return domains.UserCertificate{Fault: "expected PEM with the certificate, then its chain, and an unencrypted key: " + err.Error()}
 	}
-	own := domains.Own{NotBefore: b.Leaf.NotBefore, NotAfter: b.Leaf.NotAfter, Issuer: issuerOf(b.Leaf)}
+	own := domains.UserCertificate{NotBefore: b.Leaf.NotBefore, NotAfter: b.Leaf.NotAfter, Issuer: issuerOf(b.Leaf)}
 	if b.Leaf.VerifyHostname(strings.Replace(site, "*", "any-label-at-all", 1)) != nil {
 		own.Fault = fmt.Sprintf("the certificate is for %.200q", strings.Join(b.Leaf.DNSNames, " "))
 	}
@@ -45,11 +45,11 @@ func (c *Certifier) CheckSecret(w *world.World, name string, value []byte) error
 			continue
 		}
 		old, err := c.bundleOf(w, s)
-		if describeOwn(s.Name, old, err).WhyBad(w.Now) != "" {
+		if describeOwn(s.Name, old, err).WhyInvalid(w.Now) != "" {
 			continue
 		}
 		next, err := acme.ParseBundle(plainText(value))
-		if why := describeOwn(s.Name, next, err).WhyBad(w.Now); why != "" {
+		if why := describeOwn(s.Name, next, err).WhyInvalid(w.Now); why != "" {
 			return api.Errorf(api.Invalid,
 				"secret %s was not changed: the new value is not a valid certificate for domain %s: %s", name, s.Name, why).
 				WithHint("store a valid certificate, or first remove the cert option from that domain of %s", s.Routes[0].Job)
@@ -72,11 +72,11 @@ func (c *Certifier) CheckJob(w *world.World, spec api.Job) error {
 	for _, d := range spec.Domains {
 		had := slices.ContainsFunc(old.Spec.Domains, func(o api.Domain) bool { return o.Name == d.Name && o.Cert == d.Cert })
 		site, found := domains.Find(sites, d.Name)
-		if d.Cert == "" || had || !found || c.ownOf(w, site).WhyBad(w.Now) != "" {
+		if d.Cert == "" || had || !found || c.ownOf(w, site).WhyInvalid(w.Now) != "" {
 			continue
 		}
 		next := domains.Site{Name: d.Name, Source: api.SourceSecret, Secret: d.Cert}
-		if why := c.ownOf(w, next).WhyBad(w.Now); why != "" {
+		if why := c.ownOf(w, next).WhyInvalid(w.Now); why != "" {
 			return api.Errorf(api.Invalid,
 				"the certificate of domain %s was not changed: secret %s has no valid certificate for the domain: %s", d.Name, d.Cert, why).
 				WithHint("first store a valid certificate in the secret")

@@ -20,7 +20,7 @@ func (c *Certifier) Renew(ctx context.Context, name string) (api.DomainStatus, e
 	if !found {
 		return api.DomainStatus{}, api.Errorf(api.DomainNotFound, "no job has the domain %.80q", name).WithHint(reason.TryDomains)
 	}
-	_, err := c.write(ctx, site, func(n domains.Name) (encoder, error) {
+	_, err := c.write(ctx, site, func(n domains.CertState) (encoder, error) {
 		o, err := n.Renew(c.writer)
 		if o == nil {
 			return nil, err
