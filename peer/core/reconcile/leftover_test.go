@@ -74,7 +74,7 @@ func TestLeftover(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			o := reconcile.Leftover{Container: tt.c, Job: tt.job, Slot: tt.slot, Gone: tt.gone, IncarnationsKnown: tt.known, Now: now}
 			if got := o.WhyRemove().String(); got != tt.want {
-				t.Errorf("WhyEnd() = %q, want %q", got, tt.want)
+				t.Errorf("WhyRemove() = %q, want %q", got, tt.want)
 			}
 		})
 	}
