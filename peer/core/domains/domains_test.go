@@ -370,3 +370,24 @@ func TestChallengesAreExpectedOnlyForAnOrder(t *testing.T) {
 		t.Errorf("got %t during the order, %t after it and %t at the renewal, want true, false and true", during, after, renewing)
 	}
 }
+
+func TestChallengesAreExpectedInAPartition(t *testing.T) {
+	for name, cutOff := range map[string]func(*world.Node){
+		"down":                 func(n *world.Node) { n.Alive = false },
+		"alive but not synced": func(n *world.Node) { n.Unsynced = true },
+	} {
+		c := newCluster(t)
+		c.job("shop", "", "shop.example.org")
+		c.issues(c.begins())
+
+		state := c.name("a")
+		other := state.World.Nodes["b"]
+		other.Member = true
+		before := state.ExpectsChallenge()
+		cutOff(other)
+
+		if after := state.ExpectsChallenge(); before || !after {
+			t.Errorf("a member is %s: got %t before and %t after, want false and true", name, before, after)
+		}
+	}
+}

@@ -129,9 +129,14 @@ func (n CertState) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry
 // ExpectsChallenge reports whether some node may be ordering a certificate for the domain, so that an ACME challenge can arrive. It allows
 // for that node's clock being a minute ahead.
 func (n CertState) ExpectsChallenge() bool {
-	if alive, all := n.World.MembersAlive(); alive < all {
-		return true // the other side of a partition may order without this node's knowledge
+	// The other side of a partition may order without this node's knowledge. In a one-way partition it still appears alive at times,
+	// but cannot sync.
+	for _, node := range n.World.Nodes {
+		if node.IsMember() && (!node.Up() || node.Unsynced) {
+			return true
+		}
 	}
+
 	return n.Order().Tries > 0 || !n.World.Now.Add(time.Minute).Before(n.dueAt())
 }
 
