@@ -56,7 +56,7 @@ func TestDockerRequestLog(t *testing.T) {
 	a.shows(ctx, logs, ` 101 GET https://web.lan/socket `)
 
 	a.shows(ctx, logs+" 2>&1", `b: requests are missing \(the node runs an older version of orch`)
-	b.shows(ctx, logs+" 2>&1", "error: the node runs an older version of orch")
+	b.shows(ctx, logs+" 2>&1", "error: cannot read the request log: the node runs an older version of orch")
 	a.must("orch domain logging with-queries")
 	b.must(old + " domain config --trusted-proxy 203.0.113.7")
 	b.must("kill -TERM $(cat /run/agent)")
