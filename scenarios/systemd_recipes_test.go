@@ -209,7 +209,7 @@ func (f *fleet) joinByHand(t *testing.T) {
 	f.third.Must(t, "systemctl kill --signal KILL orch && systemctl stop orch")
 	commands := recipe(t, "install.md", "Uninstall", 2)
 	refusal := exitsWith(t, f.laptop, "orch uninstall root@third", 4)
-	says(t, "the recipe", commands, adviceIn(t, refusal, "cannot be repaired, run on the host: (.*?);"))
+	says(t, "the recipe", commands, adviceIn(t, refusal, `cannot be repaired, run on the host: (.*?) \(`))
 	f.laptop.Must(t, "set -e; export ORCH_API=ssh://root@first\n"+commands)
 	f.awaitMembers(t, "first", "second")
 	f.third.Must(t, "test -f /var/lib/orch.old/secret && test ! -e /usr/local/bin/orch")
