@@ -45,6 +45,35 @@ func TestAnEngineRestarts(t *testing.T) {
 	clitest.Waited(t, f, "scale web=1").Want(t, exit.Waiting).WantTook(t, 0, 30*time.Second)
 }
 
+// TestNodeIsStillStarting covers a command right after orch join. The other nodes learn up to a second later that the new node is
+// ready, and the task shows the old refusal until the next auction.
+func TestNodeIsStillStarting(t *testing.T) {
+	const readyAtPoll, placedAtPoll = 7, 12
+	pending := clitest.Task(0, api.Pending, "")
+	pending.Reason = "n1: starting"
+	nodes := []api.Node{{Name: "n1", Status: api.NodeStarting}}
+
+	f := clitest.WithJobs(func(poll int) ([]api.Task, error) {
+		if poll == readyAtPoll {
+			nodes[0].Status = api.NodeReady
+		}
+		if poll < placedAtPoll {
+			return []api.Task{pending}, nil
+		}
+		return []api.Task{clitest.Task(0, api.Running, "n1")}, nil
+	}, "web")
+	f.NodeList = nodes
+	clitest.Waited(t, f, "scale web=1").Want(t, exit.Done)
+
+	// A refusal by ready nodes is reported at once.
+	f.TasksAt = clitest.Steps([]api.Task{pending})
+	clitest.Waited(t, f, "scale web=1").Want(t, exit.Waiting).WantTook(t, 0, time.Second)
+
+	// A node that never gets ready delays the report only for a while.
+	nodes[0].Status = api.NodeStarting
+	clitest.Waited(t, f, "scale web=1").Want(t, exit.Waiting).WantTook(t, 20*time.Second, 30*time.Second)
+}
+
 // TestUnknownTasksAreShown wants lists to say that nobody knows how a task is, and why. The state stays one
 // that programs know.
 func TestUnknownTasksAreShown(t *testing.T) {

@@ -17,6 +17,7 @@ const answerWait = 15 * time.Second
 // does not start, it prints why and returns exit code 125 as an error.
 func (j *Job) UntilAttended(ctx context.Context) error {
 	var s Status
+	var blocked refusal
 	stuck := false // must be seen twice, since a task looks stuck for a moment between two attempts
 	runs, begun := false, j.Now()
 	err := j.Poll(ctx, func(ctx context.Context) (done bool, err error) {
@@ -35,9 +36,13 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 		if len(s.Tasks) == 1 && s.Tasks[0].ReasonCode == api.ReasonAwaitsAnswer && j.Now().Sub(begun) < answerWait {
 			outcome = Changing
 		}
+
 		twice := stuck
-		stuck = outcome == Blocked || outcome == Failed || outcome == Stopped
-		return stuck && twice, nil
+		stuck = outcome == Failed || outcome == Stopped
+		if stuck && twice {
+			return true, nil
+		}
+		return blocked.isFinal(ctx, j, s.Job.Driver, outcome)
 	})
 	j.clear()
 	s.Name = j.Name

@@ -31,6 +31,7 @@ type follower struct {
 	awaiting time.Time // since when some task awaits room; zero if none does
 	tried    retries
 	quiet    silence
+	refusal  refusal
 }
 
 // poll reads and shows the status of the job, and reports whether its outcome is final.
@@ -94,10 +95,21 @@ func (f *follower) noteRunning(all bool) {
 	}
 }
 
-// decide reports whether the outcome is final. Blocked and Failed must be seen twice in a row, since a task looks like that for a
+// decide reports whether the outcome is final. Failed must be seen twice in a row, since a task looks like that for a
 // moment between two attempts.
 func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 	j, s := f.job, f.status
+	if !j.WaitForRoom {
+		refused, err := f.refusal.isFinal(ctx, j, s.Job.Driver, f.outcome)
+		if err != nil {
+			return false, err
+		}
+		justRetried := j.Retried && !f.hasPassed(askWait, f.begun)
+		if refused && !justRetried {
+			return true, nil
+		}
+	}
+
 	switch f.outcome {
 	case Stopped, RolledBack:
 		return true, nil
@@ -107,12 +119,7 @@ func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 		}
 		return twice && (f.tried.over(s) || f.hasPassed(retryWait, f.since)), nil
 	case Blocked:
-		justRetried := j.Retried && !f.hasPassed(askWait, f.begun)
-		if !twice || j.WaitForRoom || justRetried {
-			return false, nil
-		}
-		away, err := engineAway(ctx, j.Service, s.Job.Driver)
-		return !away || f.hasPassed(engineWait, f.since), err
+		return false, nil
 	case Reached:
 		if attempts := s.attempts(); attempts != f.attempts {
 			f.since, f.attempts = j.Now(), attempts

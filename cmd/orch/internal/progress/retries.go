@@ -17,8 +17,7 @@ const maxTries = 3
 // previous version.
 const retryWait = 30 * time.Second
 
-// askWait is how long after a job's restart a pending task may still show the refusal from before the restart, which the wait then
-// ignores.
+// askWait is how long a pending task may still show an outdated refusal after its job was restarted, or after a node became available.
 const askWait = 3 * time.Second
 
 // After tells j the job's status from before the change that it waits for. An attempt that had failed by then says nothing about the

@@ -2,9 +2,7 @@ package progress
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,14 +15,6 @@ const (
 	engineWait    = 20 * time.Second // if only that engine can help: the task is pinned there, or has to stop
 	elsewhereWait = 90 * time.Second // if the task can be replaced on another node meanwhile
 )
-
-// engineAway reports whether some ready node cannot use the driver at present, as while its Docker engine restarts.
-func engineAway(ctx context.Context, c api.Service, driver string) (bool, error) {
-	nodes, err := c.Nodes(ctx)
-	return slices.ContainsFunc(nodes, func(n api.Node) bool {
-		return n.Status == api.NodeReady && slices.Contains(n.Unusable, driver)
-	}), err
-}
 
 // awaitsNode reports whether the state of t is unknown because its node is unreachable, rather than because the node's engine does
 // not answer. That ends by itself: the node comes back, or the task is declared lost and starts elsewhere.

@@ -1,0 +1,58 @@
+package progress
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A refusal decides when to stop waiting for a job that no node accepts. A node that has just joined, or whose agent or Docker engine is
+// restarting, may accept the job within seconds.
+type refusal struct {
+	began       time.Time // when the job was first seen blocked
+	unavailable time.Time // when a node was last seen temporarily unavailable; zero if none was
+}
+
+// isFinal reports whether the job is blocked, and waiting longer is pointless. It must be called after every poll.
+func (r *refusal) isFinal(ctx context.Context, j *Job, driver string, outcome Outcome) (bool, error) {
+	if outcome != Blocked {
+		*r = refusal{}
+		return false, nil
+	}
+
+	nodes, err := j.Service.Nodes(ctx)
+	if err != nil {
+		return false, err
+	}
+	now := j.Now()
+	if anyTemporarilyUnavailable(nodes, driver) {
+		r.unavailable = now
+	}
+
+	// One poll is not enough, because a task also looks blocked between two attempts.
+	if r.began.IsZero() {
+		r.began = now
+		return false, nil
+	}
+	if now.Sub(r.began) >= engineWait {
+		return true, nil
+	}
+
+	// A task keeps showing a node's old refusal until the next auction.
+	return now.Sub(r.unavailable) >= askWait, nil
+}
+
+// anyTemporarilyUnavailable reports whether a node is still starting, or cannot use the driver at present.
+func anyTemporarilyUnavailable(nodes []api.Node, driver string) bool {
+	for _, node := range nodes {
+		if node.Status == api.NodeStarting {
+			return true
+		}
+		if node.Status == api.NodeReady && slices.Contains(node.Unusable, driver) {
+			return true
+		}
+	}
+	return false
+}
