@@ -13,87 +13,105 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// inheritPorts records in a new assignment the ports that its task must open, because clients use them on the old instance. The old
-// assignment may be nil.
-func inheritPorts(w *world.World, j *record.Job, a, old *record.Assignment) {
-	a.DomainPort = domains.InheritedPort(w, j)
+// inheritPorts records in a new assignment the ports that its task must open, because clients use them on the old
+// instance. The old assignment may be nil.
+func inheritPorts(w *world.World, job *record.Job, assignment, old *record.Assignment) {
+	assignment.DomainPort = domains.InheritedPort(w, job)
 	if old == nil {
 		return
 	}
+	assignment.DomainPort = cmp.Or(assignment.DomainPort, old.DomainPort)
 
-	a.DomainPort = cmp.Or(a.DomainPort, old.DomainPort)
-	deferred := j.Spec.StopFirst() || a.OwnsNetwork
-	hash, listens, ok := servingInstance(old)
-	if !ok || old.AwaitsRequiredPort(j) {
-		// No working instance shows which ports are needed, so carry over the previous attempt's requirements.
-		a.RequiredPorts, a.RequiredTargets = old.RequiredPorts, old.RequiredTargets
-		a.RequireAuth(w.Index.AuthPorts(j), old.RequiredAuth)
-		a.PortsDeferred = a.RequiresPorts() && (deferred || old.PortsDeferred)
+	mustDefer := job.Spec.StopFirst() || assignment.OwnsNetwork
+	oldHash, openPorts, serving := servingInstance(old)
+	if serving && !old.AwaitsRequiredPort(job) {
+		// The working instance shows which ports are needed.
+		requirePorts(w.Index, job, assignment, oldHash, openPorts)
+		if mustDefer {
+			deferPorts(w.Index, job, assignment, oldHash, openPorts)
+		}
 		return
 	}
 
-	requirePorts(w.Index, j, a, hash, listens)
-	if deferred {
-		deferPorts(w.Index, j, a, hash, listens)
+	// There is no working instance, so carry over the previous attempt's requirements.
+	assignment.RequiredPorts = old.RequiredPorts
+	assignment.RequiredTargets = old.RequiredTargets
+	assignment.RequireAuth(w.Index.AuthPorts(job), old.RequiredAuth)
+	if assignment.RequiresPorts() {
+		assignment.PortsDeferred = mustDefer || old.PortsDeferred
 	}
 }
 
-// settlePorts updates the required ports when an assignment changes. It clears them once the task is serving. When a task begins to
-// stop for an update, it records the ports that the successor must open, because the list of open ports is gone by the time the
-// successor is accepted.
+// settlePorts updates the ports that a slot's task is required to open, after a change to its assignment.
 func (t *Table) settlePorts(old, updated *record.Assignment) {
-	j := t.index.Jobs[updated.Key.Job]
-	switch {
-	case j == nil || updated.AwaitsRequiredPort(j):
-		// The job is unknown, or a required port is not open yet. Keep the requirements.
-	case updated.Good() || updated.State == api.Complete:
-		updated.RequiredPorts, updated.RequiredTargets = "", ""
+	job := t.index.Jobs[updated.Key.Job]
+	if job == nil || updated.AwaitsRequiredPort(job) {
+		return
+	}
+
+	// A task that is serving or has completed has met the requirements.
+	if updated.Good() || updated.State == api.Complete {
+		updated.RequiredPorts = ""
+		updated.RequiredTargets = ""
 		updated.RequiredAuth = ""
 		updated.PortsDeferred = false
-	case old.Good() && updated.State == api.Stopping && !updated.IsCurrent(j):
-		next := j.ForSlot(updated.Key.Slot)
-		requirePorts(t.index, next, updated, old.Hash, old.Listens)
-		deferPorts(t.index, next, updated, old.Hash, old.Listens)
+		return
+	}
+
+	// Record now which ports the successor must open. The list of open ports is gone by the time the successor is accepted.
+	stopsForUpdate := updated.State == api.Stopping && !updated.IsCurrent(job)
+	if old.Good() && stopsForUpdate {
+		nextVersion := job.ForSlot(updated.Key.Slot)
+		requirePorts(t.index, nextVersion, updated, old.Hash, old.Listens)
+		deferPorts(t.index, nextVersion, updated, old.Hash, old.Listens)
 	}
 }
 
-// requirePorts records in the assignment the ports that its task must open to take over the clients of an old instance. The old
-// instance is described by its template hash and its open ports.
-func requirePorts(x *index.Index, j *record.Job, a *record.Assignment, oldHash, openPorts string) {
-	oldSpec := cmp.Or(j.SpecOf(oldHash), &j.Spec)
-	a.KeepDomainPort(oldSpec, openPorts)
-	a.RequireDomains(j, oldSpec, openPorts)
-	a.RequireAuth(x.AuthPorts(j), openPorts)
-	a.RequiredPorts = servedPorts(oldSpec, openPorts)
+// requirePorts records in the assignment the ports that its task must open to take over the clients of an old instance.
+// The old instance is described by its template hash and its open ports.
+func requirePorts(idx *index.Index, job *record.Job, assignment *record.Assignment, oldHash, openPorts string) {
+	oldSpec := specOrLatest(job, oldHash)
+	assignment.KeepDomainPort(oldSpec, openPorts)
+	assignment.RequireDomains(job, oldSpec, openPorts)
+	assignment.RequireAuth(idx.AuthPorts(job), openPorts)
+	assignment.RequiredPorts = servedPorts(oldSpec, openPorts)
 }
 
-// deferPorts relaxes the requirements set by [requirePorts] when the old instance cannot keep running until the new ports are open. The
-// ports then matter only while a service is being updated.
-func deferPorts(x *index.Index, j *record.Job, a *record.Assignment, oldHash, openPorts string) {
-	isServiceUpdate := oldHash != j.Hash && !j.Lifecycle().Batch
-	hasSidecars := len(x.Sidecars[j.Spec.Name]) > 0
-	open := record.ParsePorts(openPorts)
-	a.DeferPorts(&j.Spec, func(target int) bool {
-		// A new port may be that of a sidecar, which a deploy updates only after this job.
-		return isServiceUpdate && (!hasSidecars || slices.Contains(open, target))
-	})
+// deferPorts relaxes the requirements set by [requirePorts] when the old instance cannot keep running until the new ports
+// are open. The ports then matter only while a service is being updated.
+func deferPorts(idx *index.Index, job *record.Job, assignment *record.Assignment, oldHash, openPorts string) {
+	isServiceUpdate := oldHash != job.Hash && !job.Lifecycle().Batch
+	hasSidecars := len(idx.Sidecars[job.Spec.Name]) > 0
+	alreadyOpen := record.ParsePorts(openPorts)
+
+	stillRequired := func(port int) bool {
+		if !isServiceUpdate {
+			return false
+		}
+		if hasSidecars {
+			// A new port may belong to a sidecar, which a deploy updates only after this job.
+			return slices.Contains(alreadyOpen, port)
+		}
+		return true
+	}
+	assignment.DeferPorts(&job.Spec, stillRequired)
 }
 
 // servingInstance returns the template hash and the open ports of the proven instance that serves a slot, if there is one.
-func servingInstance(a *record.Assignment) (hash, listens string, ok bool) {
-	if e := a.Earlier; e != nil {
+func servingInstance(assignment *record.Assignment) (hash, listens string, ok bool) {
+	if e := assignment.Earlier; e != nil {
 		return e.Hash, e.Listens, true
 	}
-	return a.Hash, a.Listens, a.State == api.Running && a.Replaces == ""
+	return assignment.Hash, assignment.Listens, assignment.State == api.Running && assignment.Replaces == ""
 }
 
 // servedPorts returns the job's published TCP ports whose target is one of the open ports, as a space-separated list.
 func servedPorts(spec *api.Job, openPorts string) string {
 	var out []string
 	open := record.ParsePorts(openPorts)
-	for _, p := range spec.Ports {
-		if record.IsTCP(p) && slices.Contains(open, record.TargetOf(p)) {
-			out = append(out, strconv.Itoa(p.Published))
+	for _, port := range spec.Ports {
+		if record.IsTCP(port) && slices.Contains(open, record.TargetOf(port)) {
+			out = append(out, strconv.Itoa(port.Published))
 		}
 	}
 	return strings.Join(out, " ")

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,51 +13,75 @@ import (
 
 // keepsImageVolumes reports whether the anonymous volumes for the image's VOLUME paths outlive the task's container.
 func keepsImageVolumes(spec *api.Job) bool {
-	return !record.LifecycleOf(spec).Batch || world.IsPreStartStep(spec) && spec.Labels[api.LabelPreStartImage] != ""
+	if !record.LifecycleOf(spec).Batch {
+		return true
+	}
+	return world.IsPreStartStep(spec) && spec.Labels[api.LabelPreStartImage] != ""
 }
 
-// mountAnonymous adds a starting task's anonymous volumes to the specification for the driver. It also prevents the reuse of an old
-// container that mounts different volumes.
+// mountAnonymous adds a starting task's anonymous volumes to the specification for the driver. It also prevents the reuse
+// of an old container that mounts different volumes.
 func (t *Tasks) mountAnonymous(start action.Start, spec *runtime.Spec, now time.Time) {
-	j := t.versionToStart(start)
-	if j == nil || !t.mayHaveAnonymous(j, start.Key) {
+	job := t.versionToStart(start)
+	if job == nil || !t.mayHaveAnonymous(job, start.Key) {
 		return
 	}
 
-	w := t.view(now)
-	spec.Anonymous = policy.Anonymous(w).Mounts(j, start.Key)
-	spec.Inherited = policy.Anonymous(w).InheritedVolumes(&j.Spec, start.Key)
+	rules := policy.Anonymous(t.view(now))
+	spec.Anonymous = rules.Mounts(job, start.Key)
+	spec.Inherited = rules.InheritedVolumes(&job.Spec, start.Key)
 
-	byName := j.Spec
-	byName.Volumes = policy.MountsByName(&j.Spec, spec.Anonymous)
-	spec.Access = byName.Access().For(start.Key.Slot)
+	// Recompute the task's access to the host with the resolved mounts.
+	resolved := job.Spec
+	resolved.Volumes = policy.MountsByName(&job.Spec, spec.Anonymous)
+	spec.Access = resolved.Access().For(start.Key.Slot)
 
 	// A reused container keeps its mounts, so it would start on outdated data.
-	if old := t.machine.listedContainer(spec.Again); old != nil && hasOutdatedMounts(old, spec) {
-		spec.Again = ""
+	reused := t.machine.listedContainer(spec.Again)
+	if reused != nil && hasOutdatedMounts(reused, spec) {
+		spec.Again = "" // create a new container instead
 	}
 }
 
-// mayHaveAnonymous reports whether the table may hold information about the slot's anonymous volumes. This cheap check lets most starts
-// skip building a view of the cluster.
-func (t *Tasks) mayHaveAnonymous(j *record.Job, k record.SlotKey) bool {
-	return len(j.Spec.Scratch) > 0 || world.SharesAnonymous(&j.Spec) || t.index.Anonymous[k.Pin()].Exists()
+// mayHaveAnonymous reports whether the table may hold information about the slot's anonymous volumes. This cheap check
+// lets most starts skip building a view of the cluster.
+func (t *Tasks) mayHaveAnonymous(job *record.Job, key record.SlotKey) bool {
+	return len(job.Spec.Scratch) > 0 || world.SharesAnonymous(&job.Spec) || t.index.Anonymous[key.Pin()].Exists()
 }
 
-// hasOutdatedMounts reports whether an exited container mounts different anonymous volumes than the new spec requires. This happens if
-// the data has since been on another node, or if the task whose volumes it shares has changed.
+// hasOutdatedMounts reports whether an exited container mounts different anonymous volumes than the new spec requires.
+// This happens if the data has since been on another node, or if the task whose volumes it shares has changed.
 func hasOutdatedMounts(old *runtime.Container, spec *runtime.Spec) bool {
 	for _, mount := range old.Anonymous {
-		if name := spec.Inherited[mount.Path]; !mount.Shared && name != "" && name != mount.Volume {
+		if mount.Shared {
+			continue
+		}
+		wanted := spec.Inherited[mount.Path]
+		if wanted != "" && wanted != mount.Volume {
 			return true
 		}
 	}
 
-	anySharedMissing := func(mounts, others []runtime.AnonymousMount) bool {
-		return slices.ContainsFunc(mounts, func(m runtime.AnonymousMount) bool {
-			same := func(other runtime.AnonymousMount) bool { return other.Path == m.Path && other.Volume == m.Volume }
-			return m.Shared && !slices.ContainsFunc(others, same)
-		})
+	sharedAdded := anySharedMountMissing(spec.Anonymous, old.Anonymous)
+	sharedRemoved := anySharedMountMissing(old.Anonymous, spec.Anonymous)
+	return sharedAdded || sharedRemoved
+}
+
+// anySharedMountMissing reports whether a shared mount in the first list is missing from the second.
+func anySharedMountMissing(wanted, present []runtime.AnonymousMount) bool {
+	for _, mount := range wanted {
+		if mount.Shared && !containsMount(present, mount) {
+			return true
+		}
 	}
-	return anySharedMissing(spec.Anonymous, old.Anonymous) || anySharedMissing(old.Anonymous, spec.Anonymous)
+	return false
+}
+
+func containsMount(mounts []runtime.AnonymousMount, wanted runtime.AnonymousMount) bool {
+	for _, mount := range mounts {
+		if mount.Path == wanted.Path && mount.Volume == wanted.Volume {
+			return true
+		}
+	}
+	return false
 }

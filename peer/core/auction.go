@@ -8,7 +8,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
@@ -22,172 +21,256 @@ import (
 // maxAuctions is how many auctions one node may hold at a time.
 const maxAuctions = 16
 
-// BeginAuction marks a job as being auctioned, and returns the lot: the slots, the call for bids and the nodes to ask. The caller runs
-// the auction and must then call [Auctioneer.EndAuction]. It returns false if the job is being changed or too many auctions are
-// running, in which case the next tick requests the auction again.
+// BeginAuction marks a job as being auctioned, and returns the lot: the slots, the call for bids and the nodes to ask.
+// The caller runs the auction and must then call [Auctioneer.EndAuction]. If the result is false, the next tick tries
+// again.
 func (au *Auctioneer) BeginAuction(auction action.Auction, now time.Time) (bidding.Lot, bool) {
-	j := au.index.Jobs[auction.Job]
-	jobRecord, ok := au.cfg.Cluster.Get(record.JobKey(auction.Job))
-	if len(au.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(jobRecord.Stamp) != 0 {
+	if len(au.auctions) >= maxAuctions {
 		return bidding.Lot{}, false
 	}
-	if j.HasCanaries() {
-		j = j.ForSlot(auction.Slots[0]) // all slots of an auction want the same version
+
+	job := au.index.Jobs[auction.Job]
+	jobRecord, ok := au.cfg.Cluster.Get(record.JobKey(auction.Job))
+	if job == nil || !ok {
+		return bidding.Lot{}, false
+	}
+	if job.Stamp.Compare(jobRecord.Stamp) != 0 {
+		return bidding.Lot{}, false // the job is being changed
+	}
+	if job.HasCanaries() {
+		job = job.ForSlot(auction.Slots[0]) // all slots of an auction want the same version
 	}
 
 	w := au.view(now)
-	lot := au.emptyLot(w, j, auction)
+	lot := au.emptyLot(w, job, auction)
 	lot.JobRecord = record.Marshal(jobRecord)
-	holders := w.PreferredNodesOf(j, auction.Slots)
-	for _, i := range auction.Slots {
-		why := reason.FromText(auction.Reason)
-		if !auction.Move {
-			why = w.WhyUnserved(j, au.index.Slot(j.Slot(i)))
-		} else if auction.To != "" {
-			why = reason.Stored(auction.Reason, reason.KindRebalanced)
-		} else if auction.Spare {
-			why = reason.Stored(auction.Reason, reason.KindSpare)
-		}
-		lot.Slots = append(lot.Slots, au.lotSlot(w, j, i, holders, why))
+
+	holders := w.PreferredNodesOf(job, auction.Slots)
+	for _, slot := range auction.Slots {
+		why := au.auctionReason(w, job, auction, slot)
+		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, holders, why))
 	}
 
-	index.Own(au.index.Owned, &au.auctions)[auction.Job] = true
+	au.markAuctionRunning(auction.Job)
 	return lot, true
 }
 
-// emptyLot builds the part of an auction's lot that all slots share: the call for bids and the nodes to ask. The caller adds the slots.
-// The job does not have to be in the table.
-func (au *Auctioneer) emptyLot(w *world.World, j *record.Job, auction action.Auction) bidding.Lot {
-	call := bidding.Call{
-		Wire: wire.MaxVersion, Auction: au.cfg.NewID(), Job: j.Spec, Incarnation: auction.Incarnation,
-		TemplateHash: j.Hash, Slots: auction.Slots,
-		Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Size: capacity.Sizes(w).SizeInCall(j, auction.Slots),
+// markAuctionRunning adds the job to the copy-on-write set of running auctions.
+func (au *Auctioneer) markAuctionRunning(job string) {
+	running := index.Own(au.index.Owned, &au.auctions)
+	running[job] = true
+}
+
+// markAuctionDone removes the job from the copy-on-write set of running auctions.
+func (au *Auctioneer) markAuctionDone(job string) {
+	running := index.Own(au.index.Owned, &au.auctions)
+	delete(running, job)
+}
+
+// auctionSlotKey returns the key for a slot of the auctioned job.
+func auctionSlotKey(auction action.Auction, slot int) record.SlotKey {
+	return record.SlotKey{Job: auction.Job, Incarnation: auction.Incarnation, Slot: slot}
+}
+
+// auctionReason returns why a slot is being auctioned.
+func (au *Auctioneer) auctionReason(w *world.World, job *record.Job, auction action.Auction, slot int) *reason.Reason {
+	if !auction.Move {
+		assignment := au.index.Slot(job.Slot(slot))
+		return w.WhyUnserved(job, assignment)
 	}
-
-	call.Job.Ports = j.Spec.HostPorts() // other ports reserve nothing on a node
-
-	// Count the job's other live tasks by node and by zone, so that bids can favor an even spread.
-	for i := range w.Wanted(j) {
-		s := au.index.Slot(j.Slot(i))
-		if s == nil || !s.State.Live() || slices.Contains(auction.Slots, i) {
-			continue
-		}
-		if n := w.Nodes[s.Owner()]; n != nil && n.Alive {
-			call.Siblings[s.Owner()]++
-			call.Zones[n.ZoneOf(j)]++
-		}
+	if auction.To != "" {
+		return reason.Stored(auction.Reason, reason.KindRebalanced)
 	}
-
-	for _, n := range w.Nodes {
-		if n.Alive {
-			call.Zones[n.ZoneOf(j)] += 0 // include zones without tasks
-		}
+	if auction.Spare {
+		return reason.Stored(auction.Reason, reason.KindSpare)
 	}
-	if j.Spec.SpreadOver == "" {
-		delete(call.Zones, "")
-	}
+	return reason.FromText(auction.Reason)
+}
 
-	all := candidates(w.Nodes, j.Format)
-
-	// Skip unresponsive nodes only when placing a spare instance. In other auctions, such a node may be the one that has the data. Only
-	// the simulator sets the planted bug.
-	if auction.Spare || w.Bug == planted.SkipsSilentBidders {
-		all = slices.DeleteFunc(all, func(n bidding.Candidate) bool { return w.Node(n.ID).IsSilent() })
-	}
-
-	preemption := capacity.Preemption(w)
-	call.MayPreempt = auction.To == "" && !auction.Spare &&
-		slices.ContainsFunc(auction.Slots, func(i int) bool { return preemption.MayPreempt(j, j.Slot(i)) })
+// emptyLot builds the part of an auction's lot that all slots share: the call for bids and the nodes to ask. The caller
+// adds the slots. The job does not have to be in the table.
+func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.Auction) bidding.Lot {
+	call := au.newCall(w, job, auction)
+	all := auctionCandidates(w, job, auction)
 	if call.MayPreempt {
-		notePreemptible(all, preemption.Victims(&j.Spec))
-	}
-
-	holders := w.PreferredNodesOf(j, auction.Slots)
-	eligible, lacking := w.RestrictToHolders(j, auction.Slots, holders, all)
-	var ask, more []bidding.Candidate
-	var notAsked []api.NotAsked
-	if len(holders) == 0 {
-		w.AnnotateCandidates(j, auction.Slots, eligible)
-		restrictToTarget(w, auction, eligible)
-		ask, notAsked, more = bidding.Shortlist(call, eligible, au.cfg.Random)
-	}
-
-	// If the slots are tied to specific nodes, ask all of these nodes, since none can stand in for another. The batches are small
-	// enough that Shortlist keeps every eligible node.
-	for batch := range slices.Chunk(eligible, bidding.ShortlistBest) {
-		if len(holders) > 0 {
-			asked, skipped, _ := bidding.Shortlist(call, batch, au.cfg.Random)
-			ask, notAsked = append(ask, asked...), append(notAsked, skipped...)
-		}
+		victims := capacity.Preemption(w).Victims(&job.Spec)
+		notePreemptible(all, victims)
 	}
 
 	lot := bidding.Lot{
-		ID: call.Auction, Call: call, Candidates: ask, NotAsked: append(notAsked, lacking...), More: more, Known: len(all),
-		Reason: auction.Reason, Auctioneer: au.cfg.ID, AuctioneerName: au.cfg.Name, Boot: au.cfg.Boot, StopFirst: j.Spec.StopFirst(),
-		Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
-		Seed:   world.Rendezvous(call.Auction, au.cfg.ID),
+		ID:             call.Auction,
+		Call:           call,
+		Known:          len(all),
+		Reason:         auction.Reason,
+		Auctioneer:     au.cfg.ID,
+		AuctioneerName: au.cfg.Name,
+		Boot:           au.cfg.Boot,
+		StopFirst:      job.Spec.StopFirst(),
+		Frozen:         job.Spec.Frozen() || job.Lifecycle().AtMostOnce,
+		Seed:           world.Rendezvous(call.Auction, au.cfg.ID),
 	}
-	if record.IsExclusive(j.Spec) {
+	if record.IsExclusive(job.Spec) {
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
 	}
+
+	holders := w.PreferredNodesOf(job, auction.Slots)
+	eligible, ineligible := w.RestrictToHolders(job, auction.Slots, holders, all)
+	if len(holders) > 0 {
+		// The slots are tied to specific nodes, and none of these can stand in for another.
+		lot.Candidates, lot.NotAsked = au.shortlistAll(call, eligible)
+	} else {
+		w.AnnotateCandidates(job, auction.Slots, eligible)
+		restrictToTarget(w, auction, eligible)
+		lot.Candidates, lot.NotAsked, lot.More = bidding.Shortlist(call, eligible, au.cfg.Random)
+	}
+	lot.NotAsked = append(lot.NotAsked, ineligible...)
 	return lot
 }
 
-// lotSlot describes one slot for an auction: the epoch to award, the excluded nodes, the recent failures, and the slot's record and
-// pin. The holders are the nodes that have data for the auction's slots.
-func (au *Auctioneer) lotSlot(w *world.World, j *record.Job, slot int, holders []api.NodeID, why *reason.Reason) bidding.LotSlot {
-	k := j.Slot(slot)
-	a := au.index.Slot(k)
-	s := bidding.LotSlot{
-		Slot: slot, Epoch: max(w.MemoryOf(k).Unanswered+1, au.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
-		Reason: why.String(), ReasonCode: string(why.Kind()),
-		MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(j, k),
+// newCall builds the call for bids for an auction.
+func (au *Auctioneer) newCall(w *world.World, job *record.Job, auction action.Auction) bidding.Call {
+	call := bidding.Call{
+		Wire:         wire.MaxVersion,
+		Auction:      au.cfg.NewID(),
+		Job:          job.Spec,
+		Incarnation:  auction.Incarnation,
+		TemplateHash: job.Hash,
+		Slots:        auction.Slots,
+		Size:         capacity.Sizes(w).SizeInCall(job, auction.Slots),
 	}
-
-	if r, ok := au.cfg.Cluster.Get(k.Pin().Record()); ok {
-		s.Pin = record.Marshal(r)
-	}
-	if a == nil {
-		return s
-	}
-
-	// Carry over the failure count, unless the task has since run stably.
-	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < record.SteadyAfter {
-		s.Failures = a.Failures
-	}
-
-	if r, ok := au.cfg.Cluster.Get(k.Record()); ok {
-		s.Record = record.Marshal(r)
-	}
-	return s
+	call.Job.Ports = job.Spec.HostPorts() // other ports reserve nothing on a node
+	call.Siblings, call.Zones = au.countSiblings(w, job, auction.Slots)
+	call.MayPreempt = auctionMayPreempt(w, job, auction)
+	return call
 }
 
-// dryLot builds the lot for a dry auction, which awards nothing. It asks the nodes that pass the filter whether they would take the
-// slot, regardless of where its data is. It returns false if no node passes.
-func (au *Auctioneer) dryLot(
-	j *record.Job, slot int, reason string, now time.Time, filter func(*world.Node) bool,
-) (lot bidding.Lot, ok bool) {
-	j = j.ForSlot(slot)
-	w, nodes := au.view(now), map[api.NodeID]*world.Node{}
-	for id, n := range w.Nodes {
-		if filter(n) {
-			nodes[id] = n
+// countSiblings counts the job's live tasks outside the auction by node and by zone, so that bids can favor an even spread.
+func (au *Auctioneer) countSiblings(w *world.World, job *record.Job, auctioned []int) (map[api.NodeID]int, map[string]int) {
+	byNode := map[api.NodeID]int{}
+	byZone := map[string]int{}
+	for _, node := range w.Nodes {
+		if node.Alive {
+			byZone[node.ZoneOf(job)] = 0 // include zones without tasks
 		}
 	}
 
-	if len(nodes) == 0 {
-		return lot, false
+	for slot := range w.Wanted(job) {
+		assignment := au.index.Slot(job.Slot(slot))
+		if assignment == nil || !assignment.State.Live() {
+			continue
+		}
+		if slices.Contains(auctioned, slot) {
+			continue
+		}
+
+		owner := w.Nodes[assignment.Owner()]
+		if owner != nil && owner.Alive {
+			byNode[assignment.Owner()]++
+			byZone[owner.ZoneOf(job)]++
+		}
 	}
 
-	// Hide everything that could tie the slot to a node.
-	w.Nodes = nodes
-	w.Sidecars = nil
-	w.Pins = nil
-	w.Anonymous = nil
-	w.Volumes = nil
-	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // treat all slots as unassigned
-	lot = au.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
-	if record.IsExclusive(j.Spec) || j.Lifecycle().AtMostOnce {
+	if job.Spec.SpreadOver == "" {
+		delete(byZone, "") // by default, nodes without a zone do not form one
+	}
+	return byNode, byZone
+}
+
+// auctionMayPreempt reports whether any slot of the auction may preempt other tasks. Rebalances and spares never do.
+func auctionMayPreempt(w *world.World, job *record.Job, auction action.Auction) bool {
+	if auction.To != "" || auction.Spare {
+		return false
+	}
+
+	preemption := capacity.Preemption(w)
+	for _, slot := range auction.Slots {
+		if preemption.MayPreempt(job, job.Slot(slot)) {
+			return true
+		}
+	}
+	return false
+}
+
+// auctionCandidates returns the nodes to consider for an auction. Unresponsive nodes are skipped only when placing a spare
+// instance. In other auctions, such a node may be the one that has the data.
+func auctionCandidates(w *world.World, job *record.Job, auction action.Auction) []bidding.Candidate {
+	all := candidates(w.Nodes, job.Format)
+	isSilent := func(candidate bidding.Candidate) bool { return w.Node(candidate.ID).IsSilent() }
+
+	if w.Bug == planted.SkipsSilentBidders {
+		return slices.DeleteFunc(all, isSilent) // simulated fault: skip them in every auction
+	}
+	if auction.Spare {
+		return slices.DeleteFunc(all, isSilent)
+	}
+	return all
+}
+
+// shortlistAll splits the nodes into those to ask and those that cannot take the job, without limiting their number.
+func (au *Auctioneer) shortlistAll(
+	call bidding.Call, nodes []bidding.Candidate,
+) (ask []bidding.Candidate, notAsked []api.NotAsked) {
+	// The batches are small enough that Shortlist keeps every eligible node.
+	for batch := range slices.Chunk(nodes, bidding.ShortlistBest) {
+		eligible, skipped, _ := bidding.Shortlist(call, batch, au.cfg.Random)
+		ask = append(ask, eligible...)
+		notAsked = append(notAsked, skipped...)
+	}
+	return ask, notAsked
+}
+
+// lotSlot describes one slot for an auction: the epoch to award, the excluded nodes, the recent failures, and the slot's
+// record and pin. The holders are the nodes that have data for the auction's slots.
+func (au *Auctioneer) lotSlot(
+	w *world.World, job *record.Job, slot int, holders []api.NodeID, why *reason.Reason,
+) bidding.LotSlot {
+	key := job.Slot(slot)
+	assignment := au.index.Slot(key)
+	unansweredEpoch := w.MemoryOf(key).Unanswered // may have been accepted, so it must not be reused
+
+	entry := bidding.LotSlot{
+		Slot:       slot,
+		Epoch:      max(unansweredEpoch+1, au.nextEpoch(job, assignment)),
+		Barred:     w.BarredNodes(job, key, holders),
+		Reason:     why.String(),
+		ReasonCode: string(why.Kind()),
+		MayPreempt: why.Kind() != reason.KindSpare && capacity.Preemption(w).MayPreempt(job, key),
+		Pin:        au.table.encodedRecord(key.Pin().Record()),
+	}
+	if assignment != nil {
+		entry.Failures = failuresToCarryOver(assignment, w.Now)
+		entry.Record = au.table.encodedRecord(key.Record())
+	}
+	return entry
+}
+
+// failuresToCarryOver returns the assignment's failure count, or 0 if its task has since run stably.
+func failuresToCarryOver(assignment *record.Assignment, now time.Time) int {
+	ranLongEnough := !assignment.StartedAt.IsZero() && now.Sub(assignment.StartedAt) >= record.SteadyAfter
+	if ranLongEnough && assignment.State != api.Failed {
+		return 0
+	}
+	return assignment.Failures
+}
+
+// dryLot builds the lot for a dry auction, which awards nothing. It asks the nodes that pass the filter whether they
+// would take the slot, regardless of where its data is. It returns false if no node passes.
+func (au *Auctioneer) dryLot(
+	job *record.Job, slot int, why string, now time.Time, filter func(*world.Node) bool,
+) (bidding.Lot, bool) {
+	version := job.ForSlot(slot)
+	w := au.unconstrainedView(now, filter)
+	if len(w.Nodes) == 0 {
+		return bidding.Lot{}, false
+	}
+
+	lot := au.emptyLot(w, version, action.Auction{
+		Job:         version.Spec.Name,
+		Incarnation: version.Incarnation(),
+		Slots:       []int{slot},
+		Reason:      why,
+	})
+	if record.IsExclusive(version.Spec) || version.Lifecycle().AtMostOnce {
 		// Bidders refuse such a job's slot once it has been assigned, so ask about a different incarnation.
 		lot.Call.Incarnation--
 	}
@@ -197,22 +280,52 @@ func (au *Auctioneer) dryLot(
 	return lot, true
 }
 
-// candidates returns the nodes that have not left the cluster as auction candidates, sorted by ID. Nodes that cannot read the given job
-// format are marked as too old.
+// unconstrainedView returns a view of the cluster with only the nodes that pass the filter. It hides everything that could
+// tie a slot to a node.
+func (au *Auctioneer) unconstrainedView(now time.Time, filter func(*world.Node) bool) *world.World {
+	w := au.view(now)
+	nodes := map[api.NodeID]*world.Node{}
+	for id, node := range w.Nodes {
+		if filter(node) {
+			nodes[id] = node
+		}
+	}
+
+	w.Nodes = nodes
+	w.Sidecars = nil
+	w.Pins = nil
+	w.Anonymous = nil
+	w.Volumes = nil
+	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // treat all slots as unassigned
+	return w
+}
+
+// candidates returns the nodes that have not left the cluster as auction candidates, sorted by ID. Nodes that cannot read
+// the given job format are marked as too old.
 func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidate {
 	out := make([]bidding.Candidate, 0, len(nodes))
-	for id, n := range nodes {
-		if n.Left {
+	for id, node := range nodes {
+		if node.Left {
 			continue
 		}
 
 		tooOld := ""
-		if !n.CanRead(format) {
-			tooOld = fmt.Sprintf("runs orch %s, which does not support this job's options: upgrade the node", n.Version)
+		if !node.CanRead(format) {
+			tooOld = fmt.Sprintf("runs orch %s, which does not support this job's options: upgrade the node", node.Version)
 		}
 		out = append(out, bidding.Candidate{
-			ID: id, Name: n.Name, Alive: n.Alive, State: n.State, Cordoned: n.Cordoned(), Drivers: n.Drivers, Allow: n.Allow,
-			Capacity: n.Capacity, Free: n.Free, Use: n.Use(), Tasks: n.Tasks, VersionTooOld: tooOld,
+			ID:            id,
+			Name:          node.Name,
+			Alive:         node.Alive,
+			State:         node.State,
+			Cordoned:      node.Cordoned(),
+			Drivers:       node.Drivers,
+			Allow:         node.Allow,
+			Capacity:      node.Capacity,
+			Free:          node.Free,
+			Use:           node.Use(),
+			Tasks:         node.Tasks,
+			VersionTooOld: tooOld,
 		})
 	}
 
@@ -220,83 +333,21 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 	return out
 }
 
-// AwardToSend finalizes an award just before it is sent, noting whether this node has synced with the recipient. It returns a refusal
-// if the job was removed during the auction, because the job record in the award could otherwise bring the job back.
+// AwardToSend finalizes an award just before it is sent, noting whether this node has synced with the recipient. It
+// returns a refusal if the job was removed during the auction, because the job record in the award could otherwise bring
+// the job back.
 func (au *Auctioneer) AwardToSend(recipient api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
 	job, err := record.Unmarshal(award.Job)
 	if err != nil {
 		return award, malformed(err)
 	}
-	if cur, ok := au.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
-		return award, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed during the auction"}
+
+	current, exists := au.cfg.Cluster.Get(job.Key)
+	recreated := current.Stamp.Major != job.Stamp.Major
+	if !exists || current.Removed || recreated {
+		return award, permanentRefusal(bidding.CodeNotWanted, "the job was removed during the auction")
 	}
+
 	award.Unsynced = recipient != au.cfg.ID && !au.cfg.Cluster.Synced(recipient)
 	return award, nil
-}
-
-// AnswerRecords returns the records in a node's answer to an award. They have to be merged into the table before [Auctioneer.Outcomes] is
-// called.
-func AnswerRecords(ans bidding.Answer) []gossip.Record {
-	var recs []gossip.Record
-	if job, err := record.Unmarshal(ans.Job); err == nil {
-		recs = append(recs, job)
-	}
-	for _, s := range ans.Slots {
-		if r, a := answerRecord(s); a != nil {
-			recs = append(recs, r)
-		}
-	}
-	return recs
-}
-
-// answerRecord returns the slot record in a response to an award, both raw and decoded. The assignment is nil if the record is missing
-// or invalid.
-func answerRecord(s bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
-	r, err := record.Unmarshal(s.Record)
-	if err != nil {
-		return gossip.Record{}, nil
-	}
-	a, err := record.DecodeAssignment(r)
-	if err != nil {
-		a = record.UnreadableSlot(r, err)
-	}
-	if a == nil || a.Key.Slot != s.Slot {
-		return gossip.Record{}, nil
-	}
-	return r, a
-}
-
-// Outcomes interprets a node's response to an award. For each slot, it reports whether the node accepted it, and whether the slot still
-// needs a task.
-func (au *Auctioneer) Outcomes(bidder api.NodeID, award bidding.Award, answer bidding.Answer, now time.Time) []bidding.Outcome {
-	bySlot := map[int]bidding.AnswerSlot{}
-	for _, s := range answer.Slots {
-		bySlot[s.Slot] = s
-	}
-
-	nodes := au.peers.nodes(now)
-	job, once := au.awardsOnce(award)
-	out := make([]bidding.Outcome, 0, len(award.Slots))
-	for _, s := range award.Slots {
-		if once {
-			out = append(out, au.outcomeOnce(bidder, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
-			continue
-		}
-
-		o := bidding.Outcome{Slot: s.Slot, Refusal: bySlot[s.Slot].Refusal, Spare: bySlot[s.Slot].Spare, Headroom: bySlot[s.Slot].Headroom}
-		if _, a := answerRecord(bySlot[s.Slot]); a != nil {
-			n, j := nodes[a.Owner()], au.index.Jobs[a.Key.Job]
-			o.Epoch = a.Epoch()
-
-			// A task that has already failed still counts as accepted, so that the scheduler backs off before the next attempt.
-			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == bidder
-
-			// For a job that freezes during partitions, an unreachable owner is assumed to be still running the task.
-			frozen := j != nil && j.Spec.Frozen()
-			serves := n != nil && (n.Up() || frozen && n.IsMember())
-			o.Unserved = a.State != api.Complete && !(a.State.Live() && serves)
-		}
-		out = append(out, o)
-	}
-	return out
 }

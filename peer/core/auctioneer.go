@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Auctioneer is the part of a node that coordinates jobs. It runs the scheduler, prepares auctions, and remembers their results: which
-// slots are waiting, why, and when to retry them.
+// Auctioneer is the part of a node that coordinates jobs. It runs the scheduler, prepares auctions, and remembers their
+// results: which slots are waiting, why, and when to retry them.
 type Auctioneer struct {
 	*basis
 	table *Table
@@ -28,21 +28,21 @@ type Auctioneer struct {
 	rankCache world.RankCache                      // the order in which nodes coordinate each job
 }
 
-// plan updates the vacant slots and the queue of waiting tasks, runs the scheduler, and returns its actions in queue order. Jobs that
-// are known to need no scheduling are skipped.
+// plan updates the vacant slots and the queue of waiting tasks, runs the scheduler, and returns its actions in queue
+// order. Jobs that are known to need no scheduling are skipped.
 func (au *Auctioneer) plan(w *world.World) []action.Action {
 	au.rankCache.Begin(w.Nodes)
 	w.RankCache = &au.rankCache
 
-	all := w.Jobs
-	defer func() { w.Jobs = all }()
+	// Hide the jobs that need no scheduling until this function returns.
+	allJobs := w.Jobs
+	defer func() { w.Jobs = allJobs }()
 	w.Jobs = au.steady.Unsteady(w)
 
-	// The memory map is copy-on-write, so the world's reference must be refreshed after each step.
-	for k, v := range plan.Observe(w, au.cfg.Random) {
-		au.memoryOf(k).Vacancy = v
+	// The memory map is copy-on-write, so w.Memory must be refreshed after each of the following steps.
+	for key, vacancy := range plan.Observe(w, au.cfg.Random) {
+		au.memoryOf(key).Vacancy = vacancy
 	}
-
 	w.Memory = au.memory
 
 	queue := au.noteQueue(w)
@@ -54,50 +54,56 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	return actions
 }
 
-// memoryOf returns a writable version of the scheduler's state for a slot, creating it if necessary. The state is copied first if a
-// snapshot may share it. The slot's job is examined again at the next tick.
-func (au *Auctioneer) memoryOf(k record.SlotKey) *world.SlotMemory {
-	au.steady.Forget(k.Job)
-	all := index.Own(au.index.Owned, &au.memory)
-	m := all[k]
-	switch {
-	case m == nil:
-		all[k] = &world.SlotMemory{}
-	case !au.index.Owned[k]:
-		next := *m
-		if m.Vacancy != nil {
-			vacancy := *m.Vacancy
-			next.Vacancy = &vacancy
-		}
-		all[k] = &next
+// memoryOf returns a writable version of the scheduler's state for a slot, creating it if necessary. The state is copied
+// first if a snapshot may share it. The slot's job is examined again at the next tick.
+func (au *Auctioneer) memoryOf(key record.SlotKey) *world.SlotMemory {
+	au.steady.Forget(key.Job)
+
+	bySlot := index.Own(au.index.Owned, &au.memory)
+	sharedWithSnapshot := !au.index.Owned[key]
+	if bySlot[key] == nil {
+		bySlot[key] = &world.SlotMemory{}
+	} else if sharedWithSnapshot {
+		bySlot[key] = cloneSlotMemory(bySlot[key])
 	}
 
-	au.index.Owned[k] = true
-	return all[k]
+	au.index.Owned[key] = true
+	return bySlot[key]
+}
+
+func cloneSlotMemory(memory *world.SlotMemory) *world.SlotMemory {
+	clone := *memory
+	if memory.Vacancy != nil {
+		vacancy := *memory.Vacancy
+		clone.Vacancy = &vacancy
+	}
+	return &clone
 }
 
 // clearBackoff clears the slot's backoff, so that it can be auctioned again immediately.
-func (au *Auctioneer) clearBackoff(k record.SlotKey) {
-	if au.memory[k] == nil {
+func (au *Auctioneer) clearBackoff(key record.SlotKey) {
+	if au.memory[key] == nil {
 		return
 	}
 
-	m := au.memoryOf(k)
-	m.MoveAt, m.Stay = time.Time{}, world.Stay{}
-	if m.Vacancy != nil {
-		m.Vacancy.RetryAt = time.Time{}
+	memory := au.memoryOf(key)
+	memory.MoveAt = time.Time{}
+	memory.Stay = world.Stay{}
+	if memory.Vacancy != nil {
+		memory.Vacancy.RetryAt = time.Time{}
 	}
 }
 
-// examineAgain makes the next tick examine a job after one of its slot records has changed. Other kinds of entry are ignored.
+// examineAgain makes the next tick examine a job after one of its slot records has changed. Other kinds of entry are
+// ignored.
 func (au *Auctioneer) examineAgain(e Entry) {
 	if e.Slot != nil {
 		au.steady.Forget(e.Slot.Key.Job)
 	}
 }
 
-// noteJobChange clears the backoff of a job's slots when its version, template or placement changes. Nodes that refused the old version
-// may accept the new one.
+// noteJobChange clears the backoff of a job's slots when its version, template or placement changes. Nodes that refused
+// the old version may accept the new one.
 func (au *Auctioneer) noteJobChange(old, next *record.Job) {
 	if next.Version() == old.Version() && next.Hash == old.Hash && next.Spec.SamePlacement(old.Spec) {
 		return
@@ -110,9 +116,9 @@ func (au *Auctioneer) noteJobChange(old, next *record.Job) {
 
 // forgetMemory drops the scheduler's state for the slots that match the predicate.
 func (au *Auctioneer) forgetMemory(gone func(record.SlotKey) bool) {
-	for k := range au.memory {
-		if gone(k) {
-			delete(index.Own(au.index.Owned, &au.memory), k)
+	for key := range au.memory {
+		if gone(key) {
+			delete(index.Own(au.index.Owned, &au.memory), key)
 		}
 	}
 }
@@ -120,7 +126,8 @@ func (au *Auctioneer) forgetMemory(gone func(record.SlotKey) bool) {
 // waitingJobs returns the sorted names of the jobs that had unserved slots at the last tick.
 func (au *Auctioneer) waitingJobs() []string { return au.waiting.jobs }
 
-// wasUncontested reports whether, at the last tick, no other waiting job competed with the named job for this node's capacity.
+// wasUncontested reports whether, at the last tick, no other waiting job competed with the named job for this node's
+// capacity.
 func (au *Auctioneer) wasUncontested(job string) bool {
 	return au.waiting.queue != nil && au.waiting.queue.IsUncontested(job, au.cfg.ID)
 }

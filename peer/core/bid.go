@@ -27,8 +27,8 @@ const (
 	codeCordoned  = "cordoned"
 )
 
-// Bidder is the part of a node that takes part in auctions: it bids, and accepts or refuses awards. It remembers recent calls and
-// awards in order to detect delayed awards and competing auctioneers.
+// Bidder is the part of a node that takes part in auctions: it bids, and accepts or refuses awards. It remembers recent
+// calls and awards in order to detect delayed awards and competing auctioneers.
 type Bidder struct {
 	*basis
 	table          *Table
@@ -48,8 +48,8 @@ type Bidder struct {
 	callers map[recentAuctioneer]time.Time // when each auctioneer last called for bids for a job that must not run twice
 }
 
-// LocalFacts describes the image and volumes of a job that already exist on this host. The caller queries the engine for them before
-// each bid.
+// LocalFacts describes the image and volumes of a job that already exist on this host. The caller queries the engine for
+// them before each bid.
 type LocalFacts struct {
 	Image   bool // the engine has the job's image
 	Volumes int  // how many of [volumes.Manager.NewVolumes] exist on the engine
@@ -60,236 +60,346 @@ type LocalFacts struct {
 
 // Bid returns this node's response to an auctioneer's call for bids. It does not reserve any capacity.
 func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts, now time.Time) bidding.Bid {
+	// Adapt the job to this node.
 	call.Job = bd.machine.withAddresses(call.Job)
 	if bd.anyMustStopFirst(call) {
 		call.Job.Update.Order = api.StopFirst
 	}
-
 	bd.noteCall(auctioneer, call, now)
+
 	w := bd.view(now)
-	b := bd.stateFor(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
-	if refusal := bd.gateBid(w, call, facts); refusal != nil && (b.Misfit == nil || refusal.Code == bidding.CodeDataFound) {
-		b.Misfit = refusal // data in use by another cluster is reported before any other mismatch
-	}
-
-	for _, f := range facts.Found {
-		f.Engine = cmp.Or(bd.machine.engine, string(bd.cfg.ID))
-		b.Found = append(b.Found, f)
-	}
-
-	// Only the simulator sets the planted bug.
-	if bd.faults.Bug == planted.HidesFoundVolumes {
-		b.Found = nil
-	}
+	state := bd.stateFor(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
+	bd.addLocalFacts(w, &state, call, facts)
 
 	// Score by measured usage only if there are measurements to go by.
-	use := bd.usage.useInScores(now)
-	knowsUse := use.Excess+use.Other > 0 || use.CPUs > 0 || capacity.Sizes(w).KnowsUse()
-	if knowsUse {
-		b.Use = use
+	usage := bd.usage.useInScores(now)
+	measuredHere := usage.Excess+usage.Other > 0 || usage.CPUs > 0
+	hasMeasurements := measuredHere || capacity.Sizes(w).KnowsUse()
+	if hasMeasurements {
+		state.Use = usage
 	}
+	state.Kept = bd.withheldFromCall(w, &call)
 
-	// Withhold capacity for more urgent tasks. Skip this if the job had no competition at the last tick: computing the queue for every
-	// bid would be a third of the work of a large recovery. The award always checks the current queue.
-	if !call.Dry && len(call.Slots) > 0 && !bd.wasUncontested(call.Job.Name) {
-		b.Kept = bd.withheldFrom(w, &call.Job, record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]})
-	}
-
-	b.HasImage = facts.Image
-	b.HasVolumes = facts.Volumes
-	b.NewVolumes = len(bd.volumes.NewVolumes(call))
-	bid := bidding.MakeBid(call, b)
-	if knowsUse && call.Size > 0 {
-		bid.Headroom = b.Headroom()
+	bid := bidding.MakeBid(call, state)
+	if hasMeasurements && call.Size > 0 {
+		bid.Headroom = state.Headroom()
 	}
 	return bid
 }
 
-// stateFor collects the node state that determines a bid for the given slots: the node's resources, its existing instances, and any
-// reasons to refuse the job.
-func (bd *Bidder) stateFor(w *world.World, j api.Job, incarnation int64, templateHash string, slots []int) bidding.Bidder {
+// addLocalFacts adds what this host has of the job's image and volumes to the state for a bid.
+func (bd *Bidder) addLocalFacts(w *world.World, state *bidding.Bidder, call bidding.Call, facts LocalFacts) {
+	if refusal := bd.gateBid(w, call, facts); refusal != nil {
+		// Data in use by another cluster is reported before any other mismatch.
+		if state.Misfit == nil || refusal.Code == bidding.CodeDataFound {
+			state.Misfit = refusal
+		}
+	}
+
+	engineID := cmp.Or(bd.machine.engine, string(bd.cfg.ID))
+	for _, volume := range facts.Found {
+		volume.Engine = engineID
+		state.Found = append(state.Found, volume)
+	}
+	if bd.faults.Bug == planted.HidesFoundVolumes {
+		state.Found = nil // simulated fault: do not report the volumes of a previous cluster
+	}
+
+	state.HasImage = facts.Image
+	state.HasVolumes = facts.Volumes
+	state.NewVolumes = len(bd.volumes.NewVolumes(call))
+}
+
+// withheldFromCall returns the capacity that a bid must leave for more urgent tasks.
+func (bd *Bidder) withheldFromCall(w *world.World, call *bidding.Call) bidding.WithheldCapacity {
+	if call.Dry || len(call.Slots) == 0 {
+		return nil
+	}
+
+	// Computing the queue for every bid would be a third of the work of a large recovery, so skip it if the job had no
+	// competition at the last tick. The award always checks the current queue.
+	if bd.wasUncontested(call.Job.Name) {
+		return nil
+	}
+
+	firstSlot := record.SlotKey{Job: call.Job.Name, Incarnation: call.Incarnation, Slot: call.Slots[0]}
+	return bd.withheldFrom(w, &call.Job, firstSlot)
+}
+
+// stateFor collects the node state that determines a bid for the given slots: the node's resources, its existing
+// instances, and any reasons to refuse the job.
+func (bd *Bidder) stateFor(
+	w *world.World, spec api.Job, incarnation int64, templateHash string, slots []int,
+) bidding.Bidder {
 	ledger, _ := bd.ledger.Committed()
-	b := bidding.Bidder{
-		ID: bd.cfg.ID, Name: bd.cfg.Name, Drivers: map[string]string{}, Zone: bd.machine.zone(),
-		Allow: bd.cfg.Allow, Addresses: bd.machine.addresses, MaxStarts: bd.cfg.MaxStarts,
-		Starting: bd.ledger.cache.starting, Ledger: ledger,
-		OldInstances: map[int]uint64{}, Taken: map[int]uint64{}, Victims: func() []bidding.Victim { return bd.victims(w, &j) },
+	state := bidding.Bidder{
+		ID:           bd.cfg.ID,
+		Name:         bd.cfg.Name,
+		Drivers:      map[string]string{},
+		Zone:         bd.machine.zone(),
+		Allow:        bd.cfg.Allow,
+		Addresses:    bd.machine.addresses,
+		MaxStarts:    bd.cfg.MaxStarts,
+		Starting:     bd.ledger.cache.starting,
+		Ledger:       ledger,
+		OldInstances: bd.oldInstances(spec.Name, incarnation, slots),
+		Taken:        bd.takenSlots(&spec, incarnation, slots),
+		Victims:      func() []bidding.Victim { return bd.victims(w, &spec) },
 	}
-
 	for _, name := range bd.cfg.Drivers {
-		b.Drivers[name] = bd.machine.driverFaults[name]
+		state.Drivers[name] = bd.machine.driverFaults[name]
 	}
 
-	// A node that has a slot's data ignores most reasons to refuse, because no other node can run the task. This exception ends when
-	// the node's drain deadline passes.
-	holdsData := !bd.phase.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(bd.index.Jobs[j.Name], slots), bd.cfg.ID)
-	b.NotAccepting = bd.whyAcceptsNoTasks(holdsData)
-	b.MaxPerNode, b.Misfit = j.MaxPerNode, bd.constraintRefusal(j)
-	b.RecentFailures, b.Excluded = bd.failures.excluded(j.Name, templateHash, w.Now)
-	if holdsData {
-		b.Excluded = nil
-		b.Misfit = refuseMisplacedData(w, bd.index.Jobs[j.Name], slots)
-		b.MaxPerNode = 0
+	bd.addRefusals(w, &state, spec, templateHash, slots)
+	if !spec.GPUs.IsZero() {
+		state.GPUs = bd.cfg.GPUs
+		state.UsingGPUs = bd.machine.usingGPUs()
 	}
-
-	if b.Misfit == nil {
-		b.Misfit = cmp.Or(bd.failures.platformRefusal(j.PinnedImage(), w.Now), bd.ingressTaken(j))
-	}
-	if !j.GPUs.IsZero() {
-		b.GPUs, b.UsingGPUs = bd.cfg.GPUs, bd.machine.usingGPUs()
-	}
-	if j.SpreadOver != "" {
-		b.Zone = bd.machine.ownLabels()[j.SpreadOver]
-	}
-
-	// If the job's tasks must not run twice, tell the auctioneer which slots are already assigned.
-	asked := map[int]bool{}
-	for _, i := range slots {
-		asked[i] = true
-		a := bd.index.Slot(record.SlotKey{Job: j.Name, Incarnation: incarnation, Slot: i})
-		switch {
-		case a == nil || !a.Accepted():
-			// No node has accepted the slot.
-		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), bd.index.Jobs[j.Name].Lifecycle().AtMostOnce:
-			b.Taken[i] = a.Epoch()
-		}
-	}
-
-	for _, container := range bd.machine.listing.Containers {
-		l := container.Labels
-		inCall := l.Job == j.Name && l.Incarnation == incarnation && asked[l.Slot]
-		if inCall && container.State != runtime.Exited {
-			b.OldInstances[l.Slot] = l.Epoch
-		}
+	if spec.SpreadOver != "" {
+		state.Zone = bd.machine.ownLabels()[spec.SpreadOver]
 	}
 
 	// Only tests and the simulator inject faults.
 	if bd.faults.Bidder != nil {
-		bd.faults.Bidder(&b)
+		bd.faults.Bidder(&state)
 	}
-	return b
+	return state
 }
 
-// refusalWithData returns why this node would refuse a slot even if it had the slot's data. It returns nil if the node could run the
-// task, if necessary by preemption.
-func (bd *Bidder) refusalWithData(j *record.Job, slot int, now time.Time) *api.Refusal {
-	j = j.ForSlot(slot)
-	call := bidding.Call{Wire: wire.MaxVersion, Job: bd.machine.withAddresses(j.Spec), Incarnation: j.Incarnation(), Slots: []int{slot}}
+// addRefusals adds this node's reasons to refuse the job to the state for a bid.
+func (bd *Bidder) addRefusals(w *world.World, state *bidding.Bidder, spec api.Job, templateHash string, slots []int) {
+	failures, backoffRefusal := bd.failures.excluded(spec.Name, templateHash, w.Now)
+	state.RecentFailures = failures
 
-	b := bd.stateFor(bd.view(now), call.Job, call.Incarnation, j.Hash, call.Slots)
+	job := bd.index.Jobs[spec.Name]
+	if bd.isRequiredHolder(w, job, slots) {
+		// No other node can run the task, so most reasons to refuse do not apply.
+		state.NotAccepting = bd.refuseIfUnavailable()
+		state.Misfit = refuseMisplacedData(w, job, slots)
+	} else {
+		state.NotAccepting = bd.whyAcceptsNoTasks()
+		state.Misfit = bd.constraintRefusal(spec)
+		state.MaxPerNode = spec.MaxPerNode
+		state.Excluded = backoffRefusal
+	}
+
+	if state.Misfit == nil {
+		state.Misfit = bd.failures.platformRefusal(spec.PinnedImage(), w.Now)
+	}
+	if state.Misfit == nil {
+		state.Misfit = bd.refuseIfPortTaken(spec)
+	}
+}
+
+// isRequiredHolder reports whether this node must run one of the slots because it has the slot's data. This obligation
+// ends when the node's drain deadline passes.
+func (bd *Bidder) isRequiredHolder(w *world.World, job *record.Job, slots []int) bool {
+	if bd.phase.drainExpired(w.Now) {
+		return false
+	}
+	return slices.Contains(w.PreferredNodesOf(job, slots), bd.cfg.ID)
+}
+
+// takenSlots returns the epochs of the slots that are already assigned, if the job's tasks must not run twice.
+func (bd *Bidder) takenSlots(spec *api.Job, incarnation int64, slots []int) map[int]uint64 {
+	exclusive := record.IsExclusive(*spec)
+	atMostOnce := bd.index.Jobs[spec.Name].Lifecycle().AtMostOnce
+
+	taken := map[int]uint64{}
+	for _, slot := range slots {
+		assignment := bd.index.Slot(record.SlotKey{Job: spec.Name, Incarnation: incarnation, Slot: slot})
+		if assignment == nil || !assignment.Accepted() {
+			continue
+		}
+
+		released := assignment.State == api.Stopped || assignment.State == api.Failed
+		heldExclusively := exclusive && !released
+		if heldExclusively || atMostOnce {
+			taken[slot] = assignment.Epoch()
+		}
+	}
+	return taken
+}
+
+// oldInstances returns, by slot, the epochs of this node's live containers for the given slots.
+func (bd *Bidder) oldInstances(job string, incarnation int64, slots []int) map[int]uint64 {
+	requested := map[int]bool{}
+	for _, slot := range slots {
+		requested[slot] = true
+	}
+
+	epochs := map[int]uint64{}
+	for _, container := range bd.machine.listing.Containers {
+		labels := container.Labels
+		if labels.Job != job || labels.Incarnation != incarnation {
+			continue
+		}
+		if requested[labels.Slot] && container.State != runtime.Exited {
+			epochs[labels.Slot] = labels.Epoch
+		}
+	}
+	return epochs
+}
+
+// refusalWithData returns why this node would refuse a slot even if it had the slot's data. It returns nil if the node
+// could run the task, if necessary by preemption.
+func (bd *Bidder) refusalWithData(job *record.Job, slot int, now time.Time) *api.Refusal {
+	version := job.ForSlot(slot)
+	call := bidding.Call{
+		Wire:        wire.MaxVersion,
+		Job:         bd.machine.withAddresses(version.Spec),
+		Incarnation: version.Incarnation(),
+		Slots:       []int{slot},
+		MayPreempt:  true,
+	}
+	state := bd.stateFor(bd.view(now), call.Job, call.Incarnation, version.Hash, call.Slots)
 
 	// A node with the data ignores drains and cordons, recent failures, and the per-node limit.
-	b.NotAccepting = bd.whyAcceptsNoTasks(true)
-	b.Excluded = nil
-	b.MaxPerNode = 0
+	state.NotAccepting = bd.refuseIfUnavailable()
+	state.Excluded = nil
+	state.MaxPerNode = 0
 
-	call.MayPreempt = true
-	bid := bidding.MakeBid(call, b)
+	bid := bidding.MakeBid(call, state)
 	if len(bid.Preemptions) > 0 {
 		return nil
 	}
 	return bid.Refusal
 }
 
-// refuseMisplacedData returns a refusal if this node has the data for a slot of a new job, but fails the job's placement constraints.
-// Otherwise it returns nil.
-func refuseMisplacedData(w *world.World, j *record.Job, slots []int) *api.Refusal {
-	for _, i := range slots {
-		k := j.Slot(i)
-		if why := w.WhyDataMisplaced(j, k); why != nil && slices.Contains(w.DataHolders(j, k).Nodes, w.Self) {
-			return &api.Refusal{Code: bidding.CodeConstraint, Retry: bidding.RetryNever, Reason: why.String()}
+// refuseMisplacedData returns a refusal if this node has the data for a slot of a new job, but fails the job's placement
+// constraints. Otherwise it returns nil.
+func refuseMisplacedData(w *world.World, job *record.Job, slots []int) *api.Refusal {
+	for _, slot := range slots {
+		key := job.Slot(slot)
+		why := w.WhyDataMisplaced(job, key)
+		if why == nil {
+			continue
+		}
+
+		holders := w.DataHolders(job, key)
+		if slices.Contains(holders.Nodes, w.Self) {
+			return permanentRefusal(bidding.CodeConstraint, why.String())
 		}
 	}
 	return nil
 }
 
-// whyAcceptsNoTasks returns why this node accepts no tasks at all, or nil. A node that holds a task's data ignores a drain or cordon,
-// because no other node could run the task.
-func (bd *Bidder) whyAcceptsNoTasks(holdsData bool) *api.Refusal {
-	m, state := bd.index.Members[bd.cfg.ID], bd.phase.state()
-	switch {
-	case !bd.phase.isOperating():
-		return &api.Refusal{
-			Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: bd.phase.notReady.String(),
-		}
-	case bd.machine.DiskFull():
-		return bd.refuseIfFull()
-	case holdsData:
-		return nil
-	case state == world.StateDraining || state == world.StateLeaving:
-		return &api.Refusal{Code: codeDraining, Retry: bidding.RetryNever, Reason: "is " + state}
-	case m != nil && m.Cordoned:
-		return &api.Refusal{Code: codeCordoned, Retry: bidding.RetryNever, Reason: "is cordoned"}
+// refuseIfUnavailable returns a temporary refusal if this node is not ready or its disk is full, and nil otherwise.
+func (bd *Bidder) refuseIfUnavailable() *api.Refusal {
+	if !bd.phase.isOperating() {
+		return temporaryRefusal(codeNotReady, time.Second, bd.phase.notReady.String())
+	}
+	if bd.machine.DiskFull() {
+		return temporaryRefusal(codeDiskFull, 2*time.Second, reason.New(reason.DiskFullRefuse).String())
+	}
+	return nil
+}
+
+// whyAcceptsNoTasks returns a refusal if this node is unavailable, draining, leaving or cordoned, and nil otherwise.
+func (bd *Bidder) whyAcceptsNoTasks() *api.Refusal {
+	if refusal := bd.refuseIfUnavailable(); refusal != nil {
+		return refusal
+	}
+
+	state := bd.phase.state()
+	if state == world.StateDraining || state == world.StateLeaving {
+		return permanentRefusal(codeDraining, "is "+state)
+	}
+
+	self := bd.index.Members[bd.cfg.ID]
+	if self != nil && self.Cordoned {
+		return permanentRefusal(codeCordoned, "is cordoned")
 	}
 	return nil
 }
 
 // constraintRefusal returns a refusal if this node fails the job's placement constraints, and nil otherwise.
-func (bd *Bidder) constraintRefusal(j api.Job) *api.Refusal {
-	if j.Anywhere() {
+func (bd *Bidder) constraintRefusal(spec api.Job) *api.Refusal {
+	if spec.Anywhere() {
 		return nil
 	}
-	own := api.Traits{ID: bd.cfg.ID, Name: bd.cfg.Name, OS: bd.cfg.OS, Arch: bd.cfg.Arch, Labels: bd.machine.ownLabels(), GPUs: bd.cfg.GPUs}
-	if why := j.Misfit(own); why != "" {
-		return &api.Refusal{Code: bidding.CodeConstraint, Retry: bidding.RetryNever, Reason: why}
+
+	traits := api.Traits{
+		ID:     bd.cfg.ID,
+		Name:   bd.cfg.Name,
+		OS:     bd.cfg.OS,
+		Arch:   bd.cfg.Arch,
+		Labels: bd.machine.ownLabels(),
+		GPUs:   bd.cfg.GPUs,
+	}
+	if why := spec.Misfit(traits); why != "" {
+		return permanentRefusal(bidding.CodeConstraint, why)
 	}
 	return nil
 }
 
-// ingressTaken returns a refusal if the job needs a host port that is occupied on every node, either for serving domains or as another
-// job's ingress port. Otherwise it returns nil.
-func (bd *Bidder) ingressTaken(spec api.Job) *api.Refusal {
+// refuseIfPortTaken returns a refusal if the job needs a host port that is occupied on every node, either for serving
+// domains or as another job's ingress port. Otherwise it returns nil.
+func (bd *Bidder) refuseIfPortTaken(spec api.Job) *api.Refusal {
 	hostPorts := spec.HostPorts()
 	if len(hostPorts) == 0 {
 		return nil
 	}
 
-	ingress := record.IngressOwners(bd.index.SortedJobs())
-	for _, p := range hostPorts {
-		if j := bd.index.DomainPortOwner(p.Published); j != nil && p.Protocol != "udp" && !bd.cfg.NoDomains {
-			return &api.Refusal{
-				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
-				Reason: reason.New(reason.PortOfDomains, p.Published, j.Spec.Name).String(),
-			}
+	servesDomains := !bd.cfg.NoDomains
+	ingressOwners := record.IngressOwners(bd.index.SortedJobs())
+	for _, port := range hostPorts {
+		domainJob := bd.index.DomainPortOwner(port.Published)
+		usedForDomains := domainJob != nil && port.Protocol != "udp"
+		if servesDomains && usedForDomains {
+			return portRefusal(reason.New(reason.PortOfDomains, port.Published, domainJob.Spec.Name))
 		}
 
-		j := ingress[p.Published]
-		collides := func(q api.Port) bool { return q.Ingress() && q.Collides(p) }
-		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, collides) {
-			return &api.Refusal{
-				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
-				Reason: reason.New(reason.PortForwarded, p.Published, j.Spec.Name).String(),
-			}
+		ingressJob := ingressOwners[port.Published]
+		if ingressJob == nil || ingressJob.Spec.Name == spec.Name {
+			continue
+		}
+		if collidesWithIngress(port, ingressJob) {
+			return portRefusal(reason.New(reason.PortForwarded, port.Published, ingressJob.Spec.Name))
 		}
 	}
 	return nil
 }
 
+// collidesWithIngress reports whether a host port collides with one of the job's ingress ports.
+func collidesWithIngress(hostPort api.Port, job *record.Job) bool {
+	for _, port := range job.Spec.Ports {
+		if port.Ingress() && port.Collides(hostPort) {
+			return true
+		}
+	}
+	return false
+}
+
+// portRefusal returns the refusal for a job that needs an occupied port.
+func portRefusal(why *reason.Reason) *api.Refusal {
+	return &api.Refusal{Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity, Reason: why.String()}
+}
+
 // codeDiskFull is the code of the refusal of a node whose disk is full.
 const codeDiskFull = "disk_full"
 
-// refuseIfFull returns a temporary refusal if this node's disk is full, and nil otherwise.
-func (bd *Bidder) refuseIfFull() *api.Refusal {
-	if !bd.machine.DiskFull() {
-		return nil
-	}
-	return &api.Refusal{
-		Code: codeDiskFull, Retry: bidding.RetryAfter, After: api.Duration(2 * time.Second),
-		Reason: reason.New(reason.DiskFullRefuse).String(),
-	}
-}
-
-// anyMustStopFirst reports whether any slot in the call has a container on this node that must stop before its replacement can start here.
+// anyMustStopFirst reports whether any slot in the call has a container on this node that must stop before its
+// replacement can start here.
 func (bd *Bidder) anyMustStopFirst(call bidding.Call) bool {
-	return slices.ContainsFunc(bd.machine.listing.Containers, func(container action.Container) bool {
-		ofJob := container.Labels.Job == call.Job.Name && container.Labels.Incarnation == call.Incarnation
-		inCall := ofJob && slices.Contains(call.Slots, container.Labels.Slot)
-		return inCall && container.State != runtime.Exited && mustStopFirst(call.Job, &container)
-	})
+	for _, container := range bd.machine.listing.Containers {
+		if container.Labels.Job != call.Job.Name || container.Labels.Incarnation != call.Incarnation {
+			continue
+		}
+		if !slices.Contains(call.Slots, container.Labels.Slot) {
+			continue
+		}
+		if container.State != runtime.Exited && mustStopFirst(call.Job, &container) {
+			return true
+		}
+	}
+	return false
 }
 
-// mustStopFirst reports whether a container must stop before its replacement starts on the same node. This is required if the replacement
-// inherits its anonymous volumes, or would listen on the same ports in a shared network namespace.
-func mustStopFirst(j api.Job, container *action.Container) bool {
-	return len(container.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")
+// mustStopFirst reports whether a container must stop before its replacement starts on the same node. This is required if
+// the replacement inherits its anonymous volumes, or would listen on the same ports in a shared network namespace.
+func mustStopFirst(spec api.Job, container *action.Container) bool {
+	hasAnonymousVolumes := len(container.Kept) > 0
+	sharesNetwork := spec.NetworkOf() != "" || slices.Contains(spec.HostNamespaces, "network")
+	return hasAnonymousVolumes || sharesNetwork
 }

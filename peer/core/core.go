@@ -85,12 +85,12 @@ type Config struct {
 	Retried   func(job string)         // an auction found no node for a slot of the job
 }
 
-// Core holds the state and decision logic of one node. The state is divided among its parts. Core itself implements only what spans
-// them: ticks, snapshots and user edits.
+// Core holds the state and decision logic of one node. The state is divided among its parts. Core itself implements only
+// what spans them: ticks, snapshots and user edits.
 //
-// Real nodes and the simulator use the same methods: they report events to a part and execute its decisions. State changes only on such
-// reports and on ticks (see [Core.Wake] and [Core.Tick]), never on queries. The time passed in must not go backward. A Core and its
-// parts are not safe for concurrent use, and must be guarded by a single lock.
+// Real nodes and the simulator use the same methods: they report events to a part and execute its decisions. State
+// changes only on such reports and on ticks (see [Core.Wake] and [Core.Tick]), never on queries. The time passed in must
+// not go backward. A Core and its parts are not safe for concurrent use, and must be guarded by a single lock.
 type Core struct {
 	*basis
 
@@ -143,15 +143,26 @@ func New(cfg Config) *Core {
 	cfg.Forget = cmp.Or(cfg.Forget, forgetAfter)
 	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
 
-	c := &Core{basis: &basis{
-		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: index.New(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
-	}}
-	c.Volumes = volumes.New(volumes.Config{
-		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
-	}, volumeHost{c})
+	shared := &basis{
+		cfg:    cfg,
+		log:    cfg.Log,
+		writer: NewWriter(cfg.ID, cfg.Boot),
+		index:  index.New(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
+	}
+	c := &Core{basis: shared}
 
-	// Each part refers only to parts created before it. The only references back to the Core are viewFunc, tableListener and
-	// volumeHost.
+	volumesConfig := volumes.Config{
+		Self:    cfg.ID,
+		Name:    cfg.Name,
+		Started: cfg.Started,
+		Writer:  c.writer,
+		Index:   c.index,
+		Log:     cfg.Log,
+	}
+	c.Volumes = volumes.New(volumesConfig, volumeHost{c})
+
+	// Each part refers only to parts created before it. The only references back to the Core are viewFunc, tableListener
+	// and volumeHost.
 	c.makeNodeParts()
 	c.makeMemberParts()
 	c.makeSchedulingParts()
@@ -164,63 +175,131 @@ func (c *Core) makeNodeParts() {
 	c.Phase = &Phase{basis: c.basis, notReady: reason.New(reason.Starting)}
 	c.Clock = &Clock{basis: c.basis}
 	c.flows = &flowSet{}
-	c.failures = &failureMemory{basis: c.basis, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{}}
+	c.failures = &failureMemory{
+		basis:        c.basis,
+		failures:     map[string]*recentFailures{},
+		absentImages: map[string]time.Time{},
+	}
 	c.Ledger = &Ledger{basis: c.basis, table: c.Table, machine: c.Machine, busy: map[record.SlotKey]*work{}}
 	c.Mounts = &Mounts{basis: c.basis, machine: c.Machine, volumes: c.Volumes, recorded: map[record.SlotKey]bool{}}
 	c.Usage = &Usage{basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, view: c.view}
 }
 
 func (c *Core) makeMemberParts() {
-	c.Peers = &Peers{basis: c.basis, phase: c.Phase, ledger: c.Ledger, contacts: map[api.NodeID]*world.Contact{}, tagCache: tagCache{}}
+	c.Peers = &Peers{
+		basis:    c.basis,
+		phase:    c.Phase,
+		ledger:   c.Ledger,
+		contacts: map[api.NodeID]*world.Contact{},
+		tagCache: tagCache{},
+	}
 	c.Freshness = &Freshness{
-		basis: c.basis, phase: c.Phase, peers: c.Peers,
-		catchUp: newCatchUp(booted, c.cfg.Started, catchUpPatience), off: map[api.NodeID]bool{},
+		basis:     c.basis,
+		phase:     c.Phase,
+		peers:     c.Peers,
+		catchUp:   newCatchUp(booted, c.cfg.Started, catchUpTimeout),
+		knownDown: map[api.NodeID]bool{},
 	}
 
 	c.CloneCheck = &CloneCheck{basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, peers: c.Peers}
 	c.EngineCheck = &EngineCheck{basis: c.basis, machine: c.Machine, cloneCheck: c.CloneCheck, view: c.view}
 	c.Membership = &Membership{
-		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, usage: c.Usage, peers: c.Peers,
-		cloneCheck: c.CloneCheck, engineCheck: c.EngineCheck,
+		basis:       c.basis,
+		table:       c.Table,
+		machine:     c.Machine,
+		phase:       c.Phase,
+		usage:       c.Usage,
+		peers:       c.Peers,
+		cloneCheck:  c.CloneCheck,
+		engineCheck: c.EngineCheck,
 	}
 
 	c.Publisher = &Publisher{
-		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, ledger: c.Ledger, peers: c.Peers,
+		basis:     c.basis,
+		table:     c.Table,
+		machine:   c.Machine,
+		phase:     c.Phase,
+		ledger:    c.Ledger,
+		peers:     c.Peers,
 		freshness: c.Freshness,
 	}
 
 	c.Departure = &Departure{
-		basis: c.basis, machine: c.Machine, phase: c.Phase, flows: c.flows, ledger: c.Ledger, membership: c.Membership,
-		volumes: c.Volumes,
+		basis:      c.basis,
+		machine:    c.Machine,
+		phase:      c.Phase,
+		flows:      c.flows,
+		ledger:     c.Ledger,
+		membership: c.Membership,
+		volumes:    c.Volumes,
 	}
 }
 
 func (c *Core) makeSchedulingParts() {
 	c.Auctioneer = &Auctioneer{
-		basis: c.basis, table: c.Table, phase: c.Phase, flows: c.flows, peers: c.Peers, view: c.view,
-		memory: map[record.SlotKey]*world.SlotMemory{}, auctions: map[string]bool{},
+		basis:    c.basis,
+		table:    c.Table,
+		phase:    c.Phase,
+		flows:    c.flows,
+		peers:    c.Peers,
+		view:     c.view,
+		memory:   map[record.SlotKey]*world.SlotMemory{},
+		auctions: map[string]bool{},
 	}
 
 	c.Prefetcher = &Prefetcher{
-		basis: c.basis, table: c.Table, machine: c.Machine, flows: c.flows, failures: c.failures, mounts: c.Mounts, view: c.view,
+		basis:     c.basis,
+		table:     c.Table,
+		machine:   c.Machine,
+		flows:     c.flows,
+		failures:  c.failures,
+		mounts:    c.Mounts,
+		view:      c.view,
 		preparing: map[preparationKey]*preparation{},
 	}
 
 	c.Bidder = &Bidder{
-		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, failures: c.failures, ledger: c.Ledger,
-		mounts: c.Mounts, usage: c.Usage, prefetcher: c.Prefetcher, volumes: c.Volumes, view: c.view,
-		waitingJobs: c.Auctioneer.waitingJobs, wasUncontested: c.Auctioneer.wasUncontested,
-		awards: bidding.NewLatestSeq(awardedSlots), callers: map[recentAuctioneer]time.Time{},
+		basis:          c.basis,
+		table:          c.Table,
+		machine:        c.Machine,
+		phase:          c.Phase,
+		failures:       c.failures,
+		ledger:         c.Ledger,
+		mounts:         c.Mounts,
+		usage:          c.Usage,
+		prefetcher:     c.Prefetcher,
+		volumes:        c.Volumes,
+		view:           c.view,
+		waitingJobs:    c.Auctioneer.waitingJobs,
+		wasUncontested: c.Auctioneer.wasUncontested,
+		awards:         bidding.NewLatestSeq(awardedSlots),
+		callers:        map[recentAuctioneer]time.Time{},
 	}
 
 	c.Tasks = &Tasks{
-		basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, clock: c.Clock, flows: c.flows, failures: c.failures,
-		ledger: c.Ledger, mounts: c.Mounts, volumes: c.Volumes, view: c.view,
-		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{},
+		basis:        c.basis,
+		table:        c.Table,
+		machine:      c.Machine,
+		phase:        c.Phase,
+		clock:        c.Clock,
+		flows:        c.flows,
+		failures:     c.failures,
+		ledger:       c.Ledger,
+		mounts:       c.Mounts,
+		volumes:      c.Volumes,
+		view:         c.view,
+		slots:        map[record.SlotKey]*slotState{},
+		stopRequests: map[string]time.Time{},
 	}
 
 	c.runTimer = &runTimer{basis: c.basis, table: c.Table, phase: c.Phase, clock: c.Clock, due: map[record.SlotKey]dueRun{}}
-	c.housekeeper = &housekeeper{basis: c.basis, table: c.Table, clock: c.Clock, volumes: c.Volumes, pinsCheckedAt: c.cfg.Started}
+	c.housekeeper = &housekeeper{
+		basis:         c.basis,
+		table:         c.Table,
+		clock:         c.Clock,
+		volumes:       c.Volumes,
+		pinsCheckedAt: c.cfg.Started,
+	}
 }
 
 // NewWriter returns the name under which one boot of a node stamps the records that it writes.
@@ -228,8 +307,8 @@ func NewWriter(node api.NodeID, boot string) record.Writer {
 	return record.Writer(string(node) + "." + boot)
 }
 
-// Faults lets the simulator deliberately break design rules, to show that they are needed. Each function modifies the input or output
-// of a decision, and may be nil.
+// Faults lets the simulator deliberately break design rules, to show that they are needed. Each function modifies the
+// input or output of a decision, and may be nil.
 type Faults struct {
 	World    func(*world.World)
 	Local    func(*reconcile.State)
@@ -249,15 +328,24 @@ func (c *Core) Plant(faults Faults) {
 // SetRandom replaces Config.Random. Only tests call it.
 func (c *Core) SetRandom(random func() float64) { c.cfg.Random = random }
 
-// World returns a snapshot of this node's view of the cluster. It stays valid while the Core changes, but only one goroutine at a time
-// may read it.
+// World returns a snapshot of this node's view of the cluster. It stays valid while the Core changes, but only one
+// goroutine at a time may read it.
 func (c *Core) World(now time.Time) *world.World { return c.snapshot(c.view(now)) }
 
-// view returns what this node knows now, like World, but shares the Core's state: the result is valid only until the Core changes.
+// view returns what this node knows now, like World, but shares the Core's state: the result is valid only until the Core
+// changes.
 func (c *Core) view(now time.Time) *world.World {
 	w := &world.World{
-		Self: c.cfg.ID, Now: now, Nodes: c.Peers.nodes(now), Unseen: c.Peers.unseen(), NotReady: c.Phase.notReady, NodeName: c.cfg.Name,
-		Engine: c.Machine.engine, Loss: c.Table.loss, Clones: c.CloneCheck.clones, EmptySince: c.Auctioneer.empty.since,
+		Self:       c.cfg.ID,
+		Now:        now,
+		Nodes:      c.Peers.nodes(now),
+		Unseen:     c.Peers.unseen(),
+		NotReady:   c.Phase.notReady,
+		NodeName:   c.cfg.Name,
+		Engine:     c.Machine.engine,
+		Loss:       c.Table.loss,
+		Clones:     c.CloneCheck.clones,
+		EmptySince: c.Auctioneer.empty.since,
 	}
 	w.Clock = c.Clock.state(w.Nodes, now)
 	c.attachIndex(w, c.index)
@@ -265,27 +353,30 @@ func (c *Core) view(now time.Time) *world.World {
 	return w
 }
 
-// snapshot turns a view into an immutable snapshot and returns it. It marks all maps as shared, so that the Core copies each one before
-// its next write.
+// snapshot turns a view into an immutable snapshot and returns it. It marks all maps as shared, so that the Core copies
+// each one before its next write.
 func (c *Core) snapshot(w *world.World) *world.World {
 	clear(c.index.Owned)
 	indexCopy := *c.index
 	c.attachIndex(w, &indexCopy)
-	w.RankCache, w.Surpluses = nil, nil // drop the scheduler's caches
+
+	// Drop the scheduler's caches.
+	w.RankCache = nil
+	w.Surpluses = nil
 	return w
 }
 
 // attachIndex points the world's table lookups at the given index, and attaches the auctioneer's current state.
-func (c *Core) attachIndex(w *world.World, x *index.Index) {
-	w.Index = x
-	w.Slots = x.Slot
-	w.Pins = x.Pin
-	w.Anonymous = x.AnonymousSet
-	w.Volumes = x.VolumesNamed
-	w.Secrets = x.Secret
-	w.Job = x.Job
-	w.Sidecars = x.SidecarsOf
-	w.Changed = x.ChangedAt
+func (c *Core) attachIndex(w *world.World, idx *index.Index) {
+	w.Index = idx
+	w.Slots = idx.Slot
+	w.Pins = idx.Pin
+	w.Anonymous = idx.AnonymousSet
+	w.Volumes = idx.VolumesNamed
+	w.Secrets = idx.Secret
+	w.Job = idx.Job
+	w.Sidecars = idx.SidecarsOf
+	w.Changed = idx.ChangedAt
 	w.Memory = c.Auctioneer.memory
 	w.Auctions = c.Auctioneer.auctions
 	w.Bug = c.faults.Bug

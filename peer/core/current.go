@@ -13,40 +13,42 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file decides whether a node's view is current (see [world.World.IsCurrent]). The view is stale while a relay restarts, and while
-// the node catches up after a boot or a stall. The node has caught up once it has synced with all expected members or with a witness,
-// or when the wait times out. A witness is a member that gossips that its own view is current. As a result, members that are down do
-// not delay a node that returns to a working cluster, and nodes that were down together cannot vouch for each other.
+// This file decides whether a node's view is current (see [world.World.IsCurrent]). The view is stale while a relay
+// restarts, and while the node catches up after a boot or a stall. The node has caught up once it has synced with all
+// expected members or with a witness, or when the wait times out. A witness is a member that gossips that its own view is
+// current. As a result, members that are down do not delay a node that returns to a working cluster, and nodes that were
+// down together cannot vouch for each other.
 
 const (
-	// catchUpPatience is how long a node waits for the next expected member. A relay that announced a restart to the previous boot has
-	// a minute to return, and the members behind it then need time to reconnect.
-	catchUpPatience = time.Minute + relayGrace
+	// catchUpTimeout is how long a node waits for the next expected member. A relay that announced a restart to the
+	// previous boot has a minute to return, and the members behind it then need time to reconnect.
+	catchUpTimeout = time.Minute + relayGrace
 	// catchUpLimit bounds the total wait for all expected members.
 	catchUpLimit = maxRestartWait
 
-	// A stall shorter than lagLimit is a lag, which is typical of a busy host where extra syncs would be slow and add load. Members
-	// that considered the node dead have disconnected, so the node has caught up if a connection is still open shortly afterward.
+	// A stall shorter than lagLimit is a lag, which is typical of a busy host where extra syncs would be slow and add
+	// load. Members that considered the node dead have disconnected, so the node has caught up if a connection is still
+	// open shortly afterward.
 	lagLimit = 10 * time.Second
 	// A stall of at least sleepAfter is a sleep. After a shorter stall, the node waits proportionally less.
-	sleepAfter       = 30 * time.Second
-	patiencePerStall = 3 // catchUpPatience / sleepAfter
+	sleepAfter      = 30 * time.Second
+	timeoutPerStall = 3 // catchUpTimeout / sleepAfter
 
-	// witnessAfter is how long a member must report a current view before it is believed. It may have stalled too, without gossip
-	// showing it yet.
+	// witnessAfter is how long a member must report a current view before it is believed. It may have stalled too,
+	// without gossip showing it yet.
 	witnessAfter = NewNodeGrace
-	// meetAfterWitness is how long a node with a witness keeps waiting for members that it would otherwise consider dead. Members do
-	// not all respond at once when a network recovers.
+	// meetAfterWitness is how long a node with a witness keeps waiting for members that it would otherwise consider dead.
+	// Members do not all respond at once when a network recovers.
 	meetAfterWitness = 20 * time.Second
 
-	// stallSyncs is the number of syncs that can replace a witness after a short stall. In an overloaded cluster every node stalls, and
-	// they must not all sync with each other. It also limits how many syncs a node starts at once.
+	// stallSyncs is the number of syncs that can replace a witness after a short stall. In an overloaded cluster every
+	// node stalls, and they must not all sync with each other. It also limits how many syncs a node starts at once.
 	stallSyncs = 8
 	// syncPause is the pause before a node that catches up begins more syncs.
 	syncPause = time.Second
 
-	// knownDownAfter is how long a member must be down before it is no longer expected. The delay is needed because agents that are killed
-	// together see each other die.
+	// knownDownAfter is how long a member must be down before it is no longer expected. The delay is needed because
+	// agents that are killed together see each other die.
 	knownDownAfter = 5 * time.Second
 
 	// reclaimTime is how long a node that has returned gets to take back the slots whose tasks it still runs.
@@ -65,53 +67,61 @@ const (
 
 // A catchUp is a node's wait for other members after an absence.
 type catchUp struct {
-	after     absence
-	since     time.Time           // when the absence ended
-	patience  time.Duration       // how long to wait for the next member
-	until     time.Time           // when that wait ends
-	met       map[api.NodeID]bool // the members with which the node has synced since
-	witnessAt time.Time           // when a synced member became a witness; zero if there is none
-	syncAt    time.Time           // when to begin more syncs
+	cause        absence
+	since        time.Time           // when the absence ended
+	timeout      time.Duration       // how long to wait for the next member
+	deadline     time.Time           // when that wait ends
+	synced       map[api.NodeID]bool // the members with which the node has synced since
+	witnessSince time.Time           // when a synced member became a witness; zero if there is none
+	nextSyncAt   time.Time           // when to begin more syncs
 }
 
 func newCatchUp(after absence, now time.Time, patience time.Duration) *catchUp {
-	return &catchUp{after: after, since: now, patience: patience, until: now.Add(patience), met: map[api.NodeID]bool{}}
+	return &catchUp{cause: after, since: now, timeout: patience, deadline: now.Add(patience), synced: map[api.NodeID]bool{}}
 }
 
-// Freshness tracks whether this node's view of the cluster is current. It detects stalls of the agent, and waits for other members
-// after a boot or a stall.
+// Freshness tracks whether this node's view of the cluster is current. It detects stalls of the agent, and waits for
+// other members after a boot or a stall.
 type Freshness struct {
 	*basis
 	phase *Phase
 	peers *Peers
 
-	lastTick   tickTime
-	catchUp    *catchUp            // nil once the node has caught up
-	off        map[api.NodeID]bool // the members seen to be down while the view was current; kept across boots
-	offChanged bool                // off has to be stored
+	lastTick         tickTime
+	catchUp          *catchUp            // nil once the node has caught up
+	knownDown        map[api.NodeID]bool // the members seen to be down while the view was current; kept across boots
+	knownDownChanged bool                // knownDown has to be stored
 }
 
-// catchUpAt returns the state of the node's wait for other members after a boot or stall, or nil if the node has caught up. It also
-// detects a stall that has only just ended, because other goroutines can request a World before the next tick.
+// catchUpAt returns the state of the node's wait for other members after a boot or stall, or nil if the node has caught
+// up. It also detects a stall that has only just ended, because other goroutines can request a World before the next
+// tick.
 func (f *Freshness) catchUpAt(now time.Time) *catchUp {
-	stall := f.stallBefore(now)
-	switch {
-	case !f.phase.isOperating() || stall == 0 || f.faults.Bug == planted.ActsAfterSleep:
-		// There is no new stall to react to. Only the simulator sets the planted bug.
-	case stall >= sleepAfter:
-		return newCatchUp(slept, now, catchUpPatience)
-	case f.catchUp != nil || f.lastTick.late:
-		// Consecutive short stalls start only one wait. Otherwise a slow node would never act.
-	case stall < lagLimit:
-		return newCatchUp(lagged, now, patiencePerStall*stall)
-	default:
-		return newCatchUp(stalled, now, patiencePerStall*stall)
+	if f.faults.Bug == planted.ActsAfterSleep {
+		return f.catchUp // simulated fault: ignore stalls
 	}
-	return f.catchUp
+
+	stall := f.stallBefore(now)
+	if stall == 0 || !f.phase.isOperating() {
+		return f.catchUp
+	}
+	if stall >= sleepAfter {
+		return newCatchUp(slept, now, catchUpTimeout)
+	}
+
+	// Consecutive short stalls start only one wait. Otherwise a slow node would never act.
+	if f.catchUp != nil || f.lastTick.late {
+		return f.catchUp
+	}
+
+	timeout := timeoutPerStall * stall
+	if stall < lagLimit {
+		return newCatchUp(lagged, now, timeout)
+	}
+	return newCatchUp(stalled, now, timeout)
 }
 
-// noteSyncs advances the node's catch-up after a boot or stall. It records the members that the node has synced with, and whether one
-// of them is a witness, meaning that its own view is current. The catch-up ends when no member is left to wait for.
+// noteSyncs advances the node's catch-up after a boot or stall. The catch-up ends when no member is left to wait for.
 func (f *Freshness) noteSyncs(now time.Time) {
 	wait := f.catchUp
 	if wait == nil || !f.phase.isOperating() {
@@ -119,96 +129,150 @@ func (f *Freshness) noteSyncs(now time.Time) {
 	}
 
 	nodes := f.peers.nodes(now)
-	hasWitness := false
-	for id, n := range nodes {
-		if id == f.cfg.ID || !f.hasSyncedWith(wait, n, now) {
-			continue
+	for id, node := range nodes {
+		if id != f.cfg.ID && f.hasSyncedWith(wait, node, now) {
+			wait.addSynced(id, now)
 		}
-
-		if !wait.met[id] {
-			// Each newly synced member extends the wait, up to the overall limit.
-			wait.met[id] = true
-			wait.until = now.Add(min(wait.patience, catchUpLimit-now.Sub(wait.since)))
-		}
-
-		// A member with a stale view cannot be a witness. Only the simulator sets the planted bug.
-		hasWitness = hasWitness || n.Coordinates() && (!n.Stale || f.faults.Bug == planted.TrustsAnyWitness)
 	}
 
-	if hasWitness || wait.after == stalled && len(wait.met) >= stallSyncs {
-		wait.witnessAt = cmp.Or(wait.witnessAt, now)
-	} else {
-		wait.witnessAt = time.Time{}
+	// Track since when this node has had a witness, a synced member with a current view.
+	if !f.hasWitness(wait, nodes) {
+		wait.witnessSince = time.Time{}
+	} else if wait.witnessSince.IsZero() {
+		wait.witnessSince = now
 	}
+
 	if len(f.membersToSync(wait, nodes, now)) > 0 {
 		return
 	}
-
-	if !now.Before(wait.until) {
+	if wait.timedOut(now) {
 		f.log.Info("timed out waiting for other nodes, continuing with the local cluster state")
 	}
 	f.catchUp = nil
 }
 
-// hasSyncedWith reports whether this node has synced with the given node since its boot or stall. An already synced connection is enough
-// after a boot, or if it has survived a brief lag. After a longer stall the connection may only appear to be open, so a new sync is
-// required.
-func (f *Freshness) hasSyncedWith(wait *catchUp, n *world.Node, now time.Time) bool {
-	trustsConnection := wait.after == booted || wait.after == lagged && now.Sub(wait.since) >= NewNodeGrace
-	return wait.met[n.ID] || trustsConnection && f.cfg.Cluster.Synced(n.ID) || f.cfg.Cluster.SyncedSince(n.ID, wait.since)
-}
-
-// membersToSync returns the members that this node must still sync with before its view is current after a boot or stall. It returns nil if
-// there is no catch-up in progress, or if it has timed out.
-func (f *Freshness) membersToSync(wait *catchUp, nodes map[api.NodeID]*world.Node, now time.Time) (out []*world.Node) {
-	switch {
-	case wait == nil || !now.Before(wait.until):
-		return nil
-	case wait.after == booted && (f.cfg.Fresh || f.faults.Bug == planted.ActsAfterBoot):
-		// The first node of a new cluster has missed nothing. Only the simulator sets the planted bug.
-		return nil
-	case wait.after == lagged && len(wait.met) > 0:
-		// After a brief lag, one member is enough.
-		return nil
+// addSynced records a sync with a member. Each newly synced member extends the wait, up to the overall limit.
+func (u *catchUp) addSynced(id api.NodeID, now time.Time) {
+	if u.synced[id] {
+		return
 	}
 
-	// Members that were already down are normally not expected. But a laptop may lose its network before it sleeps, which makes every
-	// member look down.
-	expectsAll := wait.after == slept && len(wait.met) == 0
-	for id, n := range nodes {
-		expected := expectsAll || n.Up() || !f.off[id]
-		if id != f.cfg.ID && n.IsMember() && expected && !f.hasSyncedWith(wait, n, now) && !wait.isVouchedFor(n, now) {
-			out = append(out, n)
+	u.synced[id] = true
+	timeLeft := catchUpLimit - now.Sub(u.since)
+	u.deadline = now.Add(min(u.timeout, timeLeft))
+}
+
+func (u *catchUp) timedOut(now time.Time) bool { return !now.Before(u.deadline) }
+
+// hasWitness reports whether this node has synced with a witness, a member whose own view is current.
+func (f *Freshness) hasWitness(wait *catchUp, nodes map[api.NodeID]*world.Node) bool {
+	if wait.cause == stalled && len(wait.synced) >= stallSyncs {
+		return true // after a short stall, enough syncs replace a witness
+	}
+
+	for id, node := range nodes {
+		if !wait.synced[id] || !node.Coordinates() {
+			continue
+		}
+		if f.faults.Bug == planted.TrustsAnyWitness {
+			return true // simulated fault: accept a member with a stale view
+		}
+		if !node.Stale {
+			return true
 		}
 	}
-	return out
+	return false
 }
 
-// isVouchedFor reports whether this node can stop waiting for the given node, because it has synced with a witness, a member with a
-// current view. A node that would otherwise be considered dead first gets meetAfterWitness to reconnect.
-func (u *catchUp) isVouchedFor(n *world.Node, now time.Time) bool {
-	if u.witnessAt.IsZero() || now.Sub(u.witnessAt) < witnessAfter {
+// hasSyncedWith reports whether this node has synced with the given node since its boot or stall.
+func (f *Freshness) hasSyncedWith(wait *catchUp, node *world.Node, now time.Time) bool {
+	if wait.synced[node.ID] {
+		return true
+	}
+
+	// An already synced connection is enough after a boot, or if it has survived a brief lag.
+	survivedLag := wait.cause == lagged && now.Sub(wait.since) >= NewNodeGrace
+	trustsConnection := wait.cause == booted || survivedLag
+	if trustsConnection && f.cfg.Cluster.Synced(node.ID) {
+		return true
+	}
+
+	// After a longer stall the connection may only appear to be open, so a new sync is required.
+	return f.cfg.Cluster.SyncedSince(node.ID, wait.since)
+}
+
+// membersToSync returns the members that this node must still sync with before its view is current after a boot or stall.
+func (f *Freshness) membersToSync(wait *catchUp, nodes map[api.NodeID]*world.Node, now time.Time) []*world.Node {
+	if !f.needsSyncs(wait, now) {
+		return nil
+	}
+
+	var pending []*world.Node
+	for id, node := range nodes {
+		if id == f.cfg.ID || !f.expectsMember(wait, node) {
+			continue
+		}
+		if f.hasSyncedWith(wait, node, now) || wait.isVouchedFor(node, now) {
+			continue
+		}
+		pending = append(pending, node)
+	}
+	return pending
+}
+
+// needsSyncs reports whether a catch-up is in progress and may have to wait for more members.
+func (f *Freshness) needsSyncs(wait *catchUp, now time.Time) bool {
+	if wait == nil || wait.timedOut(now) {
 		return false
 	}
-	meetBy := u.witnessAt.Add(meetAfterWitness)
-	return !now.Before(meetBy) || n.PresenceAt(meetBy, 0) != world.Gone
+
+	switch wait.cause {
+	case booted:
+		if f.faults.Bug == planted.ActsAfterBoot {
+			return false // simulated fault: do not catch up after a boot
+		}
+		return !f.cfg.Fresh // the first node of a new cluster has missed nothing
+	case lagged:
+		return len(wait.synced) == 0 // after a brief lag, one member is enough
+	default:
+		return true
+	}
 }
 
-// whyStale returns the reason why this node's view may be out of date, and the time since which that has applied. The reason is nil if
-// the view is current.
+// expectsMember reports whether a catch-up should wait for the node. Members that were already down are normally not
+// expected.
+func (f *Freshness) expectsMember(wait *catchUp, node *world.Node) bool {
+	if !node.IsMember() {
+		return false
+	}
+	if wait.cause == slept && len(wait.synced) == 0 {
+		// A laptop may lose its network before it sleeps, which makes every member look down.
+		return true
+	}
+	return node.Up() || !f.knownDown[node.ID]
+}
+
+// isVouchedFor reports whether this node can stop waiting for the given node, because it has synced with a witness, a
+// member with a current view. A node that would otherwise be considered dead first gets meetAfterWitness to reconnect.
+func (u *catchUp) isVouchedFor(node *world.Node, now time.Time) bool {
+	if u.witnessSince.IsZero() || now.Sub(u.witnessSince) < witnessAfter {
+		return false
+	}
+	meetBy := u.witnessSince.Add(meetAfterWitness)
+	return !now.Before(meetBy) || node.PresenceAt(meetBy, 0) != world.Gone
+}
+
+// whyStale returns the reason why this node's view may be out of date, and the time since which that has applied. The
+// reason is nil if the view is current.
 func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
 	wait := f.catchUpAt(w.Now)
-	if awaited := f.membersToSync(wait, w.Nodes, w.Now); len(awaited) > 0 {
-		first := slices.MinFunc(awaited, func(a, b *world.Node) int { return cmp.Compare(a.ID, b.ID) })
-		names := reason.FromText(w.NameOf(first.ID))
-		if len(awaited) > 1 {
-			names = reason.New(reason.NodeAndMore, names, len(awaited)-1)
+	if pending := f.membersToSync(wait, w.Nodes, w.Now); len(pending) > 0 {
+		names := summarizeNodes(w, pending)
+		deadline := wait.deadline.UTC().Format(time.RFC3339)
+		if wait.cause == booted {
+			return reason.New(reason.StaleAfterBoot, f.cfg.Name, names, deadline), wait.since
 		}
-		code := reason.StaleAfterStall
-		if wait.after == booted {
-			code = reason.StaleAfterBoot
-		}
-		return reason.New(code, f.cfg.Name, names, wait.until.UTC().Format(time.RFC3339)), wait.since
+		return reason.New(reason.StaleAfterStall, f.cfg.Name, names, deadline), wait.since
 	}
 
 	if relay := awaitedRelay(w.Nodes); relay != nil {
@@ -217,73 +281,107 @@ func (f *Freshness) whyStale(w *world.World) (*reason.Reason, time.Time) {
 	return nil, time.Time{}
 }
 
-// wasStale reports whether the view was stale at the last tick. Brief lags are ignored, because they end before gossip could report
-// them.
-func (f *Freshness) wasStale() bool {
-	wait := f.catchUp
-	return wait != nil && wait.after != lagged || awaitedRelay(f.peers.lastNodes) != nil
+// summarizeNodes names the node with the lowest ID, and counts the others. The list must not be empty.
+func summarizeNodes(w *world.World, nodes []*world.Node) *reason.Reason {
+	first := slices.MinFunc(nodes, func(a, b *world.Node) int { return cmp.Compare(a.ID, b.ID) })
+	name := reason.FromText(w.NameOf(first.ID))
+	if len(nodes) == 1 {
+		return name
+	}
+	return reason.New(reason.NodeAndMore, name, len(nodes)-1)
 }
 
-// DueSyncs returns the members that the caller should sync with now, so that this node catches up after a stall. It returns only
-// connected members, because a new connection starts with a sync anyway.
+// wasStale reports whether the view was stale at the last tick. Brief lags are ignored, because they end before gossip
+// could report them.
+func (f *Freshness) wasStale() bool {
+	if f.catchUp != nil && f.catchUp.cause != lagged {
+		return true
+	}
+	return awaitedRelay(f.peers.lastNodes) != nil
+}
+
+// DueSyncs returns the members that the caller should sync with now, so that this node catches up after a stall. It
+// returns only connected members, because a new connection starts with a sync anyway.
 func (f *Freshness) DueSyncs(now time.Time) (ids []api.NodeID) {
 	wait := f.catchUp
-	if wait == nil || wait.after == booted || wait.after == lagged || !wait.witnessAt.IsZero() || now.Before(wait.syncAt) {
+	if wait == nil || !wait.syncsAreDue(now) {
 		return nil
 	}
+	wait.nextSyncAt = now.Add(syncPause)
 
-	wait.syncAt = now.Add(syncPause)
 	for id := range f.peers.lastNodes {
-		if id != f.cfg.ID && !wait.met[id] && f.cfg.Cluster.Synced(id) {
+		if id == f.cfg.ID || wait.synced[id] {
+			continue
+		}
+		if connected := f.cfg.Cluster.Synced(id); connected {
 			ids = append(ids, id)
 		}
 	}
 
 	// Order the members differently on each node, to spread the load.
 	self := string(f.cfg.ID)
-	slices.SortFunc(ids, func(a, b api.NodeID) int { return cmp.Compare(world.Rendezvous(self, a), world.Rendezvous(self, b)) })
-	return ids[:min(len(ids), stallSyncs)]
+	slices.SortFunc(ids, func(a, b api.NodeID) int {
+		return cmp.Compare(world.Rendezvous(self, a), world.Rendezvous(self, b))
+	})
+	if len(ids) > stallSyncs {
+		return ids[:stallSyncs]
+	}
+	return ids
 }
 
-// noteDownMembers updates the set of members that are known to be down, so that this node does not wait for them after its next boot or
-// stall. Members are added only while the view is current.
+// syncsAreDue reports whether the node should start more syncs now.
+func (u *catchUp) syncsAreDue(now time.Time) bool {
+	if u.cause == booted || u.cause == lagged {
+		return false // already synced connections are enough
+	}
+	if !u.witnessSince.IsZero() {
+		return false // the node has synced with a member whose view is current
+	}
+	return !now.Before(u.nextSyncAt)
+}
+
+// noteDownMembers updates the set of members that are known to be down, so that this node does not wait for them after
+// its next boot or stall. Members are added only while the view is current.
 func (f *Freshness) noteDownMembers(w *world.World) {
-	for id := range f.off {
-		if n := w.Node(id); n.Up() || !n.IsMember() {
-			delete(f.off, id)
-			f.offChanged = true
+	for id := range f.knownDown {
+		node := w.Node(id)
+		if node.Up() || !node.IsMember() {
+			delete(f.knownDown, id)
+			f.knownDownChanged = true
 		}
 	}
+
 	if !w.IsCurrent() {
 		return
 	}
-
-	for id, n := range w.Nodes {
-		if n.IsMember() && n.PresenceAt(w.Now, knownDownAfter) == world.Gone && !f.off[id] {
-			f.off[id] = true
-			f.offChanged = true
+	for id, node := range w.Nodes {
+		isDown := node.IsMember() && node.PresenceAt(w.Now, knownDownAfter) == world.Gone
+		if isDown && !f.knownDown[id] {
+			f.knownDown[id] = true
+			f.knownDownChanged = true
 		}
 	}
 }
 
-// DownMembersToStore returns the members that are known to be down, if the set has changed since the last call. The caller stores them
-// for [Freshness.LoadDownMembers].
+// DownMembersToStore returns the members that are known to be down, if the set has changed since the last call. The
+// caller stores them for [Freshness.LoadDownMembers].
 func (f *Freshness) DownMembersToStore() (ids []api.NodeID, changed bool) {
-	if !f.offChanged {
+	if !f.knownDownChanged {
 		return nil, false
 	}
-	f.offChanged = false
-	return slices.Sorted(maps.Keys(f.off)), true
+	f.knownDownChanged = false
+	return slices.Sorted(maps.Keys(f.knownDown)), true
 }
 
 // LoadDownMembers restores the set of members that were down when the previous boot ended.
 func (f *Freshness) LoadDownMembers(ids []api.NodeID) {
 	for _, id := range ids {
-		f.off[id] = true
+		f.knownDown[id] = true
 	}
 }
 
-// stallAfter is the gap between two ticks that counts as a stall of the agent: other nodes may have stepped in for it meanwhile.
+// stallAfter is the gap between two ticks that counts as a stall of the agent: other nodes may have stepped in for it
+// meanwhile.
 const stallAfter = plan.PatienceMin
 
 // tickTime says when a node last ticked, so that it notices a stall.
@@ -292,15 +390,16 @@ type tickTime struct {
 	late bool      // that tick came after a stall
 }
 
-// noteStall records the time of a tick, and reports whether the agent was stalled before it. Other nodes may have acted in its place
-// during a stall, so the node catches up and waits as if it had just become ready. Consecutive late ticks cause only one wait;
-// otherwise no node would act when all nodes are slow.
-func (f *Freshness) noteStall(now time.Time) (late bool) {
+// noteStall records the time of a tick, and reports whether the agent was stalled before it.
+func (f *Freshness) noteStall(now time.Time) bool {
 	f.catchUp = f.catchUpAt(now)
+	late := f.stallBefore(now) > 0
 
-	late = f.stallBefore(now) > 0
-	if f.phase.isOperating() && late && !f.lastTick.late {
-		f.phase.actsSince = now
+	// Other nodes may have acted in this node's place, so it waits as if it had just become ready. Consecutive late ticks
+	// cause only one wait. Otherwise no node would act when all nodes are slow.
+	firstLateTick := late && !f.lastTick.late
+	if firstLateTick && f.phase.isOperating() {
+		f.phase.activeSince = now
 	}
 
 	f.lastTick = tickTime{at: now.Round(0), late: late}

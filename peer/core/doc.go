@@ -60,7 +60,7 @@
 // This package holds the state that outlives a tick. Each part of a [Core] owns a share of that state, and may refer to the parts
 // listed above it. A part's type is declared in the first of its files.
 //
-//	Table          table.go, table_read.go, table_history.go, accept_ports.go
+//	Table          table.go, table_read.go, table_history.go, accept_ports.go, edit.go, lost_table.go
 //	Machine        machine.go
 //	Phase          phase.go
 //	Clock          clock.go
@@ -76,9 +76,9 @@
 //	Membership     member.go, ready.go
 //	Publisher      publish.go
 //	Departure      leave.go
-//	Auctioneer     auctioneer.go, auction.go, queue.go, retry.go, stepin.go, release.go, once.go, rebalance.go
+//	Auctioneer     auctioneer.go, auction.go, outcome.go, queue.go, retry.go, stepin.go, release.go, once.go, rebalance.go, edit.go
 //	Prefetcher     prepare.go
-//	Bidder         bid.go, accept.go, gate.go, kept.go, preempt.go
+//	Bidder         bid.go, accept.go, accept_record.go, accept_view.go, gate.go, kept.go, preempt.go
 //	Tasks          tasks.go, start.go, stop.go, spec.go, anonymous.go, hooks.go, report.go, reclaim.go, pins.go
 //	runTimer       schedule.go
 //	housekeeper    housekeeping.go, values.go

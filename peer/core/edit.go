@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -15,22 +14,31 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Editor returns an editor that builds the records for users' writes. It is valid only until the Core changes.
 func (c *Core) Editor() *change.Editor {
 	return &change.Editor{
-		Self: c.cfg.ID, Name: c.cfg.Name, Version: c.cfg.Version, OwnPorts: c.cfg.OwnPorts, Writer: c.writer, Zones: c.cfg.Zones,
-		Index: c.index, NotReady: c.Phase.Ready(), ClockOff: c.Clock.Offset(), World: c.view,
+		Self:     c.cfg.ID,
+		Name:     c.cfg.Name,
+		Version:  c.cfg.Version,
+		OwnPorts: c.cfg.OwnPorts,
+		Writer:   c.writer,
+		Zones:    c.cfg.Zones,
+		Index:    c.index,
+		NotReady: c.Phase.Ready(),
+		ClockOff: c.Clock.Offset(),
+		World:    c.view,
 	}
 }
 
 // ShowJob returns a job as users see it now.
 func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
 
-// DryRun previews a change without applying it. It returns the resulting job, with a plan of what would happen to its tasks and data.
-// It also returns the lot for a dry auction that finds the nodes that would take the tasks; [status.FillPlan] adds those nodes to the
-// plan.
+// DryRun previews a change without applying it. It returns the resulting job, with a plan of what would happen to its
+// tasks and data. It also returns the lot for a dry auction that finds the nodes that would take the tasks;
+// [status.FillPlan] adds those nodes to the plan.
 func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
 	ch.Dry = true
 	next, err := c.Editor().Next(ch, now)
@@ -38,14 +46,10 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 		return api.Job{}, bidding.Lot{}, err
 	}
 
-	old, plan := c.index.Jobs[ch.Name], &api.Plan{Action: "update", Slots: []api.PlanSlot{}}
-	switch {
-	case next == nil:
-		next, plan.Action = old, "unchanged"
-	case old == nil || old.Removed:
-		plan.Action = "create"
-	case next.Incarnation() != old.Incarnation():
-		plan.Action = "replace"
+	old := c.index.Jobs[ch.Name]
+	plan := &api.Plan{Action: planAction(old, next), Slots: []api.PlanSlot{}}
+	if next == nil {
+		next = old // the job is unchanged
 	}
 
 	w := c.view(now)
@@ -53,72 +57,123 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	if next.Lifecycle().Scheduled {
 		runs = status.OfJob(w, next)
 	}
-	if next.Timer.Waits { // preview the first run of a job that is waiting for its schedule
-		first := *next
-		first.Timer.Waits, next = false, &first
-	}
 
-	plan.Slots = append(append(plan.Slots, status.SlotsToStop(w, next)...), status.PlannedSlots(w, next)...) // an empty list, not nil
-	plan.Data = volumes.Preview(w, next)
-	job := *next.PublicSpec()
-	job.ETag = ""
+	preview := withoutScheduleWait(next)
+	plan.Slots = append(plan.Slots, status.SlotsToStop(w, preview)...)
+	plan.Slots = append(plan.Slots, status.PlannedSlots(w, preview)...)
+	plan.Data = volumes.Preview(w, preview)
+
+	job := *preview.PublicSpec()
 	job.Plan = plan
 	job.Status = runs
+	job.ETag = ""
 	if old != nil && !old.Removed {
 		job.ETag = old.ETag
 	}
+	return job, c.Auctioneer.lotForPlan(w, ch.Name, preview, plan), nil
+}
 
-	// Auction the slots that need a node, unless the location of their data already rules out a placement.
-	a := action.Auction{Job: ch.Name, Incarnation: next.Incarnation(), Reason: "dry run"}
-	for i, s := range plan.Slots {
-		if s.Action != "create" && s.Action != "move" {
+// planAction names what a change does to a job. The next version is nil if nothing changes.
+func planAction(old, next *record.Job) string {
+	switch {
+	case next == nil:
+		return "unchanged"
+	case old == nil || old.Removed:
+		return "create"
+	case next.Incarnation() != old.Incarnation():
+		return "replace"
+	default:
+		return "update"
+	}
+}
+
+// withoutScheduleWait returns a job that is waiting for its schedule as it will be during its first run. Other jobs are
+// returned unchanged.
+func withoutScheduleWait(job *record.Job) *record.Job {
+	if !job.Timer.Waits {
+		return job
+	}
+	firstRun := *job
+	firstRun.Timer.Waits = false
+	return &firstRun
+}
+
+// lotForPlan builds the lot for a dry auction of the plan's slots that need a node. If the location of a slot's data
+// already rules out a placement, the reason is written to the plan instead.
+func (au *Auctioneer) lotForPlan(w *world.World, name string, job *record.Job, plan *api.Plan) bidding.Lot {
+	auction := action.Auction{Job: name, Incarnation: job.Incarnation(), Reason: "dry run"}
+	for i, planned := range plan.Slots {
+		if planned.Action != "create" && planned.Action != "move" {
 			continue
 		}
 
-		id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the ID
-		if why := status.WhyDataSplit(w, next, next.Slot(id.Index)); why != nil {
+		task, _ := api.ParseTaskID(planned.Task) // status.PlannedSlots made the ID
+		if why := status.WhyDataSplit(w, job, job.Slot(task.Index)); why != nil {
 			plan.Slots[i].Reason = why.String()
-		} else {
-			a.Slots = append(a.Slots, id.Index)
+			continue
 		}
+		auction.Slots = append(auction.Slots, task.Index)
 	}
 
-	lot := c.Auctioneer.emptyLot(w, next, a)
+	lot := au.emptyLot(w, job, auction)
 	lot.Dry = true
-	holders := w.PreferredNodesOf(next, a.Slots)
-	for _, i := range a.Slots {
-		lot.Slots = append(lot.Slots, c.Auctioneer.lotSlot(w, next, i, holders, reason.FromText(a.Reason)))
+
+	holders := w.PreferredNodesOf(job, auction.Slots)
+	why := reason.FromText(auction.Reason)
+	for _, slot := range auction.Slots {
+		lot.Slots = append(lot.Slots, au.lotSlot(w, job, slot, holders, why))
 	}
-	return job, lot, nil
+	return lot
 }
 
-// NoteSecrets marks the secrets that a job uses as belonging to its Compose project, unless other projects use them too. This is needed
-// only for ambiguous names with at least two underscores: shop_eu_key could belong to shop or to shop_eu. A user's concurrent write to
-// the secret wins over this one.
+// NoteSecrets marks the secrets that a job uses as belonging to its Compose project, unless other projects use them too.
 func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
 	project := spec.Project()
-	for _, f := range spec.Secrets {
-		old := c.index.Secret(f.Secret)
-		if project == "" || old == nil || old.Project == project || strings.Count(f.Secret, "_") < 2 {
+	if project == "" {
+		return
+	}
+
+	for _, file := range spec.Secrets {
+		// Only names with at least two underscores are ambiguous: shop_eu_key could belong to shop or to shop_eu.
+		if strings.Count(file.Secret, "_") < 2 {
 			continue
 		}
 
-		ofOtherProject := func(job string) bool { return c.index.Jobs[job].Spec.Project() != project }
-		if slices.ContainsFunc(c.index.JobsWithSecret(f.Secret), ofOtherProject) {
+		secret := c.index.Secret(file.Secret)
+		if secret == nil || secret.Project == project {
 			continue
 		}
-
-		next := *old
-		next.Project, next.Stamp = project, c.writer.Next(old.Stamp)
-		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
-		if r, err := next.Record(now); err == nil && len(r.Value) <= gossip.MaxValue {
-			c.Table.put(next.Record, now)
+		if !c.Table.isSecretUsedOutside(file.Secret, project) {
+			c.Table.setSecretProject(secret, project, now)
 		}
 	}
 }
 
-// FloatingAddresses returns the floating addresses, and the state that this node gossips. It builds no snapshot, so that a cluster
-// without such addresses pays nothing for them.
+// isSecretUsedOutside reports whether a job outside the project uses the secret.
+func (t *Table) isSecretUsedOutside(secret, project string) bool {
+	for _, name := range t.index.JobsWithSecret(secret) {
+		if t.index.Jobs[name].Spec.Project() != project {
+			return true
+		}
+	}
+	return false
+}
+
+// setSecretProject records which project a secret belongs to, unless that would make its record too large.
+func (t *Table) setSecretProject(secret *record.Secret, project string, now time.Time) {
+	next := *secret
+	next.Project = project
+	next.Stamp = t.writer.Next(secret.Stamp)
+	next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer // a user's concurrent write wins over this one
+
+	encoded, err := next.Record(now)
+	if err == nil && len(encoded.Value) <= gossip.MaxValue {
+		t.put(next.Record, now)
+	}
+}
+
+// FloatingAddresses returns the floating addresses, and the state that this node gossips. It builds no snapshot, so that
+// a cluster without such addresses pays nothing for them.
 func (c *Core) FloatingAddresses() (all []*record.Address, nodeState string) {
 	return c.index.SortedAddresses(), c.Phase.state()
 }
@@ -128,14 +183,14 @@ func (c *Core) EditProject(name string, now time.Time) *deploys.Edit {
 	return deploys.Of(c.view(now), name).Edit(c.writer)
 }
 
-// NoteDeployed adds a job that was just written to its project's open release, if a deploy is in progress. The old record is the job's
-// previous version, or nil.
+// NoteDeployed adds a job that was just written to its project's open release, if a deploy is in progress. The old record
+// is the job's previous version, or nil.
 func (c *Core) NoteDeployed(old *record.Job, written api.Job, now time.Time) {
 	project := written.Labels[api.LabelProject]
 	if !c.index.ProjectLocks[project].Held(now) {
 		return
 	}
-	e := c.EditProject(project, now)
-	e.Note(old, written)
-	c.Table.putEdit(e, now)
+	edit := c.EditProject(project, now)
+	edit.Note(old, written)
+	c.Table.putEdit(edit, now)
 }

@@ -10,49 +10,59 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
-// An engine's ID is stored with its volumes, so that it moves with them. Cloned hosts therefore report the same ID, just like several
-// agents that share one engine. No local information distinguishes these two cases, or a host that moved to new hardware. Nodes with
-// the same ID therefore run a test: one creates a volume and asks the others whether they see it. If an older member does not, the
-// newer member's engine gets a new ID, and its volume records move to that ID.
+// An engine's ID is stored with its volumes, so that it moves with them. Cloned hosts therefore report the same ID, just
+// like several agents that share one engine. No local information distinguishes these two cases, or a host that moved to
+// new hardware. Nodes with the same ID therefore run a test: one creates a volume and asks the others whether they see
+// it. If an older member does not, the newer member's engine gets a new ID, and its volume records move to that ID.
 
 // compareWait is how long a node that is new on its engine waits for a [Comparison] of engines before it acts without one.
 const compareWait = 20 * time.Second
 
-// EngineCheck finds out whether the nodes with this node's engine ID really share its engine, and moves the volumes to a new ID if not.
+// EngineCheck finds out whether the nodes with this node's engine ID really share its engine, and moves the volumes to a
+// new ID if not.
 type EngineCheck struct {
 	*basis
 	machine    *Machine
 	cloneCheck *CloneCheck
 	view       viewFunc
 
-	compared map[api.NodeID]string // by node: the boot whose engine was compared with this one; nil turns comparisons off
+	comparedBoots map[api.NodeID]string // by node: the boot whose engine was compared with this one; nil turns comparisons off
 }
 
 // EnableComparisons turns on the check for duplicate engine IDs. The caller must then execute the comparisons that
 // [EngineCheck.DueComparison] returns, because a node that is new on its engine waits for one before it acts.
-func (e *EngineCheck) EnableComparisons() { e.compared = map[api.NodeID]string{} }
+func (e *EngineCheck) EnableComparisons() { e.comparedBoots = map[api.NodeID]string{} }
 
 // sharers returns the other live nodes that report the same engine ID as this node, oldest member first.
-func (e *EngineCheck) sharers(w *world.World) (out []*world.Node) {
-	for id, n := range w.Nodes {
-		if id != e.cfg.ID && n.Alive && e.machine.engine != "" && n.Engine() == e.machine.engine {
-			out = append(out, n)
+func (e *EngineCheck) sharers(w *world.World) []*world.Node {
+	if e.machine.engine == "" {
+		return nil
+	}
+
+	var nodes []*world.Node
+	for id, node := range w.Nodes {
+		if id == e.cfg.ID {
+			continue
+		}
+		if node.Alive && node.Engine() == e.machine.engine {
+			nodes = append(nodes, node)
 		}
 	}
-	slices.SortFunc(out, compareJoinTime)
-	return out
+	slices.SortFunc(nodes, compareJoinTime)
+	return nodes
 }
 
 // compareJoinTime orders nodes by when they became members. One that has no record yet comes last.
 func compareJoinTime(a, b *world.Node) int {
-	if (a.Record == nil) != (b.Record == nil) {
+	onlyFirstRecorded := a.Record != nil && b.Record == nil
+	onlySecondRecorded := a.Record == nil && b.Record != nil
+	if onlyFirstRecorded || onlySecondRecorded {
+		// A node without a record has a join time of zero, so reverse the order.
 		return cmp.Compare(b.Joined, a.Joined)
 	}
 	return cmp.Or(cmp.Compare(a.Joined, b.Joined), cmp.Compare(a.ID, b.ID))
@@ -68,8 +78,8 @@ type Comparison struct {
 	Here    map[string]int64          // the subset of Volumes that this engine has, with the incarnation that it stores
 	Answers map[api.NodeID]EngineView // what the nodes in With have responded
 
-	boots []string // the boot of each node in With
-	older int      // how many of With have joined before this node
+	boots      []string // the boot of each node in With
+	olderCount int      // how many of With have joined before this node
 }
 
 // An EngineView is another node's response in a [Comparison] of engines.
@@ -79,39 +89,68 @@ type EngineView struct {
 	Has     []string // the subset of Comparison.Volumes that the node's engine has
 }
 
-// DueComparison returns a comparison that tests whether the nodes with this node's engine ID really share its engine, or nil if none is
-// due. A comparison is needed if another live node used the ID before this one did. It is repeated once for each boot of the oldest
-// such node.
+// DueComparison returns a comparison that tests whether the nodes with this node's engine ID really share its engine, or
+// nil if none is due.
 func (e *EngineCheck) DueComparison(now time.Time) *Comparison {
-	if e.compared == nil || e.cloneCheck.isExcluded() || !e.anySharer() {
+	if e.comparedBoots == nil {
+		return nil // comparisons are disabled
+	}
+	if e.cloneCheck.isExcluded() || !e.anySharer() {
 		return nil
 	}
 
-	w := e.view(now)
-	self, others := w.Node(e.cfg.ID), e.sharers(w)
-	comparison := &Comparison{Engine: e.machine.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
-	for _, n := range others {
-		comparison.With, comparison.boots = append(comparison.With, n.ID), append(comparison.boots, n.Boot)
-		if self.Engine() != e.machine.engine || compareJoinTime(n, self) < 0 {
-			comparison.older++
-		}
+	comparison := e.newComparison(e.view(now))
+	if comparison.olderCount == 0 {
+		return nil // no other live node used the ID before this one did
 	}
 
-	if comparison.older == 0 || e.compared[comparison.With[0]] == comparison.boots[0] {
+	// Compare only once for each boot of the oldest node.
+	oldest := comparison.With[0]
+	oldestBoot := comparison.boots[0]
+	if e.comparedBoots[oldest] == oldestBoot {
 		return nil
 	}
 
-	for _, v := range e.volumesOf(e.machine.engine) {
-		comparison.Volumes = append(comparison.Volumes, v.Key.Name)
+	for _, volume := range e.volumesOf(e.machine.engine) {
+		comparison.Volumes = append(comparison.Volumes, volume.Key.Name)
 	}
 	return comparison
 }
 
-// anySharer reports whether another member has this node's engine ID in its record. It is a cheap first test for DueComparison, which is
-// called often.
+// newComparison returns a comparison with the other live nodes that report this node's engine ID. It counts how many of
+// them used the ID before this node did.
+func (e *EngineCheck) newComparison(w *world.World) *Comparison {
+	comparison := &Comparison{
+		Engine:  e.machine.engine,
+		Here:    map[string]int64{},
+		Answers: map[api.NodeID]EngineView{},
+	}
+
+	self := w.Node(e.cfg.ID)
+	for _, other := range e.sharers(w) {
+		comparison.With = append(comparison.With, other.ID)
+		comparison.boots = append(comparison.boots, other.Boot)
+
+		selfIsNewOnEngine := self.Engine() != e.machine.engine
+		if selfIsNewOnEngine || compareJoinTime(other, self) < 0 {
+			comparison.olderCount++
+		}
+	}
+	return comparison
+}
+
+// anySharer reports whether another member has this node's engine ID in its record. It is a cheap first test for
+// DueComparison, which is called often.
 func (e *EngineCheck) anySharer() bool {
-	for id, m := range e.index.Members {
-		if id != e.cfg.ID && !m.Removed && m.Engine == e.machine.engine && e.machine.engine != "" {
+	if e.machine.engine == "" {
+		return false
+	}
+
+	for id, member := range e.index.Members {
+		if id == e.cfg.ID || member.Removed {
+			continue
+		}
+		if member.Engine == e.machine.engine {
 			return true
 		}
 	}
@@ -120,140 +159,194 @@ func (e *EngineCheck) anySharer() bool {
 
 // volumesOf returns the records of an engine's volumes, sorted by name.
 func (e *EngineCheck) volumesOf(engine string) (out []*record.Volume) {
-	for k, v := range e.index.VolumeRecords {
-		if k.Engine == engine && !v.Removed {
-			out = append(out, v)
+	for key, volume := range e.index.VolumeRecords {
+		if key.Engine == engine && !volume.Removed {
+			out = append(out, volume)
 		}
 	}
 	slices.SortFunc(out, func(a, b *record.Volume) int { return strings.Compare(a.Key.Name, b.Key.Name) })
 	return out
 }
 
-// whyEngineUnchecked returns a reason to wait if this node is new on its engine and has not yet checked for a duplicate engine ID. It
-// returns nil otherwise, and always after compareWait.
+// whyEngineUnchecked returns a reason to wait if this node is new on its engine and has not yet checked for a duplicate
+// engine ID. It returns nil otherwise, and always after compareWait.
 func (e *EngineCheck) whyEngineUnchecked(now time.Time) *reason.Reason {
-	own := e.index.Members[e.cfg.ID]
-	wasOnEngine := own != nil && !own.Removed && own.Engine == e.machine.engine
-	if wasOnEngine || now.Sub(e.cfg.Started) >= compareWait {
+	self := e.index.Members[e.cfg.ID]
+	if isCurrentMember(self) && self.Engine == e.machine.engine {
+		return nil // the node has used this engine before
+	}
+	if now.Sub(e.cfg.Started) >= compareWait {
 		return nil
 	}
-	if due := e.DueComparison(now); due != nil {
-		return reason.New(reason.ComparesEngine, e.view(now).NameOf(due.With[0]))
+
+	comparison := e.DueComparison(now)
+	if comparison == nil {
+		return nil
 	}
-	return nil
+	oldestName := e.view(now).NameOf(comparison.With[0])
+	return reason.New(reason.ComparesEngine, oldestName)
 }
 
-// EvaluateComparison processes the responses to an engine comparison. If an older node has a different engine with the same ID, it
-// returns a new ID for this node's engine, and the node that keeps the current ID. Otherwise both results are empty. If several nodes
-// share this engine, only the oldest of them changes the ID.
+// EvaluateComparison processes the responses to an engine comparison. If an older node has a different engine with the same
+// ID, it returns a new ID for this node's engine, and the node that keeps the current ID. Otherwise both results are empty.
 func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (id string, keeper api.NodeID) {
-	var olderSharesEngine bool
-	for _, other := range comparison.With[:comparison.older] {
-		answer, answered := comparison.Answers[other]
-		switch {
-		case !answered, answer.Unknown:
-			// Nothing is known about this node's engine.
-		case answer.Same:
-			olderSharesEngine = true
-		default:
-			keeper = cmp.Or(keeper, other)
-		}
-	}
+	sameEngine, otherEngine := comparison.classifyOlderNodes()
 
 	// Do not repeat the comparison if the oldest node responded and this node has no conflict with it to resolve.
-	_, answered := comparison.Answers[comparison.With[0]]
-	if first := comparison.Answers[comparison.With[0]]; answered && (keeper == "" || first.Same) {
-		e.compared[comparison.With[0]] = comparison.boots[0]
+	oldest := comparison.With[0]
+	answer, answered := comparison.Answers[oldest]
+	resolved := len(otherEngine) == 0 || answer.Same
+	if answered && resolved {
+		e.comparedBoots[oldest] = comparison.boots[0]
 	}
-	if keeper == "" || olderSharesEngine || comparison.Engine != e.machine.engine || e.readsReplicas() {
+
+	if len(otherEngine) == 0 {
 		return "", ""
 	}
-
-	sum := sha256.Sum256([]byte(comparison.Engine + "/" + string(e.cfg.ID))) // deterministic, so a retry after a crash gets the same ID
-	return base32.StdEncoding.EncodeToString(sum[:])[:26], keeper
+	if len(sameEngine) > 0 {
+		return "", "" // only the oldest node on this engine changes the ID
+	}
+	if comparison.Engine != e.machine.engine {
+		return "", "" // the ID has changed during the comparison
+	}
+	if e.hasTaskReadingCopy() {
+		return "", ""
+	}
+	return deriveEngineID(comparison.Engine, e.cfg.ID), otherEngine[0]
 }
 
-// readsReplicas reports whether a task on this node is reading a volume copy. The snapshot that it reads is stored under the engine's
-// ID, so the ID must not change while the task runs.
-func (e *EngineCheck) readsReplicas() bool {
-	return slices.ContainsFunc(e.machine.listing.Containers, func(container action.Container) bool {
-		j := e.index.Jobs[container.Labels.Job]
-		return container.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(container.Labels.Slot)) > 0
-	})
+// classifyOlderNodes splits the nodes that used the engine ID before this node by whether they share its engine. Nodes
+// without a usable response are left out.
+func (c *Comparison) classifyOlderNodes() (sameEngine, otherEngine []api.NodeID) {
+	for _, id := range c.With[:c.olderCount] {
+		answer, answered := c.Answers[id]
+		if !answered || answer.Unknown {
+			continue
+		}
+
+		if answer.Same {
+			sameEngine = append(sameEngine, id)
+		} else {
+			otherEngine = append(otherEngine, id)
+		}
+	}
+	return sameEngine, otherEngine
 }
 
-// Split holds the records that move this engine's volumes to a new engine ID, after a [Comparison] has found a duplicate ID. They are
-// written in two steps so that a volume always has a record. Otherwise a node could start the volume's task with empty data.
+// deriveEngineID returns a new ID for a node's engine. It is deterministic, so a retry after a crash gets the same ID.
+func deriveEngineID(oldID string, node api.NodeID) string {
+	const idLength = 26
+	sum := sha256.Sum256([]byte(oldID + "/" + string(node)))
+	return base32.StdEncoding.EncodeToString(sum[:])[:idLength]
+}
+
+// hasTaskReadingCopy reports whether a task on this node is reading a volume copy. The snapshot that it reads is stored
+// under the engine's ID, so the ID must not change while the task runs.
+func (e *EngineCheck) hasTaskReadingCopy() bool {
+	for _, container := range e.machine.liveContainers() {
+		job := e.index.Jobs[container.Labels.Job]
+		if job != nil && len(job.Spec.CopiesRead(container.Labels.Slot)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Split holds the records that move this engine's volumes to a new engine ID, after a [Comparison] has found a duplicate
+// ID. They are written in two steps so that a volume always has a record. Otherwise a node could start the volume's task
+// with empty data.
 type Split struct {
 	Before []gossip.Record // have to be stored before the engine gets its new ID
 	After  []gossip.Record // stored afterwards; they remove the volumes from the old ID
 	Names  []string        // the volumes that move to the new ID
 }
 
-// SplitEngine returns the records that move this engine's volumes to the new ID from [EngineCheck.EvaluateComparison]. A volume that
-// exists on both cloned hosts stays listed on both, and tasks continue with the one that they have been using.
-func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time.Time) (s Split, err error) {
-	var before, after []*record.Volume
-	for _, v := range e.volumesOf(comparison.Engine) {
-		// The comparison did not ask about this volume, so it is not known which engine has it.
-		if !slices.Contains(comparison.Volumes, v.Key.Name) {
-			return s, api.Errorf(api.Stale, "volume %s was created during the engine check", v.Key.Name)
+// SplitEngine returns the records that move this engine's volumes to the new ID from [EngineCheck.EvaluateComparison]. A
+// volume that exists on both cloned hosts stays listed on both, and tasks continue with the one that they have been
+// using.
+func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time.Time) (split Split, err error) {
+	var added, retired []*record.Volume
+	for _, volume := range e.volumesOf(comparison.Engine) {
+		name := volume.Key.Name
+		if !slices.Contains(comparison.Volumes, name) {
+			// The comparison did not ask about this volume, so it is not known which engine has it.
+			return split, api.Errorf(api.Stale, "volume %s was created during the engine check", name)
 		}
 
-		incarnation, existsHere := comparison.Here[v.Key.Name]
-		otherHolder := comparison.holder(v.Key.Name)
-		moved := *v
-		moved.Node = e.cfg.ID
-		moved.NodeName = e.cfg.Name
-		moved.Key.Engine = newID
-		moved.Stamp = e.writer.First(uint64(e.index.NextVolumeIncarnation(moved.Key, now)))
-
-		if !e.belongsToThisEngine(comparison, v) {
+		moved := e.recordUnderNewID(volume, newID, now)
+		incarnation, existsHere := comparison.Here[name]
+		if !e.belongsToThisEngine(comparison, volume) {
 			// The volume here may have data of its own, so it stays listed although no task uses it.
-			if existsHere && !v.Replica {
+			if existsHere && !volume.Replica {
 				moved.Incarnation = incarnation
-				before = append(before, givenUpRecord(moved, now))
+				added = append(added, givenUpRecord(moved, now))
 			}
 			continue
 		}
 
-		if v == record.PrimaryOf(e.index.Volumes[v.Key.Name]) {
-			moved.Outrank(v) // the new record is the primary while both exist
+		if volume == record.PrimaryOf(e.index.Volumes[name]) {
+			moved.Outrank(volume) // the new record is the primary while both exist
 		}
 		if existsHere {
 			moved.Incarnation = incarnation
 		}
-
-		// Retire the record under the old ID. It is marked as already deleted, so that the other engine deletes nothing. If that engine
-		// has the volume too, the volume stays listed there instead.
-		remainder := e.writer.Deleted(v)
-		if otherHolder != "" && !v.Replica {
-			remainder = givenUpRecord(*v, now)
-			remainder.Node = otherHolder
-			remainder.NodeName = e.view(now).NameOf(otherHolder)
-			remainder.Stamp = e.writer.Next(v.Stamp)
-		}
-
-		before = append(before, &moved)
-		after = append(after, remainder)
-		s.Names = append(s.Names, v.Key.Name)
+		added = append(added, &moved)
+		retired = append(retired, e.retiredRecord(comparison, volume, now))
+		split.Names = append(split.Names, name)
 	}
 
-	s.Before, err = record.EncodeVolumes(before, now)
-	if err == nil {
-		s.After, err = record.EncodeVolumes(after, now)
+	split.Before, err = record.EncodeVolumes(added, now)
+	if err != nil {
+		return split, err
 	}
-	return s, err
+	split.After, err = record.EncodeVolumes(retired, now)
+	return split, err
 }
 
-// givenUpRecord returns a record that keeps the volume listed on its engine, but prevents tasks from starting with it unless a user chooses
-// it.
-func givenUpRecord(v record.Volume, now time.Time) *record.Volume {
-	out := &record.Volume{
-		Node: v.Node, NodeName: v.NodeName, Shared: v.Shared, Incarnation: v.Incarnation, Project: v.Project, Driver: v.Driver,
-		Options: v.Options, Origin: v.Origin, Key: v.Key, Stamp: v.Stamp,
+// recordUnderNewID returns a copy of the volume's record for this node and its new engine ID.
+func (e *EngineCheck) recordUnderNewID(volume *record.Volume, newID string, now time.Time) record.Volume {
+	moved := *volume
+	moved.Node = e.cfg.ID
+	moved.NodeName = e.cfg.Name
+	moved.Key.Engine = newID
+
+	incarnation := e.index.NextVolumeIncarnation(moved.Key, now)
+	moved.Stamp = e.writer.First(uint64(incarnation))
+	return moved
+}
+
+// retiredRecord returns the record that remains under the old engine ID after a volume has moved to the new one.
+func (e *EngineCheck) retiredRecord(comparison *Comparison, volume *record.Volume, now time.Time) *record.Volume {
+	otherHolder := comparison.holder(volume.Key.Name)
+	if otherHolder == "" || volume.Replica {
+		// Mark the volume as already deleted, so that the other engine deletes nothing.
+		return e.writer.Deleted(volume)
 	}
-	if !v.Shared {
+
+	// The other engine has the volume too, so it stays listed there.
+	retired := givenUpRecord(*volume, now)
+	retired.Node = otherHolder
+	retired.NodeName = e.view(now).NameOf(otherHolder)
+	retired.Stamp = e.writer.Next(volume.Stamp)
+	return retired
+}
+
+// givenUpRecord returns a record that keeps the volume listed on its engine, but prevents tasks from starting with it
+// unless a user chooses it.
+func givenUpRecord(volume record.Volume, now time.Time) *record.Volume {
+	out := &record.Volume{
+		Node:        volume.Node,
+		NodeName:    volume.NodeName,
+		Shared:      volume.Shared,
+		Incarnation: volume.Incarnation,
+		Project:     volume.Project,
+		Driver:      volume.Driver,
+		Options:     volume.Options,
+		Origin:      volume.Origin,
+		Key:         volume.Key,
+		Stamp:       volume.Stamp,
+	}
+	if !volume.Shared {
 		out.Leave(now)
 		out.GiveUp()
 	}
@@ -261,37 +354,63 @@ func givenUpRecord(v record.Volume, now time.Time) *record.Volume {
 }
 
 // holder returns a compared node that has the named volume on a different engine, or "".
-func (done *Comparison) holder(volume string) api.NodeID {
-	for _, id := range done.With {
-		if a := done.Answers[id]; !a.Same && slices.Contains(a.Has, volume) {
+func (c *Comparison) holder(volume string) api.NodeID {
+	for _, id := range c.With {
+		answer := c.Answers[id]
+		if !answer.Same && slices.Contains(answer.Has, volume) {
 			return id
 		}
 	}
 	return ""
 }
 
-// belongsToThisEngine reports whether a volume record describes the volume on this node's engine, rather than on a cloned engine with
-// the same ID.
-func (e *EngineCheck) belongsToThisEngine(comparison *Comparison, v *record.Volume) bool {
-	onThisEngine := func(id api.NodeID) bool { return id == e.cfg.ID || comparison.Answers[id].Same }
-	incarnation, existsHere := comparison.Here[v.Key.Name]
-	existsElsewhere := comparison.holder(v.Key.Name) != ""
-	switch {
-	case existsHere && existsElsewhere:
-		// Both engines have the volume, and its task may have moved between them. Prefer the engine where the task last ran.
-		for _, k := range e.index.SlotsMounting(v.Key.Name) {
-			a := e.index.Slot(k)
-			hasUsedIt := a != nil && !v.Replica && !a.StartedAt.IsZero()
-			if hasUsedIt && (a.Owner() == e.cfg.ID || slices.Contains(comparison.With, a.Owner())) {
-				return onThisEngine(a.Owner())
-			}
-		}
-		return onThisEngine(v.Node)
-	case existsElsewhere:
-		return false
-	default:
-		// The recorded node may be a former node of this host, or a third host that is unreachable. A matching incarnation shows that
-		// the volume is this one.
-		return onThisEngine(v.Node) || existsHere && incarnation == v.Incarnation && !slices.Contains(comparison.With, v.Node)
+// belongsToThisEngine reports whether a volume record describes the volume on this node's engine, rather than on a cloned
+// engine with the same ID.
+func (e *EngineCheck) belongsToThisEngine(comparison *Comparison, volume *record.Volume) bool {
+	incarnation, existsHere := comparison.Here[volume.Key.Name]
+	existsElsewhere := comparison.holder(volume.Key.Name) != ""
+	if existsHere && existsElsewhere {
+		// The volume's task may have moved between the engines. Prefer the engine where it last ran.
+		return e.usesThisEngine(comparison, e.lastUserOf(comparison, volume))
 	}
+	if existsElsewhere {
+		return false
+	}
+
+	if e.usesThisEngine(comparison, volume.Node) {
+		return true
+	}
+	if slices.Contains(comparison.With, volume.Node) {
+		return false // the recorded node was asked, and did not confirm that it shares this engine
+	}
+
+	// The recorded node may be a former node of this host, or a third host that is unreachable. A matching incarnation
+	// shows that the volume is this one.
+	return existsHere && incarnation == volume.Incarnation
+}
+
+// usesThisEngine reports whether the node is this one, or has confirmed that it shares this node's engine.
+func (e *EngineCheck) usesThisEngine(comparison *Comparison, id api.NodeID) bool {
+	return id == e.cfg.ID || comparison.Answers[id].Same
+}
+
+// lastUserOf returns the node in the comparison on which a task last used the volume. It falls back to the node in the
+// volume's record.
+func (e *EngineCheck) lastUserOf(comparison *Comparison, volume *record.Volume) api.NodeID {
+	if volume.Replica {
+		return volume.Node
+	}
+
+	for _, key := range e.index.SlotsMounting(volume.Key.Name) {
+		assignment := e.index.Slot(key)
+		if assignment == nil || assignment.StartedAt.IsZero() {
+			continue
+		}
+
+		owner := assignment.Owner()
+		if owner == e.cfg.ID || slices.Contains(comparison.With, owner) {
+			return owner
+		}
+	}
+	return volume.Node
 }

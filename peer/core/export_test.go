@@ -19,7 +19,7 @@ func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now 
 
 // ClockOff returns how far a clock is off if those of the other nodes are so far ahead of it.
 func ClockOff(others ...time.Duration) time.Duration {
-	c := Clock{ahead: others}
+	c := Clock{offsets: others}
 	return c.Offset()
 }
 

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -14,71 +13,77 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// [policy.Gate] decides whether a task may start on a node's data. It is checked at the bid and the award, in this file, and again in
-// [Tasks.gateStart].
+// [policy.Gate] decides whether a task may start on a node's data. It is checked at the bid and the award, in this file,
+// and again in [Tasks.gateStart].
 
 // dataPause is the retry delay for a node whose data may soon be ready.
 const dataPause = 5 * time.Second
 
-// gateBid returns a refusal if the job's data on this node is not ready for use, and nil otherwise. It does not check which node has
-// the data. That is left to the award, because one call can cover slots with data on different nodes.
+// gateBid returns a refusal if the job's data on this node is not ready for use, and nil otherwise. It does not check
+// which node has the data. That is left to the award, because one call can cover slots with data on different nodes.
 func (bd *Bidder) gateBid(w *world.World, call bidding.Call, facts LocalFacts) *api.Refusal {
 	if len(call.Job.Volumes) == 0 {
 		return nil
 	}
 
-	seen := facts.Seen
-
-	// After the table was lost, an unrecorded volume may exist on another node. Do not create an empty one here.
+	findings := facts.Seen
 	if bd.unsureOfVolumes() && facts.Volumes == 0 {
-		seen.Unknown = bd.volumes.NewVolumes(call)
+		// After the table was lost, an unrecorded volume may exist on another node. Do not create an empty one here.
+		findings.Unknown = bd.volumes.NewVolumes(call)
 	}
 
-	j := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}} // the job's record may not have arrived
-	for _, i := range call.Slots {
-		verdicts := policy.Gate(w, j, j.Slot(i), bd.cfg.ID, seen)
-		if blocking := verdicts.In(policy.DataForeign, policy.DataIncomplete, policy.DataUnknown, policy.DataUnfilled); blocking != nil {
+	// The job's record may not have arrived, so build one from the call.
+	job := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}}
+	for _, slot := range call.Slots {
+		verdicts := policy.Gate(w, job, job.Slot(slot), bd.cfg.ID, findings)
+		blocking := verdicts.In(policy.DataForeign, policy.DataIncomplete, policy.DataUnknown, policy.DataUnfilled)
+		if blocking != nil {
 			return refusalFor(blocking)
 		}
 	}
 	return nil
 }
 
-// gateAward returns a refusal if the slot's data is not usable on this node, or if the task must run next to a task on another node.
-// Otherwise it returns nil. The lost volumes are recorded for this engine but missing from it.
-func (bd *Bidder) gateAward(w *world.World, k record.SlotKey, lostVolumes []string) *api.Refusal {
-	j := bd.index.Jobs[k.Job]
-	if bd.mounts.missingDisk(k) != "" {
-		// Data on an unmounted disk is not lost. The attempt will wait and report the missing disk.
-		lostVolumes = nil
+// gateAward returns a refusal if the slot's data is not usable on this node, or if the task must run next to a task on
+// another node. Otherwise it returns nil. The lost volumes are recorded for this engine but missing from it.
+func (bd *Bidder) gateAward(w *world.World, key record.SlotKey, lostVolumes []string) *api.Refusal {
+	// Data on an unmounted disk is not lost. The attempt will wait and report the missing disk.
+	var findings policy.EngineFindings
+	if bd.mounts.missingDisk(key) == "" {
+		findings.Lost = lostVolumes
 	}
 
-	verdicts := policy.Gate(w, j, k, bd.cfg.ID, policy.EngineFindings{Lost: lostVolumes})
-	if blocking := cmp.Or(verdicts.In(policy.DataLost), verdicts.FirstBlocking()); blocking != nil {
+	job := bd.index.Jobs[key.Job]
+	verdicts := policy.Gate(w, job, key, bd.cfg.ID, findings)
+	if lost := verdicts.In(policy.DataLost); lost != nil {
+		return refusalFor(lost)
+	}
+	if blocking := verdicts.FirstBlocking(); blocking != nil {
 		return refusalFor(blocking)
 	}
 
-	if h := w.Holders(j, k); h != nil && !slices.Contains(h.Nodes, bd.cfg.ID) {
-		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: h.Why.String()}
+	holders := w.Holders(job, key)
+	if holders != nil && !slices.Contains(holders.Nodes, bd.cfg.ID) {
+		return permanentRefusal(bidding.CodeDataElsewhere, holders.Why.String())
 	}
 	return nil
 }
 
 // refusalFor converts a data check's verdict that blocks a task into an auction refusal.
-func refusalFor(v *policy.Verdict) *api.Refusal {
-	switch v.State {
+func refusalFor(verdict *policy.Verdict) *api.Refusal {
+	switch verdict.State {
 	case policy.DataForeign:
-		return RefuseInUse(v.Why)
+		return RefuseInUse(verdict.Why)
 	case policy.DataIncomplete:
-		return refuseForNow(bidding.CodeDataElsewhere, v.Why)
+		return refuseForNow(bidding.CodeDataElsewhere, verdict.Why)
 	case policy.DataUnknown:
-		return refuseForNow(codeTableLost, v.Why)
+		return refuseForNow(codeTableLost, verdict.Why)
 	case policy.DataUnfilled:
-		return refuseForNow(bidding.CodeDataLost, v.Why)
+		return refuseForNow(bidding.CodeDataLost, verdict.Why)
 	case policy.DataLost:
-		return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: v.Why.String()}
+		return permanentRefusal(bidding.CodeDataLost, verdict.Why.String())
 	default:
-		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: v.Why.String()}
+		return permanentRefusal(bidding.CodeDataElsewhere, verdict.Why.String())
 	}
 }
 
@@ -87,7 +92,7 @@ func refuseForNow(code string, why *reason.Reason) *api.Refusal {
 	if why == nil {
 		return nil
 	}
-	return &api.Refusal{Code: code, Retry: bidding.RetryAfter, After: api.Duration(dataPause), Reason: why.String()}
+	return temporaryRefusal(code, dataPause, why.String())
 }
 
 // RefuseInUse returns the refusal for a task whose data is in use by another cluster. It returns nil if the reason is nil.
@@ -96,22 +101,23 @@ func RefuseInUse(why *reason.Reason) *api.Refusal { return refuseForNow(bidding.
 // codeTableLost is the code of the refusal of a job whose volumes may be on another node.
 const codeTableLost = "table_lost"
 
-// unsureOfVolumes reports whether the table was lost and there are members on other engines, which may have volumes that the table lacks.
+// unsureOfVolumes reports whether the table was lost and there are members on other engines, which may have volumes that
+// the table lacks.
 func (bd *Bidder) unsureOfVolumes() bool {
 	if bd.table.loss == nil {
 		return false
 	}
 
-	for id, m := range bd.index.Members {
-		if id != bd.cfg.ID && !m.Removed && m.Engine != bd.machine.engine {
+	for id, member := range bd.index.Members {
+		if id != bd.cfg.ID && !member.Removed && member.Engine != bd.machine.engine {
 			return true
 		}
 	}
 	return false
 }
 
-// MayBeElsewhere returns the slots' named volumes that this node must not create. After the table has been lost, a volume without a
-// record may still exist on another node.
+// MayBeElsewhere returns the slots' named volumes that this node must not create. After the table has been lost, a volume
+// without a record may still exist on another node.
 func (bd *Bidder) MayBeElsewhere(job string, slots []int) []string {
 	j := bd.index.Jobs[job]
 	if j == nil || !bd.unsureOfVolumes() {

@@ -18,8 +18,8 @@ const pinChecks = 1000
 // pinsAtOnce limits the number of pins written in one such check.
 const pinsAtOnce = 500
 
-// housekeeper performs periodic maintenance on the table: it completes releases, publishes deployed secret values, and removes records
-// that are no longer needed.
+// housekeeper performs periodic maintenance on the table: it completes releases, publishes deployed secret values, and
+// removes records that are no longer needed.
 type housekeeper struct {
 	*basis
 	table   *Table
@@ -27,112 +27,156 @@ type housekeeper struct {
 	volumes *volumes.Manager
 
 	pinsCheckedAt time.Time          // when this node last looked for expired pins, or started
-	tendedAt      time.Time          // when maintainProjects last ran
-	unnamed       unreferencedValues // see collectValues
+	maintainedAt  time.Time          // when maintainProjects last ran
+	unreferenced  unreferencedValues // see collectValues
 }
 
-// expirePins cleans up the pins, which tie slots to the nodes with their data, after their jobs are removed. A pin is first marked, and
-// deleted Config.Forget later. Only the job's highest-ranked node does this, and only while it trusts its table and clock. The records
-// of anonymous volumes that no longer exist are deleted as well.
+// expirePins periodically cleans up the pins of removed jobs. A pin ties a slot to the node with its data. The records of
+// anonymous volumes that no longer exist are deleted as well.
 func (h *housekeeper) expirePins(w *world.World) {
+	interval := h.cfg.Forget / pinChecks
+	if w.Now.Sub(h.pinsCheckedAt) < interval {
+		return
+	}
+
 	// With a partial table or a wrong clock, the pin of a job that still needs its data could look expired.
-	if w.Now.Sub(h.pinsCheckedAt) < h.cfg.Forget/pinChecks || !h.table.incarnationsKnown(w) || !h.clock.trustsDates(w) {
+	if !h.table.isComplete(w) || !h.clock.trustsDates(w) {
 		return
 	}
 
 	h.pinsCheckedAt = w.Now
 	h.volumes.ForgetAnonymous(w)
 
-	var out []*record.Pin
-	for k, pin := range h.index.Pins {
-		next := pin.Expire(h.index.Jobs[k.Job], h.cfg.Forget, w.Now)
-
-		// A job that this release cannot read may still exist, and a fencing pin keeps a second writer from a volume.
-		if next == nil || !h.index.CanRead(k.Job) || w.MayBeFenced(pin) || !w.Duty(k.Job, api.FormatTwo).IsFirst() {
-			continue
-		}
-		next.Stamp = h.writer.Next(pin.Stamp)
-		out = append(out, next)
+	updates := h.expiryUpdates(w)
+	if len(updates) > pinsAtOnce {
+		updates = updates[:pinsAtOnce]
 	}
-
-	slices.SortFunc(out, func(a, b *record.Pin) int { return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), a.Key.Slot-b.Key.Slot) })
-	for _, pin := range out[:min(len(out), pinsAtOnce)] {
+	for _, pin := range updates {
 		h.table.put(pin.Record, w.Now)
 	}
+}
+
+// expiryUpdates returns new versions of the pins whose expiry state has changed, sorted by job and slot. The pin of a
+// removed job is first marked, and deleted Config.Forget later.
+func (h *housekeeper) expiryUpdates(w *world.World) []*record.Pin {
+	var updates []*record.Pin
+	for key, pin := range h.index.Pins {
+		next := pin.Expire(h.index.Jobs[key.Job], h.cfg.Forget, w.Now)
+		if next == nil {
+			continue
+		}
+		if !h.index.CanRead(key.Job) {
+			continue // a job that this release cannot read may still exist
+		}
+		if w.MayBeFenced(pin) {
+			continue // the pin keeps a second writer away from a volume
+		}
+		if !w.Duty(key.Job, api.FormatTwo).IsFirst() {
+			continue // only the job's highest-ranked node writes the update
+		}
+
+		next.Stamp = h.writer.Next(pin.Stamp)
+		updates = append(updates, next)
+	}
+
+	slices.SortFunc(updates, func(a, b *record.Pin) int {
+		return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), cmp.Compare(a.Key.Slot, b.Key.Slot))
+	})
+	return updates
 }
 
 // maintenanceInterval is the interval between maintenance passes over project releases.
 const maintenanceInterval = 2 * time.Second
 
-// maintainProjects periodically runs [deploys.Edit.Maintain] on every project's releases, and writes the resulting records. Every node does
-// this, because the highest-ranked node may run release 0.4.0, which does not.
+// maintainProjects periodically runs [deploys.Edit.Maintain] on every project's releases, and writes the resulting
+// records. Every node does this, because the highest-ranked node may run release 0.4.0, which does not.
 func (h *housekeeper) maintainProjects(w *world.World) {
-	if len(h.index.ProjectReleases) == 0 || w.Now.Sub(h.tendedAt).Abs() < maintenanceInterval {
+	if len(h.index.ProjectReleases) == 0 {
 		return
 	}
+	if w.Now.Sub(h.maintainedAt).Abs() < maintenanceInterval {
+		return
+	}
+	h.maintainedAt = w.Now
 
-	h.tendedAt = w.Now
-	wholeTable := h.table.incarnationsKnown(w)
-	for _, p := range deploys.All(w) {
-		e := p.Edit(h.writer)
-		e.Maintain(wholeTable)
-		h.table.putEdit(e, w.Now)
+	tableComplete := h.table.isComplete(w)
+	for _, project := range deploys.All(w) {
+		edit := project.Edit(h.writer)
+		edit.Maintain(tableComplete)
+		h.table.putEdit(edit, w.Now)
 	}
 }
 
-// forgetRuns removes the run history of jobs that have been removed or recreated. Only a job's highest-ranked node does this.
+// forgetRuns removes the run history of jobs that have been removed or recreated. Only a job's highest-ranked node does
+// this.
 func (h *housekeeper) forgetRuns(w *world.World) {
-	var gone []*record.Runs
-	for name, r := range h.index.Runs {
-		if r.Removed || !h.index.CanRead(name) {
+	var orphaned []*record.Runs
+	for name, history := range h.index.Runs {
+		if history.Removed || !h.index.CanRead(name) {
 			continue
 		}
-
-		j := h.index.Jobs[name]
-		jobMayArrive := j == nil && !h.table.incarnationsKnown(w)
-		jobRemains := j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major)
-		if jobMayArrive || jobRemains || h.index.AwaitsRuns(name, w.Now) {
-			continue
+		if !h.isJobGone(w, name, history) || h.index.AwaitsRuns(name, w.Now) {
+			continue // the history is still needed
 		}
 		if w.Duty(name, api.FormatThree).IsFirst() {
-			gone = append(gone, r)
+			orphaned = append(orphaned, history)
 		}
 	}
 
-	slices.SortFunc(gone, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
-	for _, r := range gone {
-		h.table.put((&record.Runs{Job: r.Job, Stamp: h.writer.Next(r.Stamp), Removed: true}).Record, w.Now)
+	slices.SortFunc(orphaned, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
+	for _, history := range orphaned {
+		tombstone := &record.Runs{Job: history.Job, Stamp: h.writer.Next(history.Stamp), Removed: true}
+		h.table.put(tombstone.Record, w.Now)
 	}
+}
+
+// isJobGone reports whether the job that a run history belongs to has been removed or recreated.
+func (h *housekeeper) isJobGone(w *world.World, name string, history *record.Runs) bool {
+	job := h.index.Jobs[name]
+	if job == nil {
+		return h.table.isComplete(w) // otherwise the job's record may still arrive
+	}
+
+	recreated := job.Incarnation() > int64(history.Stamp.Major)
+	return job.Removed || recreated
 }
 
 // forgetDismissals removes the dismissals of alerts whose jobs, volumes or nodes are gone.
 func (h *housekeeper) forgetDismissals(w *world.World) {
-	var gone []*record.Dismissal
-	for k, d := range h.index.Dismissals {
-		if !d.Removed && h.subjectGone(w, k) {
-			gone = append(gone, d)
+	var obsolete []*record.Dismissal
+	for key, dismissal := range h.index.Dismissals {
+		if !dismissal.Removed && h.subjectGone(w, key) {
+			obsolete = append(obsolete, dismissal)
 		}
 	}
+	slices.SortFunc(obsolete, func(a, b *record.Dismissal) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
 
-	slices.SortFunc(gone, func(a, b *record.Dismissal) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
-	for _, d := range gone {
-		// A node of an earlier release may rank first and do nothing, so each node writes the tombstone if none has arrived yet.
-		h.table.put((&record.Dismissal{Key: d.Key, Stamp: h.writer.Removal(d.Stamp), Removed: true}).Record, w.Now)
+	// Every node writes the tombstones, because the highest-ranked node may run an earlier release that does not.
+	for _, dismissal := range obsolete {
+		tombstone := &record.Dismissal{Key: dismissal.Key, Stamp: h.writer.Removal(dismissal.Stamp), Removed: true}
+		h.table.put(tombstone.Record, w.Now)
 	}
 }
 
-// subjectGone reports whether the job, volume or node of a dismissed alert no longer exists. A subject without a record counts as gone
-// only if this node's table is known to be complete.
-func (h *housekeeper) subjectGone(w *world.World, k record.DismissalKey) bool {
-	if k.IsAboutNode() {
-		m := h.index.Members[api.NodeID(k.Name)]
-		return m != nil && m.Removed || m == nil && h.table.incarnationsKnown(w)
+// subjectGone reports whether the job, volume or node of a dismissed alert no longer exists. A subject without a record
+// counts as gone only if this node's table is known to be complete.
+func (h *housekeeper) subjectGone(w *world.World, key record.DismissalKey) bool {
+	if key.IsAboutNode() {
+		if member := h.index.Members[api.NodeID(key.Name)]; member != nil {
+			return member.Removed
+		}
+		return h.table.isComplete(w)
 	}
-	if k.IsAboutVolume() {
-		return len(h.index.Volumes[k.Name]) == 0 && h.table.incarnationsKnown(w)
+
+	if key.IsAboutVolume() {
+		return len(h.index.Volumes[key.Name]) == 0 && h.table.isComplete(w)
 	}
-	if j := h.index.Jobs[k.Name]; j != nil {
-		return j.Removed && h.index.CanRead(k.Name)
+
+	if !h.index.CanRead(key.Name) {
+		return false // a job that this release cannot read may still exist
 	}
-	return h.index.CanRead(k.Name) && h.table.incarnationsKnown(w)
+	if job := h.index.Jobs[key.Name]; job != nil {
+		return job.Removed
+	}
+	return h.table.isComplete(w)
 }

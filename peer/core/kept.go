@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -13,118 +12,182 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// withheldFrom returns the capacity that this node withholds from an auctioned job, because the queue has set it aside for waiting tasks of
-// other jobs. The result for the given slot also applies to the other slots of its auction. The job does not have to be in the table.
-func (bd *Bidder) withheldFrom(w *world.World, spec *api.Job, k record.SlotKey) (kept bidding.WithheldCapacity) {
-	// Nothing is withheld unless another job is waiting. Only the simulator sets the planted bug.
-	isOtherJob := func(name string) bool { return name != k.Job }
-	if !slices.ContainsFunc(bd.waitingJobs(), isOtherJob) || w.Bug == planted.KeepsNoRoom {
+// withheldFrom returns the capacity that this node withholds from an auctioned job, because the queue has set it aside
+// for waiting tasks of other jobs. The result for the given slot also applies to the other slots of its auction. The job
+// does not have to be in the table.
+func (bd *Bidder) withheldFrom(w *world.World, spec *api.Job, key record.SlotKey) bidding.WithheldCapacity {
+	if w.Bug == planted.KeepsNoRoom {
+		return nil // simulated fault: ignore the queue
+	}
+	if !bd.isOtherJobWaiting(key.Job) {
 		return nil
 	}
 
-	asker := auctionedJob{priority: spec.Priority, class: capacity.ClassOf(spec)}
-	isDown := asker.class == capacity.ClassService
-	if j := bd.index.Jobs[k.Job]; j != nil && j.Incarnation() == k.Incarnation {
-		if isReplaced(w, j, k) {
-			return nil
-		}
-		isDown = isDown && w.IsDown(j)
+	job := bd.index.Jobs[key.Job]
+	inTable := matchesIncarnation(job, key)
+	if inTable && isReplaced(w, job, key) {
+		return nil
 	}
 
-	q := capacity.Queueing(w).QueueForBid(bd.waitingJobs(), k.Job)
-	asker.locate(q, k.Job, bd.cfg.ID)
-	for position, waiter := range q.Waiters {
-		// Consider only other jobs' tasks that are queued for this node and could start here.
-		if waiter.Seat.Node != bd.cfg.ID || waiter.Key.Job == k.Job || bd.cannotStart(waiter.Job, w.Now) {
-			continue
-		}
-		if withheld, ok := asker.yieldsTo(waiter, position); ok {
-			// The job may still take the capacity for one task if it is also a service that is down, and fits nowhere else.
-			withheld.ExceptFirst = withheld.ExceptFirst && isDown && !asker.fitsElsewhere
-			kept = append(kept, withheld)
+	auctioned := auctionedJob{name: key.Job, priority: spec.Priority, class: capacity.ClassOf(spec)}
+	if auctioned.class == capacity.ClassService {
+		auctioned.isDown = !inTable || w.IsDown(job)
+	}
+
+	queue := capacity.Queueing(w).QueueForBid(bd.waitingJobs(), key.Job)
+	auctioned.locate(queue, bd.cfg.ID)
+	return bd.withheldForQueue(queue, &auctioned, w.Now)
+}
+
+// isOtherJobWaiting reports whether any job but the named one had unserved slots at the last tick.
+func (bd *Bidder) isOtherJobWaiting(job string) bool {
+	for _, name := range bd.waitingJobs() {
+		if name != job {
+			return true
 		}
 	}
-	return kept
+	return false
+}
+
+// withheldForQueue returns the capacity that the auctioned job must leave for other jobs' tasks that are queued for this
+// node.
+func (bd *Bidder) withheldForQueue(queue *capacity.Queue, auctioned *auctionedJob, now time.Time) bidding.WithheldCapacity {
+	var total bidding.WithheldCapacity
+	for position, waiter := range queue.Waiters {
+		if waiter.Seat.Node != bd.cfg.ID || waiter.Key.Job == auctioned.name {
+			continue
+		}
+		if bd.cannotStart(waiter.Job, now) {
+			continue
+		}
+		if withheld, ok := auctioned.yieldsTo(waiter, position); ok {
+			total = append(total, withheld)
+		}
+	}
+	return total
 }
 
 // auctionedJob describes the job that a node is bidding on, and its position in the queue of waiting tasks.
 type auctionedJob struct {
+	name     string
 	priority int
 	class    capacity.Class
+	isDown   bool // the job is a service that is down, or is not in the table yet
 
-	listed        bool // the job has tasks in the queue; false if its record has not arrived
+	inQueue       bool // the job has tasks in the queue; false if its record has not arrived
 	firstUnseated int  // the position of its first task that cannot get capacity now; 0 if all can
-	last          int  // the position of its last task
+	lastPosition  int  // the position of its last task
 	fitsElsewhere bool // one of its tasks fits into free capacity on another node
 }
 
-// locate records the positions of the job's tasks in the queue, and whether any of them fits on a node other than the bidder.
-func (a *auctionedJob) locate(q *capacity.Queue, job string, bidder api.NodeID) {
-	found := q.Overflows // in that case the queue shows capacity for all, so leave firstUnseated at 0
-	for position, waiter := range q.Waiters {
-		if waiter.Key.Job != job {
+// locate records the positions of the job's tasks in the queue, and whether any of them fits on a node other than the
+// bidder.
+func (a *auctionedJob) locate(queue *capacity.Queue, bidder api.NodeID) {
+	for position, waiter := range queue.Waiters {
+		if waiter.Key.Job != a.name {
 			continue
 		}
 
-		a.listed = true
-		a.last = position
-		a.fitsElsewhere = a.fitsElsewhere || waiter.Seat.Fits && waiter.Seat.Node != bidder
-		if !waiter.Seat.Ready && !found {
-			a.firstUnseated = position
-			found = true
+		a.inQueue = true
+		a.lastPosition = position
+		if waiter.Seat.Fits && waiter.Seat.Node != bidder {
+			a.fitsElsewhere = true
 		}
 	}
+	a.firstUnseated = firstUnseatedPosition(queue, a.name)
 }
 
-// yieldsTo reports whether the auctioned job must leave capacity for another job's waiting task at the given queue position, and
-// returns that capacity.
-//
-// Capacity is always withheld for a higher priority, for a repair (a global task or a service that is down), and for an earlier
-// reservation. For other tasks it is withheld only if there is not enough for both jobs, so that the queue does not distort placement
-// in a cluster with enough capacity.
-func (a *auctionedJob) yieldsTo(waiter *capacity.Waiter, position int) (withheld bidding.Withholding, yields bool) {
-	withheld = bidding.Withholding{Task: waiter.Key.String(), Resources: waiter.Job.Spec.Resources}
+// firstUnseatedPosition returns the queue position of the job's first task that cannot get capacity now, or 0 if all can.
+func firstUnseatedPosition(queue *capacity.Queue, job string) int {
+	if queue.Overflows {
+		return 0 // the queue shows capacity for all tasks
+	}
+
+	for position, waiter := range queue.Waiters {
+		if waiter.Key.Job == job && !waiter.Seat.Ready {
+			return position
+		}
+	}
+	return 0
+}
+
+// yieldsTo reports whether the auctioned job must leave capacity for another job's waiting task at the given queue
+// position, and returns that capacity. Priority decides first, then the class of the job, then queue order.
+func (a *auctionedJob) yieldsTo(waiter *capacity.Waiter, position int) (bidding.Withholding, bool) {
+	withheld := bidding.Withholding{Task: waiter.Key.String(), Resources: waiter.Job.Spec.Resources}
+
 	priority := waiter.Job.Spec.Priority
-	switch {
-	case priority > a.priority:
+	if priority > a.priority {
 		withheld.Why = reason.New(reason.WithheldByPriority, priority).String()
 		return withheld, true
-	case priority < a.priority, waiter.Class > a.class:
-		// The waiting task is less urgent.
+	}
+	if priority < a.priority {
 		return withheld, false
-	case waiter.Class == capacity.ClassGlobal && a.class != capacity.ClassGlobal:
+	}
+
+	if waiter.Class > a.class {
+		return withheld, false // higher classes are less urgent
+	}
+	if waiter.Class == capacity.ClassGlobal && a.class != capacity.ClassGlobal {
 		withheld.Why = reason.New(reason.WithheldForGlobal).String()
 		return withheld, true
-	case waiter.Class == capacity.ClassDown:
+	}
+	if waiter.Class == capacity.ClassDown {
+		// The job may still take the capacity for one task if it is also down, and fits nowhere else.
+		withheld.ExceptFirst = a.isDown && !a.fitsElsewhere
 		withheld.Why = reason.New(reason.WithheldForService).String()
-		withheld.ExceptFirst = true
 		return withheld, true
 	}
 
-	// Otherwise queue order decides. A seat that is not ready is a reservation that is still collecting capacity.
 	withheld.Resources = waiter.Seat.Held
 	withheld.Why = reason.New(reason.WithheldByOrder).String()
-	if !a.listed {
-		return withheld, !waiter.Seat.Ready && waiter.Class < a.class
-	}
-	return withheld, position < a.firstUnseated || !waiter.Seat.Ready && position < a.last
+	return withheld, a.yieldsByOrder(waiter, position)
 }
 
-// isReplaced reports whether the slot's next attempt replaces a task that is running, or that was stopped to make way for it. No
-// capacity is withheld from such an attempt: it frees as much as it takes, and an update must not leave a job without its task.
-func isReplaced(w *world.World, j *record.Job, k record.SlotKey) bool {
-	a := w.Slots(k)
-	if w.NeedsSpare(j, a) { // a spare runs in addition to the original, and frees nothing
+// yieldsByOrder reports whether the auctioned job must leave capacity for a waiting task because of its place in the queue.
+func (a *auctionedJob) yieldsByOrder(waiter *capacity.Waiter, position int) bool {
+	isReservation := !waiter.Seat.Ready // the task is still collecting capacity
+	if !a.inQueue {
+		// The job has no position yet, so it yields only to reservations of a more urgent class.
+		return isReservation && waiter.Class < a.class
+	}
+	if isReservation && position < a.lastPosition {
+		return true // an earlier reservation always wins
+	}
+
+	// Otherwise yield only if there is not enough for both jobs, so that the queue does not distort placement in a
+	// cluster with enough capacity.
+	return position < a.firstUnseated
+}
+
+// isReplaced reports whether the slot's next attempt replaces a task that is running, or that was stopped to make way for
+// it. No capacity is withheld from such an attempt: it frees as much as it takes, and an update must not leave a job
+// without its task.
+func isReplaced(w *world.World, job *record.Job, key record.SlotKey) bool {
+	assignment := w.Slots(key)
+	if w.NeedsSpare(job, assignment) {
+		return false // a spare runs in addition to the original, and frees nothing
+	}
+	return wasStoppedForSuccessor(assignment) || w.Condition(job, key) == world.Served || w.Earlier(job, key) != nil
+}
+
+// wasStoppedForSuccessor reports whether the task was stopped to make way for the slot's next attempt.
+func wasStoppedForSuccessor(assignment *record.Assignment) bool {
+	if assignment == nil || assignment.State != api.Stopped {
 		return false
 	}
-	released := a != nil && a.State == api.Stopped && a.Replaces != "" && !a.Preempted()
-	return released || w.Condition(j, k) == world.Served || w.Earlier(j, k) != nil
+	return assignment.Replaces != "" && !assignment.Preempted()
 }
 
 // cannotStart reports whether this node recently failed to pull the job's image or to run its tasks.
-func (bd *Bidder) cannotStart(j *record.Job, now time.Time) bool {
-	_, excluded := bd.failures.excluded(j.Spec.Name, j.Hash, now)
-	image := bd.prefetcher.unprepared(j, now)
-	fetchFailed := image != nil && image.Code == bidding.CodeNotPrepared
-	return excluded != nil || bd.failures.platformRefusal(j.Spec.PinnedImage(), now) != nil || fetchFailed
+func (bd *Bidder) cannotStart(job *record.Job, now time.Time) bool {
+	if _, refusal := bd.failures.excluded(job.Spec.Name, job.Hash, now); refusal != nil {
+		return true
+	}
+	if bd.failures.platformRefusal(job.Spec.PinnedImage(), now) != nil {
+		return true
+	}
+
+	pullRefusal := bd.prefetcher.pullRefusal(job, now)
+	return pullRefusal != nil && pullRefusal.Code == bidding.CodeNotPrepared
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Ledger accounts for the resources and ports that this node has committed to tasks. It also tracks which slots have an operation in
-// progress, because a starting task needs resources before its container exists.
+// Ledger accounts for the resources and ports that this node has committed to tasks. It also tracks which slots have an
+// operation in progress, because a starting task needs resources before its container exists.
 type Ledger struct {
 	*basis
 	table   *Table
@@ -20,8 +20,8 @@ type Ledger struct {
 	cache *ledgerCache             // nil if the resources have to be counted again
 }
 
-// ledgerCache holds the last count of this node's committed resources. It is rebuilt after a task's record changes or the containers
-// are listed.
+// ledgerCache holds the last count of this node's committed resources. It is rebuilt after a task's record changes or the
+// containers are listed.
 type ledgerCache struct {
 	ledger   bidding.Ledger
 	tasks    int    // attempts in the ledger
@@ -30,9 +30,9 @@ type ledgerCache struct {
 	listings uint64 // Machine.listings when this was counted
 }
 
-// Committed returns the resources and ports that this node has committed to tasks, and the number of tasks. It includes assigned slots,
-// existing containers, and starts in progress. If a record and its container disagree, the larger value counts until the engine reports
-// the container gone.
+// Committed returns the resources and ports that this node has committed to tasks, and the number of tasks. It includes
+// assigned slots, existing containers, and starts in progress. If a record and its container disagree, the larger value
+// counts until the engine reports the container gone.
 func (l *Ledger) Committed() (bidding.Ledger, int) {
 	if l.cache == nil || l.cache.version != l.index.Commitments || l.cache.listings != l.machine.listings {
 		l.cache = l.countLedger()
@@ -40,16 +40,17 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 	return l.cache.ledger, l.cache.tasks
 }
 
-// noteAccepted adds a just accepted slot to the cached ledger. An award can have hundreds of slots, and a full recount after each would
-// be too slow.
-func (l *Ledger) noteAccepted(j *record.Job, k record.SlotKey) {
+// noteAccepted adds a just accepted slot to the cached ledger. An award can have hundreds of slots, and a full recount
+// after each would be too slow.
+func (l *Ledger) noteAccepted(job *record.Job, key record.SlotKey) {
 	cache := l.cache
-	if cache == nil || cache.version != l.index.Commitments-1 {
+	if cache == nil || cache.version+1 != l.index.Commitments {
 		// The slot's record is not the only change since the last count, so a full recount is needed.
 		return
 	}
 
-	cache.ledger = cache.ledger.With(l.claimOf(j, l.index.Slot(k)))
+	claim := l.claimOf(job, l.index.Slot(key))
+	cache.ledger = cache.ledger.With(claim)
 	cache.version = l.index.Commitments
 	cache.tasks++
 	cache.starting++
@@ -57,78 +58,131 @@ func (l *Ledger) noteAccepted(j *record.Job, k record.SlotKey) {
 
 // countLedger rebuilds the ledger from this node's assignments, its containers, and the starts in progress.
 func (l *Ledger) countLedger() *ledgerCache {
+	claims, countedEpochs := l.assignmentClaims()
+
+	// Add the live containers that no assignment accounts for.
+	for _, container := range l.machine.listing.Containers {
+		if container.State == runtime.Exited {
+			continue
+		}
+		if countedEpochs[container.Key()] != container.Labels.Epoch {
+			claims = append(claims, claimOfContainer(&container.Labels))
+		}
+	}
+	tasks := len(claims)
+
+	// Add the starts in progress. The ledger merges duplicate claims for an attempt.
+	for _, operation := range l.busy {
+		if operation.claim != nil {
+			claims = append(claims, *operation.claim)
+		}
+	}
+
+	return &ledgerCache{
+		ledger:   bidding.NewLedger(l.cfg.Capacity, claims),
+		tasks:    tasks,
+		starting: l.countStarting(),
+		version:  l.index.Commitments,
+		listings: l.machine.listings,
+	}
+}
+
+// assignmentClaims returns the resources and ports that this node's assignments need. It also returns, by slot, the epoch
+// of the container that each claim covers.
+func (l *Ledger) assignmentClaims() ([]bidding.Claim, map[record.SlotKey]uint64) {
 	claims := make([]bidding.Claim, 0, len(l.index.Mine))
-	counted := map[record.SlotKey]uint64{} // the epoch of the container that was counted together with the record
-	bySlot := action.BySlot(l.machine.listing.Containers)
-	starting := 0
-	for k, a := range l.index.Mine {
-		if e := a.Earlier; e != nil && e.Node == l.cfg.ID && !a.Good() {
-			claims = append(claims, l.claimOfEarlier(k, e)...) // an old instance keeps its capacity while it restarts
-		}
-		if a.Owner() != l.cfg.ID || a.State.Final() || a.State == record.Awarded {
-			continue
-		}
-		if a.State.Live() && a.State != api.Running && !a.RestartPending() {
-			starting++
+	countedEpochs := map[record.SlotKey]uint64{}
+	containers := action.BySlot(l.machine.listing.Containers)
+
+	for key, assignment := range l.index.Mine {
+		// An old instance keeps its capacity until its successor is good, even while it restarts.
+		hasOldInstance := assignment.Earlier != nil && assignment.Earlier.Node == l.cfg.ID
+		if hasOldInstance && !assignment.Good() {
+			claims = append(claims, l.claimOfEarlier(key, assignment.Earlier)...)
 		}
 
-		j := l.index.Jobs[k.Job]
-		if j == nil || j.Incarnation() != k.Incarnation {
+		if !l.isActiveHere(assignment) {
+			continue
+		}
+		job := l.index.Jobs[key.Job]
+		if !matchesIncarnation(job, key) {
 			continue
 		}
 
-		claim := l.claimOf(j, a)
-		if container := action.ContainerOf(a, bySlot[k]); container != nil {
-			counted[k] = container.Labels.Epoch
+		claim := l.claimOf(job, assignment)
+		if container := action.ContainerOf(assignment, containers[key]); container != nil {
+			countedEpochs[key] = container.Labels.Epoch
 			claim.Resources = claim.Resources.Max(container.Labels.Resources)
 			claim.Ports = container.Labels.Ports
 		}
 		claims = append(claims, claim)
 	}
-
-	// Add the live containers that no assignment accounts for.
-	for _, container := range l.machine.listing.Containers {
-		labels := container.Labels
-		if container.State == runtime.Exited || counted[container.Key()] == labels.Epoch {
-			continue
-		}
-		claims = append(claims, bidding.Claim{
-			Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot, Epoch: labels.Epoch,
-			Resources: labels.Resources, Ports: labels.Ports,
-		})
-	}
-
-	tasks := len(claims)
-	for _, w := range l.busy {
-		if w.claim != nil {
-			claims = append(claims, *w.claim) // the ledger merges duplicate claims for an attempt
-		}
-	}
-	return &ledgerCache{bidding.NewLedger(l.cfg.Capacity, claims), tasks, starting, l.index.Commitments, l.machine.listings}
+	return claims, countedEpochs
 }
 
-// claimOfEarlier returns the resources and ports of an old instance that serves a slot until its replacement is ready. It returns nil
-// if the instance could not be restarted, because the slot is unwanted or the old spec is unknown.
-func (l *Ledger) claimOfEarlier(k record.SlotKey, earlier *record.Earlier) []bidding.Claim {
-	j := l.index.Jobs[k.Job]
-	if !j.Wants(k.Slot) || j.Incarnation() != k.Incarnation || j.SpecOf(earlier.Hash) == nil {
+// isActiveHere reports whether this node has accepted the attempt, and the attempt has not ended.
+func (l *Ledger) isActiveHere(assignment *record.Assignment) bool {
+	return assignment.Owner() == l.cfg.ID && !assignment.State.Final() && assignment.State != record.Awarded
+}
+
+// countStarting counts this node's attempts that are about to run. Tasks that wait for a restart are not included.
+func (l *Ledger) countStarting() int {
+	count := 0
+	for _, assignment := range l.index.Mine {
+		if assignment.State == api.Running || assignment.RestartPending() {
+			continue
+		}
+		if l.isActiveHere(assignment) && assignment.State.Live() {
+			count++
+		}
+	}
+	return count
+}
+
+// claimOfContainer returns the resources and ports that a container occupies, according to its labels.
+func claimOfContainer(labels *runtime.Labels) bidding.Claim {
+	return bidding.Claim{
+		Job:         labels.Job,
+		Incarnation: labels.Incarnation,
+		Slot:        labels.Slot,
+		Epoch:       labels.Epoch,
+		Resources:   labels.Resources,
+		Ports:       labels.Ports,
+	}
+}
+
+// claimOfEarlier returns the resources and ports of an old instance that serves a slot until its replacement is ready. It
+// returns nil if the instance could not be restarted, because the slot is unwanted or the old spec is unknown.
+func (l *Ledger) claimOfEarlier(key record.SlotKey, earlier *record.Earlier) []bidding.Claim {
+	job := l.index.Jobs[key.Job]
+	if !matchesIncarnation(job, key) || !job.Wants(key.Slot) {
 		return nil
 	}
-	spec := j.SpecOf(earlier.Hash)
-	return []bidding.Claim{
-		{
-			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: earlier.Epoch,
-			Resources: spec.Resources, Ports: l.machine.portsHere(spec),
-		},
+	spec := job.SpecOf(earlier.Hash)
+	if spec == nil {
+		return nil
 	}
+
+	return []bidding.Claim{{
+		Job:         key.Job,
+		Incarnation: key.Incarnation,
+		Slot:        key.Slot,
+		Epoch:       earlier.Epoch,
+		Resources:   spec.Resources,
+		Ports:       l.machine.portsHere(spec),
+	}}
 }
 
 // claimOf returns the resources and ports that an assignment needs on this node, according to its job's spec.
-func (l *Ledger) claimOf(j *record.Job, a *record.Assignment) bidding.Claim {
-	spec := j.SpecFor(a)
+func (l *Ledger) claimOf(job *record.Job, assignment *record.Assignment) bidding.Claim {
+	spec := job.SpecFor(assignment)
 	return bidding.Claim{
-		Job: a.Key.Job, Incarnation: a.Key.Incarnation, Slot: a.Key.Slot,
-		Epoch: a.Epoch(), Resources: spec.Resources, Ports: l.machine.portsHere(spec),
+		Job:         assignment.Key.Job,
+		Incarnation: assignment.Key.Incarnation,
+		Slot:        assignment.Key.Slot,
+		Epoch:       assignment.Epoch(),
+		Resources:   spec.Resources,
+		Ports:       l.machine.portsHere(spec),
 	}
 }
 
@@ -144,45 +198,52 @@ func (l *Ledger) worksOn(k record.SlotKey) bool { return l.busy[k] != nil }
 // busySlots returns a new set of the slots on whose containers flows are working.
 func (l *Ledger) busySlots() map[record.SlotKey]bool {
 	slots := make(map[record.SlotKey]bool, len(l.busy))
-	for k := range l.busy {
-		slots[k] = true
+	for key := range l.busy {
+		slots[key] = true
 	}
 	return slots
 }
 
 // beginWork marks a slot as busy until the matching endWork, so that the reconciler leaves its containers alone.
-func (l *Ledger) beginWork(k record.SlotKey) {
-	if l.busy[k] == nil {
-		l.busy[k] = &work{}
+func (l *Ledger) beginWork(key record.SlotKey) {
+	if l.busy[key] == nil {
+		l.busy[key] = &work{}
 	}
-	l.busy[k].count++
+	l.busy[key].count++
 }
 
-// endWork undoes one beginWork.
-func (l *Ledger) endWork(k record.SlotKey) {
-	if !l.worksOn(k) {
+// endWork undoes one beginWork. The slot stops being busy when its last flow ends.
+func (l *Ledger) endWork(key record.SlotKey) {
+	if !l.worksOn(key) {
 		return
 	}
 
-	l.busy[k].count--
-	if l.busy[k].count == 0 {
-		delete(l.busy, k)
-		l.cache = nil
-		l.table.slotsStale = l.table.slotsStale || l.index.Slot(k) == nil
+	l.busy[key].count--
+	if l.busy[key].count > 0 {
+		return
+	}
+
+	delete(l.busy, key)
+	l.cache = nil
+	if l.index.Slot(key) == nil {
+		l.table.slotsStale = true // the slot has no record, so the next tick may forget it
 	}
 }
 
-// noteStart reserves resources for a starting task until the work on its slot ends. The slot must already be marked as busy.
-func (l *Ledger) noteStart(s action.Start) {
-	// Only the simulator sets the planted bug.
+// noteStart reserves resources for a starting task until the work on its slot ends. The slot must already be marked as
+// busy.
+func (l *Ledger) noteStart(start action.Start) {
 	if l.faults.Bug == planted.ForgetsStarts {
+		return // simulated fault: reserve nothing
+	}
+
+	assignment := l.index.Slot(start.Key)
+	job := l.index.Jobs[start.Key.Job]
+	if assignment == nil || job == nil {
 		return
 	}
 
-	k := s.Key
-	if a, j := l.index.Slot(k), l.index.Jobs[k.Job]; a != nil && j != nil {
-		claim := l.claimOf(j, a)
-		claim.Epoch = s.Epoch
-		l.busy[k].claim = &claim
-	}
+	claim := l.claimOf(job, assignment)
+	claim.Epoch = start.Epoch
+	l.busy[start.Key].claim = &claim
 }

@@ -9,46 +9,59 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// If several agents share a host and one dies, its containers keep running. Their slots are then placed elsewhere, so another agent on
-// the host has to stop them. It does so only if the table no longer wants the container, gossip has reported the node dead for a while,
-// and the dead agent's lock file is not held. The lock distinguishes a dead agent from one that is merely unreachable.
+// If several agents share a host and one dies, its containers keep running. Their slots are then placed elsewhere, so
+// another agent on the host has to stop them. It does so only if the table no longer wants the container, gossip has
+// reported the node dead for a while, and the dead agent's lock file is not held. The lock distinguishes a dead agent
+// from one that is merely unreachable.
 
-// leftoverAfter is how long gossip has to report a node dead before its containers are ended, unless Config.Leftover says otherwise.
+// leftoverAfter is how long gossip has to report a node dead before its containers are ended, unless Config.Leftover says
+// otherwise.
 const leftoverAfter = 60 * time.Second
 
-// WhyLeftover returns why this agent should stop a container that belongs to a dead agent on the same host, or nil if the container may
-// stay.
+// WhyLeftover returns why this agent should stop a container that belongs to a dead agent on the same host, or nil if the
+// container may stay.
 func (c *Core) WhyLeftover(container runtime.Container, now time.Time) *reason.Reason {
-	l := container.Labels
-	if !c.Phase.isOperating() || !c.Peers.longDead(l.Node, now) || !c.index.CanRead(l.Job) { // an unreadable job may still want the container
+	labels := container.Labels
+	if !c.Phase.isOperating() || !c.Peers.longDead(labels.Node, now) {
 		return nil
 	}
-
-	leftover := reconcile.Leftover{
-		Container: container, Job: c.index.Jobs[l.Job],
-		Slot:              c.index.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}),
-		IncarnationsKnown: c.Table.incarnationsKnown(c.view(now)), Now: now,
+	if !c.index.CanRead(labels.Job) {
+		return nil // an unreadable job may still want the container
 	}
-	m := c.index.Members[l.Node]
-	leftover.Gone = m == nil && leftover.IncarnationsKnown || m != nil && m.Removed
+
+	key := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
+	tableComplete := c.Table.isComplete(c.view(now))
+	leftover := reconcile.Leftover{
+		Container:         container,
+		Job:               c.index.Jobs[labels.Job],
+		Slot:              c.index.Slot(key),
+		IncarnationsKnown: tableComplete,
+		Now:               now,
+	}
+
+	if member := c.index.Members[labels.Node]; member != nil {
+		leftover.Gone = member.Removed
+	} else {
+		leftover.Gone = tableComplete // in a partial table, the member's record may still arrive
+	}
 	return leftover.WhyRemove()
 }
 
-// AnyLeftovers reports whether a dead or removed node may have left containers on this host. If not, the caller need not list the
-// containers of other nodes.
+// AnyLeftovers reports whether a dead or removed node may have left containers on this host. If not, the caller need not
+// list the containers of other nodes.
 func (c *Core) AnyLeftovers(now time.Time) bool {
 	if now.Sub(c.cfg.Started) < c.cfg.Leftover {
 		return false
 	}
 
-	for id, n := range c.Peers.nodes(now) {
-		if id != c.cfg.ID && !n.Alive && c.Peers.longDead(id, now) {
+	for id, node := range c.Peers.nodes(now) {
+		if id != c.cfg.ID && !node.Alive && c.Peers.longDead(id, now) {
 			return true
 		}
 	}
 
-	for _, m := range c.index.Members {
-		if m.Removed {
+	for _, member := range c.index.Members {
+		if member.Removed {
 			return true
 		}
 	}

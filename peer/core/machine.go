@@ -26,8 +26,8 @@ type Machine struct {
 	disk         diskState
 }
 
-// SetContainers records this node's containers and the time at which they were listed. The map names the drivers that failed to list
-// their containers. The Machine retains the slice and the map.
+// SetContainers records this node's containers and the time at which they were listed. The map names the drivers that
+// failed to list their containers. The Machine retains the slice and the map.
 func (m *Machine) SetContainers(listed []action.Container, unlisted map[string]bool, listedAt time.Time) {
 	m.listing = action.Listing{Containers: listed, Unlisted: unlisted, At: listedAt}
 	m.listings++
@@ -36,42 +36,109 @@ func (m *Machine) SetContainers(listed []action.Container, unlisted map[string]b
 // Listing returns the last list of this node's containers. It must not be changed.
 func (m *Machine) Listing() action.Listing { return m.listing }
 
-// RunningContainer returns this node's running container for a task, or nil. The container's labels may name an older attempt, because
-// a node reuses its container when it reclaims a slot or wins it again, for example after a failed update.
+// RunningContainer returns this node's running container for a task, or nil.
 func (m *Machine) RunningContainer(id api.TaskID) *action.Container {
-	recordedID, j := "", m.index.Jobs[id.Job]
-	if j != nil {
-		switch a := m.index.Slot(j.Slot(id.Index)); {
-		case a == nil:
-			// Without a record, only the labels can match.
-		case a.Owner() == m.cfg.ID && a.RunEpoch() == id.Epoch:
-			recordedID = a.ContainerID
-		case a.Owner() == m.cfg.ID && a.Earlier == nil && a.ReusedContainer != "" && a.OwnedSince() <= id.Epoch && id.Epoch < a.RunEpoch():
-			recordedID = a.ReusedContainer // the caller has not heard yet that the slot was reclaimed once more
-		case a.Earlier != nil && a.Earlier.Node == m.cfg.ID && a.Earlier.Epoch == id.Epoch: // the old instance during an update
-			recordedID = a.Earlier.ContainerID
-		}
-	}
+	job := m.index.Jobs[id.Job]
+	recordedID := m.recordedContainerID(job, id)
 
 	for i := range m.listing.Containers {
 		container := &m.listing.Containers[i]
-		if j != nil && container.Labels.Incarnation != j.Incarnation() {
+		if container.State != runtime.Running {
+			continue
+		}
+		if job != nil && container.Labels.Incarnation != job.Incarnation() {
 			continue // a removed job of the same name, which may be of another project, is still stopping
 		}
-		if container.State == runtime.Running && (container.Labels.Task() == id || container.ID == recordedID) {
+
+		// The labels may name an older attempt, because a node reuses its container when it reclaims a slot or wins it
+		// again, for example after a failed update.
+		if container.Labels.Task() == id || container.ID == recordedID {
 			return container
 		}
 	}
 	return nil
 }
 
-// containerIn returns the ID of this node's container for the given slot and epoch, or "".
-func (m *Machine) containerIn(k record.SlotKey, epoch uint64) string {
-	i := slices.IndexFunc(m.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.Labels.Epoch == epoch })
-	if i < 0 {
+// recordedContainerID returns the ID of a task's container on this node according to the slot's record, or "".
+func (m *Machine) recordedContainerID(job *record.Job, task api.TaskID) string {
+	if job == nil {
 		return ""
 	}
-	return m.listing.Containers[i].ID
+	assignment := m.index.Slot(job.Slot(task.Index))
+	if assignment == nil {
+		return ""
+	}
+
+	ownsSlot := assignment.Owner() == m.cfg.ID
+	if ownsSlot && assignment.RunEpoch() == task.Epoch {
+		return assignment.ContainerID
+	}
+
+	// During an update, the task may be the old instance.
+	if old := assignment.Earlier; old != nil {
+		if old.Node == m.cfg.ID && old.Epoch == task.Epoch {
+			return old.ContainerID
+		}
+		return ""
+	}
+
+	// The caller may not know yet that this node has reclaimed the slot under a later epoch.
+	isPreviousEpoch := assignment.OwnedSince() <= task.Epoch && task.Epoch < assignment.RunEpoch()
+	if ownsSlot && isPreviousEpoch {
+		return assignment.ReusedContainer
+	}
+	return ""
+}
+
+// containerIDFor returns the ID of this node's container for the given slot and epoch, or "".
+func (m *Machine) containerIDFor(key record.SlotKey, epoch uint64) string {
+	for _, container := range m.listing.Containers {
+		if container.Key() == key && container.Labels.Epoch == epoch {
+			return container.ID
+		}
+	}
+	return ""
+}
+
+// slotContainer returns the slot's container with the given ID, if this node has it.
+func (m *Machine) slotContainer(key record.SlotKey, id string) (action.Container, bool) {
+	for _, container := range m.listing.Containers {
+		if container.Key() == key && container.ID == id {
+			return container, true
+		}
+	}
+	return action.Container{}, false
+}
+
+// newestContainer returns this node's container with the highest epoch for the slot, or nil.
+func (m *Machine) newestContainer(key record.SlotKey) *action.Container {
+	var newest *action.Container
+	for i := range m.listing.Containers {
+		container := &m.listing.Containers[i]
+		if container.Key() != key {
+			continue
+		}
+		if newest == nil || container.Labels.Epoch > newest.Labels.Epoch {
+			newest = container
+		}
+	}
+	return newest
+}
+
+// liveContainers returns a new list of this node's containers that have not exited.
+func (m *Machine) liveContainers() []action.Container {
+	var live []action.Container
+	for _, container := range m.listing.Containers {
+		if container.State != runtime.Exited {
+			live = append(live, container)
+		}
+	}
+	return live
+}
+
+// isOnOtherEngine reports whether the volume, which may be nil, is known to be stored on another engine than this node's.
+func (m *Machine) isOnOtherEngine(volume *record.Volume) bool {
+	return volume != nil && m.engine != "" && volume.Key.Engine != m.engine
 }
 
 // listedContainer returns this node's container with the given ID, or nil.
@@ -106,40 +173,42 @@ func (m *Machine) Disk() world.Disk { return m.disk.Disk }
 // DiskFull reports whether the disk of this node counts as full.
 func (m *Machine) DiskFull() bool { return m.disk.shortage != "" }
 
-// SetAddresses records the host's IP addresses, or nil if they are unknown. Floating addresses are excluded, because they can move to
-// another node without the task.
+// SetAddresses records the host's IP addresses, or nil if they are unknown. Floating addresses are excluded, because they
+// can move to another node without the task.
 func (m *Machine) SetAddresses(own []netip.Addr) {
 	m.addresses = slices.DeleteFunc(slices.Clone(own), func(ip netip.Addr) bool { return m.index.Address(ip) != nil })
 }
 
-// withAddresses returns a copy of the spec whose ports are reduced to the host ports, each with the address that this node binds it to.
+// withAddresses returns a copy of the spec whose ports are reduced to the host ports, each with the address that this
+// node binds it to.
 func (m *Machine) withAddresses(spec api.Job) api.Job {
 	spec.Ports = m.portsHere(&spec)
 	return spec
 }
 
-// portsHere returns the host ports that a task occupies on this node. Ports without an address get the node's configured default
-// address. That default does not apply to tasks on the host network, which bind their ports themselves.
+// portsHere returns the host ports that a task occupies on this node. Ports without an address get the node's configured
+// default address. That default does not apply to tasks on the host network, which bind their ports themselves.
 func (m *Machine) portsHere(spec *api.Job) []api.Port {
 	ports := spec.HostPorts()
-	if m.cfg.PublishOn.IsValid() && spec.Driver == "docker" && !slices.Contains(spec.HostNamespaces, "network") {
+	hasOwnNetwork := spec.Driver == "docker" && !slices.Contains(spec.HostNamespaces, "network")
+	if hasOwnNetwork && m.cfg.PublishOn.IsValid() {
 		return record.PortsOn(m.cfg.PublishOn.String(), ports)
 	}
 	return ports
 }
 
 // labels returns this node's configured labels, overridden by the given user-assigned labels.
-func (m *Machine) labels(given map[string]string) map[string]string {
+func (m *Machine) labels(userLabels map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, m.cfg.Labels)
-	maps.Copy(all, given)
+	maps.Copy(all, userLabels)
 	return all
 }
 
 // zone returns this node's zone, as it appears in gossip and in bids.
 func (m *Machine) zone() string {
 	zone := m.cfg.Labels["zone"]
-	if own := m.index.Members[m.cfg.ID]; own != nil && !own.Removed {
+	if own := m.index.Members[m.cfg.ID]; isCurrentMember(own) {
 		if given, ok := own.Given["zone"]; ok {
 			zone = given
 		}
@@ -149,16 +218,21 @@ func (m *Machine) zone() string {
 
 // ownLabels returns the labels of this node, including those that users gave it.
 func (m *Machine) ownLabels() map[string]string {
-	if own := m.index.Members[m.cfg.ID]; own != nil && !own.Removed {
+	if own := m.index.Members[m.cfg.ID]; isCurrentMember(own) {
 		return m.labels(own.Given)
 	}
 	return m.labels(nil)
 }
 
 // usingGPUs counts the tasks of this node that use its GPUs.
-func (m *Machine) usingGPUs() (count int) {
+func (m *Machine) usingGPUs() int {
+	count := 0
 	for _, container := range m.listing.Containers {
-		if j := m.index.Jobs[container.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && container.State != runtime.Exited {
+		if container.State == runtime.Exited {
+			continue
+		}
+		job := m.index.Jobs[container.Labels.Job]
+		if job != nil && !job.Spec.GPUs.IsZero() {
 			count++
 		}
 	}

@@ -23,19 +23,22 @@ type Membership struct {
 	joined bool // other nodes are known to reach this one
 }
 
-// Amendment applies a user's change, such as a drain, to a copy of this node's member record. The change persists across agent
-// restarts.
+// Amendment applies a user's change, such as a drain, to a copy of this node's member record. The change persists across
+// agent restarts.
 type Amendment func(ms *Membership, m *record.Member, now time.Time) error
 
 // Drain returns the amendment that makes the node give up its tasks and take no new ones.
 func Drain(d api.Draining) Amendment {
-	return func(ms *Membership, m *record.Member, now time.Time) error {
+	return func(ms *Membership, member *record.Member, now time.Time) error {
 		if ms.phase.leaving {
 			return api.Errorf(api.Invalid, "node %s is already leaving", ms.cfg.Name)
 		}
-		m.Draining, m.DrainBy = true, time.Time{}
-		if t := d.Timeout; t != nil {
-			m.DrainBy = now.Add(time.Duration(*t)).Round(0).UTC()
+
+		member.Draining = true
+		member.DrainBy = time.Time{}
+		if d.Timeout != nil {
+			deadline := now.Add(time.Duration(*d.Timeout))
+			member.DrainBy = deadline.Round(0).UTC() // without the monotonic reading
 		}
 		return nil
 	}
@@ -43,52 +46,51 @@ func Drain(d api.Draining) Amendment {
 
 // Cordon returns the amendment that makes the node take no new tasks.
 func Cordon() Amendment {
-	return func(_ *Membership, m *record.Member, _ time.Time) error {
-		m.Cordoned = true
+	return func(_ *Membership, member *record.Member, _ time.Time) error {
+		member.Cordoned = true
 		return nil
 	}
 }
 
 // Resume returns the amendment that makes the node accept tasks again. It cancels any drain, cordon or departure.
 func Resume() Amendment {
-	return func(ms *Membership, m *record.Member, _ time.Time) error {
+	return func(ms *Membership, member *record.Member, _ time.Time) error {
 		ms.phase.leaving = false
-		m.Draining = false
-		m.DrainBy = time.Time{}
-		m.Cordoned = false
+		member.Draining = false
+		member.DrainBy = time.Time{}
+		member.Cordoned = false
 		return nil
 	}
 }
 
 // Label returns the amendment that sets or deletes labels that users give the node.
 func Label(change api.LabelChange) Amendment {
-	return func(ms *Membership, m *record.Member, _ time.Time) error {
+	return func(ms *Membership, member *record.Member, _ time.Time) error {
 		if err := change.Validate(); err != nil {
 			return err
 		}
 
-		given := maps.Clone(m.Given)
-		if given == nil {
-			given = map[string]string{}
-		}
+		userLabels := map[string]string{}
+		maps.Copy(userLabels, member.Given)
 		for key, value := range change {
 			if value == nil {
-				delete(given, key)
+				delete(userLabels, key)
 			} else {
-				given[key] = *value
+				userLabels[key] = *value
 			}
 		}
 
-		if len(given) > api.MaxGivenLabels {
-			return api.Errorf(api.Invalid, "node %s would have %d labels (at most %d)", ms.cfg.Name, len(given), api.MaxGivenLabels)
+		if len(userLabels) > api.MaxGivenLabels {
+			return api.Errorf(api.Invalid, "node %s would have %d labels (at most %d)", ms.cfg.Name, len(userLabels), api.MaxGivenLabels)
 		}
-		m.Given, m.Labels = given, ms.machine.labels(given)
+		member.Given = userLabels
+		member.Labels = ms.machine.labels(userLabels)
 		return nil
 	}
 }
 
-// Amend returns this node's member record with the amendment applied, and reports whether it changed. The caller must write it to the
-// table.
+// Amend returns this node's member record with the amendment applied, and reports whether it changed. The caller must
+// write it to the table.
 func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Member, changed bool, err error) {
 	if err := ms.phase.Ready(); err != nil {
 		return nil, false, err
@@ -99,74 +101,99 @@ func (ms *Membership) Amend(change Amendment, now time.Time) (next *record.Membe
 		return nil, false, api.Errorf(api.NotReady, "node %s is not currently a member of the cluster", ms.cfg.Name)
 	}
 
-	m := *old
-	if err := change(ms, &m, now); err != nil {
+	member := *old
+	if err := change(ms, &member, now); err != nil {
 		return nil, false, err
 	}
-	if m.Same(old) {
+	if member.Same(old) {
 		return old, false, nil
 	}
 
-	m.Stamp = ms.writer.Next(old.Stamp)
+	member.Stamp = ms.writer.Next(old.Stamp)
 
 	// Skip a version, so that this record wins if a tick writes new usage data before the caller stores it.
-	m.Stamp.Minor++
-	return &m, true, nil
+	member.Stamp.Minor++
+	return &member, true, nil
 }
 
-// buildMemberRecord builds this node's member record from its current configuration and usage, preserving the settings that users made. If
-// the record is new or has changed, it is applied to the index and returned with true. The caller must add it to the outbox.
+// buildMemberRecord builds this node's member record from its current configuration and usage. If the record is new or has
+// changed, it is applied to the index and returned with true. The caller must add it to the outbox.
 func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
-	m := &record.Member{
-		ID: ms.cfg.ID, Name: ms.cfg.Name, Address: ms.cfg.Cluster.Address(), Labels: ms.machine.labels(nil),
-		OS: ms.cfg.OS, Arch: ms.cfg.Arch, Engine: ms.machine.engine, GPUs: ms.cfg.GPUs,
+	member := &record.Member{
+		ID:      ms.cfg.ID,
+		Name:    ms.cfg.Name,
+		Address: ms.cfg.Cluster.Address(),
+		Labels:  ms.machine.labels(nil),
+		OS:      ms.cfg.OS,
+		Arch:    ms.cfg.Arch,
+		Engine:  ms.machine.engine,
+		GPUs:    ms.cfg.GPUs,
 	}
 
 	old := ms.index.Members[ms.cfg.ID]
-	if old == nil || old.Removed {
-		m.Stamp.Major = record.NextIncarnation(now.UnixMilli(), old)
-		m.Stamp.Minor = 1
-	} else {
-		m.Draining = old.Draining
-		m.DrainBy = old.DrainBy
-		m.Cordoned = old.Cordoned
-		m.Given = old.Given
-		m.OtherMemory = ms.usage.otherMemoryToRecord(old.OtherMemory)
-		m.BusyCPUs = ms.usage.busyCPUsToRecord(old.BusyCPUs, now)
-		m.Labels = ms.machine.labels(old.Given)
-		m.Address = ms.cloneCheck.addressToRecord(old.Address)
-		if m.Same(old) {
+	if isCurrentMember(old) {
+		ms.carryOver(member, old, now)
+		if member.Same(old) {
 			return gossip.Record{}, false
 		}
-		m.Stamp.Major, m.Stamp.Minor = old.Stamp.Major, old.Stamp.Minor+1
+		member.Stamp = gossip.Stamp{Major: old.Stamp.Major, Minor: old.Stamp.Minor + 1, Writer: string(ms.writer)}
+	} else {
+		incarnation := record.NextIncarnation(now.UnixMilli(), old)
+		member.Stamp = gossip.Stamp{Major: incarnation, Minor: 1, Writer: string(ms.writer)}
 	}
 
-	m.Stamp.Writer = string(ms.writer)
-	r, err := m.Record(now)
+	encoded, err := member.Record(now)
 	if err != nil {
 		ms.log.WithError(err).Error("cannot write the member record of this node")
 		return gossip.Record{}, false
 	}
 
-	ms.index.Apply(r, now)
-	return r, true
+	ms.index.Apply(encoded, now)
+	return encoded, true
 }
 
-// Removal returns the record that removes a member, or nil if the node is not a member. A node that died right after joining may have
-// no member record, so a node known only from gossip can be removed too.
+// carryOver fills in the fields of this node's member record that depend on its previous record.
+func (ms *Membership) carryOver(member, old *record.Member, now time.Time) {
+	// Preserve the settings that users made.
+	member.Draining = old.Draining
+	member.DrainBy = old.DrainBy
+	member.Cordoned = old.Cordoned
+	member.Given = old.Given
+	member.Labels = ms.machine.labels(old.Given)
+
+	member.OtherMemory = ms.usage.otherMemoryToRecord(old.OtherMemory)
+	member.BusyCPUs = ms.usage.busyCPUsToRecord(old.BusyCPUs, now)
+	member.Address = ms.cloneCheck.addressToRecord(old.Address)
+}
+
+// Removal returns the record that removes a member, or nil if the node is not a member.
 func (ms *Membership) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
-	old := ms.index.Members[id]
-	if old == nil && id != ms.cfg.ID {
-		if n := ms.peers.nodes(now)[id]; n != nil {
-			old = &record.Member{ID: id, Name: n.Name, Labels: map[string]string{}, Stamp: gossip.Stamp{Major: uint64(now.UnixMilli())}}
-		}
+	member := ms.index.Members[id]
+	if member == nil && id != ms.cfg.ID {
+		// A node that died right after joining may have no member record.
+		member = ms.memberFromGossip(id, now)
 	}
-	if old == nil || old.Removed {
+	if !isCurrentMember(member) {
 		return nil, nil
 	}
 
-	next := *old
-	next.Removed, next.Stamp = true, ms.writer.Removal(old.Stamp)
-	r, err := next.Record(now)
-	return &r, err
+	tombstone := *member
+	tombstone.Removed = true
+	tombstone.Stamp = ms.writer.Removal(member.Stamp)
+	encoded, err := tombstone.Record(now)
+	return &encoded, err
+}
+
+// memberFromGossip builds a minimal member record for a node that is known from gossip. It returns nil for an unknown node.
+func (ms *Membership) memberFromGossip(id api.NodeID, now time.Time) *record.Member {
+	node := ms.peers.nodes(now)[id]
+	if node == nil {
+		return nil
+	}
+	return &record.Member{
+		ID:     id,
+		Name:   node.Name,
+		Labels: map[string]string{},
+		Stamp:  gossip.Stamp{Major: uint64(now.UnixMilli())},
+	}
 }

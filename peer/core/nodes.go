@@ -11,9 +11,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file makes the view of each node, a [world.Node], from gossip, the table, and what this node remembers of earlier ticks.
+// This file makes the view of each node, a [world.Node], from gossip, the table, and what this node remembers of earlier
+// ticks.
 
-// NewNodeGrace is how long a node that has just become ready leaves the coordination of jobs to the nodes that were ready before.
+// NewNodeGrace is how long a node that has just become ready leaves the coordination of jobs to the nodes that were ready
+// before.
 const NewNodeGrace = 2 * time.Second
 
 // bootGrace is how long after startup a node treats members that it has not seen as unknown rather than dead.
@@ -22,7 +24,8 @@ const bootGrace = 30 * time.Second
 // handBackDelay is how long this node keeps coordinating another node's jobs after that node becomes ready.
 const handBackDelay = NewNodeGrace / 2
 
-// gossipOnlyAfter is how long a node can be alive in gossip without syncing with this node before it is skipped as a coordinator.
+// gossipOnlyAfter is how long a node can be alive in gossip without syncing with this node before it is skipped as a
+// coordinator.
 const gossipOnlyAfter = time.Minute
 
 // maxRestartWait is the longest time to wait for a node that has announced a restart.
@@ -52,205 +55,264 @@ func (p *Peers) contact(id api.NodeID) *world.Contact {
 	return known
 }
 
-// rememberContacts saves the contact history in the node views for later ticks. Only Wake and Tick call it, so that queries between
-// ticks have no side effects.
+// rememberContacts saves the contact history in the node views for later ticks. Only Wake and Tick call it, so that
+// queries between ticks have no side effects.
 func (p *Peers) rememberContacts(nodes map[api.NodeID]*world.Node) {
-	for id, n := range nodes {
-		*p.contact(id) = n.Contact
+	for id, node := range nodes {
+		*p.contact(id) = node.Contact
 	}
 }
 
-// nodes builds this node's view of all nodes, including itself. It covers every node known to gossip, whether alive or not, and the
-// members in the table that gossip has not reported.
+// nodes builds this node's view of all nodes, including itself. It covers every node known to gossip, whether alive or
+// not, and the members in the table that gossip has not reported.
 func (p *Peers) nodes(now time.Time) map[api.NodeID]*world.Node {
+	nodes := p.gossipedNodes(now)
+	p.addMemberRecords(nodes)
+	p.awaitRelays(nodes, now)
+
+	// Wait a little longer before coordinating if other nodes are starting at the same time.
+	self := nodes[p.cfg.ID]
+	recentlyReady := now.Sub(p.phase.activeSince) < 2*NewNodeGrace
+	if self != nil && recentlyReady && othersAreStarting(p.cfg.ID, nodes) {
+		self.New = true
+	}
+	return nodes
+}
+
+// gossipedNodes builds a view of every node that gossip knows, whether alive or not.
+func (p *Peers) gossipedNodes(now time.Time) map[api.NodeID]*world.Node {
 	newest := p.cfg.Cluster.Newest()
-	out := make(map[api.NodeID]*world.Node, len(newest))
-	views := make([]world.Node, 0, len(newest)) // in one allocation
-	for _, m := range newest {
-		views = append(views, *p.tagCache.node(&m))
-		n := &views[len(views)-1]
-		p.completeGossiped(n, &m, now)
-		n.Member = !p.index.Forgotten[n.ID] // the member record may not have arrived yet
-		out[n.ID] = n
+	nodes := make(map[api.NodeID]*world.Node, len(newest))
+	storage := make([]world.Node, 0, len(newest)) // holds all views in one allocation
+	for _, member := range newest {
+		storage = append(storage, *p.tagCache.node(&member))
+		node := &storage[len(storage)-1]
+
+		p.completeGossiped(node, &member, now)
+		node.Member = !p.index.Forgotten[node.ID] // the member record may not have arrived yet
+		nodes[node.ID] = node
 	}
 
 	if len(p.tagCache) > 2*len(newest) {
 		clear(p.tagCache) // most cached nodes no longer exist
 	}
-
-	// Attach the member records, and add the members that gossip has not reported.
-	for id, r := range p.index.Members {
-		n := out[id]
-		if n == nil {
-			if r.Removed {
-				continue
-			}
-			unseen := p.unseen()
-			n = &unseen
-			n.ID = id
-			n.Name = r.Name
-			n.Reason = "not seen since this node started"
-			n.Since = p.cfg.Started
-			out[id] = n
-			if known := p.contacts[id]; known != nil {
-				n.Contact = *known
-				n.Contact.Drivers = nil
-			}
-		}
-		n.Record = r
-		n.Member = !r.Removed
-		n.Joined = int64(r.Stamp.Major)
-		if r.Removed && !n.Alive {
-			n.Left = true
-		}
-	}
-
-	p.awaitRelays(out, now)
-	if self := out[p.cfg.ID]; self != nil && !self.New && now.Sub(p.phase.actsSince) < 2*NewNodeGrace {
-		// Wait a little longer before coordinating if other nodes are starting at the same time.
-		self.New = othersAreStarting(p.cfg.ID, out)
-	}
-	return out
+	return nodes
 }
 
-// othersAreStarting reports whether another node has just become ready, or is about to. Nodes that start together learn of each other
-// late, so two of them could coordinate the same job.
+// addMemberRecords attaches the member records to the node views, and adds the members that gossip has not reported.
+func (p *Peers) addMemberRecords(nodes map[api.NodeID]*world.Node) {
+	for id, member := range p.index.Members {
+		node := nodes[id]
+		if node == nil {
+			if member.Removed {
+				continue
+			}
+			node = p.unseenMember(id, member.Name)
+			nodes[id] = node
+		}
+
+		node.Record = member
+		node.Member = !member.Removed
+		node.Joined = int64(member.Stamp.Major)
+		if member.Removed && !node.Alive {
+			node.Left = true
+		}
+	}
+}
+
+// unseenMember builds the view of a member that gossip has not reported.
+func (p *Peers) unseenMember(id api.NodeID, name string) *world.Node {
+	node := p.unseen()
+	node.ID = id
+	node.Name = name
+	node.Reason = "not seen since this node started"
+	node.Since = p.cfg.Started
+
+	if contact := p.contacts[id]; contact != nil {
+		node.Contact = *contact
+		node.Contact.Drivers = nil
+	}
+	return &node
+}
+
+// othersAreStarting reports whether another node has just become ready, or is about to. Nodes that start together learn
+// of each other late, so two of them could coordinate the same job.
 func othersAreStarting(self api.NodeID, nodes map[api.NodeID]*world.Node) bool {
-	for id, n := range nodes {
-		if id != self && n.Alive && n.JustReturned {
+	for id, node := range nodes {
+		if id != self && node.Alive && node.JustReturned {
 			return true
 		}
 	}
 	return false
 }
 
-// unseen returns the initial view of a member that has not been seen since this node started. It counts as unknown rather than dead
-// until bootGrace has passed.
+// unseen returns the initial view of a member that has not been seen since this node started. It counts as unknown rather
+// than dead until bootGrace has passed.
 func (p *Peers) unseen() world.Node {
 	return world.Node{AbsentSince: p.cfg.Started, UnknownUntil: p.cfg.Started.Add(bootGrace)}
 }
 
-// completeGossiped fills in a node view that so far has only an ID and tags, using the gossip entry for the node's latest boot.
-func (p *Peers) completeGossiped(n *world.Node, member *members.Member, now time.Time) {
-	id := n.ID
-	n.Excess = p.index.Reserved[id].Excess
-	n.Boot = member.Boot
-	n.Address = member.GossipAddr()
-	n.Since = member.Since
-	n.AbsentSince = member.Since
-	n.Alive, n.Left = member.Status == members.Alive, member.Status == members.Left
-	if known := p.contacts[id]; known != nil {
-		n.Contact = *known
+// completeGossiped fills in a node view that so far has only an ID and tags, using the gossip entry for the node's latest
+// boot.
+func (p *Peers) completeGossiped(node *world.Node, member *members.Member, now time.Time) {
+	node.Excess = p.index.Reserved[node.ID].Excess
+	node.Boot = member.Boot
+	node.Address = member.GossipAddr()
+	node.Since = member.Since
+	node.AbsentSince = member.Since
+	if contact := p.contacts[node.ID]; contact != nil {
+		node.Contact = *contact
 	}
 
-	if id == p.cfg.ID {
-		// For this node itself, local state is more recent than gossip.
-		n.Alive = true
-		n.Left = false
-		n.State = p.phase.state()
-		n.New = now.Sub(p.phase.actsSince) < NewNodeGrace
-		n.ReadsFormat = record.Format
-		n.SetsAside = true
-		n.MovesByVolume = true
-		ledger, tasks := p.ledger.Committed()
-		n.Free, n.Tasks = ledger.Free(), tasks
-		n.NoteDrivers(now)
+	if node.ID == p.cfg.ID {
+		p.completeSelf(node, now)
 		return
 	}
 
-	n.Reserve(p.index.Reserved[id])
-	route := p.cfg.Cluster.RouteTo(string(id))
-	n.Undialable = route.Undialable
-	n.Via = api.NodeID(route.Via)
-	n.LinkBroken = route.Broken
-	n.PathNarrow = route.Narrow
+	node.Reserve(p.index.Reserved[node.ID])
+	route := p.cfg.Cluster.RouteTo(string(node.ID))
+	node.Undialable = route.Undialable
+	node.Via = api.NodeID(route.Via)
+	node.LinkBroken = route.Broken
+	node.PathNarrow = route.Narrow
 
-	if n.Alive {
-		// A failure can be detected before gossip declares it.
-		if dead, why, since := p.cfg.Cluster.Dead(string(id)); dead {
-			n.Alive = false
-			n.Reason = why
-			n.AbsentSince = since
-			n.Since = since
-		}
+	p.setLiveness(node, member)
+	if node.Alive {
+		node.SilentSince = route.SilentSince
+		p.completeAlive(node, member.Started, now)
 	} else {
-		n.Reason = "not responding to gossip"
-	}
-
-	if n.Alive {
-		n.SilentSince = route.SilentSince
-		p.completeAlive(n, member.Started, now)
-	} else {
-		p.completeAbsent(n, now)
+		p.completeAbsent(node, now)
 	}
 }
 
-// completeAlive fills in the rest of a live node's view: its sync state, and whether it has only just become ready. The start time is
-// that of the node's agent, in Unix milliseconds on its own clock.
-func (p *Peers) completeAlive(n *world.Node, startTime int64, now time.Time) {
-	contact := &n.Contact
+// completeSelf fills in this node's view of itself from local state, which is more recent than gossip.
+func (p *Peers) completeSelf(self *world.Node, now time.Time) {
+	self.Alive = true
+	self.Left = false
+	self.State = p.phase.state()
+	self.New = now.Sub(p.phase.activeSince) < NewNodeGrace
+
+	// The features of this release.
+	self.ReadsFormat = record.Format
+	self.SetsAside = true
+	self.MovesByVolume = true
+
+	ledger, tasks := p.ledger.Committed()
+	self.Free = ledger.Free()
+	self.Tasks = tasks
+	self.NoteDrivers(now)
+}
+
+// setLiveness records in a node's view whether the node is alive, and if not, why.
+func (p *Peers) setLiveness(node *world.Node, member *members.Member) {
+	node.Alive = member.Status == members.Alive
+	node.Left = member.Status == members.Left
+	if !node.Alive {
+		node.Reason = "not responding to gossip"
+		return
+	}
+
+	// A failure can be detected before gossip declares it.
+	if dead, why, since := p.cfg.Cluster.Dead(string(node.ID)); dead {
+		node.Alive = false
+		node.Reason = why
+		node.AbsentSince = since
+		node.Since = since
+	}
+}
+
+// completeAlive fills in the rest of a live node's view: its sync state, and whether it has only just become ready. The
+// start time is that of the node's agent, in Unix milliseconds on its own clock.
+func (p *Peers) completeAlive(node *world.Node, startTime int64, now time.Time) {
+	contact := &node.Contact
 	contact.Seen = true
 	contact.AbsentSince = time.Time{}
 	contact.AwaitedUntil = time.Time{}
+	recordReturn(contact, node.Boot, now)
 
-	// A node that announced a restart is back once it is alive under a different boot.
-	if contact.GoodbyeBoot == n.Boot {
-		contact.BackAt = time.Time{} // gossip may have shown an older boot when the announcement arrived
-	} else if contact.BackAt.IsZero() && now.Before(contact.GoodbyeUntil) {
-		contact.BackAt = now
-	}
-
-	if n.Coordinates() && contact.ActingBoot != n.Boot {
-		contact.ActingBoot = n.Boot
+	// Remember when this boot of the node was first seen to be ready.
+	if node.Coordinates() && contact.ActingBoot != node.Boot {
+		contact.ActingBoot = node.Boot
 		contact.ActingSince = now
 		contact.MetAt = time.Time{}
 	}
 
-	n.Unsynced = !p.cfg.Cluster.Synced(n.ID)
-	if !n.Unsynced {
+	synced := p.cfg.Cluster.Synced(node.ID)
+	if synced {
 		contact.MetAt = now
 	}
+	aliveFor := now.Sub(node.Since)
+	unsyncedFor := now.Sub(contact.MetAt)
+	node.Unsynced = !synced
+	node.GossipOnly = aliveFor > gossipOnlyAfter && unsyncedFor > gossipOnlyAfter
 
-	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(contact.MetAt) > gossipOnlyAfter
-	n.JustReturned = contact.ActingBoot != n.Boot || now.Sub(contact.ActingSince) < handBackDelay
+	stillStarting := contact.ActingBoot != node.Boot
+	node.JustReturned = stillStarting || now.Sub(contact.ActingSince) < handBackDelay
 
 	// The node begins to coordinate on its own schedule, no matter how late this node noticed it.
-	n.New = n.JustReturned && now.UnixMilli()-startTime < NewNodeGrace.Milliseconds()
-	n.NoteDrivers(now)
+	uptimeMillis := now.UnixMilli() - startTime
+	node.New = node.JustReturned && uptimeMillis < NewNodeGrace.Milliseconds()
+	node.NoteDrivers(now)
 }
 
-// completeAbsent fills in the rest of the view of a node that is not alive: when it disappeared, and how long to wait before
-// considering it dead.
-func (p *Peers) completeAbsent(n *world.Node, now time.Time) {
-	n.State = ""
-	contact := &n.Contact
+// recordReturn records when a node that announced a restart came back, which is when it is alive under a different boot.
+func recordReturn(contact *world.Contact, liveBoot string, now time.Time) {
+	if liveBoot == contact.GoodbyeBoot {
+		// The node has not restarted yet. Gossip may have shown an older boot when the announcement arrived.
+		contact.BackAt = time.Time{}
+		return
+	}
+	if contact.BackAt.IsZero() && now.Before(contact.GoodbyeUntil) {
+		contact.BackAt = now
+	}
+}
+
+// completeAbsent fills in the rest of the view of a node that is not alive: when it disappeared, and how long to wait
+// before considering it dead.
+func (p *Peers) completeAbsent(node *world.Node, now time.Time) {
+	node.State = ""
+	contact := &node.Contact
 	contact.Drivers = nil
-	if !contact.AbsentSince.IsZero() && contact.AbsentSince.Before(n.AbsentSince) {
-		n.AbsentSince = contact.AbsentSince // gossip confirms a death seconds after it was found
+
+	// Keep the earliest time of absence, because gossip confirms a death seconds after it was found.
+	if !contact.AbsentSince.IsZero() && contact.AbsentSince.Before(node.AbsentSince) {
+		node.AbsentSince = contact.AbsentSince
+	}
+	contact.AbsentSince = node.AbsentSince
+
+	if isKnownOnlyIndirectly(node) && !node.Left {
+		node.UnknownUntil = p.cfg.Started.Add(bootGrace)
 	}
 
-	contact.AbsentSince = n.AbsentSince
-
-	// A member behind NAT has to dial this node. Until it does, gossip about it reflects only what other nodes remember.
-	notMet := !contact.Seen || n.Undialable && contact.MetAt.IsZero()
-	if notMet && !n.Left {
-		n.UnknownUntil = p.cfg.Started.Add(bootGrace)
-	}
-
-	expectedBack := contact.GoodbyeBoot == n.Boot && contact.GoodbyeUntil.After(now)
-	if expectedBack && contact.GoodbyeUntil.After(n.UnknownUntil) {
-		n.UnknownUntil = contact.GoodbyeUntil
-		n.Restarting = true
-		n.Reason = "restarting"
+	// Extend the wait if the node has announced a restart.
+	restartDeadline := contact.GoodbyeUntil
+	restarting := contact.GoodbyeBoot == node.Boot && now.Before(restartDeadline)
+	if restarting && restartDeadline.After(node.UnknownUntil) {
+		node.UnknownUntil = restartDeadline
+		node.Restarting = true
+		node.Reason = "restarting"
 	}
 }
 
-// NoteGoodbye records a node's announcement that the given boot is ending, and that its agent will be back within the downtime. For
-// that period, capped at ten minutes, neither the node nor the members that it relays for are considered dead. The caller must have
-// authenticated the sender.
+// isKnownOnlyIndirectly reports whether gossip about a node reflects only what other nodes remember.
+func isKnownOnlyIndirectly(node *world.Node) bool {
+	if !node.Contact.Seen {
+		return true
+	}
+
+	// A member behind NAT has to dial this node first.
+	return node.Undialable && node.Contact.MetAt.IsZero()
+}
+
+// NoteGoodbye records a node's announcement that the given boot is ending, and that its agent will be back within the
+// downtime. For that period, capped at ten minutes, neither the node nor the members that it relays for are considered
+// dead. The caller must have authenticated the sender.
 func (p *Peers) NoteGoodbye(sender api.NodeID, boot string, downtime time.Duration, now time.Time) {
-	if p.contacts[sender] == nil && len(p.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
-		// Bound the memory that other nodes can make this node use.
+	// Bound the memory that other nodes can make this node use.
+	if p.contacts[sender] == nil && len(p.contacts) >= maxContacts {
+		return
+	}
+	if len(boot) > gossip.MaxKey {
 		return
 	}
 
@@ -272,8 +334,8 @@ func (p *Peers) NoteLingering(sender api.NodeID) {
 // Alive returns the sorted IDs of the other live nodes. Unlike the other methods, it may be called at any time.
 func (p *Peers) Alive() []string {
 	var out []string
-	for id, m := range p.cfg.Cluster.Newest() {
-		if api.NodeID(id) == p.cfg.ID || m.Status != members.Alive {
+	for id, member := range p.cfg.Cluster.Newest() {
+		if api.NodeID(id) == p.cfg.ID || member.Status != members.Alive {
 			continue
 		}
 		if dead, _, _ := p.cfg.Cluster.Dead(id); !dead {
@@ -284,35 +346,39 @@ func (p *Peers) Alive() []string {
 	return out
 }
 
-// GoneSince returns when a node was found to be down, or the zero time if it is alive. For a node unknown to gossip, it returns this
-// agent's start time.
+// GoneSince returns when a node was found to be down, or the zero time if it is alive. For a node unknown to gossip, it
+// returns this agent's start time.
 func (p *Peers) GoneSince(id api.NodeID) time.Time {
-	m, known := p.cfg.Cluster.Newest()[string(id)]
-	dead, _, since := p.cfg.Cluster.Dead(string(id))
-	switch {
-	case id == p.cfg.ID:
+	if id == p.cfg.ID {
 		return time.Time{}
-	case !known:
+	}
+
+	member, known := p.cfg.Cluster.Newest()[string(id)]
+	if !known {
 		return p.cfg.Started
-	case m.Status != members.Alive:
-		return m.Since
-	case dead:
+	}
+	if member.Status != members.Alive {
+		return member.Since
+	}
+
+	// A failure can be detected before gossip declares it.
+	if dead, _, since := p.cfg.Cluster.Dead(string(id)); dead {
 		return since
 	}
 	return time.Time{}
 }
 
-// IsResponsive reports whether a node's response to an award is worth waiting for. The node must be alive, and recently reachable by
-// more than gossip.
+// IsResponsive reports whether a node's response to an award is worth waiting for. The node must be alive, and recently
+// reachable by more than gossip.
 func (p *Peers) IsResponsive(id api.NodeID, now time.Time) bool {
-	m, known := p.cfg.Cluster.Newest()[string(id)]
+	member, known := p.cfg.Cluster.Newest()[string(id)]
 	if !known {
 		return false
 	}
 
-	n := *p.tagCache.node(&m)
-	p.completeGossiped(&n, &m, now)
-	return n.Alive && !n.GossipOnly
+	node := *p.tagCache.node(&member)
+	p.completeGossiped(&node, &member, now)
+	return node.Alive && !node.GossipOnly
 }
 
 // A tagCache has the parsed tags of each node. Each view of the nodes needs them, and they seldom change.
@@ -324,26 +390,28 @@ type parsedTags struct {
 }
 
 // node returns a node view with only the member's ID and parsed tags. The result is shared and must not be modified.
-func (cache tagCache) node(m *members.Member) *world.Node {
-	id := api.NodeID(m.ID)
-	p := cache[id]
-	if p == nil || m.Revision == 0 || p.revision != m.Revision {
-		p = &parsedTags{m.Revision, world.Node{ID: id}}
-		p.node.ReadTags(m.Tags)
-		cache[id] = p
+func (cache tagCache) node(member *members.Member) *world.Node {
+	id := api.NodeID(member.ID)
+	cached := cache[id]
+	if cached != nil && member.Revision != 0 && cached.revision == member.Revision {
+		return &cached.node
 	}
-	return &p.node
+
+	parsed := &parsedTags{revision: member.Revision, node: world.Node{ID: id}}
+	parsed.node.ReadTags(member.Tags)
+	cache[id] = parsed
+	return &parsed.node
 }
 
-// longDead reports whether gossip has shown a node as dead or departed for at least Config.Leftover. The faster detection of
-// Cluster.Dead is deliberately not used. A node unknown to gossip counts as dead since this agent started.
+// longDead reports whether gossip has shown a node as dead or departed for at least Config.Leftover. The faster detection
+// of Cluster.Dead is deliberately not used. A node unknown to gossip counts as dead since this agent started.
 func (p *Peers) longDead(id api.NodeID, now time.Time) bool {
 	since := p.cfg.Started
-	if m, ok := p.cfg.Cluster.Newest()[string(id)]; ok {
-		if m.Status == members.Alive {
+	if member, ok := p.cfg.Cluster.Newest()[string(id)]; ok {
+		if member.Status == members.Alive {
 			return false
 		}
-		since = m.Since
+		since = member.Since
 	}
 	return now.Sub(since) >= p.cfg.Leftover
 }

@@ -12,35 +12,38 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// awarderGap is the number of epochs that a node skips after taking over the awarding of an at-most-once job. The previous awarder may
-// have recorded awards that it never sent and that no other node knows about. Those records must not override the record of a task that
-// has run.
+// awarderGap is the number of epochs that a node skips after taking over the awarding of an at-most-once job. The
+// previous awarder may have recorded awards that it never sent and that no other node knows about. Those records must not
+// override the record of a task that has run.
 const awarderGap = 1000
 
 // nextEpoch returns the epoch for a slot's next award, given its current assignment or nil.
-func (au *Auctioneer) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
+func (au *Auctioneer) nextEpoch(job *record.Job, assignment *record.Assignment) uint64 {
 	epoch := uint64(1)
-	if a != nil {
-		epoch += a.Epoch()
+	if assignment != nil {
+		epoch = assignment.Epoch() + 1
 	}
-	if j.Lifecycle().AtMostOnce && (a == nil || a.Auctioneer != au.cfg.ID) {
+
+	awardedByThisNode := assignment != nil && assignment.Auctioneer == au.cfg.ID
+	if job.Lifecycle().AtMostOnce && !awardedByThisNode {
 		// Skip past any epochs that previous awarders may have recorded without sending them.
-		epoch += awarderGap * j.Awarder.After
+		previousAwarders := job.Awarder.After
+		return epoch + awarderGap*previousAwarders
 	}
 	return epoch
 }
 
 // AwardsOnce reports whether an award is for a job whose tasks run at most once, and if so returns the job's name.
-func (au *Auctioneer) AwardsOnce(aw bidding.Award) (job string, once bool) {
-	j, once := au.awardsOnce(aw)
+func (au *Auctioneer) AwardsOnce(award bidding.Award) (job string, once bool) {
+	j, once := au.atMostOnceJob(award)
 	if !once {
 		return "", false
 	}
 	return j.Spec.Name, true
 }
 
-func (au *Auctioneer) awardsOnce(aw bidding.Award) (*record.Job, bool) {
-	job, err := record.Unmarshal(aw.Job)
+func (au *Auctioneer) atMostOnceJob(award bidding.Award) (*record.Job, bool) {
+	job, err := record.Unmarshal(award.Job)
 	if err != nil {
 		return nil, false
 	}
@@ -48,55 +51,77 @@ func (au *Auctioneer) awardsOnce(aw bidding.Award) (*record.Job, bool) {
 	return j, j.Lifecycle().AtMostOnce && j.Incarnation() == int64(job.Stamp.Major)
 }
 
-// NoteAward records the award of an at-most-once job before it is sent, by writing a record in the Awarded state for each slot. It
-// returns the award with these records attached, and their keys. The caller must not send the award until the records are on
-// [Peers.AwardDisks] disks, and must not send it at all after a refusal. Awards for other jobs are returned unchanged.
-func (au *Auctioneer) NoteAward(recipient api.NodeID, award bidding.Award, now time.Time) (bidding.Award, []string, *api.Refusal) {
-	j, once := au.awardsOnce(award)
-	if !once {
+// NoteAward records the award of an at-most-once job, and returns the award with the new records attached, and their keys.
+// The caller must not send the award until the records are on [Peers.AwardDisks] disks, or at all after a refusal.
+// Awards for other jobs are returned unchanged.
+func (au *Auctioneer) NoteAward(
+	recipient api.NodeID, award bidding.Award, now time.Time,
+) (bidding.Award, []string, *api.Refusal) {
+	job, atMostOnce := au.atMostOnceJob(award)
+	if !atMostOnce {
 		return award, nil, nil
 	}
 
 	slots := slices.Clone(award.Slots)
 	keys := make([]string, len(award.Slots))
-	for i, s := range slots {
-		k, a := j.Slot(s.Slot), au.index.Slot(j.Slot(s.Slot))
-		if a != nil && a.Epoch() >= s.Epoch && a.State != record.Awarded {
-			return award, nil, &api.Refusal{
-				Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-				Reason: "the award was already decided",
-			}
-		}
+	for i, slot := range slots {
+		key := job.Slot(slot.Slot)
+		existing := au.index.Slot(key)
 
 		// A resent award already has its record.
-		if a == nil || a.Epoch() < s.Epoch {
-			note := &record.Assignment{
-				State: record.Awarded, Hash: j.Hash, Auction: award.Auction, Auctioneer: au.cfg.ID,
-				WinReason: reason.Cut(s.Won, 100), Key: k,
-				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(recipient), Writer: string(au.writer)},
-			}
-			note.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
-			au.table.put(note.Record, now)
+		recorded := existing != nil && existing.Epoch() >= slot.Epoch
+		if recorded && existing.State != record.Awarded {
+			return award, nil, temporaryRefusal(bidding.CodeStaleAward, time.Second, "the award was already decided")
+		}
+		if !recorded {
+			pending := au.pendingAssignment(job, slot, award.Auction, recipient)
+			au.table.put(pending.Record, now)
 		}
 
-		r, err := au.index.Slot(k).Record(now)
+		slotRecord, err := au.index.Slot(key).Record(now)
 		if err != nil {
 			return award, nil, malformed(err)
 		}
-		slots[i].Record, keys[i] = record.Marshal(r), k.Record()
+		slots[i].Record = record.Marshal(slotRecord)
+		keys[i] = key.Record()
 	}
 
 	award.Slots = slots
 	return award, keys, nil
 }
 
-// outcomeOnce returns the outcome of awarding an at-most-once slot, based on the slot's newest known record. As long as that record is
-// only the auctioneer's own announcement of the award, the slot is neither accepted nor free to be awarded again.
-func (au *Auctioneer) outcomeOnce(bidder api.NodeID, k record.SlotKey, s bidding.AwardSlot, refusal *api.Refusal) bidding.Outcome {
-	o := bidding.Outcome{Slot: s.Slot, Refusal: refusal, Epoch: s.Epoch}
-	if a := au.index.Slot(k); a != nil {
-		o.Epoch, o.Unserved = max(a.Epoch(), s.Epoch), a.Declined
-		o.Accepted = a.Epoch() == s.Epoch && a.Owner() == bidder && a.Accepted()
+// pendingAssignment builds the assignment that announces the award of a slot before the recipient has decided on it.
+func (au *Auctioneer) pendingAssignment(
+	job *record.Job, slot bidding.AwardSlot, auctionID string, recipient api.NodeID,
+) *record.Assignment {
+	assignment := &record.Assignment{
+		State:      record.Awarded,
+		Hash:       job.Hash,
+		Auction:    auctionID,
+		Auctioneer: au.cfg.ID,
+		WinReason:  reason.Cut(slot.Won, 100),
+		Key:        job.Slot(slot.Slot),
+		Stamp:      gossip.Stamp{Major: slot.Epoch, Mid: string(recipient), Writer: string(au.writer)},
 	}
-	return o
+	assignment.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
+	return assignment
+}
+
+// outcomeOnce returns the outcome of awarding an at-most-once slot, based on the slot's newest known record. As long as
+// that record is only the auctioneer's own announcement of the award, the slot is neither accepted nor free to be awarded
+// again.
+func (au *Auctioneer) outcomeOnce(
+	bidder api.NodeID, key record.SlotKey, awarded bidding.AwardSlot, refusal *api.Refusal,
+) bidding.Outcome {
+	outcome := bidding.Outcome{Slot: awarded.Slot, Refusal: refusal, Epoch: awarded.Epoch}
+	assignment := au.index.Slot(key)
+	if assignment == nil {
+		return outcome
+	}
+
+	matchesAward := assignment.Epoch() == awarded.Epoch && assignment.Owner() == bidder
+	outcome.Accepted = matchesAward && assignment.Accepted()
+	outcome.Unserved = assignment.Declined
+	outcome.Epoch = max(assignment.Epoch(), awarded.Epoch)
+	return outcome
 }

@@ -11,45 +11,53 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node preempts by updating its own records: it marks the victims as stopping, and the new attempt as accepted and waiting for
-// capacity. The ledger counts both, so no other task can take the freed capacity, and a restarted agent can resume from the table. If
-// only the new attempt was stored, the agent gives that attempt up.
+// A node preempts by updating its own records: it marks the victims as stopping, and the new attempt as accepted and
+// waiting for capacity. The ledger counts both, so no other task can take the freed capacity, and a restarted agent can
+// resume from the table. If only the new attempt was stored, the agent gives that attempt up.
 
-// victims returns the tasks that this node may preempt for the given job. Their sizes come from the ledger, so that old instances of
-// the same slots are included.
+// victims returns the tasks that this node may preempt for the given job. Their sizes come from the ledger, so that old
+// instances of the same slots are included.
 func (bd *Bidder) victims(w *world.World, spec *api.Job) []bidding.Victim {
 	ledger, _ := bd.ledger.Committed()
 	victims := capacity.Preemption(w).Victims(spec)[bd.cfg.ID]
-	for _, v := range victims {
-		for i, t := range v.Tasks {
-			v.Tasks[i].Resources = ledger.Used().Sub(ledger.Without(t.Job, t.Incarnation, t.Slot).Used())
+	for _, victim := range victims {
+		for i, task := range victim.Tasks {
+			usedWithoutTask := ledger.Without(task.Job, task.Incarnation, task.Slot).Used()
+			victim.Tasks[i].Resources = ledger.Used().Sub(usedWithoutTask)
 		}
 	}
 	return victims
 }
 
 // preempt marks the victims as stopping to free capacity for the given slot. The next tick stops their containers.
-func (bd *Bidder) preempt(victims []bidding.Victim, j *record.Job, k record.SlotKey, now time.Time) {
-	markStopping := func(a *record.Assignment) {
-		if a.State == api.Stopping {
-			return
+func (bd *Bidder) preempt(victims []bidding.Victim, job *record.Job, key record.SlotKey, now time.Time) {
+	for _, victim := range victims {
+		for _, task := range victim.Tasks {
+			victimKey := record.SlotKey{Job: task.Job, Incarnation: task.Incarnation, Slot: task.Slot}
+			bd.table.updateSlot(victimKey, task.Epoch, now, func(assignment *record.Assignment) {
+				bd.markPreempted(assignment, key, job.Spec.Priority, now)
+			})
 		}
-		if !bd.index.Jobs[a.Key.Job].Lifecycle().Batch {
-			a.Replaces = a.LastGood()
-		}
-		if a.Earlier != nil && a.Earlier.Node == bd.cfg.ID {
-			a.Earlier = nil // the old instance stops too, and must not be restarted
-		}
-		a.State = api.Stopping
-		a.Preemptions = a.Preemptions.With(k.Job, now)
-		a.SetReason(reason.New(reason.Preempted, bd.cfg.Name, k, j.Spec.Priority))
+	}
+}
+
+// markPreempted marks a victim as stopping in favor of a slot with the given priority.
+func (bd *Bidder) markPreempted(victim *record.Assignment, winner record.SlotKey, priority int, now time.Time) {
+	if victim.State == api.Stopping {
+		return
 	}
 
-	for _, v := range victims {
-		for _, t := range v.Tasks {
-			bd.table.updateSlot(record.SlotKey{Job: t.Job, Incarnation: t.Incarnation, Slot: t.Slot}, t.Epoch, now, markStopping)
-		}
+	job := bd.index.Jobs[victim.Key.Job]
+	if !job.Lifecycle().Batch {
+		victim.Replaces = victim.LastGood() // remember which version worked
 	}
+	if victim.Earlier != nil && victim.Earlier.Node == bd.cfg.ID {
+		victim.Earlier = nil // the old instance stops too, and must not be restarted
+	}
+
+	victim.State = api.Stopping
+	victim.Preemptions = victim.Preemptions.With(winner.Job, now)
+	victim.SetReason(reason.New(reason.Preempted, bd.cfg.Name, winner, priority))
 }
 
 // notePreemptible records in each candidate how much capacity it could free by preemption.
@@ -59,15 +67,15 @@ func notePreemptible(all []bidding.Candidate, victims map[api.NodeID][]bidding.V
 	}
 }
 
-// whyNotPreempting returns an explanation for users if a running task's update would fit by preempting other tasks, but is not allowed
-// to preempt. Otherwise it returns nil.
-func whyNotPreempting(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	if a.IsCurrent(j) || capacity.Preemption(w).MayPreempt(j, a.Key) {
+// whyNotPreempting returns an explanation for users if a running task's update would fit by preempting other tasks, but
+// is not allowed to preempt. Otherwise it returns nil.
+func whyNotPreempting(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
+	if assignment.IsCurrent(job) || capacity.Preemption(w).MayPreempt(job, assignment.Key) {
 		return nil
 	}
-	node := capacity.Preemption(w).NodeByPreempting(j, a)
+	node := capacity.Preemption(w).NodeByPreempting(job, assignment)
 	if node == "" {
 		return nil
 	}
-	return reason.New(reason.UpdateDoesNotPreempt, w.NameOf(node), a.Key.Job, a.Key.Job)
+	return reason.New(reason.UpdateDoesNotPreempt, w.NameOf(node), assignment.Key.Job, assignment.Key.Job)
 }

@@ -3,13 +3,11 @@ package core
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -18,9 +16,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// If a task's old instance must stop before the new one starts, the winning node refuses the award until it has pulled the new image.
-// This avoids stopping a task for a replacement that cannot start. The old instance keeps running meanwhile, and indefinitely if the
-// pull keeps failing.
+// If a task's old instance must stop before the new one starts, the winning node refuses the award until it has pulled
+// the new image. This avoids stopping a task for a replacement that cannot start. The old instance keeps running
+// meanwhile, and indefinitely if the pull keeps failing.
 
 const (
 	preparedFor  = time.Minute     // how long a pulled image is assumed to be present; it may be deleted later
@@ -42,12 +40,12 @@ type Prefetcher struct {
 
 // preparation is the state of an image pull that must finish before an award is accepted.
 type preparation struct {
-	hash     string    // the template hash of the job
-	begun    time.Time // when the last fetch began
-	ended    time.Time // when that fetch ended; zero while it is running
-	ready    bool
-	failure  string // why the last fetch failed, or ""
-	progress string
+	hash      string    // the template hash of the job
+	startedAt time.Time // when the last fetch began
+	endedAt   time.Time // when that fetch ended; zero while it is running
+	ready     bool
+	failure   string // why the last fetch failed, or ""
+	progress  string
 }
 
 // preparationKey identifies a preparation. A job's canaries have their own, because its other tasks use a different image.
@@ -66,58 +64,81 @@ func PullAfterFetch(pull string) string {
 	return pull
 }
 
-// Prepare returns a flow that pulls the job's image, if accepting the award would stop an old instance or preempt a task. It returns
-// nil if no pull is needed, or if one is in progress or finished recently.
-func (pf *Prefetcher) Prepare(award bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
+// Prepare returns a flow that pulls the job's image, if accepting the award would stop an old instance or preempt a task.
+// It returns nil if no pull is needed, or if one is in progress or finished recently.
+func (pf *Prefetcher) Prepare(award bidding.Award, jobRecord gossip.Record, now time.Time) *flow.Flow {
 	w := pf.view(now)
-	for _, s := range award.Slots {
-		k, valid := awardKey(job, s.Slot)
-		j := pf.table.jobFor(k)
-		if !valid || j == nil || j.Incarnation() != k.Incarnation {
+	for _, slot := range award.Slots {
+		key, valid := awardKey(jobRecord, slot.Slot)
+		if !valid {
+			continue
+		}
+		job := pf.table.jobFor(key)
+		if !matchesIncarnation(job, key) {
 			continue
 		}
 
-		canFetch := j.Spec.Image != "" && pf.machine.hasDriver(j.Spec.Driver)
-		stopsTask := s.MayPreempt || pf.stopsFor(w, j, k, s.StopFirst)
-		if !canFetch || !stopsTask {
-			continue
+		canPull := job.Spec.Image != "" && pf.machine.hasDriver(job.Spec.Driver)
+		stopsTask := slot.MayPreempt || pf.requiresStop(w, job, key, slot)
+		if canPull && stopsTask {
+			return pf.beginPull(job, now)
 		}
-
-		p := pf.preparing[preparationOf(j)]
-		switch {
-		case p == nil || p.hash != j.Hash:
-			p = &preparation{hash: j.Hash}
-			pf.preparing[preparationOf(j)] = p
-		case p.ended.IsZero(), p.ready && now.Sub(p.ended) < preparedFor, !p.ready && now.Sub(p.ended) < prepareAgain:
-			return nil
-		}
-
-		p.begun = now
-		p.ended = time.Time{}
-		p.ready = false
-
-		return pf.flows.add(func(f *flow.Flow) {
-			f.OnProgress = func(_ api.TaskState, detail string) {
-				p.progress, f.ProgressAt = detail, time.Time{} // progress is only kept locally, so it needs no rate limit
-			}
-			err := fetchFor(f, j)
-			p.ended = f.Now
-			p.ready = err == nil
-			p.failure = ""
-			p.progress = ""
-			if err != nil {
-				p.failure = err.Error()
-			}
-			if errors.Is(err, runtime.ErrNoPlatform) {
-				pf.failures.noteMissingPlatform(j.Spec.PinnedImage(), f.Now)
-			}
-		})
 	}
 	return nil
 }
 
-// PrepareJob returns a flow that pulls a job's image and passes the result to the callback. It returns nil if the job is gone or this
-// node lacks its driver. The flow fails without pulling if one of the job's volumes is on an unmounted disk.
+// beginPull returns a flow that pulls the job's image, or nil if a pull is in progress or finished recently.
+func (pf *Prefetcher) beginPull(job *record.Job, now time.Time) *flow.Flow {
+	pull := pf.preparing[preparationOf(job)]
+	if pull == nil || pull.hash != job.Hash {
+		pull = &preparation{hash: job.Hash}
+		pf.preparing[preparationOf(job)] = pull
+	} else if !pull.isRepeatDue(now) {
+		return nil
+	}
+
+	pull.startedAt = now
+	pull.endedAt = time.Time{}
+	pull.ready = false
+	return pf.flows.add(func(f *flow.Flow) { pf.runPull(f, job, pull) })
+}
+
+// isRepeatDue reports whether the last pull ended long enough ago to pull the image again.
+func (p *preparation) isRepeatDue(now time.Time) bool {
+	if p.endedAt.IsZero() {
+		return false // the pull is still running
+	}
+	if p.ready {
+		return now.Sub(p.endedAt) >= preparedFor
+	}
+	return now.Sub(p.endedAt) >= prepareAgain
+}
+
+// runPull pulls the job's image, and records the progress and the result.
+func (pf *Prefetcher) runPull(f *flow.Flow, job *record.Job, pull *preparation) {
+	f.OnProgress = func(_ api.TaskState, detail string) {
+		pull.progress = detail
+		f.ProgressAt = time.Time{} // progress is only kept locally, so it needs no rate limit
+	}
+
+	err := fetchFor(f, job)
+	pull.endedAt = f.Now
+	pull.progress = ""
+	if err == nil {
+		pull.ready = true
+		pull.failure = ""
+		return
+	}
+
+	pull.ready = false
+	pull.failure = err.Error()
+	if errors.Is(err, runtime.ErrNoPlatform) {
+		pf.failures.noteMissingPlatform(job.Spec.PinnedImage(), f.Now)
+	}
+}
+
+// PrepareJob returns a flow that pulls a job's image and passes the result to the callback. It returns nil if the job is
+// gone or this node lacks its driver. The flow fails without pulling if one of the job's volumes is on an unmounted disk.
 func (pf *Prefetcher) PrepareJob(job string, done func(error)) *flow.Flow {
 	j := pf.index.Jobs[job]
 	if j == nil || j.Removed || !pf.machine.hasDriver(j.Spec.Driver) {
@@ -133,27 +154,54 @@ func (pf *Prefetcher) PrepareJob(job string, done func(error)) *flow.Flow {
 }
 
 // fetchFor pulls the job's image. It gives up if the pull makes no progress for the job's start timeout.
-func fetchFor(f *flow.Flow, j *record.Job) error {
-	image, pull := imageOf(&j.Spec)
-	f.Timeout = time.Duration(j.Spec.StartTimeout)
-	return fetch(f, effect.Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
-		Labels: runtime.Labels{TemplateHash: j.Hash}, Image: image, Pull: pull, Access: j.Spec.Access(),
-	}})
-}
-
-// stopsFor reports whether starting the slot on this node would first require stopping a running instance, here or on another node. The
-// flag tells whether the award allows this node to stop its own instance first.
-func (pf *Prefetcher) stopsFor(w *world.World, j *record.Job, k record.SlotKey, mayStopOwn bool) bool {
-	a := pf.index.Slot(k)
-	runsElsewhere := a != nil && a.Owner() != pf.cfg.ID && (a.State.Live() || a.State == api.Stopping)
-	if j.Spec.StopFirst() && runsElsewhere && w.Node(a.Owner()).Up() {
-		return true
+func fetchFor(f *flow.Flow, job *record.Job) error {
+	image, pull := imageOf(&job.Spec)
+	spec := runtime.Spec{
+		Labels: runtime.Labels{TemplateHash: job.Hash},
+		Image:  image,
+		Pull:   pull,
+		Access: job.Spec.Access(),
 	}
 
-	return (mayStopOwn || j.Spec.StopFirst()) && slices.ContainsFunc(pf.machine.listing.Containers, func(container action.Container) bool {
-		reusable := container.State == runtime.Running && container.Labels.TemplateHash == j.Hash
-		return container.Key() == k && container.State != runtime.Exited && !reusable
-	})
+	f.Timeout = time.Duration(job.Spec.StartTimeout)
+	return fetch(f, effect.Fetch{Driver: job.Spec.Driver, Job: job.Spec.Name, Spec: spec})
+}
+
+// requiresStop reports whether starting the awarded slot on this node would first require stopping a running instance,
+// here or on another node.
+func (pf *Prefetcher) requiresStop(w *world.World, job *record.Job, key record.SlotKey, awarded bidding.AwardSlot) bool {
+	if job.Spec.StopFirst() {
+		return pf.runsElsewhere(w, key) || pf.hasContainerToReplace(job, key)
+	}
+
+	// The award may allow this node to stop its own instance first.
+	return awarded.StopFirst && pf.hasContainerToReplace(job, key)
+}
+
+// runsElsewhere reports whether the slot has a live or stopping task on another node that is up.
+func (pf *Prefetcher) runsElsewhere(w *world.World, key record.SlotKey) bool {
+	assignment := pf.index.Slot(key)
+	if assignment == nil || assignment.Owner() == pf.cfg.ID {
+		return false
+	}
+
+	active := assignment.State.Live() || assignment.State == api.Stopping
+	return active && w.Node(assignment.Owner()).Up()
+}
+
+// hasContainerToReplace reports whether this node has a live container for the slot that the job's version cannot reuse.
+func (pf *Prefetcher) hasContainerToReplace(job *record.Job, key record.SlotKey) bool {
+	for _, container := range pf.machine.listing.Containers {
+		if container.Key() != key || container.State == runtime.Exited {
+			continue
+		}
+
+		reusable := container.State == runtime.Running && container.Labels.TemplateHash == job.Hash
+		if !reusable {
+			return true
+		}
+	}
+	return false
 }
 
 // forgetFetches forgets which images were fetched for a job.
@@ -163,45 +211,44 @@ func (pf *Prefetcher) forgetFetches(job string) {
 }
 
 // isPrepared reports whether this node has fetched the image for the current template of the job.
-func (pf *Prefetcher) isPrepared(j *record.Job) bool {
-	p := pf.preparing[preparationOf(j)]
-	return p != nil && p.hash == j.Hash && p.ready
+func (pf *Prefetcher) isPrepared(job *record.Job) bool {
+	p := pf.preparing[preparationOf(job)]
+	return p != nil && p.hash == job.Hash && p.ready
 }
 
-// unprepared returns a refusal while this node has not pulled the job's image, so that no task is stopped before its replacement can
-// start. It returns nil once the image is pulled, or if the job has no image.
-func (pf *Prefetcher) unprepared(j *record.Job, now time.Time) *api.Refusal {
-	p := pf.preparing[preparationOf(j)]
-	switch {
-	case j.Spec.Image == "":
+// pullRefusal returns a refusal while this node has not pulled the job's image, so that no task is stopped before its
+// replacement can start. It returns nil once the image is pulled, or if the job has no image.
+func (pf *Prefetcher) pullRefusal(job *record.Job, now time.Time) *api.Refusal {
+	const maxMessageLength = 300
+
+	if job.Spec.Image == "" {
 		return nil
-	case p == nil || p.hash != j.Hash:
-		return &api.Refusal{
-			Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-			Reason: "has not pulled the image yet",
-		}
-	case p.ready:
-		return nil
-	case p.failure != "": // keep reporting the failure during a retry
-		return &api.Refusal{
-			Code: bidding.CodeNotPrepared, Retry: bidding.RetryAfter, After: api.Duration(prepareAgain), Reason: reason.Cut(p.failure, 300),
-		}
 	}
 
-	message := "is pulling " + j.Spec.Image + " first"
-	if p.progress != "" {
-		message += " (" + p.progress + ")"
+	pull := pf.preparing[preparationOf(job)]
+	if pull == nil || pull.hash != job.Hash {
+		return temporaryRefusal(bidding.CodePreparing, time.Second, "has not pulled the image yet")
+	}
+	if pull.ready {
+		return nil
+	}
+	if pull.failure != "" { // keep reporting the failure during a retry
+		return temporaryRefusal(bidding.CodeNotPrepared, prepareAgain, reason.Cut(pull.failure, maxMessageLength))
 	}
 
-	// The longer the pull has taken, the less often the auctioneer should ask.
-	retryDelay := min(max(now.Sub(p.begun), time.Second), 10*time.Second)
-	return &api.Refusal{
-		Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(retryDelay), Reason: reason.Cut(message, 300),
+	message := "is pulling " + job.Spec.Image + " first"
+	if pull.progress != "" {
+		message += " (" + pull.progress + ")"
 	}
+
+	// The longer the pull has taken, the less often the auctioneer should ask: every one to ten seconds.
+	elapsed := now.Sub(pull.startedAt)
+	retryDelay := min(max(elapsed, time.Second), 10*time.Second)
+	return temporaryRefusal(bidding.CodePreparing, retryDelay, reason.Cut(message, maxMessageLength))
 }
 
-// imageOf returns a job's image reference and pull policy. An image pinned by digest never changes, so a node that has it does not need
-// to contact the registry.
+// imageOf returns a job's image reference and pull policy. An image pinned by digest never changes, so a node that has it
+// does not need to contact the registry.
 func imageOf(spec *api.Job) (image, pull string) {
 	if spec.Digest == "" {
 		return spec.Image, spec.Pull

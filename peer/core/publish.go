@@ -14,15 +14,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file decides when a node gossips its tags. Gossip is expensive: Serf sends each change to every node about twenty times. Other
-// nodes estimate a node's free resources and task count from its last tags and the table (see [world.Node.Reserve]), so the node
-// gossips new numbers only when that estimate is wrong.
+// This file decides when a node gossips its tags. Gossip is expensive: Serf sends each change to every node about twenty
+// times. Other nodes estimate a node's free resources and task count from its last tags and the table (see
+// [world.Node.Reserve]), so the node gossips new numbers only when that estimate is wrong.
 
 const (
 	// usageTagsInterval is the minimum interval between tag updates that only correct small errors.
 	usageTagsInterval = 10 * time.Second
-	// stoppingPerNode delays gossip about tasks that the table does not show, by this much for each node of the cluster and by
-	// usageTagsInterval at most. Most such tasks are being stopped, and would be gone before the gossip has spread.
+	// stoppingPerNode delays gossip about tasks that the table does not show, by this much for each node of the cluster
+	// and by usageTagsInterval at most. Most such tasks are being stopped, and would be gone before the gossip has
+	// spread.
 	stoppingPerNode = 100 * time.Millisecond
 )
 
@@ -42,9 +43,9 @@ type Publisher struct {
 
 // publication is what a node remembers of the tags that it has gossiped.
 type publication struct {
-	tags      map[string]string // the latest; nil before the first
-	at        time.Time         // when they were gossiped
-	moreSince time.Time         // when the task count first exceeded other nodes' estimate; zero if it does not
+	tags            map[string]string // the latest; nil before the first
+	at              time.Time         // when they were gossiped
+	extraTasksSince time.Time         // when the task count first exceeded other nodes' estimate; zero if it does not
 }
 
 // TagsToGossip returns this node's tags if the caller has to gossip them now, and otherwise nil.
@@ -57,12 +58,14 @@ func (p *Publisher) TagsToGossip(now time.Time) map[string]string {
 	return tags
 }
 
-// tagsAreDue reports whether this node's current tags must be gossiped now. Changes other than usage numbers are always due. Usage
-// numbers are due immediately if other nodes' estimate of them is far off, and at a limited rate if it is slightly off.
+// tagsAreDue reports whether this node's current tags must be gossiped now. Usage numbers are due only if other nodes'
+// estimate of them is wrong. Any other change is always due.
 func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
+	// Stop the timer for extra tasks. It is restored below if there still are any.
 	last := &p.published
-	moreSince := last.moreSince
-	last.moreSince = time.Time{}
+	timerStart := cmp.Or(last.extraTasksSince, now)
+	last.extraTasksSince = time.Time{}
+
 	if maps.Equal(last.tags, tags) {
 		return false
 	}
@@ -74,43 +77,68 @@ func (p *Publisher) tagsAreDue(tags map[string]string, now time.Time) bool {
 	var estimated, actual world.Node
 	estimated.ReadTags(last.tags)
 	actual.ReadTags(tags)
-	if p.allAdjustUsage() {
-		estimated.Reserve(p.index.Reserved[p.cfg.ID])
+	if !p.allAdjustUsage() {
+		return p.isCorrectionDue(&estimated, &actual, now) // some nodes use the tags alone
+	}
+	estimated.Reserve(p.index.Reserved[p.cfg.ID])
 
-		// Only the simulator sets the planted bug.
-		if p.faults.Bug == planted.KeepsFiguresToItself {
-			return false
-		}
-		if actual.Tasks > estimated.Tasks {
-			// The extra tasks are probably stopping, and may be gone before the gossip has spread.
-			last.moreSince = cmp.Or(moreSince, now)
-			if now.Sub(last.moreSince) < min(time.Duration(len(p.peers.lastNodes))*stoppingPerNode, usageTagsInterval) {
-				return false
-			}
-		}
+	if p.faults.Bug == planted.KeepsFiguresToItself {
+		return false // simulated fault: never correct the estimate
 	}
 
-	// Take the absolute difference for each resource.
-	drift := estimated.Free.Sub(actual.Free)
-	drift = drift.Max(api.Resources{}.Sub(drift))
-	switch {
-	case (estimated.Tasks == 0) != (actual.Tasks == 0): // somebody may be waiting for a drain to end
+	// Extra tasks are probably stopping, and may be gone before the gossip has spread.
+	if actual.Tasks > estimated.Tasks {
+		last.extraTasksSince = timerStart
+		if now.Sub(timerStart) < p.extraTasksDelay() {
+			return false
+		}
+	}
+	return p.isCorrectionDue(&estimated, &actual, now)
+}
+
+// extraTasksDelay returns how long to delay gossip about tasks that the table does not show.
+func (p *Publisher) extraTasksDelay() time.Duration {
+	delay := time.Duration(len(p.peers.lastNodes)) * stoppingPerNode
+	return min(delay, usageTagsInterval)
+}
+
+// isCorrectionDue reports whether other nodes' estimate of this node's usage must be corrected now. Large errors are
+// corrected immediately, and small ones at a limited rate.
+func (p *Publisher) isCorrectionDue(estimated, actual *world.Node, now time.Time) bool {
+	becameEmpty := estimated.Tasks != 0 && actual.Tasks == 0
+	becameBusy := estimated.Tasks == 0 && actual.Tasks != 0
+	if becameEmpty || becameBusy {
+		return true // somebody may be waiting for a drain to end
+	}
+
+	// An error of a twentieth of the capacity is large.
+	drift := absoluteDifference(estimated.Free, actual.Free)
+	if drift.CPUs*20 >= p.cfg.Capacity.CPUs || drift.Memory*20 >= p.cfg.Capacity.Memory {
 		return true
-	case drift.CPUs*20 >= p.cfg.Capacity.CPUs || drift.Memory*20 >= p.cfg.Capacity.Memory: // a twentieth of the capacity
-		return true
+	}
+
+	if now.Sub(p.published.at) < usageTagsInterval {
+		return false
 	}
 
 	const rounding = 1 << 20 // tags have whole MiB
 	wrongLoad := drift.CPUs > 0 || drift.Memory > rounding || estimated.Tasks != actual.Tasks
 	wrongDisk := estimated.DiskFree != actual.DiskFree || estimated.DiskSize != actual.DiskSize
-	return (wrongLoad || wrongDisk) && now.Sub(last.at) >= usageTagsInterval
+	return wrongLoad || wrongDisk
 }
 
-// allAdjustUsage reports whether every live node uses the table to adjust gossiped usage numbers. Release 0.3.0 does not, and is
-// recognized by the newest job format that it can read.
+// absoluteDifference returns the absolute difference for each resource.
+func absoluteDifference(first, second api.Resources) api.Resources {
+	difference := first.Sub(second)
+	negated := api.Resources{}.Sub(difference)
+	return difference.Max(negated)
+}
+
+// allAdjustUsage reports whether every live node uses the table to adjust gossiped usage numbers. Release 0.3.0 does not,
+// and is recognized by the newest job format that it can read.
 func (p *Publisher) allAdjustUsage() bool {
-	for _, n := range p.peers.lastNodes {
-		if n.Alive && !n.CanRead(api.FormatFour) {
+	for _, node := range p.peers.lastNodes {
+		if node.Alive && !node.CanRead(api.FormatFour) {
 			return false
 		}
 	}
@@ -128,23 +156,25 @@ const (
 
 // Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
 func (p *Publisher) Tags() map[string]string {
-	var drivers, faults []string
-	for _, name := range p.cfg.Drivers {
-		if why := p.machine.driverFaults[name]; why != "" {
-			faults = append(faults, name+": "+why)
-		} else {
-			drivers = append(drivers, name)
-		}
-	}
+	const featureLevel = "3"
 
+	drivers, faults := p.driverStatus()
 	ledger, tasks := p.ledger.Committed()
 	tags := map[string]string{
-		world.TagName: p.cfg.Name, world.TagVersion: world.EncodeVersion(p.cfg.Version, p.cfg.Commit), world.TagState: p.phase.state(),
-		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(p.cfg.Allow, ","),
-		world.TagCapacity: world.EncodeResources(p.cfg.Capacity),
-		world.TagFree:     world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: p.machine.zone(),
-		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "3", world.TagTableLost: "", world.TagStale: "",
-		world.TagDisk: world.EncodeDisk(p.machine.disk.Disk, p.machine.disk.shortage),
+		world.TagName:      p.cfg.Name,
+		world.TagVersion:   world.EncodeVersion(p.cfg.Version, p.cfg.Commit),
+		world.TagState:     p.phase.state(),
+		world.TagDrivers:   strings.Join(drivers, ","),
+		world.TagAllow:     strings.Join(p.cfg.Allow, ","),
+		world.TagCapacity:  world.EncodeResources(p.cfg.Capacity),
+		world.TagFree:      world.EncodeResources(ledger.Free()),
+		world.TagTasks:     strconv.Itoa(tasks),
+		world.TagZone:      p.machine.zone(),
+		world.TagReads:     strconv.Itoa(record.Format),
+		world.TagKeeps:     featureLevel,
+		world.TagTableLost: "",
+		world.TagStale:     "",
+		world.TagDisk:      world.EncodeDisk(p.machine.disk.Disk, p.machine.disk.shortage),
 	}
 
 	if p.table.loss != nil {
@@ -157,18 +187,35 @@ func (p *Publisher) Tags() map[string]string {
 		tags[world.TagSnap] = "1"
 	}
 
-	// Gossip limits the total size of the tags. The last two tags get whatever space remains.
-	bytesLeft := maxTagBytes
-	for _, v := range tags {
-		bytesLeft -= len(v)
+	p.addOptionalTags(tags, faults)
+	return tags
+}
+
+// driverStatus returns the names of the working drivers, and a description of each broken one.
+func (p *Publisher) driverStatus() (working, faults []string) {
+	for _, name := range p.cfg.Drivers {
+		if why := p.machine.driverFaults[name]; why != "" {
+			faults = append(faults, name+": "+why)
+		} else {
+			working = append(working, name)
+		}
 	}
+	return working, faults
+}
+
+// addOptionalTags adds the number of old agents and the driver faults to the tags, as far as gossip's size limit allows.
+func (p *Publisher) addOptionalTags(tags map[string]string, faults []string) {
+	bytesLeft := maxTagBytes
+	for _, value := range tags {
+		bytesLeft -= len(value)
+	}
+
 	if p.oldAgents > 0 && bytesLeft >= oldAgentsTagBytes {
 		tags[world.TagOldAgents] = strconv.Itoa(p.oldAgents)
 		bytesLeft -= oldAgentsTagBytes
 	}
 
 	tags[world.TagFault] = reason.Shorten(strings.Join(faults, "; "), min(bytesLeft, maxFault))
-	return tags
 }
 
 // SetOldAgents records how many of this node's old agents are still serving connections after a reload.

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -16,18 +15,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file applies [capacity.Queue] on each tick. The queue gives some waiting tasks a seat: capacity set aside for them on one node.
-// Tasks that get a seat are retried immediately, tasks that leave their seat unused are skipped, and auctions run in queue order.
-// kept.go applies the queue to bids.
+// This file applies [capacity.Queue] on each tick. The queue gives some waiting tasks a seat: capacity set aside for them
+// on one node. Tasks that get a seat are retried immediately, tasks that leave their seat unused are skipped, and
+// auctions run in queue order. kept.go applies the queue to bids.
 
 const (
-	// firstSkip is how long the queue skips a task that has left free capacity unused. The period quadruples with each skip, at most
-	// maxSkipGrowth times, so that tasks that cannot start do not take turns blocking the queue.
+	// firstSkip is how long the queue skips a task that has left free capacity unused. The period quadruples with each
+	// skip, at most maxSkipGrowth times, so that tasks that cannot start do not take turns blocking the queue.
 	firstSkip     = time.Minute
 	maxSkipGrowth = 4
 
-	// A probe is a timed retry of batch work that has no seat. It can succeed only if the table is wrong, so probes are limited to a
-	// burst of probeBurst and then one per probeEvery. Other retries are postponed by up to probeDelay.
+	// A probe is a timed retry of batch work that has no seat. It can succeed only if the table is wrong, so probes are
+	// limited to a burst of probeBurst and then one per probeEvery. Other retries are postponed by up to probeDelay.
 	probeBurst = 16
 	probeEvery = 5 * time.Second
 	probeDelay = time.Minute
@@ -41,14 +40,17 @@ type waiting struct {
 	probesAt time.Time        // when the rate limiter for probes is fully replenished
 }
 
-// mayProbe rate-limits auctions for jobs for which the queue shows no capacity. It reports whether one more may run now, and counts it
-// if so.
+// mayProbe rate-limits auctions for jobs for which the queue shows no capacity. It reports whether one more may run now,
+// and counts it if so.
 func (q *waiting) mayProbe(now time.Time) bool {
-	debt := q.probesAt.Sub(now)
-	if debt < 0 || debt > 2*probeBurst*probeEvery { // the clock may have been set back
-		debt = 0
+	// Each auction adds probeEvery to a debt, which shrinks as time passes.
+	const maxDebt = probeBurst * probeEvery
+
+	debt := max(0, q.probesAt.Sub(now))
+	if debt > 2*maxDebt {
+		debt = 0 // the clock has been set back
 	}
-	if debt >= probeBurst*probeEvery {
+	if debt >= maxDebt {
 		return false
 	}
 
@@ -56,212 +58,299 @@ func (q *waiting) mayProbe(now time.Time) bool {
 	return true
 }
 
-// noteQueue builds and returns this tick's queue of waiting tasks. It updates each vacant slot according to its seat, the capacity that
-// the queue has set aside for it on a node.
+// noteQueue builds and returns this tick's queue of waiting tasks, and updates the vacant slots accordingly.
 func (au *Auctioneer) noteQueue(w *world.World) *capacity.Queue {
 	jobs := map[string]bool{}
-	for k, m := range w.Memory {
-		if m.Vacancy != nil {
-			jobs[k.Job] = true
+	for key, memory := range w.Memory {
+		if memory.Vacancy != nil {
+			jobs[key.Job] = true
 		}
 	}
-
 	au.waiting.jobs = slices.Sorted(maps.Keys(jobs))
-	q := capacity.Queueing(w).Queue(au.waiting.jobs)
-	au.waiting.queue = q
 
-	previouslySeated := au.waiting.seated
-	au.waiting.seated = nil
-	hasSeat := map[record.SlotKey]bool{}
-	for _, waiter := range q.Waiters {
-		if waiter.Seat.Node != "" && w.VacancyOf(waiter.Key) != nil {
-			hasSeat[waiter.Key] = true
-			au.waiting.seated = append(au.waiting.seated, waiter.Key)
-			noteSeat(au.memoryOf(waiter.Key).Vacancy, waiter, w)
-		}
-	}
-
-	// Reset the slots that have lost their seat.
-	for _, k := range previouslySeated {
-		if !hasSeat[k] && w.VacancyOf(k) != nil {
-			v := au.memoryOf(k).Vacancy
-			v.ReadyOn = ""
-			v.UnusedSince = time.Time{}
-		}
-	}
-	return q
+	queue := capacity.Queueing(w).Queue(au.waiting.jobs)
+	au.waiting.queue = queue
+	au.updateSeats(w, queue)
+	return queue
 }
 
-// noteSeat updates the retry state of a waiting task that has a seat, meaning capacity set aside for it on a node. If the capacity has
-// just become available, the task's backoff is cleared. If the task leaves it unused for too long, the queue skips the task for a
-// while. Only the simulator sets the planted bugs.
-func noteSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.World) {
-	now := w.Now
-	if !waiter.Seat.Fits {
-		vacancy.ReservedSince = cmp.Or(vacancy.ReservedSince, now)
+// updateSeats updates each vacant slot according to its seat, the capacity that the queue has set aside for it on a node.
+func (au *Auctioneer) updateSeats(w *world.World, queue *capacity.Queue) {
+	var seated []record.SlotKey
+	hasSeat := map[record.SlotKey]bool{}
+	for _, waiter := range queue.Waiters {
+		if waiter.Seat.Node == "" || w.VacancyOf(waiter.Key) == nil {
+			continue
+		}
+		hasSeat[waiter.Key] = true
+		seated = append(seated, waiter.Key)
+		noteSeat(au.memoryOf(waiter.Key).Vacancy, waiter, w)
 	}
 
-	// The table does not show containers that are still being stopped, but gossip does.
-	isFree := waiter.Seat.Fits && waiter.Job.Spec.Resources.Fits(w.Node(waiter.Seat.Node).Free)
-	switch {
-	case !isFree:
+	// Reset the slots that have lost their seat since the last tick.
+	for _, key := range au.waiting.seated {
+		if hasSeat[key] || w.VacancyOf(key) == nil {
+			continue
+		}
+		vacancy := au.memoryOf(key).Vacancy
+		vacancy.ReadyOn = ""
 		vacancy.UnusedSince = time.Time{}
-	case vacancy.UnusedSince.IsZero():
-		vacancy.UnusedSince = now
-	case now.Sub(vacancy.UnusedSince).Abs() >= capacity.UnusedLimit && w.Bug != planted.SkipsNoWaiter:
-		// Each skip lasts four times as long as the previous one.
-		vacancy.SkippedUntil = now.Add(firstSkip << (2 * min(vacancy.Skips, maxSkipGrowth)))
+	}
+	au.waiting.seated = seated
+}
+
+// noteSeat updates the retry state of a waiting task that has a seat, meaning capacity set aside for it on a node. If the
+// capacity has just become available, the task's backoff is cleared.
+func noteSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.World) {
+	seat := waiter.Seat
+	if !seat.Fits && vacancy.ReservedSince.IsZero() {
+		vacancy.ReservedSince = w.Now // the node begins to reserve capacity
+	}
+	trackUnusedSeat(vacancy, waiter, w)
+
+	if !seat.Ready {
+		vacancy.ReadyOn = ""
+		return
+	}
+
+	newlyReady := vacancy.ReadyOn != seat.Node
+	vacancy.ReadyOn = seat.Node
+	if w.Bug == planted.IgnoresFreedRoom {
+		return // simulated fault: keep backing off
+	}
+	if newlyReady && vacancy.WaitsForRoom {
+		resetRetries(vacancy, w.Now)
+	}
+}
+
+// trackUnusedSeat tracks how long a waiting task has left the free capacity of its seat unused. If that lasts too long, the
+// queue skips the task for a while.
+func trackUnusedSeat(vacancy *world.Vacancy, waiter *capacity.Waiter, w *world.World) {
+	// The table does not show containers that are still being stopped, so check the gossiped capacity too.
+	needed := waiter.Job.Spec.Resources
+	isFree := waiter.Seat.Fits && needed.Fits(w.Node(waiter.Seat.Node).Free)
+	if !isFree {
+		vacancy.UnusedSince = time.Time{}
+		return
+	}
+	if vacancy.UnusedSince.IsZero() {
+		vacancy.UnusedSince = w.Now
+		return
+	}
+	if w.Bug == planted.SkipsNoWaiter {
+		return // simulated fault: let the task block the queue
+	}
+
+	unusedFor := w.Now.Sub(vacancy.UnusedSince).Abs()
+	if unusedFor >= capacity.UnusedLimit {
+		vacancy.SkippedUntil = w.Now.Add(skipDuration(vacancy.Skips))
 		vacancy.Skips++
 	}
+}
 
-	wasReadyOn := vacancy.ReadyOn
-	vacancy.ReadyOn = ""
-	if !waiter.Seat.Ready {
-		return
+// skipDuration returns how long the queue skips a task. Each skip lasts four times as long as the previous one, up to a
+// limit.
+func skipDuration(previousSkips int) time.Duration {
+	duration := firstSkip
+	for range min(previousSkips, maxSkipGrowth) {
+		duration *= 4
 	}
+	return duration
+}
 
-	vacancy.ReadyOn = waiter.Seat.Node
-	if vacancy.ReadyOn == wasReadyOn || !vacancy.WaitsForRoom || w.Bug == planted.IgnoresFreedRoom {
-		return
-	}
-
-	// The capacity is new, so earlier failed auctions no longer matter. A lower-ranked node gives the coordinator the usual time to use
-	// it.
+// resetRetries clears the backoff of a slot that has new capacity, since its earlier failed auctions no longer matter.
+func resetRetries(vacancy *world.Vacancy, now time.Time) {
 	vacancy.RetryAt = time.Time{}
 	vacancy.Tries = 0
-	if soon := now.Add(vacancy.Patience); vacancy.AskAt.After(soon) {
-		vacancy.AskAt = soon
+
+	// A lower-ranked node gives the coordinator the usual time to use the capacity.
+	if askAt := now.Add(vacancy.Patience); askAt.Before(vacancy.AskAt) {
+		vacancy.AskAt = askAt
 	}
 }
 
-// inQueueOrder sorts the auctions among the scheduler's actions into queue order, because a node runs only a few at once. For batch
-// jobs that are merely waiting for their turn, it postpones queries to higher-ranked nodes and rate-limits auctions.
-func (au *Auctioneer) inQueueOrder(w *world.World, q *capacity.Queue, actions []action.Action) []action.Action {
-	// Only the simulator sets the planted bug.
+// inQueueOrder returns the scheduler's actions with the auctions last and in queue order, because a node runs only a few at
+// once. It postpones actions for batch jobs that are merely waiting for their turn.
+func (au *Auctioneer) inQueueOrder(w *world.World, queue *capacity.Queue, actions []action.Action) []action.Action {
 	if w.Bug == planted.AuctionsByName {
-		return actions
+		return actions // simulated fault: ignore the queue
 	}
 
 	var auctions []action.Auction
 	var result []action.Action
-	for _, a := range actions {
-		switch a := a.(type) {
+	for _, planned := range actions {
+		switch planned := planned.(type) {
 		case action.Auction:
-			auctions = append(auctions, a)
+			auctions = append(auctions, planned)
 		case action.AskHigher:
-			if !au.isBacklog(w, q, a.Job, a.Slots) {
-				result = append(result, a)
-				continue
+			if au.isBacklog(w, queue, planned.Job, planned.Slots) {
+				au.postponeQuery(planned, w.Now)
+			} else {
+				result = append(result, planned)
 			}
-			au.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) { v.AskAt = until })
 		default:
-			result = append(result, a)
+			result = append(result, planned)
 		}
 	}
 
-	slices.SortFunc(auctions, func(a, b action.Auction) int {
-		return q.First(au.index.Jobs[a.Job]).Compare(q.First(au.index.Jobs[b.Job]))
-	})
-
-	for _, a := range auctions {
-		if a.Move || !au.isBacklog(w, q, a.Job, a.Slots) || au.waiting.mayProbe(w.Now) {
-			result = append(result, a)
-			continue
+	au.sortAuctions(queue, auctions)
+	for _, auction := range auctions {
+		if admitted := au.admitAuction(w, queue, auction); admitted {
+			result = append(result, auction)
+		} else {
+			au.postponeAuction(w, queue, auction)
 		}
-
-		why := whyQueued(w, q, a.Job).String()
-		au.putOff(a.Job, a.Slots, w.Now, func(v *world.Vacancy, until time.Time) {
-			v.RetryAt = until
-			v.Why = why
-		})
 	}
 	return result
 }
 
-// whyQueued explains why a job is waiting without an auction. If a node is reserving capacity for a task ahead in the queue, the reason
-// names it, because users would otherwise see unexplained free capacity there.
-func whyQueued(w *world.World, q *capacity.Queue, job string) *reason.Reason {
-	for _, waiter := range q.Waiters {
+// sortAuctions sorts auctions by the place of each job's first task in the queue.
+func (au *Auctioneer) sortAuctions(queue *capacity.Queue, auctions []action.Auction) {
+	slices.SortFunc(auctions, func(a, b action.Auction) int {
+		placeA := queue.First(au.index.Jobs[a.Job])
+		placeB := queue.First(au.index.Jobs[b.Job])
+		return placeA.Compare(placeB)
+	})
+}
+
+// admitAuction reports whether an auction may run now. Auctions for queued batch jobs count against a rate limit.
+func (au *Auctioneer) admitAuction(w *world.World, queue *capacity.Queue, auction action.Auction) bool {
+	if auction.Move || !au.isBacklog(w, queue, auction.Job, auction.Slots) {
+		return true
+	}
+	return au.waiting.mayProbe(w.Now)
+}
+
+// postponeQuery delays a query to higher-ranked nodes. The wait ends early if the queue finds capacity for a slot.
+func (au *Auctioneer) postponeQuery(query action.AskHigher, now time.Time) {
+	job := au.index.Jobs[query.Job]
+	askAt := now.Add(au.randomProbeDelay())
+	for _, slot := range query.Slots {
+		vacancy := au.memoryOf(job.Slot(slot)).Vacancy
+		vacancy.WaitsForRoom = true
+		vacancy.AskAt = askAt
+	}
+}
+
+// postponeAuction delays an auction, and records why. The wait ends early if the queue finds capacity for a slot.
+func (au *Auctioneer) postponeAuction(w *world.World, queue *capacity.Queue, auction action.Auction) {
+	job := au.index.Jobs[auction.Job]
+	why := whyQueued(w, queue, auction.Job).String()
+	retryAt := w.Now.Add(au.randomProbeDelay())
+
+	for _, slot := range auction.Slots {
+		vacancy := au.memoryOf(job.Slot(slot)).Vacancy
+		vacancy.WaitsForRoom = true
+		vacancy.RetryAt = retryAt
+		vacancy.Why = why
+	}
+}
+
+// randomProbeDelay returns a random duration between half of probeDelay and probeDelay.
+func (au *Auctioneer) randomProbeDelay() time.Duration {
+	jitter := time.Duration(au.cfg.Random() * float64(probeDelay/2))
+	return probeDelay/2 + jitter
+}
+
+// whyQueued explains why a job is waiting without an auction. If a node is reserving capacity for a task ahead in the
+// queue, the reason names it, because users would otherwise see unexplained free capacity there.
+func whyQueued(w *world.World, queue *capacity.Queue, job string) *reason.Reason {
+	for _, waiter := range queue.Waiters {
 		if waiter.Key.Job == job {
-			break
+			break // the remaining tasks are not ahead of the job
 		}
-		if waiter.Seat.Node != "" && !waiter.Seat.Ready && waiter.Seat.Held.CPUs > 0 {
-			return reason.New(reason.BehindReservation, w.NameOf(waiter.Seat.Node), waiter.Key)
+
+		seat := waiter.Seat
+		isReservation := seat.Node != "" && !seat.Ready
+		if isReservation && seat.Held.CPUs > 0 {
+			return reason.New(reason.BehindReservation, w.NameOf(seat.Node), waiter.Key)
 		}
 	}
 	return reason.New(reason.InQueue)
 }
 
 // isBacklog reports whether the slots belong to a batch job that is only waiting for its turn in the queue.
-func (au *Auctioneer) isBacklog(w *world.World, q *capacity.Queue, job string, slots []int) bool {
-	j := au.index.Jobs[job]
-	return q.Blocks(job) && capacity.ClassOf(&j.Spec) == capacity.ClassBatch && capacity.Queueing(w).LacksOnlyCapacity(j, j.Slot(slots[0]))
-}
-
-// putOff postpones a job's vacant slots until a random time within probeDelay. The callback stores that time in each vacancy. The wait
-// ends early if the queue finds capacity for the slot.
-func (au *Auctioneer) putOff(job string, slots []int, now time.Time, postpone func(v *world.Vacancy, until time.Time)) {
-	until := now.Add(probeDelay/2 + time.Duration(au.cfg.Random()*float64(probeDelay/2)))
-	for _, i := range slots {
-		v := au.memoryOf(au.index.Jobs[job].Slot(i)).Vacancy
-		v.WaitsForRoom = true
-		postpone(v, until)
+func (au *Auctioneer) isBacklog(w *world.World, queue *capacity.Queue, name string, slots []int) bool {
+	if !queue.Blocks(name) {
+		return false
 	}
+
+	job := au.index.Jobs[name]
+	if capacity.ClassOf(&job.Spec) != capacity.ClassBatch {
+		return false
+	}
+	return capacity.Queueing(w).LacksOnlyCapacity(job, job.Slot(slots[0]))
 }
 
-// noteExpectedCapacity updates the reason shown for unplaced slots when a node is already freeing capacity for them, so that users know
-// that they only have to wait.
-func (au *Auctioneer) noteExpectedCapacity(j *record.Job, unplaced []bidding.UnplacedSlot, now time.Time) {
-	if j == nil || j.Removed || len(unplaced) == 0 {
+// noteExpectedCapacity updates the reason shown for unplaced slots when a node is already freeing capacity for them, so
+// that users know that they only have to wait.
+func (au *Auctioneer) noteExpectedCapacity(job *record.Job, unplaced []bidding.UnplacedSlot, now time.Time) {
+	if job == nil || job.Removed || len(unplaced) == 0 {
 		return
 	}
 
 	w := au.view(now)
-	keepers := reservingNodes(w, j, au.waiting.jobs)
+	reserving := reservingNodes(w, job, au.waiting.jobs)
 	for _, slot := range unplaced {
-		if j.Lifecycle().Global {
-			slot = ownNodeRefusals(slot)
+		why := whyCapacityExpected(w, withRelevantRefusals(job, slot), reserving[slot.Slot])
+		if why == nil {
+			continue
 		}
-		k := j.Slot(slot.Slot)
-		if why := whyCapacityExpected(w, slot, keepers[slot.Slot]); why != nil && w.VacancyOf(k) != nil {
-			v := au.memoryOf(k).Vacancy
-			v.Why = why.String()
-			v.RoomComes = true
+
+		key := job.Slot(slot.Slot)
+		if w.VacancyOf(key) != nil {
+			vacancy := au.memoryOf(key).Vacancy
+			vacancy.Why = why.String()
+			vacancy.RoomComes = true
 		}
 	}
 }
 
-// reservingNodes returns, by slot number, the nodes that are reserving capacity for the job while other tasks finish. The waiting jobs are
-// all jobs with unserved slots. It returns nil for batch jobs without a raised priority, which are expected to wait.
-func reservingNodes(w *world.World, j *record.Job, waitingJobs []string) map[int]api.NodeID {
-	if capacity.ClassOf(&j.Spec) == capacity.ClassBatch && j.Spec.Priority <= 0 {
-		return nil
+// reservingNodes returns, by slot number, the nodes that are reserving capacity for the job while other tasks finish.
+// The waiting jobs are all jobs with unserved slots.
+func reservingNodes(w *world.World, job *record.Job, waitingJobs []string) map[int]api.NodeID {
+	if capacity.ClassOf(&job.Spec) == capacity.ClassBatch && job.Spec.Priority <= 0 {
+		return nil // ordinary batch jobs are expected to wait
 	}
 
-	keepers := map[int]api.NodeID{}
-	for _, waiter := range capacity.Queueing(w).QueueForBid(waitingJobs, j.Spec.Name).Waiters {
-		if waiter.Key.Job == j.Spec.Name && waiter.Seat.Node != "" &&
-			(!waiter.Seat.Fits || capacity.Queueing(w).HasEndingTasks(waiter.Seat.Node, j)) {
-			keepers[waiter.Key.Slot] = waiter.Seat.Node
+	rules := capacity.Queueing(w)
+	queue := rules.QueueForBid(waitingJobs, job.Spec.Name)
+
+	nodes := map[int]api.NodeID{}
+	for _, waiter := range queue.Waiters {
+		seat := waiter.Seat
+		if waiter.Key.Job != job.Spec.Name || seat.Node == "" {
+			continue
+		}
+
+		waitsForOtherTasks := !seat.Fits || rules.HasEndingTasks(seat.Node, job)
+		if waitsForOtherTasks {
+			nodes[waiter.Key.Slot] = seat.Node
 		}
 	}
-	return keepers
+	return nodes
 }
 
-// whyCapacityExpected returns a reason that names the node that is preparing to take an unplaced slot, or nil. That node is either pulling
-// the image or reserving capacity. The keeper is the reserving node according to the table, or "". It is ignored if it refused the slot for
-// a reason other than capacity.
-func whyCapacityExpected(w *world.World, unplaced bidding.UnplacedSlot, keeper api.NodeID) *reason.Reason {
-	for _, r := range unplaced.Refusals {
-		switch code := r.Refusal.Code; {
-		case code == bidding.CodePreparing:
-			return reason.New(reason.CapacityAfterPull, w.NameOf(r.Node), r.Refusal.Reason)
-		case r.Node == keeper && code != bidding.CodeNoRoom && code != bidding.CodeRoomKept:
-			keeper = ""
-		}
+// whyCapacityExpected returns a reason that names the node that is preparing to take an unplaced slot, or nil. That node is
+// either pulling the image or reserving capacity. The reserving node is "" if the table shows none.
+func whyCapacityExpected(w *world.World, unplaced bidding.UnplacedSlot, reserving api.NodeID) *reason.Reason {
+	if pulling, ok := findPullingNode(unplaced); ok {
+		return reason.New(reason.CapacityAfterPull, w.NameOf(pulling.Node), pulling.Refusal.Reason)
 	}
-	if keeper == "" || !w.Node(keeper).CanRead(api.FormatFive) { // older releases do not reserve capacity
+	if reserving == "" {
 		return nil
 	}
-	return reason.New(reason.CapacityBeingReserved, w.NameOf(keeper), int(capacity.ReserveFor.Minutes()))
+
+	for _, response := range unplaced.Refusals {
+		code := response.Refusal.Code
+		aboutCapacity := code == bidding.CodeNoRoom || code == bidding.CodeRoomKept
+		if response.Node == reserving && !aboutCapacity {
+			return nil // the node would refuse the slot even with enough capacity
+		}
+	}
+
+	if !w.Node(reserving).CanRead(api.FormatFive) {
+		return nil // older releases do not reserve capacity
+	}
+	return reason.New(reason.CapacityBeingReserved, w.NameOf(reserving), int(capacity.ReserveFor.Minutes()))
 }

@@ -1,64 +1,94 @@
 package core
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// whyNotReady returns why this node must not start scheduling and running tasks yet, or nil if it may. After its identity checks, a
-// node normally waits for its first sync. If no other member is alive, it proceeds alone after Config.Settle.
+// whyNotReady returns why this node must not start scheduling and running tasks yet, or nil if it may.
 func (ms *Membership) whyNotReady(now time.Time) *reason.Reason {
-	why := cmp.Or(ms.cloneCheck.whyCloneMustWait(), ms.cloneCheck.whyDuplicateKey(), ms.outdated(now), ms.engineCheck.whyEngineUnchecked(now))
-	if why != nil {
-		return why
+	checks := []*reason.Reason{
+		ms.cloneCheck.whyCloneMustWait(),
+		ms.cloneCheck.whyDuplicateKey(),
+		ms.whyUpgradeNeeded(now),
+		ms.engineCheck.whyEngineUnchecked(now),
+	}
+	for _, why := range checks {
+		if why != nil {
+			return why
+		}
 	}
 
-	versionConflict := ms.versionConflict()
-	switch {
-	case ms.cfg.Probation && !ms.joined:
+	if ms.cfg.Probation && !ms.joined {
 		return reason.New(reason.ReachabilityUnconfirmed)
-	case ms.cfg.Fresh || ms.cfg.Cluster.EverSynced():
+	}
+	if ms.cfg.Fresh || ms.cfg.Cluster.EverSynced() {
 		return nil
-	case versionConflict != nil:
-		// Proceeding alone would treat nodes as dead that merely use another protocol version.
-		return versionConflict
-	case len(ms.index.Members) == 0 && ms.table.loss != nil:
-		return reason.New(reason.TableAwaited, ms.table.loss.Dir)
-	case len(ms.index.Members) == 0:
+	}
+	return ms.whyAwaitsFirstSync(now)
+}
+
+// whyAwaitsFirstSync returns why this node must keep waiting for its first sync. It returns nil if the node may proceed
+// alone, because no other member is alive after Config.Settle.
+func (ms *Membership) whyAwaitsFirstSync(now time.Time) *reason.Reason {
+	// Proceeding alone would treat nodes as dead that merely use another protocol version.
+	if conflict := ms.versionConflict(); conflict != nil {
+		return conflict
+	}
+
+	if len(ms.index.Members) == 0 {
+		if ms.table.loss != nil {
+			return reason.New(reason.TableAwaited, ms.table.loss.Dir)
+		}
 		return reason.New(reason.ReachedNobody)
-	case len(ms.peers.Alive()) > 0:
+	}
+
+	if len(ms.peers.Alive()) > 0 {
 		return reason.New(reason.NotSyncedYet)
-	case now.Sub(ms.cfg.Started) < ms.cfg.Settle:
+	}
+	if now.Sub(ms.cfg.Started) < ms.cfg.Settle {
 		return reason.New(reason.AwaitsOtherNodes)
 	}
 	return nil
 }
 
-// outdated returns a reason to wait if a member runs release 0.1.0 and must be upgraded first, and nil otherwise. This applies even
-// after a sync with other nodes, because nodes on 0.2.0 still work with that member. The outdated node is ignored if it is not a
-// member, or if nodes on this release are already active.
-func (ms *Membership) outdated(now time.Time) *reason.Reason {
+// whyUpgradeNeeded returns a reason to wait if a member runs release 0.1.0 and must be upgraded first, and nil otherwise.
+// This applies even after a sync with other nodes, because nodes on 0.2.0 still work with that member.
+func (ms *Membership) whyUpgradeNeeded(now time.Time) *reason.Reason {
+	// A node without a table is about to join, so it treats every node as a member.
+	hasTable := len(ms.index.Members) > 0
+
 	for _, conflict := range ms.cfg.Cluster.Apart() {
-		m := ms.index.Members[api.NodeID(conflict.Node.ID)]
-		member := m != nil && !m.Removed || len(ms.index.Members) == 0 // without a table, this node is about to join
-		if !conflict.Outdated() || !member {
+		if !conflict.Outdated() {
 			continue
 		}
-		for id, n := range ms.peers.nodes(now) {
-			if id != ms.cfg.ID && n.Coordinates() && n.CanRead(api.FormatThree) {
-				return nil
-			}
+		member := ms.index.Members[api.NodeID(conflict.Node.ID)]
+		if hasTable && !isCurrentMember(member) {
+			continue
+		}
+
+		if ms.anyUpgradedNodeActive(now) {
+			return nil // the cluster already runs without the outdated member
 		}
 		return reason.FromText(conflict.String())
 	}
 	return nil
 }
 
-// versionConflict returns a reason if this node cannot communicate with another node because their releases are too far apart, and nil
-// otherwise.
+// anyUpgradedNodeActive reports whether another node on a release after 0.2.0 is already active.
+func (ms *Membership) anyUpgradedNodeActive(now time.Time) bool {
+	for id, node := range ms.peers.nodes(now) {
+		if id != ms.cfg.ID && node.Coordinates() && node.CanRead(api.FormatThree) {
+			return true
+		}
+	}
+	return false
+}
+
+// versionConflict returns a reason if this node cannot communicate with another node because their releases are too far
+// apart, and nil otherwise.
 func (ms *Membership) versionConflict() *reason.Reason {
 	for _, conflict := range ms.cfg.Cluster.Apart() {
 		if conflict.Involves(string(ms.cfg.ID)) && !conflict.Outdated() {

@@ -2,10 +2,10 @@ package core
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -15,16 +15,17 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// During a partition, each side replaces the other side's tasks. The replacements have higher epochs, so their records win when the
-// partition heals, but the task that ran all along should stay. The original node therefore reclaims the slot: it records a new attempt
-// that reuses its existing container. Other nodes, including older releases, see an ordinary attempt and stop the replacement. The node
-// decides this alone, without waiting for any other node.
+// During a partition, each side replaces the other side's tasks. The replacements have higher epochs, so their records
+// win when the partition heals, but the task that ran all along should stay. The original node therefore reclaims the
+// slot: it records a new attempt that reuses its existing container. Other nodes, including older releases, see an
+// ordinary attempt and stop the replacement. The node decides this alone, without waiting for any other node.
 //
-// The original is the attempt whose node has owned the slot since the lower epoch (see [record.Assignment.Since]). The new record keeps
-// that epoch, so the replacement's node does not reclaim the slot in turn.
+// The original is the attempt whose node has owned the slot since the lower epoch (see [record.Assignment.Since]). The
+// new record keeps that epoch, so the replacement's node does not reclaim the slot in turn.
 
-// Other nodes may consider a node dead even though its records reach them, and keep replacing its tasks. A node therefore reclaims a
-// slot at most reclaimsInARow times. The count resets after reclaimPause, or if the other node has been unreachable since.
+// Other nodes may consider a node dead even though its records reach them, and keep replacing its tasks. A node therefore
+// reclaims a slot at most reclaimsInARow times. The count resets after reclaimPause, or if the other node has been
+// unreachable since.
 const (
 	reclaimsInARow = 3
 	reclaimPause   = time.Minute
@@ -36,108 +37,159 @@ type reclaims struct {
 	at    time.Time
 }
 
-// yieldToStarted gives up on reclaiming this node's tasks whose replacements have already started elsewhere. It is called after a boot,
-// when the original tasks have been unsupervised and the replacements have been serving. Recent spare instances are an exception.
+// yieldToStarted gives up on reclaiming this node's tasks whose replacements have already started elsewhere. It is called
+// after a boot, when the original tasks have been unsupervised and the replacements have been serving. Recent spare
+// instances are an exception.
 func (t *Tasks) yieldToStarted(now time.Time) {
-	maps.DeleteFunc(t.index.Displaced, func(k record.SlotKey, _ *record.Assignment) bool {
-		replacement := t.index.Slot(k)
-		return replacement == nil || !replacement.StartedAt.IsZero() && !isNewSpare(replacement, now)
-	})
+	for key := range t.index.Displaced {
+		replacement := t.index.Slot(key)
+		if isNewSpare(replacement, now) {
+			continue
+		}
+		if replacement == nil || !replacement.StartedAt.IsZero() {
+			delete(t.index.Displaced, key)
+		}
+	}
 }
 
-// isNewSpare reports whether the assignment, which may be nil, is a spare instance that was accepted in the last minute for an
-// unresponsive node. Such a spare yields to the original task even after a boot, because a node whose address changes is unresponsive
-// for a few seconds and then boots again with its tasks intact.
-func isNewSpare(a *record.Assignment, now time.Time) bool {
-	return a != nil && a.AuctionKind == reason.KindSpare && now.Sub(a.AcceptedAt) < time.Minute
+// isNewSpare reports whether the assignment, which may be nil, is a spare instance that was accepted in the last minute
+// for an unresponsive node. Such a spare yields to the original task even after a boot, because a node whose address
+// changes is unresponsive for a few seconds and then boots again with its tasks intact.
+func isNewSpare(assignment *record.Assignment, now time.Time) bool {
+	return assignment != nil && assignment.AuctionKind == reason.KindSpare && now.Sub(assignment.AcceptedAt) < time.Minute
 }
 
-// recallDisplaced finds healthy local tasks whose slots went to spare instances while the previous agent was stopping, and marks them
-// for reclaiming. Their records have been overwritten, so they are rebuilt from the containers.
+// recallDisplaced finds healthy local tasks whose slots went to spare instances while the previous agent was stopping,
+// and marks them for reclaiming. Their records have been overwritten, so they are rebuilt from the containers.
 func (t *Tasks) recallDisplaced(now time.Time) {
 	for i := range t.machine.listing.Containers {
 		container := &t.machine.listing.Containers[i]
-		k := container.Key()
-		replacement := t.index.Slot(k)
-		if container.State != runtime.Running || t.index.Displaced[k] != nil ||
-			!isNewSpare(replacement, now) || replacement.Owner() == t.cfg.ID {
+		if container.State != runtime.Running {
 			continue
 		}
 
-		original := t.attemptOf(container)
+		key := container.Key()
+		if t.index.Displaced[key] != nil {
+			continue // already marked
+		}
+
+		replacement := t.index.Slot(key)
+		hasSpareElsewhere := isNewSpare(replacement, now) && replacement.Owner() != t.cfg.ID
+		if !hasSpareElsewhere {
+			continue
+		}
+
+		original := t.assignmentFromLabels(container)
 		original.Health = container.Health
 		if original.Good() {
-			t.index.Displaced[k] = original
+			t.index.Displaced[key] = original
 		}
 	}
 }
 
-// reclaim takes back slots that were reassigned while this node kept running their tasks, for example during a partition. Each
-// displaced attempt is considered once. If its task should stay, reclaim writes a record with a higher epoch that reuses the container,
-// and adds that record to the reconciler's state.
+// reclaim takes back slots that were reassigned while this node kept running their tasks, for example during a partition.
 func (t *Tasks) reclaim(w *world.World, local *reconcile.State) {
-	sortGroup := func(k record.SlotKey) int { // a sidecar stays only if its network owner does, so owners come first
-		if j := local.Jobs[k.Job]; j != nil && j.Spec.NetworkOf() != "" {
-			return 1
-		}
-		return 0
-	}
-
-	ownersFirst := func(a, b record.SlotKey) int {
-		return cmp.Or(sortGroup(a)-sortGroup(b), cmp.Compare(a.Record(), b.Record()))
-	}
-
-	for _, k := range slices.SortedFunc(maps.Keys(local.Displaced), ownersFirst) {
-		if local.Busy[k] {
+	for _, key := range displacedSlots(local) {
+		if local.Busy[key] {
 			continue // decide at a later tick; the reconciler skips busy slots too
 		}
 
-		original, replacement := local.Displaced[k], local.Slots[k]
-		delete(t.index.Displaced, k)
+		original := local.Displaced[key]
+		replacement := local.Slots[key]
+		delete(t.index.Displaced, key) // each displaced attempt is considered only once
+
 		if replacement == nil || !local.WinsOverReplacement(original, replacement) {
 			continue
 		}
-
-		// Reclaiming must not undo a failover or a move: the task would continue on outdated data. Only the simulator sets the planted
-		// bug.
-		if t.faults.Bug != planted.ReclaimsAnySlot && !w.MayReclaim(local.Jobs[k.Job], original) {
+		if !t.isSafeToReclaim(w, local.Jobs[key.Job], original) {
 			continue
 		}
-		if !t.countReclaim(w, replacement) {
+		if allowed := t.countReclaim(w, replacement); !allowed {
 			continue
 		}
 
-		a := *original
-		a.Stamp = gossip.Stamp{Major: replacement.Epoch() + 1, Mid: string(t.cfg.ID), Minor: 1, Writer: string(t.writer)}
-		a.Since = original.OwnedSince()
-		a.ReusedContainer = original.ContainerID
-		a.AcceptedAt = local.Now
-		a.Restarts = 0
-		a.StopFirst = false
-		a.SetAuctionReason(reason.New(reason.RanAllAlong, w.NameOf(replacement.Owner())))
-		a.SetReason(nil)
-		a.WinReason = ""
-		t.table.put(a.Record, local.Now)
-		local.Slots[k], w.Surpluses = t.index.Slot(k), nil
+		reclaimed := t.reclaimedAssignment(w, original, replacement, local.Now)
+		t.table.put(reclaimed.Record, local.Now)
+
+		// Show the new record to the reconciler, and drop the scheduler's cache.
+		local.Slots[key] = t.index.Slot(key)
+		w.Surpluses = nil
 	}
 }
 
-// countReclaim limits how often in a row this node takes a slot back from a replacement. It reports whether another reclaim is allowed,
-// and counts it if so.
-func (t *Tasks) countReclaim(w *world.World, replacement *record.Assignment) bool {
-	if replacement.AuctionKind == reason.KindSpare {
-		// Spare instances need no limit: each requires a new period of unresponsiveness, which is already damped. Only the simulator
-		// sets the planted bug.
-		return w.Bug != planted.YieldsToSpares
+// displacedSlots returns the sorted slots of this node's displaced tasks. Sidecars come last, because a sidecar stays only
+// if its network owner does.
+func displacedSlots(local *reconcile.State) []record.SlotKey {
+	var owners, sidecars []record.SlotKey
+	for key := range local.Displaced {
+		job := local.Jobs[key.Job]
+		if job != nil && job.Spec.NetworkOf() != "" {
+			sidecars = append(sidecars, key)
+		} else {
+			owners = append(owners, key)
+		}
 	}
 
-	state := t.stateOf(replacement.Key)
-	if w.Now.Sub(state.reclaims.at) >= reclaimPause || w.Node(replacement.Owner()).Since.After(state.reclaims.at) {
-		state.reclaims.count = 0
+	byRecordKey := func(a, b record.SlotKey) int { return cmp.Compare(a.Record(), b.Record()) }
+	slices.SortFunc(owners, byRecordKey)
+	slices.SortFunc(sidecars, byRecordKey)
+	return append(owners, sidecars...)
+}
+
+// isSafeToReclaim reports whether the slot can be reclaimed without undoing a failover or a move, which would make the task
+// continue on outdated data.
+func (t *Tasks) isSafeToReclaim(w *world.World, job *record.Job, original *record.Assignment) bool {
+	if t.faults.Bug == planted.ReclaimsAnySlot {
+		return true // simulated fault: skip the check
 	}
-	if state.reclaims.count >= reclaimsInARow {
+	return w.MayReclaim(job, original)
+}
+
+// reclaimedAssignment builds a new attempt that reuses the original's container, with a higher epoch than the replacement.
+func (t *Tasks) reclaimedAssignment(
+	w *world.World, original, replacement *record.Assignment, now time.Time,
+) *record.Assignment {
+	next := *original
+	next.Stamp = gossip.Stamp{Major: replacement.Epoch() + 1, Mid: string(t.cfg.ID), Minor: 1, Writer: string(t.writer)}
+	next.Since = original.OwnedSince()
+	next.ReusedContainer = original.ContainerID
+	next.AcceptedAt = now
+	next.Restarts = 0
+	next.StopFirst = false
+
+	otherNode := w.NameOf(replacement.Owner())
+	next.SetAuctionReason(reason.New(reason.RanAllAlong, otherNode))
+	next.SetReason(nil)
+	next.WinReason = ""
+	return &next
+}
+
+// countReclaim limits how often in a row this node takes a slot back from a replacement. It reports whether another
+// reclaim is allowed, and counts it if so.
+func (t *Tasks) countReclaim(w *world.World, replacement *record.Assignment) bool {
+	isSpare := replacement.AuctionKind == reason.KindSpare
+	if isSpare && w.Bug == planted.YieldsToSpares {
+		return false // simulated fault: never reclaim from a spare
+	}
+	if isSpare {
+		// Spares need no limit: each requires a new period of unresponsiveness, which is already damped.
+		return true
+	}
+
+	streak := &t.stateOf(replacement.Key).reclaims
+	if streak.hasEnded(w, replacement.Owner()) {
+		streak.count = 0
+	}
+	if streak.count >= reclaimsInARow {
 		return false
 	}
-	state.reclaims = reclaims{state.reclaims.count + 1, w.Now}
+
+	streak.count++
+	streak.at = w.Now
 	return true
+}
+
+// hasEnded reports whether the last reclaim is reclaimPause ago, or the other node has been unreachable since.
+func (r *reclaims) hasEnded(w *world.World, otherNode api.NodeID) bool {
+	return w.Now.Sub(r.at) >= reclaimPause || w.Node(otherNode).Since.After(r.at)
 }

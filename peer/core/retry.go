@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -22,281 +21,401 @@ const capacityRetry = 5 * time.Second
 // propagationTime is how long a record may take to reach all nodes, allowing for one or two syncs.
 const propagationTime = 5 * time.Second
 
-// EndAuction records the result of an auction started by [Auctioneer.BeginAuction], and schedules retries for the unplaced slots. If
-// tasks must stop before their slots can move, it returns a flow that asks their nodes to stop them. Otherwise it returns nil.
-func (au *Auctioneer) EndAuction(a action.Auction, lotID string, result bidding.Result, now time.Time) *flow.Flow {
-	releases := au.releases(a, result)
-	delete(index.Own(au.index.Owned, &au.auctions), a.Job)
-	j := au.index.Jobs[a.Job]
-	slotKey := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
+// EndAuction records the result of an auction started by [Auctioneer.BeginAuction], and schedules retries for the
+// unplaced slots. If tasks must stop before their slots can move, it returns a flow that asks their nodes to stop them.
+// Otherwise it returns nil.
+func (au *Auctioneer) EndAuction(auction action.Auction, lotID string, result bidding.Result, now time.Time) *flow.Flow {
+	releases := au.releases(auction, result)
+	au.markAuctionDone(auction.Job)
+	au.retireUncertainEpochs(auction, result)
 
-	// An unanswered award may have been accepted, so its epoch must not be used again.
-	unanswered := map[int]bool{}
-	for _, u := range result.Unanswered {
-		m := au.memoryOf(slotKey(u.Slot))
-		m.Unanswered, unanswered[u.Slot] = max(m.Unanswered, u.Epoch), true
-	}
-
-	// The same applies to an accepted award whose record is missing here: the node may have failed and lost it.
-	for _, placed := range result.Placed {
-		if a := au.index.Slot(slotKey(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
-			m := au.memoryOf(slotKey(placed.Slot))
-			m.Unanswered = max(m.Unanswered, placed.Epoch)
-		}
-	}
-
-	switch {
-	case a.To != "":
-		au.endRebalancing(a, result, now)
+	if auction.To != "" {
+		au.endRebalancing(auction, result, now)
 		return nil
-	case a.Spare:
-		au.pauseSpares(a, now)
+	}
+	if auction.Spare {
+		au.pauseSpares(auction, now)
 		return nil
 	}
 
-	for _, unplaced := range result.Unplaced {
-		if j.Lifecycle().Global {
-			unplaced = ownNodeRefusals(unplaced)
+	job := au.index.Jobs[auction.Job]
+	if auction.Move {
+		for _, unplaced := range result.Unplaced {
+			key := auctionSlotKey(auction, unplaced.Slot)
+			au.noteFailedMove(key, withRelevantRefusals(job, unplaced), now)
 		}
-
-		m := au.memoryOf(slotKey(unplaced.Slot))
-		if a.Move {
-			au.noteFailedMove(slotKey(unplaced.Slot), m, unplaced, now)
-		} else if m.Vacancy != nil { // nil if the slot is served by now
-			mayBeTaken := unanswered[unplaced.Slot] && j != nil && j.Spec.Frozen() || unplaced.Refused(bidding.CodeRival)
-			scheduleRetry(m.Vacancy, unplaced, lotID, mayBeTaken, au.cfg.Random(), now)
-			if au.cfg.Retried != nil {
-				au.cfg.Retried(a.Job)
-			}
-		}
+	} else {
+		au.retryUnplaced(auction, lotID, result, now)
 	}
+	au.noteExpectedCapacity(job, result.Unplaced, now)
 
-	au.noteExpectedCapacity(j, result.Unplaced, now)
 	if len(releases) == 0 {
 		return nil
 	}
-
 	return au.flows.add(func(f *flow.Flow) {
-		for _, r := range releases {
-			au.askRelease(f, r)
+		for _, release := range releases {
+			au.askRelease(f, release)
 		}
 	})
+}
+
+// retireUncertainEpochs remembers the awarded epochs that the table may not show, so that they are not used again.
+func (au *Auctioneer) retireUncertainEpochs(auction action.Auction, result bidding.Result) {
+	// An unanswered award may have been accepted.
+	for _, award := range result.Unanswered {
+		memory := au.memoryOf(auctionSlotKey(auction, award.Slot))
+		memory.Unanswered = max(memory.Unanswered, award.Epoch)
+	}
+
+	// If the record of an accepted award is missing here, the node may have failed and lost it.
+	for _, placed := range result.Placed {
+		key := auctionSlotKey(auction, placed.Slot)
+		assignment := au.index.Slot(key)
+		if assignment == nil || assignment.Epoch() < placed.Epoch {
+			memory := au.memoryOf(key)
+			memory.Unanswered = max(memory.Unanswered, placed.Epoch)
+		}
+	}
+}
+
+// retryUnplaced schedules the next auction for each vacant slot that found no node.
+func (au *Auctioneer) retryUnplaced(auction action.Auction, lotID string, result bidding.Result, now time.Time) {
+	job := au.index.Jobs[auction.Job]
+	frozen := job != nil && job.Spec.Frozen()
+
+	unanswered := map[int]bool{}
+	for _, award := range result.Unanswered {
+		unanswered[award.Slot] = true
+	}
+
+	for _, slot := range result.Unplaced {
+		vacancy := au.memoryOf(auctionSlotKey(auction, slot.Slot)).Vacancy
+		if vacancy == nil {
+			continue // the slot is served by now
+		}
+
+		unplaced := withRelevantRefusals(job, slot)
+		scheduleRetry(vacancy, unplaced, lotID, au.cfg.Random(), now)
+
+		// If another node may have accepted the slot, also wait for its record to arrive.
+		awaitsAnswer := frozen && unanswered[slot.Slot]
+		if awaitsAnswer || unplaced.Refused(bidding.CodeRival) {
+			vacancy.HeardAt = now.Add(propagationTime)
+		}
+
+		if au.cfg.Retried != nil {
+			au.cfg.Retried(auction.Job)
+		}
+	}
 }
 
 // sparePause is the least time between two auctions of a spare for one slot.
 const sparePause = 2 * time.Second
 
-// pauseSpares delays the next auction of spare instances for the given auction's slots. A spare that found no node is neither counted
-// as a failed move nor queued, because gossip decides within seconds whether the unresponsive node is dead.
-func (au *Auctioneer) pauseSpares(a action.Auction, now time.Time) {
-	for _, i := range a.Slots {
-		au.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}).SpareAt = now.Add(sparePause)
+// pauseSpares delays the next auction of spare instances for the given auction's slots. A spare that found no node is
+// neither counted as a failed move nor queued, because gossip decides within seconds whether the unresponsive node is
+// dead.
+func (au *Auctioneer) pauseSpares(auction action.Auction, now time.Time) {
+	for _, slot := range auction.Slots {
+		memory := au.memoryOf(auctionSlotKey(auction, slot))
+		memory.SpareAt = now.Add(sparePause)
 	}
 }
 
-// scheduleRetry records in a slot's vacancy that an auction found no node, and sets the time of the next auction. If mayBeTaken is set,
-// another node may have accepted the slot, so the retry also waits for that record to arrive. The jitter is a random number in [0,1).
-func scheduleRetry(
-	vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, mayBeTaken bool, jitter float64, now time.Time,
-) {
-	vacancy.Tries++
-	vacancy.RetryAt = now.Add(bidding.Backoff(vacancy.Tries, jitter))
+// scheduleRetry records in a slot's vacancy that an auction found no node, and sets the time of the next auction.
+// The jitter is a random number in [0,1).
+func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctionID string, jitter float64, now time.Time) {
 	vacancy.Why = unplaced.Why
-	vacancy.RoomComes = false
 	vacancy.AuctionID = auctionID
-	vacancy.StepIn = false
-
-	// Shorten the backoff if a refusal is expected to end sooner.
-	if wait, ok := shortestTemporaryRefusal(unplaced); ok && now.Add(wait).Before(vacancy.RetryAt) {
-		vacancy.RetryAt = now.Add(wait)
-	}
-
-	if soon := now.Add(dataPause); awaitsFill(unplaced) && soon.Before(vacancy.RetryAt) {
-		vacancy.RetryAt = soon
-	}
-	if soon := now.Add(preparedFor / 2); unplaced.Refused(bidding.CodeNotPrepared) && soon.Before(vacancy.RetryAt) {
-		vacancy.RetryAt = soon // the node is retrying the pull, and a successful pull expires after preparedFor
-	}
-
 	vacancy.WaitsForRoom = waitsForCapacity(unplaced)
+
+	// Forget what the previous auction was waiting for.
+	vacancy.RoomComes = false
 	vacancy.RoomAt = time.Time{}
 	vacancy.HeardAt = time.Time{}
-	if lacksCapacity(unplaced) || unplaced.Refused(bidding.CodeRoomKept) { // gossip does not show when a reservation ends
+
+	// A node that has stepped in now leaves the slot to the coordinator for a while.
+	vacancy.StepIn = false
+	vacancy.Since = now
+
+	vacancy.Tries++
+	vacancy.RetryAt = now.Add(auctionBackoff(unplaced, vacancy.Tries, jitter))
+
+	// Look for free capacity sooner. This includes reserved capacity, because gossip does not show when a reservation ends.
+	if lacksCapacity(unplaced) || unplaced.Refused(bidding.CodeRoomKept) {
 		vacancy.RoomAt = now.Add(capacityRetry)
 	}
-	if mayBeTaken {
-		vacancy.HeardAt = now.Add(propagationTime)
-	}
-	vacancy.Since = now // a node that has stepped in now leaves the slot to the coordinator for a while
 }
 
-// shortestTemporaryRefusal returns the shortest wait among the temporary refusals of a slot: the node is backing off after a failure, is
-// pulling the image, or has just joined. It returns false if there is no such refusal.
-func shortestTemporaryRefusal(unplaced bidding.UnplacedSlot) (shortest time.Duration, found bool) {
-	for _, r := range unplaced.Refusals {
-		after := time.Duration(r.Refusal.After)
-		temporary := slices.Contains([]string{bidding.CodeExcluded, bidding.CodePreparing, codeNotSynced}, r.Refusal.Code)
-		if temporary && after > 0 && (!found || after < shortest) {
-			shortest, found = after, true
+// auctionBackoff returns the delay before an unplaced slot is auctioned again. The usual backoff is shortened if a refusal
+// is expected to end sooner.
+func auctionBackoff(unplaced bidding.UnplacedSlot, tries int, jitter float64) time.Duration {
+	delay := bidding.Backoff(tries, jitter)
+	for _, response := range unplaced.Refusals {
+		retryAfter := time.Duration(response.Refusal.After)
+		if isShortLivedRefusal(response.Refusal.Code) && retryAfter > 0 {
+			delay = min(delay, retryAfter)
 		}
 	}
-	return shortest, found
+
+	if awaitsFill(unplaced) {
+		delay = min(delay, dataPause)
+	}
+	if unplaced.Refused(bidding.CodeNotPrepared) {
+		// The node is retrying the pull, and a successful pull expires after preparedFor.
+		delay = min(delay, preparedFor/2)
+	}
+	return delay
 }
 
-// awaitsFill reports whether a node refused the slot because its volume is still waiting to be filled, as during a restore. No record
-// has to change when that finishes, so the caller must keep retrying without a growing backoff.
+// isShortLivedRefusal reports whether a refusal code means that the node is backing off after a failure, is pulling the
+// image, or has just joined.
+func isShortLivedRefusal(code string) bool {
+	return code == bidding.CodeExcluded || code == bidding.CodePreparing || code == codeNotSynced
+}
+
+// awaitsFill reports whether a node refused the slot because its volume is still waiting to be filled, as during a
+// restore. No record has to change when that finishes, so the caller must keep retrying without a growing backoff.
 func awaitsFill(unplaced bidding.UnplacedSlot) bool {
 	return slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
 		return r.Refusal.Code == bidding.CodeDataLost && r.Refusal.Retry == bidding.RetryAfter
 	})
 }
 
-// lacksCapacity reports whether the slot is unplaced only because every eligible node lacked capacity. In that case an early retry is
-// worthwhile if some node appears to have enough.
+// lacksCapacity reports whether the slot is unplaced only because every eligible node lacked capacity. In that case an
+// early retry is worthwhile if some node appears to have enough.
 func lacksCapacity(unplaced bidding.UnplacedSlot) bool {
-	return unplaced.Refused(bidding.CodeNoRoom) && !slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
-		return !slices.Contains([]string{bidding.CodeNoRoom, bidding.CodeNoDriver, codeDraining, codeCordoned}, r.Refusal.Code)
-	})
+	for _, response := range unplaced.Refusals {
+		code := response.Refusal.Code
+		if code == bidding.CodeNoDriver || code == codeDraining || code == codeCordoned {
+			continue // the node is not eligible
+		}
+		if code != bidding.CodeNoRoom {
+			return false
+		}
+	}
+	return unplaced.Refused(bidding.CodeNoRoom)
 }
 
-// ownNodeRefusals reduces the refusals for a global job's slot to the refusal from the node that the slot belongs to. The other nodes took
-// part in the auction only for their own slots.
-func ownNodeRefusals(unplaced bidding.UnplacedSlot) bidding.UnplacedSlot {
-	unplaced.Refusals = slices.DeleteFunc(slices.Clone(unplaced.Refusals), func(r bidding.NodeRefusal) bool {
-		return api.NodeIndex(r.Node) != unplaced.Slot
-	})
-	if len(unplaced.Refusals) > 0 {
-		unplaced.Why = unplaced.Refusals[0].Refusal.Reason
+// withRelevantRefusals returns the unplaced slot with only the refusals that concern it. A global job's slot belongs to one
+// node, and the other nodes took part in the auction only for their own slots.
+func withRelevantRefusals(job *record.Job, unplaced bidding.UnplacedSlot) bidding.UnplacedSlot {
+	if !job.Lifecycle().Global {
+		return unplaced
+	}
+
+	var relevant []bidding.NodeRefusal
+	for _, response := range unplaced.Refusals {
+		if api.NodeIndex(response.Node) == unplaced.Slot {
+			relevant = append(relevant, response)
+		}
+	}
+
+	unplaced.Refusals = relevant
+	if len(relevant) > 0 {
+		unplaced.Why = relevant[0].Refusal.Reason
 	}
 	return unplaced
 }
 
+// findPullingNode returns the first refusal from a node that is still pulling the slot's image.
+func findPullingNode(unplaced bidding.UnplacedSlot) (bidding.NodeRefusal, bool) {
+	for _, response := range unplaced.Refusals {
+		if response.Refusal.Code == bidding.CodePreparing {
+			return response, true
+		}
+	}
+	return bidding.NodeRefusal{}, false
+}
+
+// firstMoveBackoffStep is the backoff step at which moves start. It lasts two to four seconds.
+const firstMoveBackoffStep = 3
+
 // maxMoveBackoff is the maximum backoff between attempts to move a slot. Freed capacity ends the backoff early.
 const maxMoveBackoff = time.Minute
 
-// noteFailedMove records that an auction could not move a slot off its node, and schedules the next try. It does not count as a failed move
-// if a node will accept the slot after pulling the image, or after the old instance has stopped.
-func (au *Auctioneer) noteFailedMove(k record.SlotKey, memory *world.SlotMemory, unplaced bidding.UnplacedSlot, now time.Time) {
-	// Moves start at the third backoff step, which is two to four seconds.
-	memory.MoveAt = now.Add(bidding.Backoff(3, au.cfg.Random()))
-	a, j := au.index.Slot(k), au.index.Jobs[k.Job]
-	if a == nil || j == nil {
+// noteFailedMove records that an auction could not move a slot off its node, and schedules the next try.
+func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.UnplacedSlot, now time.Time) {
+	memory := au.memoryOf(key)
+	defaultDelay := bidding.Backoff(firstMoveBackoffStep, au.cfg.Random())
+	memory.MoveAt = now.Add(defaultDelay)
+
+	assignment := au.index.Slot(key)
+	job := au.index.Jobs[key.Job]
+	if assignment == nil || job == nil {
 		return
 	}
-	if unplaced.Refused(bidding.CodeAfterStop) {
-		memory.Release = world.ReleaseRequest{Epoch: a.Epoch(), Until: memory.MoveAt}
+
+	// The move has not failed if a node will accept the slot once the old instance has stopped.
+	awaitsStop := unplaced.Refused(bidding.CodeAfterStop)
+	if awaitsStop {
+		memory.Release = world.ReleaseRequest{Epoch: assignment.Epoch(), Until: memory.MoveAt}
 	}
 
-	stay := world.Stay{Epoch: a.Epoch(), Hash: j.Hash}
-	isPreparing := func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }
-	if i := slices.IndexFunc(unplaced.Refusals, isPreparing); i >= 0 {
-		r := unplaced.Refusals[i]
-		memory.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
-		stay.Soon = au.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
-		memory.Stay = stay
-	} else if a.State.Live() && !unplaced.Refused(bidding.CodeAfterStop) {
-		stay.Why = reason.Join(unplaced.Why, whyNotPreempting(au.view(now), j, a).String())
-		stay.Tries = 1
-		if memory.Stay.Epoch == stay.Epoch && memory.Stay.Hash == stay.Hash {
-			stay.Tries += memory.Stay.Tries
-		}
-		memory.Stay, memory.MoveAt = stay, now.Add(min(maxMoveBackoff, bidding.Backoff(2+stay.Tries, au.cfg.Random())))
+	// The same applies if a node will accept the slot once it has pulled the image.
+	if pulling, ok := findPullingNode(unplaced); ok {
+		pullDelay := max(time.Duration(pulling.Refusal.After), time.Second)
+		progress := au.view(now).NameOf(pulling.Node) + " " + pulling.Refusal.Reason
+		memory.MoveAt = now.Add(pullDelay)
+		memory.Stay = world.Stay{Epoch: assignment.Epoch(), Hash: job.Hash, Soon: progress}
+		return
+	}
+
+	if assignment.State.Live() && !awaitsStop {
+		au.backOffMove(memory, job, assignment, unplaced.Why, now)
 	}
 }
 
-// noteFreedCapacity ends the backoff of slots that are waiting to be placed or moved, if a node has gained capacity or otherwise changed so
-// that it may accept them. Jobs that are waiting for their turn in the queue are left to [noteSeat]. Only the simulator sets the planted
-// bugs.
-func (au *Auctioneer) noteFreedCapacity(w *world.World, q *capacity.Queue) {
+// backOffMove records why a task has to stay on its node, and delays the next move by a growing backoff.
+func (au *Auctioneer) backOffMove(
+	memory *world.SlotMemory, job *record.Job, assignment *record.Assignment, why string, now time.Time,
+) {
+	// Earlier tries count only if they were for the same attempt and the same version of the job.
+	earlierTries := 0
+	if memory.Stay.Epoch == assignment.Epoch() && memory.Stay.Hash == job.Hash {
+		earlierTries = memory.Stay.Tries
+	}
+
+	hint := whyNotPreempting(au.view(now), job, assignment)
+	memory.Stay = world.Stay{
+		Epoch: assignment.Epoch(),
+		Hash:  job.Hash,
+		Why:   reason.Join(why, hint.String()),
+		Tries: earlierTries + 1,
+	}
+
+	backoff := bidding.Backoff(firstMoveBackoffStep+earlierTries, au.cfg.Random())
+	memory.MoveAt = now.Add(min(backoff, maxMoveBackoff))
+}
+
+// noteFreedCapacity ends the backoff of slots that are waiting to be placed or moved, if a node has gained capacity or
+// otherwise changed so that it may accept them.
+func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
 	if w.Bug == planted.IgnoresFreedRoom {
-		return
+		return // simulated fault: keep backing off
 	}
 
 	improved := au.noteOffers(w)
-	fits := map[string]bool{} // caches whether any node has capacity, by job or by slot
-	for k, m := range au.memory {
-		vacancy, j := m.Vacancy, au.index.Jobs[k.Job]
-		backingOff := vacancy != nil && w.Now.Before(vacancy.RetryAt)
-		if j == nil || !backingOff && !w.Now.Before(m.MoveAt) {
+	cache := capacityCache{}
+	for key, memory := range au.memory {
+		job := au.index.Jobs[key.Job]
+		if job == nil {
 			continue
 		}
 
-		isBlocked := backingOff && q.Blocks(k.Job) && w.Bug != planted.AuctionsByName
-		if isBlocked && vacancy.WaitsForRoom {
-			continue
-		}
-		if mayTakeNow(w, improved, j, k) {
-			au.wake(k, isBlocked, w.Now)
-			continue
-		}
-
-		// No node has improved, but the last auction may have come too early. After a short delay, retry if a node appears to have
-		// capacity.
-		if !backingOff || isBlocked || vacancy.RoomAt.IsZero() || w.Now.Before(vacancy.RoomAt) {
+		vacancy := memory.Vacancy
+		if vacancy == nil || !w.Now.Before(vacancy.RetryAt) {
+			// No placement is backing off, but a move may be.
+			if w.Now.Before(memory.MoveAt) && mayTakeNow(w, improved, job, key) {
+				au.endBackoff(key, w.Now)
+			}
 			continue
 		}
 
-		cacheKey := k.Job
-		if j.Lifecycle().Global {
-			cacheKey = k.String() // only its own node can take the slot
+		if isBlockedByQueue(w, queue, key.Job) {
+			// A slot that already waits for capacity is retried when its turn comes.
+			if !vacancy.WaitsForRoom && mayTakeNow(w, improved, job, key) {
+				au.retryInTurn(key, w.Now)
+			}
+			continue
 		}
-		if _, known := fits[cacheKey]; !known {
-			fits[cacheKey] = capacity.Preemption(w).AnyHasCapacity(j, k)
+
+		if mayTakeNow(w, improved, job, key) {
+			au.endBackoff(key, w.Now)
+			continue
 		}
-		if fits[cacheKey] {
-			au.memoryOf(k).Vacancy.RetryAt = w.Now
+
+		// The last auction may have come too early. After a short delay, retry if a node appears to have capacity.
+		if deadlineReached(vacancy.RoomAt, w.Now) && cache.anyHasCapacity(w, job, key) {
+			au.memoryOf(key).Vacancy.RetryAt = w.Now
 		}
 	}
 }
 
-// mayTakeNow reports whether any node that has improved since the last tick may now accept the slot. For a vacant slot, extra capacity
-// counts only if the slot is waiting for capacity.
-func mayTakeNow(w *world.World, improved map[*world.Node]world.OfferChange, j *record.Job, k record.SlotKey) bool {
-	vacancy := w.VacancyOf(k)
-	for n, change := range improved {
-		if (change == world.OtherOffer || vacancy == nil || vacancy.WaitsForRoom) && w.MayTake(n, j, k) {
+// isBlockedByQueue reports whether the job has to wait for its turn in the queue.
+func isBlockedByQueue(w *world.World, queue *capacity.Queue, job string) bool {
+	if w.Bug == planted.AuctionsByName {
+		return false // simulated fault: ignore the queue
+	}
+	return queue.Blocks(job)
+}
+
+// capacityCache remembers for one tick whether any node has capacity, by job or by slot.
+type capacityCache map[string]bool
+
+// anyHasCapacity reports whether any node appears to have capacity for the slot.
+func (cache capacityCache) anyHasCapacity(w *world.World, job *record.Job, key record.SlotKey) bool {
+	cacheKey := key.Job
+	if job.Lifecycle().Global {
+		cacheKey = key.String() // only its own node can take the slot
+	}
+
+	if _, known := cache[cacheKey]; !known {
+		cache[cacheKey] = capacity.Preemption(w).AnyHasCapacity(job, key)
+	}
+	return cache[cacheKey]
+}
+
+// mayTakeNow reports whether any node that has improved since the last tick may now accept the slot.
+func mayTakeNow(w *world.World, improved map[*world.Node]world.OfferChange, job *record.Job, key record.SlotKey) bool {
+	// Extra capacity helps a slot that is moving, or a vacant slot that is waiting for capacity.
+	vacancy := w.VacancyOf(key)
+	capacityHelps := vacancy == nil || vacancy.WaitsForRoom
+
+	for node, change := range improved {
+		onlyGainedCapacity := change != world.OtherOffer
+		if onlyGainedCapacity && !capacityHelps {
+			continue
+		}
+		if w.MayTake(node, job, key) {
 			return true
 		}
 	}
 	return false
 }
 
-// wake ends a slot's backoff. If the queue blocks the slot, it is instead marked as waiting for capacity, so that it is retried when
-// its turn comes.
-func (au *Auctioneer) wake(k record.SlotKey, isBlocked bool, now time.Time) {
-	m := au.memoryOf(k)
-	m.MoveAt = now
-	switch {
-	case isBlocked:
-		m.Vacancy.WaitsForRoom = true
-	case m.Vacancy != nil && now.Before(m.Vacancy.RetryAt):
-		m.Vacancy.RetryAt = now
+// endBackoff lets the slot be placed or moved now.
+func (au *Auctioneer) endBackoff(key record.SlotKey, now time.Time) {
+	memory := au.memoryOf(key)
+	memory.MoveAt = now
+	if memory.Vacancy != nil && now.Before(memory.Vacancy.RetryAt) {
+		memory.Vacancy.RetryAt = now
 	}
 }
 
-// noteOffers records each node's availability, free capacity, drivers and member record. It returns the nodes that may accept more
-// tasks than at the last tick.
+// retryInTurn marks a vacant slot as waiting for capacity, so that [noteSeat] retries it when its turn in the queue comes.
+func (au *Auctioneer) retryInTurn(key record.SlotKey, now time.Time) {
+	memory := au.memoryOf(key)
+	memory.MoveAt = now
+	memory.Vacancy.WaitsForRoom = true
+}
+
+// noteOffers records each node's availability, free capacity, drivers and member record. It returns the nodes that may
+// accept more tasks than at the last tick.
 func (au *Auctioneer) noteOffers(w *world.World) map[*world.Node]world.OfferChange {
 	improved := map[*world.Node]world.OfferChange{}
-	for id, n := range w.Nodes {
+	for id, node := range w.Nodes {
 		contact := au.peers.contact(id)
-		if !n.Alive {
+		if !node.Alive {
 			contact.Offer = nil
 			continue
 		}
-		next := &world.Offer{Open: n.TakesTasks(), Free: n.Free, Drivers: n.Drivers, Record: n.Record}
+		next := &world.Offer{Open: node.TakesTasks(), Free: node.Free, Drivers: node.Drivers, Record: node.Record}
 		if change := contact.Offer.Change(next); change != world.NoBetter {
-			improved[n] = change
+			improved[node] = change
 		}
 		contact.Offer = next
 	}
 	return improved
 }
 
-// waitsForCapacity reports whether freed capacity could get the slot placed. This is true if a node refused for lack of capacity, or if
-// there are no refusals, since nodes that were not asked may accept it.
+// waitsForCapacity reports whether freed capacity could get the slot placed. This is true if a node refused for lack of
+// capacity, or if there are no refusals, since nodes that were not asked may accept it.
 func waitsForCapacity(unplaced bidding.UnplacedSlot) bool {
-	return len(unplaced.Refusals) == 0 || slices.ContainsFunc(unplaced.Refusals, func(r bidding.NodeRefusal) bool {
-		return r.Refusal.Retry == bidding.RetryCapacity
-	})
+	for _, response := range unplaced.Refusals {
+		if response.Refusal.Retry == bidding.RetryCapacity {
+			return true
+		}
+	}
+	return len(unplaced.Refusals) == 0
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"strconv"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
@@ -13,79 +12,130 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// specToRun builds the container specification that the driver needs to start a task. It also returns the start timeout, which is how
-// long the start may go without progress.
-func (t *Tasks) specToRun(s action.Start) (runtime.Spec, time.Duration) {
-	k := s.Key
-	j, a := t.table.jobFor(k), t.index.Slot(k)
-	hash := a.Hash
-	if t.table.isEarlier(a, s.Epoch) {
-		// An old instance restarts with its own version of the job.
-		hash = a.Earlier.Hash
-	}
+// specToRun builds the container specification that the driver needs to start a task of the job.
+func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
+	slot := start.Key.Slot
+	assignment := t.index.Slot(start.Key)
 
-	spec := t.machine.withAddresses(*cmp.Or(j.SpecOf(hash), &j.Spec))
-	env := map[string]string{}
-	maps.Copy(env, spec.Env)
-	maps.Copy(env, map[string]string{
-		"ORCH_JOB": k.Job, "ORCH_TASK": k.String(), "ORCH_INDEX": strconv.Itoa(k.Slot),
-		"ORCH_LIFE": strconv.FormatInt(k.Incarnation, 10), "ORCH_EPOCH": strconv.FormatUint(s.Epoch, 10), "ORCH_NODE": string(t.cfg.ID),
-	})
+	hash := assignment.Hash
+	if t.table.isOldInstance(assignment, start.Epoch) {
+		hash = assignment.Earlier.Hash // an old instance restarts with its own version of the job
+	}
+	spec := t.machine.withAddresses(*specOrLatest(job, hash))
+
 	image, pull := imageOf(&spec)
-	if a.Prepared && a.Restarts == 0 && hash == a.Hash {
-		// The image was already pulled before the award was accepted.
-		pull = PullAfterFetch(pull)
+	isFirstStart := assignment.Restarts == 0 && hash == assignment.Hash
+	if isFirstStart && assignment.Prepared {
+		pull = PullAfterFetch(pull) // the image was already pulled before the award was accepted
 	}
 
 	return runtime.Spec{
-		Labels: runtime.Labels{
-			Cluster: t.cfg.ClusterID, Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: s.Epoch,
-			Node: t.cfg.ID, Boot: t.cfg.Boot, TemplateHash: hash, LockFile: t.cfg.Lock,
-			Resources: spec.Resources, Ports: spec.Ports, StopTimeout: spec.StopTimeout,
-		},
-		Image: image, Pull: pull, Command: spec.Command, Env: env, Limits: spec.Limits, Priority: j.Spec.Priority,
-		Access: spec.Access().For(k.Slot), Options: spec.ContainerOptions, Check: spec.Healthcheck, Project: spec.Labels[api.LabelProject],
-		Keep: keepsImageVolumes(&spec), Scratch: spec.UserScratch(), Writes: !record.LifecycleOf(&spec).Batch && spec.Writes(),
-		Since: cmp.Or(a.Since, s.Epoch), Again: t.reusableContainer(j, a, s), Network: t.networkFor(&spec, k.Slot),
-		KeepEmpty: t.volumes.KeptEmpty(&spec, k.Slot),
-	}, time.Duration(j.Spec.StartTimeout)
+		Labels:    t.containerLabels(start, &spec, hash),
+		Image:     image,
+		Pull:      pull,
+		Command:   spec.Command,
+		Env:       t.containerEnv(start, &spec),
+		Limits:    spec.Limits,
+		Priority:  job.Spec.Priority,
+		Access:    spec.Access().For(slot),
+		Options:   spec.ContainerOptions,
+		Check:     spec.Healthcheck,
+		Project:   spec.Labels[api.LabelProject],
+		Keep:      keepsImageVolumes(&spec),
+		Scratch:   spec.UserScratch(),
+		Writes:    !record.LifecycleOf(&spec).Batch && spec.Writes(),
+		Since:     cmp.Or(assignment.Since, start.Epoch),
+		Again:     t.reusableContainer(job, assignment, start),
+		Network:   t.networkFor(&spec, slot),
+		KeepEmpty: t.volumes.KeptEmpty(&spec, slot),
+	}
 }
 
-// reusableContainer returns the ID of an earlier attempt's exited container that should be started again instead of creating a new one,
-// or "". This applies after `orch restart` and `orch stop`, so that the task keeps its files as it would with Docker. A container is
-// not reused if the task has failed or has since run on another node, if the job has changed, or if the task reads volume copies.
-func (t *Tasks) reusableContainer(j *record.Job, a *record.Assignment, start action.Start) string {
-	if a.ReusedContainer != "" && a.Epoch() == start.Epoch {
-		return a.ReusedContainer
+// containerLabels returns the labels for the container of a starting task.
+func (t *Tasks) containerLabels(start action.Start, spec *api.Job, templateHash string) runtime.Labels {
+	return runtime.Labels{
+		Cluster:      t.cfg.ClusterID,
+		Job:          start.Key.Job,
+		Incarnation:  start.Key.Incarnation,
+		Slot:         start.Key.Slot,
+		Epoch:        start.Epoch,
+		Node:         t.cfg.ID,
+		Boot:         t.cfg.Boot,
+		TemplateHash: templateHash,
+		LockFile:     t.cfg.Lock,
+		Resources:    spec.Resources,
+		Ports:        spec.Ports,
+		StopTimeout:  spec.StopTimeout,
 	}
+}
 
-	resumes := a.Epoch() == start.Epoch && a.Hash == j.Hash && a.Failures <= 0 && a.Since != 0
-	if !resumes || j.Lifecycle().Batch {
+// containerEnv returns the job's environment, plus the variables that identify the starting task.
+func (t *Tasks) containerEnv(start action.Start, spec *api.Job) map[string]string {
+	env := map[string]string{}
+	maps.Copy(env, spec.Env)
+
+	env["ORCH_JOB"] = start.Key.Job
+	env["ORCH_TASK"] = start.Key.String()
+	env["ORCH_INDEX"] = strconv.Itoa(start.Key.Slot)
+	env["ORCH_LIFE"] = strconv.FormatInt(start.Key.Incarnation, 10)
+	env["ORCH_EPOCH"] = strconv.FormatUint(start.Epoch, 10)
+	env["ORCH_NODE"] = string(t.cfg.ID)
+	return env
+}
+
+// reusableContainer returns the ID of an earlier attempt's container to start again instead of creating a new one, or "".
+// This applies after `orch restart` and `orch stop`, so that the task keeps its files as it would with Docker.
+func (t *Tasks) reusableContainer(job *record.Job, assignment *record.Assignment, start action.Start) string {
+	if assignment.Epoch() != start.Epoch {
 		return ""
 	}
-	if len(j.Spec.CopiesRead(start.Key.Slot)) > 0 || t.machine.containerIn(start.Key, start.Epoch) != "" {
+	if assignment.ReusedContainer != "" {
+		return assignment.ReusedContainer
+	}
+	if !mayReuseContainer(job, assignment) {
 		return ""
 	}
-
-	var newest *action.Container
-	for i := range t.machine.listing.Containers {
-		if h := &t.machine.listing.Containers[i]; h.Key() == start.Key && (newest == nil || h.Labels.Epoch > newest.Labels.Epoch) {
-			newest = h
-		}
-	}
-	if newest == nil || newest.State != runtime.Exited || newest.StartedAt.IsZero() {
-		return ""
+	if t.machine.containerIDFor(start.Key, start.Epoch) != "" {
+		return "" // the attempt already has its own container
 	}
 
-	sameSpec := newest.Driver == j.Spec.Driver && j.SpecOf(newest.Labels.TemplateHash) == &j.Spec
-	if newest.Labels.Epoch < a.Since || !sameSpec {
+	newest := t.machine.newestContainer(start.Key)
+	if newest == nil || !isResumable(newest, job, assignment) {
 		return ""
 	}
 	return newest.ID
 }
 
-// networkFor returns the ID of the container whose network namespace a sidecar's slot should join. It returns "" if the job is not a
-// sidecar, or if that container is not running.
+// mayReuseContainer reports whether the attempt may continue in an earlier attempt's container. Batch tasks, tasks that
+// have failed, and tasks that read volume copies always get a new one.
+func mayReuseContainer(job *record.Job, assignment *record.Assignment) bool {
+	if assignment.Hash != job.Hash {
+		return false // the job has changed
+	}
+	if assignment.Since == 0 {
+		return false // it is not known since when the slot has been on this node
+	}
+	if job.Lifecycle().Batch || assignment.Failures > 0 {
+		return false
+	}
+	return len(job.Spec.CopiesRead(assignment.Key.Slot)) == 0
+}
+
+// isResumable reports whether the container has run with the job's latest spec and has exited, so that it can start again.
+func isResumable(container *action.Container, job *record.Job, assignment *record.Assignment) bool {
+	if container.State != runtime.Exited || container.StartedAt.IsZero() {
+		return false
+	}
+	if container.Labels.Epoch < assignment.Since {
+		return false // the task has since run on another node
+	}
+
+	hasLatestSpec := job.SpecOf(container.Labels.TemplateHash) == &job.Spec
+	return hasLatestSpec && container.Driver == job.Spec.Driver
+}
+
+// networkFor returns the ID of the container whose network namespace a sidecar's slot should join. It returns "" if the
+// job is not a sidecar, or if that container is not running.
 func (t *Tasks) networkFor(spec *api.Job, slot int) string {
 	if spec.NetworkOf() == "" {
 		return ""

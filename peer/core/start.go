@@ -1,10 +1,8 @@
 package core
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -12,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -25,71 +24,139 @@ const (
 	secretPause = 200 * time.Millisecond // between two checks for that record
 )
 
-// startFlow returns a flow that starts a task by calling the body with the task's container specification. The slot is marked as busy,
-// and its resources are reserved, until the flow ends.
+// startFlow returns a flow that starts a task by calling the body with the task's container specification. The slot is
+// marked as busy, and its resources are reserved, until the flow ends.
 func (t *Tasks) startFlow(start action.Start, body func(*taskFlow, *runtime.Spec)) *taskFlow {
-	spec, timeout := t.specToRun(start)
+	job := t.table.jobFor(start.Key)
+	spec := t.specToRun(job, start)
+
 	f := t.flowOn(start.Key, func(f *taskFlow) { body(f, &spec) })
 	f.start = start
-	f.job = t.table.jobFor(start.Key)
+	f.job = job
 	f.secrets = t.secretFiles(start.Key)
-	f.Timeout = timeout
+	f.Timeout = time.Duration(job.Spec.StartTimeout) // how long the start may go without progress
+
 	t.ledger.noteStart(start)
 	return f
 }
 
-// launch starts the flow's task, and writes the outcome to the slot's record. It first waits until fewer than Config.MaxStarts other
-// tasks are starting.
+// launch starts the flow's task, and writes the outcome to the slot's record.
 func (f *taskFlow) launch(spec *runtime.Spec) {
-	t := f.tasks
-	start := f.start
-	job := f.job
-	if !t.machine.hasDriver(job.Spec.Driver) {
-		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
+	driver := f.job.Spec.Driver
+	if !f.tasks.machine.hasDriver(driver) {
+		f.reportStartError(errors.New("node has no driver " + driver))
 		return
 	}
 
-	if f.Do(effect.Queue{}) != nil {
+	// Wait until fewer than Config.MaxStarts other tasks are starting.
+	if err := f.Do(effect.Queue{}); err != nil {
 		return
 	}
 
+	f.startProgressTracking()
+	hooks, _ := f.tasks.hooksOf(spec.Labels)
+	if err := f.announceStart(hooks); err != nil {
+		return
+	}
+
+	container, err := f.runContainer(spec)
+	f.stopProgressTracking()
+	if err != nil {
+		f.reportStartError(err)
+		return
+	}
+
+	if len(hooks) > 0 {
+		if err := f.postStart(action.Container{Driver: driver, Container: *container}, hooks); err != nil {
+			f.reportStartError(err)
+			return
+		}
+	}
+
+	running := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Running, Container: container}
+	f.tasks.report(running, f.Now)
+}
+
+// startProgressTracking starts the timers for the task's start, and writes its progress to the slot's record from now on.
+func (f *taskFlow) startProgressTracking() {
 	f.Deadline = f.Now.Add(f.Timeout)
 	f.slowAt = f.Now.Add(startQuick)
 	f.OnProgress = func(state api.TaskState, detail string) {
-		t.report(action.Report{Key: start.Key, Epoch: start.Epoch, State: state, Reason: detail}, f.Now)
+		f.tasks.report(action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: state, Reason: detail}, f.Now)
 	}
+}
 
-	// A quick first start skips the "starting" state. Restarts, at-most-once tasks and tasks with hooks always record it.
-	hooks, _ := t.hooksOf(spec.Labels)
-	if start.Restarts > 0 || job.Lifecycle().AtMostOnce || len(hooks) > 0 {
-		f.slowAt = time.Time{}
-		t.noteStarting(start, f.Now) // the number of starts must not be lost
-	}
-
-	// If the agent crashes, its successor must know that this start had begun.
-	mustPersist := job.Lifecycle().AtMostOnce || len(hooks) > 0
-	if mustPersist && f.Do(effect.Sync{Key: start.Key.Record()}) != nil {
-		return
-	}
-
-	run := &effect.Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
-	err := f.provision(&job.Spec, spec)
-	if err == nil {
-		run.Spec = *spec
-		err = f.Do(run)
-	}
-
+// stopProgressTracking undoes startProgressTracking.
+func (f *taskFlow) stopProgressTracking() {
 	f.Deadline = time.Time{}
 	f.slowAt = time.Time{}
 	f.OnProgress = nil
-	if err == nil && len(hooks) > 0 {
-		err = f.postStart(action.Container{Driver: run.Driver, Container: run.Container}, hooks)
-	}
-	f.report(&run.Container, err)
 }
 
-// provision prepares everything that a task needs before its container can run. It records the location of the data, creates the
-// volumes, joins the network, and adds the decrypted secrets to the spec.
+// announceStart records the "starting" state for restarts, at-most-once tasks and tasks with hooks. Other tasks skip that
+// state if they start quickly.
+func (f *taskFlow) announceStart(hooks []api.Hook) error {
+	isRestart := f.start.Restarts > 0
+	mustPersist := f.job.Lifecycle().AtMostOnce || len(hooks) > 0
+	if isRestart || mustPersist {
+		f.slowAt = time.Time{}
+		f.tasks.noteStarting(f.start, f.Now) // the number of starts must not be lost
+	}
+
+	if mustPersist {
+		// If the agent crashes, its successor must know that this start had begun.
+		return f.Do(effect.Sync{Key: f.start.Key.Record()})
+	}
+	return nil
+}
+
+// runContainer provisions the task and runs its container.
+func (f *taskFlow) runContainer(spec *runtime.Spec) (*runtime.Container, error) {
+	job := &f.job.Spec
+	if err := f.provision(job, spec); err != nil {
+		return nil, err
+	}
+
+	run := &effect.Run{Driver: job.Driver, Job: job.Name, Spec: *spec}
+	if err := f.Do(run); err != nil {
+		return nil, err
+	}
+	return &run.Container, nil
+}
+
+// reportStartError writes the error of a start to the slot's record. It writes nothing if the start merely has to wait or
+// is no longer wanted.
+func (f *taskFlow) reportStartError(err error) {
+	if f.unwanted || isTransientStartError(err) {
+		return // the next tick reports what the task is waiting for, if it is still wanted
+	}
+
+	report := action.Report{Key: f.start.Key, Epoch: f.start.Epoch}
+	switch {
+	case isDataElsewhere(err):
+		// Give up the slot without counting a failure.
+		report.State = api.Stopped
+		report.Reason = err.Error()
+	case f.TimedOut:
+		report.State = api.Failed
+		report.Failed = true
+		report.Reason = "not running within its start timeout"
+	default:
+		report.State = api.Failed
+		report.Failed = true
+		report.Reason = err.Error()
+		report.NoPlatform = errors.Is(err, runtime.ErrNoPlatform)
+	}
+	f.tasks.report(report, f.Now)
+}
+
+// isTransientStartError reports whether the error only means that the start has to wait.
+func isTransientStartError(err error) bool {
+	return errors.Is(err, runtime.ErrBusy) || errors.Is(err, runtime.ErrNoNetworkOwner) || errors.Is(err, runtime.ErrNoLease)
+}
+
+// provision prepares everything that a task needs before its container can run. It records the location of the data,
+// creates the volumes, joins the network, and adds the decrypted secrets to the spec.
 func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := mayJoin(f.tasks.index, f.job); err != nil {
 		return err
@@ -105,49 +172,27 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 
 	f.tasks.mountAnonymous(f.start, spec, f.Now)
 	f.noteMounts(job.Driver, f.start.Key)
-	err := f.Do(effect.Join{Job: *job, Spec: spec})
-	if err == nil {
-		spec.Secrets, err = f.openSecrets()
+	if err := f.Do(effect.Join{Job: *job, Spec: spec}); err != nil {
+		return err
 	}
+
+	secrets, err := f.openSecrets()
+	spec.Secrets = secrets
 	return err
 }
 
-// report writes the outcome of a start to the slot's record: the running container, or the error. It writes nothing if the start merely
-// has to wait or is no longer wanted.
-func (f *taskFlow) report(c *runtime.Container, err error) {
-	r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
-	switch {
-	case err == nil:
-		r.State = api.Running
-		r.Failed = false
-		r.Container = c
-	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoNetworkOwner), errors.Is(err, runtime.ErrNoLease), f.unwanted:
-		return // the next tick reports what the task is waiting for, if it is still wanted
-	case errors.As(err, new(action.ElsewhereError)):
-		// The task cannot use the data on this node. Give up the slot without counting a failure.
-		r.State = api.Stopped
-		r.Failed = false
-		r.Reason = err.Error()
-	case f.TimedOut:
-		r.Reason = "not running within its start timeout"
-	default:
-		r.Reason = err.Error()
-		r.NoPlatform = errors.Is(err, runtime.ErrNoPlatform)
-	}
-	f.tasks.report(r, f.Now)
-}
-
-// restart stops a task's old container and starts the task again. It pulls the image first, and leaves the old container running if the
-// pull fails.
+// restart stops a task's old container and starts the task again. It pulls the image first, and leaves the old container
+// running if the pull fails.
 func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runtime.Spec) {
 	t := f.tasks
-	if err := fetch(f.Flow, effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
+	pull := effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}
+	if err := fetch(f.Flow, pull); err != nil {
 		t.revertRestart(f.start, err, f.Now)
 		return
 	}
 
 	spec.Pull = PullAfterFetch(spec.Pull)
-	t.noteStopAsked(old.ID, f.Now)
+	t.recordStopRequest(old.ID, f.Now)
 	err := t.stopWithHooks(f.Flow, old, grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
@@ -157,144 +202,205 @@ func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runt
 	f.launch(spec)
 }
 
-// openSecrets returns the decrypted secret files for the starting task. It waits up to secretWait for secret records that have not
-// arrived yet.
+// openSecrets returns the decrypted secret files for the starting task.
 func (f *taskFlow) openSecrets() ([]runtime.SecretFile, error) {
-	files := f.secrets
-	if len(files) == 0 {
+	if len(f.secrets) == 0 {
 		return nil, nil
 	}
 
-	sealed, complete := f.tasks.table.SecretsOf(f.job, files)
-	for until := f.Now.Add(secretWait); !complete && f.Now.Before(until); sealed, complete = f.tasks.table.SecretsOf(f.job, files) {
+	values, err := f.awaitSecrets()
+	if err != nil {
+		return nil, err
+	}
+	for i, value := range values {
+		if value.Sealed == nil {
+			name := f.secrets[i].Secret
+			return nil, errors.New("secret " + name + " does not exist, or no longer has the version that the job requires")
+		}
+	}
+
+	unseal := &effect.Unseal{Files: f.secrets, Sealed: values}
+	err = f.Do(unseal)
+	return unseal.Opened, err
+}
+
+// awaitSecrets returns the encrypted values of the task's secrets, waiting up to secretWait for records that have not
+// arrived yet. If a version is still missing then, the job has missed a change and gets the current value.
+func (f *taskFlow) awaitSecrets() ([]record.SealedValue, error) {
+	deadline := f.Now.Add(secretWait)
+	for {
+		values, complete := f.tasks.table.SecretsOf(f.job, f.secrets)
+		if complete || deadlineReached(deadline, f.Now) {
+			return values, nil
+		}
+
 		if err := f.Do(effect.Pause{For: secretPause}); err != nil {
 			return nil, err
 		}
 	}
-
-	// If a version is still missing, the job has missed a change and gets the current value. Without any value, the start fails.
-	for i, s := range sealed {
-		if s.Sealed == nil {
-			return nil, errors.New("secret " + files[i].Secret + " does not exist, or no longer has the version that the job requires")
-		}
-	}
-
-	unseal := &effect.Unseal{Files: files, Sealed: sealed}
-	err := f.Do(unseal)
-	return unseal.Opened, err
 }
 
-// mayJoin checks that a sidecar job may share the network of the job that it names. It fails if any known version of that job uses a
-// privilege that the token that created the sidecar does not have.
-func mayJoin(x *index.Index, sidecar *record.Job) (err error) {
-	creator, owner := sidecar.Creator(), x.Jobs[sidecar.Spec.NetworkOf()]
-	if creator == nil || owner == nil {
+// mayJoin checks that a sidecar job may share the network of another job. The token that created the sidecar must have
+// every privilege that any known version of the other job uses.
+func mayJoin(idx *index.Index, sidecar *record.Job) error {
+	token := sidecar.Creator()
+	networkOwner := idx.Jobs[sidecar.Spec.NetworkOf()]
+	if token == nil || networkOwner == nil {
 		return nil
 	}
 
-	for _, incarnation := range x.IncarnationsOf(owner) {
+	for _, incarnation := range idx.IncarnationsOf(networkOwner) {
 		for _, version := range incarnation.Versions {
-			err = cmp.Or(err, creator.MayUse(*version))
+			if err := token.MayUse(*version); err != nil {
+				return fmt.Errorf("sharing the other job's network now requires an admin token: %w", err)
+			}
 		}
-	}
-	if err != nil {
-		return fmt.Errorf("sharing the other job's network now requires an admin token: %w", err)
 	}
 	return nil
 }
 
 // secretFiles returns the secret files of the current attempt at the slot.
-func (t *Tasks) secretFiles(k record.SlotKey) []api.SecretFile {
-	return t.index.Jobs[k.Job].SpecFor(t.index.Slot(k)).Secrets
+func (t *Tasks) secretFiles(key record.SlotKey) []api.SecretFile {
+	return t.index.Jobs[key.Job].SpecFor(t.index.Slot(key)).Secrets
 }
 
-// RestartTask marks a task on this node as restarting in place, and returns the flow that restarts it. It fails if the task is not
-// running here, or is being replaced, started or stopped. A non-nil stop timeout overrides the job's.
-func (t *Tasks) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time) (*flow.Flow, error) {
-	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
-	a, j := t.index.Slot(k), t.index.Jobs[k.Job]
-	refuse := func(format string, args ...any) (*flow.Flow, error) {
-		return nil, api.Errorf(api.NotRunning, format, args...)
-	}
-
-	switch {
-	case !t.phase.isOperating():
+// RestartTask marks a task on this node as restarting in place, and returns the flow that restarts it. It fails if the
+// task is not running here, or is being replaced, started or stopped. A non-nil stop timeout overrides the job's.
+func (t *Tasks) RestartTask(
+	key record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time,
+) (*flow.Flow, error) {
+	if !t.phase.isOperating() {
 		return nil, t.phase.Ready()
-	case !t.table.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
-		return refuse("node %s is no longer running %s", t.cfg.Name, id)
-	case a.State != api.Running && j.Lifecycle().AtMostOnce:
-		return nil, api.Errorf(api.NotRunning, "task %s is %s and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
-	case a.State != api.Running:
-		return refuse("task %s is %s", id, a.State)
-	case !a.IsCurrent(j):
-		return refuse("task %s is about to be replaced because its job has changed", id)
-	case t.ledger.worksOn(k):
-		return refuse("task %s is already starting or stopping", id)
 	}
 
-	i := slices.IndexFunc(t.machine.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.ID == a.ContainerID })
-	if i < 0 || !t.machine.hasDriver(j.Spec.Driver) {
-		return refuse("task %s has just started or exited", id)
+	id := api.TaskID{Job: key.Job, Index: key.Slot, Epoch: epoch}
+	if err := t.checkRestartable(key, id); err != nil {
+		return nil, err
 	}
 
-	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "on request"}
-	old := t.machine.listing.Containers[i]
-	grace := time.Duration(*cmp.Or(stopTimeout, &old.Labels.StopTimeout))
-	t.table.updateSlot(k, epoch, now, func(a *record.Assignment) { markStarting(a, s) })
-	return t.startFlow(s, func(f *taskFlow, spec *runtime.Spec) { f.restart(old, grace, spec) }).Flow, nil
+	current := t.index.Slot(key)
+	driver := t.index.Jobs[key.Job].Spec.Driver
+	container, found := t.machine.slotContainer(key, current.ContainerID)
+	if !found || !t.machine.hasDriver(driver) {
+		return nil, api.Errorf(api.NotRunning, "task %s has just started or exited", id)
+	}
+
+	grace := time.Duration(container.Labels.StopTimeout)
+	if stopTimeout != nil {
+		grace = time.Duration(*stopTimeout)
+	}
+
+	start := action.Start{Key: key, Epoch: epoch, Restarts: current.Restarts + 1, Why: "on request"}
+	t.table.updateSlot(key, epoch, now, func(assignment *record.Assignment) { markStarting(assignment, start) })
+
+	restart := t.startFlow(start, func(f *taskFlow, spec *runtime.Spec) { f.restart(container, grace, spec) })
+	return restart.Flow, nil
 }
 
-// revertRestart reverts the record written by [Tasks.RestartTask] when the restart could not proceed and the old container is still
-// running. The cause is shown as the task's reason.
-func (t *Tasks) revertRestart(s action.Start, cause error, now time.Time) {
-	t.table.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
-		a.State, a.Restarts = api.Running, a.Restarts-1
-		a.SetReason(reason.New(reason.NotRestarted, cause))
+// checkRestartable returns an error if the task is not running on this node, or is being replaced, started or stopped.
+func (t *Tasks) checkRestartable(key record.SlotKey, id api.TaskID) error {
+	assignment := t.index.Slot(key)
+	job := t.index.Jobs[key.Job]
+	wanted := matchesIncarnation(job, key) && job.Wants(key.Slot)
+	if !wanted || !t.table.ownsAttempt(assignment, id.Epoch) {
+		return api.Errorf(api.NotRunning, "node %s is no longer running %s", t.cfg.Name, id)
+	}
+
+	if assignment.State != api.Running {
+		if job.Lifecycle().AtMostOnce {
+			return api.Errorf(api.NotRunning, "task %s is %s and runs at most once", id, assignment.State).
+				WithHint(reason.TryRestart, key.Job)
+		}
+		return api.Errorf(api.NotRunning, "task %s is %s", id, assignment.State)
+	}
+
+	if !assignment.IsCurrent(job) {
+		return api.Errorf(api.NotRunning, "task %s is about to be replaced because its job has changed", id)
+	}
+	if t.ledger.worksOn(key) {
+		return api.Errorf(api.NotRunning, "task %s is already starting or stopping", id)
+	}
+	return nil
+}
+
+// revertRestart reverts the record written by [Tasks.RestartTask] when the restart could not proceed and the old
+// container is still running. The cause is shown as the task's reason.
+func (t *Tasks) revertRestart(start action.Start, cause error, now time.Time) {
+	t.table.updateSlot(start.Key, start.Epoch, now, func(assignment *record.Assignment) {
+		assignment.State = api.Running
+		assignment.Restarts--
+		assignment.SetReason(reason.New(reason.NotRestarted, cause))
 	})
 }
 
-// gateStart returns an [action.ElsewhereError] if the task must not start with the data on this node. The check at award time is not
-// enough, because the data may have moved since then, especially before an in-place restart.
+// gateStart returns an [action.ElsewhereError] if the task must not start with the data on this node. The check at award
+// time is not enough, because the data may have moved since then, especially before an in-place restart.
 func (t *Tasks) gateStart(start action.Start, now time.Time) error {
-	j := t.versionToStart(start)
-	if j == nil || len(j.Spec.Volumes) == 0 && !t.mayHaveAnonymous(j, start.Key) {
+	job := t.versionToStart(start)
+	if job == nil {
 		return nil
 	}
-	if blocking := policy.Gate(t.view(now), j, start.Key, t.cfg.ID, policy.EngineFindings{}).FirstBlocking(); blocking != nil {
+
+	mayHaveData := len(job.Spec.Volumes) > 0 || t.mayHaveAnonymous(job, start.Key)
+	if !mayHaveData {
+		return nil
+	}
+
+	verdicts := policy.Gate(t.view(now), job, start.Key, t.cfg.ID, policy.EngineFindings{})
+	if blocking := verdicts.FirstBlocking(); blocking != nil {
 		return action.ElsewhereError{Why: blocking.Why}
 	}
 	return nil
 }
 
-// versionToStart returns a copy of the job with the spec that the starting task should run, which may be an older version. It returns
-// nil if the job or the slot is gone.
+// versionToStart returns a copy of the job with the spec that the starting task should run, which may be an older
+// version. It returns nil if the job or the slot is gone.
 func (t *Tasks) versionToStart(start action.Start) *record.Job {
-	j, a := t.index.Jobs[start.Key.Job], t.index.Slot(start.Key)
-	if j == nil || a == nil || j.Incarnation() != start.Key.Incarnation {
+	job := t.index.Jobs[start.Key.Job]
+	assignment := t.index.Slot(start.Key)
+	if assignment == nil || !matchesIncarnation(job, start.Key) {
 		return nil
 	}
 
-	version := *j
-	version.Spec = *j.SpecFor(a)
-	if t.table.isEarlier(a, start.Epoch) {
-		version.Spec = *cmp.Or(j.SpecOf(a.Earlier.Hash), &j.Spec)
+	version := *job
+	if t.table.isOldInstance(assignment, start.Epoch) {
+		version.Spec = *specOrLatest(job, assignment.Earlier.Hash)
+	} else {
+		version.Spec = *job.SpecFor(assignment)
 	}
 	return &version
 }
 
-// watchStart runs on every tick while a task is starting. It cancels the start if the slot is no longer wanted or no longer belongs to
-// this attempt. It also marks a slow start as "starting" in the slot's record.
+// watchStart runs on every tick while a task is starting. It cancels a start that is no longer wanted, and marks a slow
+// start as "starting" in the slot's record.
 func (t *Tasks) watchStart(f *taskFlow, local *reconcile.State) {
-	k := f.start.Key
-	a := t.index.Slot(k)
-	stillAssigned := a != nil && a.Owner() == t.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
-	if t.index.CanRead(k.Job) && (!local.Wanted(k) || !stillAssigned && !t.table.isEarlier(a, f.start.Epoch)) {
+	if t.faults.Bug == planted.ForgetsStarts {
+		return // simulated fault: leave starts unsupervised
+	}
+
+	if !t.isStartWanted(f.start, local) {
 		f.unwanted = true
 		f.Cancel()
 	}
 
-	if !f.slowAt.IsZero() && !local.Now.Before(f.slowAt) {
+	if deadlineReached(f.slowAt, local.Now) {
 		f.slowAt = time.Time{}
 		t.noteStarting(f.start, local.Now)
 	}
+}
+
+// isStartWanted reports whether the slot is still wanted, and still belongs to the attempt that is starting.
+func (t *Tasks) isStartWanted(start action.Start, local *reconcile.State) bool {
+	if !t.index.CanRead(start.Key.Job) {
+		return true // an unreadable job may still want the task
+	}
+	if !local.Wanted(start.Key) {
+		return false
+	}
+
+	assignment := t.index.Slot(start.Key)
+	if t.table.isOldInstance(assignment, start.Epoch) {
+		return true // an old instance serves the slot until its replacement is ready
+	}
+	return t.table.ownsAttempt(assignment, start.Epoch) && assignment.State.Live()
 }

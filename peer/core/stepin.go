@@ -1,89 +1,119 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// askTime limits how long a node spends asking higher-ranked nodes whether they are handling a job. It asks all of them if necessary,
-// because any of them may be about to step in too.
+// askTime limits how long a node spends asking higher-ranked nodes whether they are handling a job. It asks all of them
+// if necessary, because any of them may be about to step in too.
 const askTime = plan.PatienceMin
 
 // askMax is the longest pause between two rounds of asking the higher ranks about an unserved slot.
 const askMax = 5 * time.Minute
 
-// Coordinates tells a lower-ranked node whether this node is handling a job. It returns true if this node is the job's coordinator, is
-// auctioning its slots, or is stepping in for an unresponsive coordinator. Without the last case, two nodes could step in at once and
-// place the same slots. Nodes only ask higher ranks, so they never wait for each other in a cycle.
-func (au *Auctioneer) Coordinates(job string, incarnation int64, now time.Time) bool {
-	j := au.index.Jobs[job]
-	if !au.phase.isOperating() || j == nil || j.Incarnation() != incarnation || !au.index.CanRead(job) {
+// Coordinates tells a lower-ranked node whether this node is handling a job. Nodes only ask higher ranks, so they never
+// wait for each other in a cycle.
+func (au *Auctioneer) Coordinates(name string, incarnation int64, now time.Time) bool {
+	if !au.phase.isOperating() || !au.index.CanRead(name) {
 		return false
 	}
-	return au.auctions[job] || au.view(now).Coordinator(j) == au.cfg.ID || au.steppingIn(j)
+	job := au.index.Jobs[name]
+	if job == nil || job.Incarnation() != incarnation {
+		return false
+	}
+
+	auctionRunning := au.auctions[name]
+	if auctionRunning || au.view(now).Coordinator(job) == au.cfg.ID {
+		return true
+	}
+
+	// Stepping in for an unresponsive coordinator counts too. Otherwise two nodes could step in and place the same slots.
+	return au.steppingIn(job)
 }
 
-// steppingIn reports whether this node is scheduling the job in place of an unresponsive coordinator, or is asking higher-ranked nodes
-// whether it should.
-func (au *Auctioneer) steppingIn(j *record.Job) bool {
-	for i := range au.index.PossibleSlots(j) {
-		if m := au.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.StepIn) {
+// steppingIn reports whether this node is scheduling the job in place of an unresponsive coordinator, or is asking
+// higher-ranked nodes whether it should.
+func (au *Auctioneer) steppingIn(job *record.Job) bool {
+	for slot := range au.index.PossibleSlots(job) {
+		memory := au.memory[job.Slot(slot)]
+		if memory == nil || memory.Vacancy == nil {
+			continue
+		}
+		if memory.Vacancy.Asking || memory.Vacancy.StepIn {
 			return true
 		}
 	}
 	return false
 }
 
-// askHigher asks the nodes that rank above this one, highest first, whether they are handling a job's unserved slots. If none confirms
-// in time, the slots are marked so that this node auctions them itself.
+// askHigher asks the nodes that rank above this one, highest first, whether they are handling a job's unserved slots. If
+// none confirms in time, the slots are marked so that this node auctions them itself.
 func (au *Auctioneer) askHigher(f *flow.Flow, query action.AskHigher) {
-	deadline := f.Now.Add(askTime)
-	coordinated := false
-	slots := slices.DeleteFunc(slices.Clone(query.Slots), func(i int) bool { return au.vacancyOf(query, i) == nil })
-	for _, i := range slots {
-		vacancy := au.vacancyOf(query, i)
-		vacancy.AskAt = f.Now.Add(timing.Backoff{Min: plan.PatienceMin, Max: askMax}.At(vacancy.Asked))
-		vacancy.Asking = true
-	}
-
-	for _, id := range query.Higher {
-		if remaining := deadline.Sub(f.Now); !coordinated && remaining > 0 {
-			e := &effect.AskCoordinates{Node: id, Job: query.Job, Incarnation: query.Incarnation, Within: remaining}
-			coordinated = f.Do(e) == nil && e.Coordinates
+	backoff := timing.Backoff{Min: plan.PatienceMin, Max: askMax}
+	var vacantSlots []int
+	for _, slot := range query.Slots {
+		if vacancy := au.vacancyOf(query, slot); vacancy != nil {
+			vacancy.AskAt = f.Now.Add(backoff.At(vacancy.Asked))
+			vacancy.Asking = true
+			vacantSlots = append(vacantSlots, slot)
 		}
 	}
 
-	for _, i := range slots {
-		if vacancy := au.vacancyOf(query, i); vacancy != nil {
+	mustStepIn := !anyHigherRankConfirms(f, query)
+
+	// Look up the vacancies again, because slots may have been filled in the meantime.
+	for _, slot := range vacantSlots {
+		if vacancy := au.vacancyOf(query, slot); vacancy != nil {
 			vacancy.Asked++
-			vacancy.Asking, vacancy.StepIn = false, !coordinated
+			vacancy.Asking = false
+			vacancy.StepIn = mustStepIn
 		}
 	}
-	if !coordinated {
+
+	if mustStepIn {
 		au.log.WithField("job", query.Job).Info("the job's coordinator is not responding, scheduling from this node")
 	}
 }
 
-// vacancyOf returns the writable vacancy for one slot of a query to higher-ranked nodes, or nil if the slot is no longer vacant.
+// anyHigherRankConfirms asks the higher-ranked nodes in turn, and reports whether one confirms within askTime that it is
+// handling the job.
+func anyHigherRankConfirms(f *flow.Flow, query action.AskHigher) bool {
+	deadline := f.Now.Add(askTime)
+	for _, id := range query.Higher {
+		remaining := deadline.Sub(f.Now)
+		if remaining <= 0 {
+			return false
+		}
+
+		request := &effect.AskCoordinates{Node: id, Job: query.Job, Incarnation: query.Incarnation, Within: remaining}
+		err := f.Do(request)
+		if err == nil && request.Coordinates {
+			return true
+		}
+	}
+	return false
+}
+
+// vacancyOf returns the writable vacancy for one slot of a query to higher-ranked nodes, or nil if the slot is no longer
+// vacant.
 func (au *Auctioneer) vacancyOf(query action.AskHigher, slot int) *world.Vacancy {
-	k := record.SlotKey{Job: query.Job, Incarnation: query.Incarnation, Slot: slot}
-	if m := au.memory[k]; m == nil || m.Vacancy == nil {
+	key := record.SlotKey{Job: query.Job, Incarnation: query.Incarnation, Slot: slot}
+	if memory := au.memory[key]; memory == nil || memory.Vacancy == nil {
 		return nil
 	}
-	return au.memoryOf(k).Vacancy
+	return au.memoryOf(key).Vacancy
 }
 
 // HoldJob keeps the scheduler from planning for a job, as a running auction does, until the returned function is called.
 func (au *Auctioneer) HoldJob(job string) (done func()) {
-	index.Own(au.index.Owned, &au.auctions)[job] = true
-	return func() { delete(index.Own(au.index.Owned, &au.auctions), job) }
+	au.markAuctionRunning(job)
+	return func() { au.markAuctionDone(job) }
 }

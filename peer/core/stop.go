@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -14,10 +13,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// noteStopAsked notes when a container was first told to stop, so that its exit does not count as a failure.
-func (t *Tasks) noteStopAsked(id string, now time.Time) {
-	if _, ok := t.stopAsked[id]; !ok {
-		t.stopAsked[id] = now
+// recordStopRequest notes when a container was first told to stop, so that its exit does not count as a failure.
+func (t *Tasks) recordStopRequest(id string, now time.Time) {
+	if _, ok := t.stopRequests[id]; !ok {
+		t.stopRequests[id] = now
 	}
 }
 
@@ -33,53 +32,73 @@ func (f *taskFlow) stop(s action.Stop) {
 
 // remove deletes an exited container. A failure is only logged, because the next tick retries.
 func (f *taskFlow) remove(r action.Remove) {
-	if err := f.Do(effect.Delete{Container: r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	err := f.Do(effect.Delete{Container: r.Container})
+	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		f.tasks.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("failed to remove the container, retrying")
 	}
 }
 
-// EndReaders fails this node's tasks, such as backups, that are reading copies of the given volumes, because the copies are being
-// promoted to primaries. It returns the tasks' containers, which the caller must stop before any task writes to the volumes.
+// EndReaders fails this node's tasks, such as backups, that are reading copies of the given volumes, because the copies
+// are being promoted to primaries. It returns the tasks' containers, which the caller must stop before any task writes to
+// the volumes.
 func (t *Tasks) EndReaders(volumes []string, now time.Time) (toStop []action.Container) {
-	for _, container := range t.machine.listing.Containers {
-		j := t.index.Jobs[container.Labels.Job]
-		if container.State == runtime.Exited || j == nil {
+	for _, container := range t.machine.liveContainers() {
+		volume, isReader := t.firstCopyRead(container.Labels, volumes)
+		if !isReader {
 			continue
 		}
-
-		k := container.Key()
-		spec := cmp.Or(j.SpecOf(container.Labels.TemplateHash), &j.Spec)
-		affected := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
-		if len(affected) == 0 {
-			continue
-		}
-
 		toStop = append(toStop, container)
-		if a := t.index.Slot(k); a != nil && a.RunEpoch() == container.Labels.Epoch {
-			t.report(action.Report{
-				Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true,
-				Reason: reason.New(reason.ReplicaPromoted, t.cfg.Name, affected[0]).String(),
-			}, now)
+
+		key := container.Key()
+		assignment := t.index.Slot(key)
+		if assignment == nil || assignment.RunEpoch() != container.Labels.Epoch {
+			continue // the container does not belong to the slot's current attempt
 		}
+
+		why := reason.New(reason.ReplicaPromoted, t.cfg.Name, volume)
+		failure := action.Report{Key: key, Epoch: assignment.Epoch(), State: api.Failed, Failed: true, Reason: why.String()}
+		t.report(failure, now)
 	}
 	return toStop
 }
 
-// Release handles a coordinator's request to stop a task so that its slot can move. It marks the attempt as stopping, and the next tick
-// stops the container. The request is ignored if it does not name this node's live attempt, or if the coordinator's job record is older
-// than this node's.
+// firstCopyRead returns one of the given volumes of which the labeled container reads a copy, if there is any.
+func (t *Tasks) firstCopyRead(labels runtime.Labels, volumes []string) (string, bool) {
+	job := t.index.Jobs[labels.Job]
+	if job == nil {
+		return "", false
+	}
+
+	spec := specOrLatest(job, labels.TemplateHash)
+	for _, name := range spec.CopiesRead(labels.Slot) {
+		if slices.Contains(volumes, name) {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// Release handles a coordinator's request to stop a task so that its slot can move. It marks the attempt as stopping, and
+// the next tick stops the container. Outdated requests are ignored.
 func (t *Tasks) Release(request action.Release, now time.Time) {
-	a, j := t.index.Slot(request.Key), t.index.Jobs[request.Key.Job]
-	isLiveAttempt := t.table.ownsAttempt(a, request.Epoch) && a.State.Live()
-	if !isLiveAttempt || j == nil || j.Stamp.Compare(request.Job) > 0 {
+	current := t.index.Slot(request.Key)
+	if !t.table.ownsAttempt(current, request.Epoch) || !current.State.Live() {
 		return
 	}
 
-	t.table.updateSlot(request.Key, request.Epoch, now, func(a *record.Assignment) {
-		if !j.Lifecycle().Batch {
-			a.Replaces = a.LastGood()
+	job := t.index.Jobs[request.Key.Job]
+	if job == nil {
+		return
+	}
+	if job.Stamp.Compare(request.Job) > 0 {
+		return // the coordinator's job record is older than this node's
+	}
+
+	t.table.updateSlot(request.Key, request.Epoch, now, func(assignment *record.Assignment) {
+		if !job.Lifecycle().Batch {
+			assignment.Replaces = assignment.LastGood() // remember which version worked
 		}
-		a.State = api.Stopping
-		a.SetReason(reason.FromText("stopped for rescheduling"))
+		assignment.State = api.Stopping
+		assignment.SetReason(reason.FromText("stopped for rescheduling"))
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Table is the core's side of the replicated table. It keeps the index up to date, and owns the records that the node has written and
-// not yet stored. Other parts write records through it.
+// Table is the core's side of the replicated table. It keeps the index up to date, and owns the records that the node has
+// written and not yet stored. Other parts write records through it.
 type Table struct {
 	*basis
 	listener tableListener
@@ -28,8 +28,8 @@ type tableListener interface {
 	recordDropped(before Entry)
 }
 
-// Changed describes a change of one key of the table. Before or After is empty if the key had or has no record, or one of a kind for
-// which Entry has no field.
+// Changed describes a change of one key of the table. Before or After is empty if the key had or has no record, or one of
+// a kind for which Entry has no field.
 type Changed struct {
 	Key           string
 	Before, After Entry
@@ -64,21 +64,38 @@ func (t *Table) Apply(now time.Time, changed []gossip.Record, dropped []string) 
 }
 
 // applyRecord applies one record to the index, and notifies the listeners if the index changed.
-func (t *Table) applyRecord(r gossip.Record, now time.Time) {
-	before := t.entry(r.Key)
-	if !t.index.Apply(r, now) {
+func (t *Table) applyRecord(rec gossip.Record, now time.Time) {
+	before := t.entry(rec.Key)
+	if changed := t.index.Apply(rec, now); !changed {
 		return
 	}
-	after := t.entry(r.Key)
+	after := t.entry(rec.Key)
 
-	if old, next := before.Job, after.Job; old != nil && next != nil {
-		t.slotsStale = t.slotsStale || next.Removed || next.Incarnation() != old.Incarnation()
+	if endsIncarnation(before.Job, after.Job) {
+		t.slotsStale = true
 	}
 
-	t.listener.recordApplied(r.Key, before, after)
+	t.listener.recordApplied(rec.Key, before, after)
 	if t.cfg.Changed != nil {
-		t.cfg.Changed(Changed{r.Key, before, after, time.UnixMilli(r.Time), now})
+		t.cfg.Changed(Changed{Key: rec.Key, Before: before, After: after, Written: time.UnixMilli(rec.Time), Now: now})
 	}
+}
+
+// endsIncarnation reports whether a change removes or recreates a job. Both records may be nil.
+func endsIncarnation(old, next *record.Job) bool {
+	if old == nil || next == nil {
+		return false
+	}
+	return next.Removed || next.Incarnation() != old.Incarnation()
+}
+
+// encodedRecord returns the table's record for a key in the form that is sent in auctions, or nil if there is none.
+func (t *Table) encodedRecord(key string) []byte {
+	stored, ok := t.cfg.Cluster.Get(key)
+	if !ok {
+		return nil
+	}
+	return record.Marshal(stored)
 }
 
 // drop removes a dropped key from the index and notifies the listeners, unless the key has reappeared in the table.
@@ -119,17 +136,18 @@ func (t *Table) entry(key string) Entry {
 	return Entry{}
 }
 
-// Correct resets a key in the index to the table's record. The caller uses it when the table rejects a record from [Table.Outbox].
+// Correct resets a key in the index to the table's record. The caller uses it when the table rejects a record from
+// [Table.Outbox].
 func (t *Table) Correct(key string) {
-	var changed time.Time
-	if a := t.entry(key).Slot; a != nil {
-		changed = a.SeenAt
-		t.listener.recordDropped(Entry{Slot: a})
+	var seenAt time.Time
+	if assignment := t.entry(key).Slot; assignment != nil {
+		seenAt = assignment.SeenAt
+		t.listener.recordDropped(Entry{Slot: assignment})
 	}
 
 	t.index.Drop(key)
 	if r, ok := t.cfg.Cluster.Get(key); ok {
-		t.index.Apply(r, changed)
+		t.index.Apply(r, seenAt)
 	}
 }
 
@@ -151,30 +169,32 @@ func (t *Table) Outbox() []gossip.Record {
 	return out
 }
 
-// updateSlot applies a change to a copy of this node's assignment for the given slot and epoch, and writes the result if it differs. It
-// does nothing if the attempt has ended or has been superseded.
-func (t *Table) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
-	old := t.index.Slot(k)
+// updateSlot applies a change to a copy of this node's assignment for the given slot and epoch, and writes the result if
+// it differs. It does nothing if the attempt has ended or has been superseded.
+func (t *Table) updateSlot(key record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
+	old := t.index.Slot(key)
 	if !t.ownsAttempt(old, epoch) || old.State.Final() {
 		return
 	}
 
-	a := *old
-	change(&a)
-	if old.Preempted() && a.State.Live() {
+	updated := *old
+	change(&updated)
+	if old.Preempted() && updated.State.Live() {
 		return // a start in progress must not revive a preempted task
 	}
 
-	t.settlePorts(old, &a)
-	if a.Good() || a.State == api.Complete {
-		a.Earlier = nil // the old instance is not needed any more, and is stopped
+	t.settlePorts(old, &updated)
+	if updated.Good() || updated.State == api.Complete {
+		updated.Earlier = nil // the old instance is not needed any more, and is stopped
 	}
-	if a == *old {
+	if updated == *old {
 		return
 	}
 
-	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, string(t.writer) // change may have raised the epoch
-	t.put(a.Record, now)
+	// Keep the rest of the stamp, because the change may have raised the epoch.
+	updated.Stamp.Minor = old.Stamp.Minor + 1
+	updated.Stamp.Writer = string(t.writer)
+	t.put(updated.Record, now)
 }
 
 // SetLoss records that this node's table was damaged or lost. A nil value marks the table as restored.
@@ -183,34 +203,44 @@ func (t *Table) SetLoss(l *world.TableLoss) { t.loss = l }
 // Loss returns how this node's table was damaged or lost, or nil if it is intact.
 func (t *Table) Loss() *world.TableLoss { return t.loss }
 
-// incarnationsKnown reports whether this node's table is complete enough to conclude that a missing job was removed. The node must have
-// been up for bootGrace and have synced with every live node. If there are other nodes, it must have synced with at least one. Nodes
-// that are reachable only by gossip are ignored, because their records arrive through other nodes.
-func (t *Table) incarnationsKnown(w *world.World) bool {
-	// A lost table is never complete. Only the simulator sets the planted bug.
-	if w.Now.Sub(t.cfg.Started) < bootGrace || t.loss != nil && t.faults.Bug != planted.TrustsLostTable {
+// isComplete reports whether this node's table is complete enough to conclude that a missing job was removed.
+func (t *Table) isComplete(w *world.World) bool {
+	if w.Now.Sub(t.cfg.Started) < bootGrace {
 		return false
 	}
+	if t.faults.Bug == planted.TrustsLostTable {
+		return t.hasSyncedWithCluster(w) // simulated fault: ignore that the table was lost
+	}
+	return t.loss == nil && t.hasSyncedWithCluster(w)
+}
 
-	others, synced := 0, 0
-	for id, n := range w.Nodes {
-		if id == t.cfg.ID || n.Left {
+// hasSyncedWithCluster reports whether this node has synced with every live node. If there are other nodes, it must have
+// synced with at least one.
+func (t *Table) hasSyncedWithCluster(w *world.World) bool {
+	var others, synced int
+	for id, node := range w.Nodes {
+		if id == t.cfg.ID || node.Left {
 			continue
 		}
+
 		others++
-		switch {
-		case t.cfg.Cluster.Synced(id):
+		if t.cfg.Cluster.Synced(id) {
 			synced++
-		case n.Alive && !n.GossipOnly:
-			// The unsynced node may have jobs that the local table lacks, and their containers must not be removed.
+			continue
+		}
+		if node.GossipOnly {
+			continue // its records arrive through other nodes
+		}
+		if node.Alive {
+			// The node may have jobs that the local table lacks, and their containers must not be removed.
 			return false
 		}
 	}
 	return others == 0 || synced > 0
 }
 
-func (t *Table) putEdit(e *deploys.Edit, now time.Time) {
-	for _, v := range e.Values() {
+func (t *Table) putEdit(edit *deploys.Edit, now time.Time) {
+	for _, v := range edit.Values() {
 		t.put(v.Record, now)
 	}
 }

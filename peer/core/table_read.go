@@ -20,47 +20,72 @@ func (t *Table) Slot(k record.SlotKey) *record.Assignment { return t.index.Slot(
 // Member returns the record of a member, or nil. It must not be changed.
 func (t *Table) Member(id api.NodeID) *record.Member { return t.index.Members[id] }
 
-// jobFor returns the version of the job that the slot should run, or nil. During a canary update, this differs between slots.
-func (t *Table) jobFor(k record.SlotKey) *record.Job {
-	// Only the simulator sets the planted bug.
+// jobFor returns the version of the job that the slot should run, or nil. During a canary update, this differs between
+// slots.
+func (t *Table) jobFor(key record.SlotKey) *record.Job {
+	job := t.index.Jobs[key.Job]
 	if t.faults.Bug == planted.SpreadsCanaries {
-		return t.index.Jobs[k.Job]
+		return job // simulated fault: every slot runs the canary version
 	}
-	return t.index.Jobs[k.Job].ForSlot(k.Slot)
+	return job.ForSlot(key.Slot)
+}
+
+// isUnreadable reports whether this release cannot read the job's latest record.
+func (t *Table) isUnreadable(j *record.Job) bool { return !t.index.CanRead(j.Spec.Name) }
+
+// matchesIncarnation reports whether the slot belongs to this incarnation of its job. The job may be nil.
+func matchesIncarnation(job *record.Job, key record.SlotKey) bool {
+	return job != nil && job.Incarnation() == key.Incarnation
+}
+
+// specOrLatest returns the job's spec with the given template hash, or its latest spec if the hash is unknown.
+func specOrLatest(job *record.Job, hash string) *api.Job {
+	if spec := job.SpecOf(hash); spec != nil {
+		return spec
+	}
+	return &job.Spec
+}
+
+// isCurrentMember reports whether the member record exists and has not been removed.
+func isCurrentMember(member *record.Member) bool {
+	return member != nil && !member.Removed
 }
 
 // ownsAttempt reports whether the assignment belongs to this node and has the given epoch. The assignment may be nil.
-func (t *Table) ownsAttempt(a *record.Assignment, epoch uint64) bool {
-	return a != nil && a.Owner() == t.cfg.ID && a.Epoch() == epoch
+func (t *Table) ownsAttempt(assignment *record.Assignment, epoch uint64) bool {
+	return assignment != nil && assignment.Owner() == t.cfg.ID && assignment.Epoch() == epoch
 }
 
-// isEarlier reports whether the epoch identifies an old instance on this node that serves the slot until its replacement is ready. The
-// assignment may be nil.
-func (t *Table) isEarlier(a *record.Assignment, epoch uint64) bool {
-	if a == nil || a.Earlier == nil {
+// isOldInstance reports whether the epoch identifies an old instance on this node that serves the slot until its
+// replacement is ready. The assignment may be nil.
+func (t *Table) isOldInstance(assignment *record.Assignment, epoch uint64) bool {
+	if assignment == nil || assignment.Earlier == nil {
 		return false
 	}
-	return a.Earlier.Node == t.cfg.ID && a.Earlier.Epoch == epoch && a.Epoch() != epoch
+	return assignment.Earlier.Node == t.cfg.ID && assignment.Earlier.Epoch == epoch && assignment.Epoch() != epoch
 }
 
-// Alone reports whether this node is the only member of the cluster. If the node's own member record is missing, the result is false
-// unless the table was lost.
+// Alone reports whether this node is the only member of the cluster. If the node's own member record is missing, the
+// result is false unless the table was lost.
 func (t *Table) Alone() bool {
-	own := t.index.Members[t.cfg.ID]
-	if own == nil && t.loss == nil || own != nil && own.Removed {
+	self := t.index.Members[t.cfg.ID]
+	if self == nil && t.loss == nil {
+		return false
+	}
+	if self != nil && self.Removed {
 		return false
 	}
 
-	for id, m := range t.index.Members {
-		if id != t.cfg.ID && !m.Removed {
+	for id, member := range t.index.Members {
+		if id != t.cfg.ID && !member.Removed {
 			return false
 		}
 	}
 	return true
 }
 
-// SealedValues returns a secret's encrypted values, starting with the current value and ending with the values sent by deploys. It
-// returns nil for an unknown secret.
+// SealedValues returns a secret's encrypted values, starting with the current value and ending with the values sent by
+// deploys. It returns nil for an unknown secret.
 func (t *Table) SealedValues(name string) (values []record.SealedValue) {
 	if s := t.index.Secret(name); s != nil {
 		values = slices.Clone(s.Values)
@@ -71,7 +96,8 @@ func (t *Table) SealedValues(name string) (values []record.SealedValue) {
 	return values
 }
 
-// TokenOf returns the API token with the given hash. It returns false if there is none, or if it was removed or has expired.
+// TokenOf returns the API token with the given hash. It returns false if there is none, or if it was removed or has
+// expired.
 func (t *Table) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	text := hex.EncodeToString(hash[:])
 	for _, token := range t.index.Tokens {
@@ -82,25 +108,39 @@ func (t *Table) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	return api.Token{}, false
 }
 
-// SecretsOf returns the encrypted value for each of a job's secret files, in order. The boolean is false if a requested secret or
-// version is unknown, since its record may still arrive. The secret's current value is substituted for a missing version. The entry is
-// left empty if the secret itself is unknown, or if the missing value was deployed with the job.
-func (t *Table) SecretsOf(j *record.Job, files []api.SecretFile) (values []record.SealedValue, complete bool) {
-	complete = true
-	for _, f := range files {
-		secret := t.index.Secret(f.Secret)
-		value := t.index.SealedValue(record.DeployedKeyOf(&j.Spec, f))
-		if value == nil {
-			complete = complete && f.Version == "" && secret != nil
-			if _, deployed := j.Deployed[f.Secret]; secret == nil || deployed {
-				values = append(values, record.SealedValue{})
-				continue
-			}
-			value = &secret.Values[0]
+// SecretsOf returns the encrypted value for each of a job's secret files, in order. The boolean is false if a requested
+// secret or version is unknown, since its record may still arrive. Such an entry is empty or holds the secret's current
+// value.
+func (t *Table) SecretsOf(job *record.Job, files []api.SecretFile) (values []record.SealedValue, complete bool) {
+	missing := 0
+	for _, file := range files {
+		value, found := t.secretValue(job, file)
+		values = append(values, value)
+		if !found {
+			missing++
 		}
-		values = append(values, *value)
 	}
-	return values, complete
+	return values, missing == 0
+}
+
+// secretValue returns the encrypted value for one of a job's secret files, and whether the requested version was found.
+// It falls back to the secret's current value where possible.
+func (t *Table) secretValue(job *record.Job, file api.SecretFile) (record.SealedValue, bool) {
+	if value := t.index.SealedValue(record.DeployedKeyOf(&job.Spec, file)); value != nil {
+		return *value, true
+	}
+
+	secret := t.index.Secret(file.Secret)
+	if secret == nil {
+		return record.SealedValue{}, false
+	}
+
+	acceptsAnyVersion := file.Version == ""
+	if _, deployed := job.Deployed[file.Secret]; deployed {
+		// A value that was deployed with the job has no fallback.
+		return record.SealedValue{}, acceptsAnyVersion
+	}
+	return secret.Values[0], acceptsAnyVersion
 }
 
 // Isolated reports whether the cluster enforces the networks of jobs.
@@ -109,8 +149,8 @@ func (t *Table) Isolated() bool { return t.index.Isolation.Isolated }
 // Receiver returns the record of a receiver of notifications, or nil if there is none. It must not be changed.
 func (t *Table) Receiver(name string) *record.Receiver { return t.index.Receiver(name) }
 
-// HasNotifications reports whether the table has a receiver of notifications, or a record that was left behind by one. It builds no
-// snapshot, so that a cluster without receivers pays nothing for them.
+// HasNotifications reports whether the table has a receiver of notifications, or a record that was left behind by one. It
+// builds no snapshot, so that a cluster without receivers pays nothing for them.
 func (t *Table) HasNotifications() bool {
 	for _, r := range t.index.Receivers {
 		if !r.Removed {

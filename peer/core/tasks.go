@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -17,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Tasks runs the attempts that this node has accepted. It builds the reconciler's input, starts and stops containers, and records the
-// results in the slots' records.
+// Tasks runs the attempts that this node has accepted. It builds the reconciler's input, starts and stops containers, and
+// records the results in the slots' records.
 type Tasks struct {
 	*basis
 	table    *Table
@@ -32,9 +31,9 @@ type Tasks struct {
 	volumes  *volumes.Manager
 	view     viewFunc
 
-	slots     map[record.SlotKey]*slotState
-	stopAsked map[string]time.Time // by container: when this boot first told it to end
-	hookRuns  []*hookRun           // the flows that wait for hooks
+	slots        map[record.SlotKey]*slotState
+	stopRequests map[string]time.Time // by container: when this boot first told it to end
+	hookRuns     []*hookRun           // the flows that wait for hooks
 }
 
 // slotState is a node's private state for a slot. Unlike [world.SlotMemory], it is not part of snapshots.
@@ -45,30 +44,34 @@ type slotState struct {
 }
 
 // stateOf returns this node's writable private state for a slot, creating it if necessary.
-func (t *Tasks) stateOf(k record.SlotKey) *slotState {
-	if t.slots[k] == nil {
-		t.slots[k] = &slotState{}
+func (t *Tasks) stateOf(key record.SlotKey) *slotState {
+	if t.slots[key] == nil {
+		t.slots[key] = &slotState{}
 	}
-	return t.slots[k]
+	return t.slots[key]
 }
 
-// localState returns the input of the reconciler: this node's slots and containers. It also forgets stop requests for containers that are
-// gone.
+// localState returns the input of the reconciler: this node's slots and containers. It also forgets stop requests for
+// containers that are gone.
 func (t *Tasks) localState(w *world.World) *reconcile.State {
-	nodes := w.Nodes
+	t.pruneStopRequests()
+
 	ledger, _ := t.ledger.Committed()
 	local := &reconcile.State{
-		Self: t.cfg.ID, Name: t.cfg.Name, MissingDisk: t.mounts.awaitedDisk, DisksUnrecorded: t.mounts.hasUnrecordedDisks,
-		MayWrite:          func(k record.SlotKey, runs bool) bool { return t.volumes.MayWrite(w, k, runs) },
-		DoubtsReplacement: func(a *record.Assignment) bool { return t.replacedMayStillRun(w, a) },
-
-		Boot: t.cfg.Boot, Started: t.cfg.Started, Now: w.Now, Jobs: t.index.Jobs, Slots: maps.Clone(t.index.Mine),
-		Displaced: t.index.Displaced, Pins: t.index.Pin, Volumes: t.index.VolumesNamed,
-		Containers: t.machine.listing.Containers, Unlisted: t.machine.listing.Unlisted, Busy: t.ledger.busySlots(),
-		EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, StopRequested: map[string]time.Time{}, Changed: t.index.ChangedAt,
-		Trusted:           func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.Trusted(w.Now) },
-		IncarnationsKnown: t.table.incarnationsKnown(w),
-		EarlierRun:        func(job string, incarnation int64) bool { return t.index.IsRun(job, incarnation, w.Now) },
+		Self:              t.cfg.ID,
+		Name:              t.cfg.Name,
+		Boot:              t.cfg.Boot,
+		Started:           t.cfg.Started,
+		Now:               w.Now,
+		Jobs:              t.index.Jobs,
+		Slots:             t.localSlots(),
+		Displaced:         t.index.Displaced,
+		Containers:        t.machine.listing.Containers,
+		Unlisted:          t.machine.listing.Unlisted,
+		Busy:              t.ledger.busySlots(),
+		EarlierRestarts:   t.oldInstanceRestarts(),
+		StopRequested:     t.stopRequests,
+		IncarnationsKnown: t.table.isComplete(w),
 		Unwanted:          t.unwantedHere(w),
 		DrainExpired:      t.phase.drainExpired(w.Now),
 		ClockInDoubt:      !t.clock.trustsDates(w),
@@ -76,74 +79,142 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		HeadStart:         stopNoticeDelay,
 		ListAge:           w.Now.Sub(t.machine.listing.At),
 		Overcommitted:     !ledger.Used().Fits(ledger.Capacity()),
-		Unreadable: func(job string) (int64, bool) {
-			u, ok := t.index.Unreadable[job]
-			return int64(u.Stamp.Major), ok
-		},
 	}
-
-	for k, m := range t.slots {
-		if m.restarts.Count > 0 {
-			local.EarlierRestarts[k] = m.restarts
-		}
-	}
-
-	for i := range t.machine.listing.Containers {
-		container := &t.machine.listing.Containers[i]
-		if a := t.index.Slots[container.Labels.Job][container.Key()]; a != nil {
-			local.Slots[a.Key] = a
-		}
-		if at, ok := t.stopAsked[container.ID]; ok {
-			local.StopRequested[container.ID] = at
-		}
-	}
-
-	t.stopAsked = local.StopRequested // containers that are gone are forgotten
+	t.attachLookups(w, local)
 	return local
 }
 
-// unwantedHere returns the set of global jobs that should not have a task on this node. A global job runs one task on each suitable
-// node.
+// attachLookups sets the functions through which the reconciler queries the rest of this node's state.
+func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
+	local.Pins = t.index.Pin
+	local.Volumes = t.index.VolumesNamed
+	local.Changed = t.index.ChangedAt
+	local.MissingDisk = t.mounts.awaitedDisk
+	local.DisksUnrecorded = t.mounts.hasUnrecordedDisks
+
+	nodes := w.Nodes
+	local.Trusted = func(id api.NodeID) bool {
+		node := nodes[id]
+		return node != nil && node.Trusted(w.Now)
+	}
+	local.MayWrite = func(key record.SlotKey, isRunning bool) bool {
+		return t.volumes.MayWrite(w, key, isRunning)
+	}
+	local.DoubtsReplacement = func(assignment *record.Assignment) bool {
+		return t.replacedMayStillRun(w, assignment)
+	}
+	local.EarlierRun = func(job string, incarnation int64) bool {
+		return t.index.IsRun(job, incarnation, w.Now)
+	}
+	local.Unreadable = func(job string) (int64, bool) {
+		unreadable, ok := t.index.Unreadable[job]
+		return int64(unreadable.Stamp.Major), ok
+	}
+}
+
+// pruneStopRequests forgets the stop requests for containers that are gone.
+func (t *Tasks) pruneStopRequests() {
+	remaining := map[string]time.Time{}
+	for i := range t.machine.listing.Containers {
+		id := t.machine.listing.Containers[i].ID
+		if requestedAt, ok := t.stopRequests[id]; ok {
+			remaining[id] = requestedAt
+		}
+	}
+	t.stopRequests = remaining
+}
+
+// localSlots returns the records of this node's slots, and of all other slots for which it has a container.
+func (t *Tasks) localSlots() map[record.SlotKey]*record.Assignment {
+	slots := maps.Clone(t.index.Mine)
+	for i := range t.machine.listing.Containers {
+		key := t.machine.listing.Containers[i].Key()
+		if assignment := t.index.Slots[key.Job][key]; assignment != nil {
+			slots[assignment.Key] = assignment
+		}
+	}
+	return slots
+}
+
+// oldInstanceRestarts returns, by slot, how often this node has restarted an old instance.
+func (t *Tasks) oldInstanceRestarts() map[record.SlotKey]reconcile.Restarts {
+	restarts := map[record.SlotKey]reconcile.Restarts{}
+	for key, state := range t.slots {
+		if state.restarts.Count > 0 {
+			restarts[key] = state.restarts
+		}
+	}
+	return restarts
+}
+
+// unwantedHere returns the set of global jobs that should not have a task on this node. A global job runs one task on
+// each suitable node.
 func (t *Tasks) unwantedHere(w *world.World) map[string]bool {
-	running, unwanted := map[string]bool{}, map[string]bool{}
-	for _, h := range t.machine.listing.Containers {
-		if j := t.index.Jobs[h.Labels.Job]; j != nil && h.Key() == j.Slot(api.NodeIndex(t.cfg.ID)) && h.State != runtime.Exited {
-			running[h.Labels.Job] = true
+	ownSlot := api.NodeIndex(t.cfg.ID) // this node's slot number in every global job
+	running := map[string]bool{}
+	for _, container := range t.machine.listing.Containers {
+		if container.State == runtime.Exited {
+			continue
+		}
+		job := t.index.Jobs[container.Labels.Job]
+		if job != nil && container.Key() == job.Slot(ownSlot) {
+			running[container.Labels.Job] = true
 		}
 	}
 
-	for name, j := range t.index.Jobs {
-		if j.Lifecycle().Global && !w.WantsOn(j, w.Node(t.cfg.ID), running[name]) {
+	self := w.Node(t.cfg.ID)
+	unwanted := map[string]bool{}
+	for name, job := range t.index.Jobs {
+		if job.Lifecycle().Global && !w.WantsOn(job, self, running[name]) {
 			unwanted[name] = true
 		}
 	}
 	return unwanted
 }
 
-// stopNoticeDelay is how long this node waits between announcing a stop and stopping the task, so that other nodes stop sending it new
-// connections.
+// stopNoticeDelay is how long this node waits between announcing a stop and stopping the task, so that other nodes stop
+// sending it new connections.
 const stopNoticeDelay = time.Second
 
-// replacedMayStillRun reports whether an attempt should wait because the task that it replaces may still be running. Agents that are
-// killed together can accept each other's slots just before they exit. After the restart, such an attempt waits until this node's view
-// is current and the previous owner has had time to reclaim the slot.
-func (t *Tasks) replacedMayStillRun(w *world.World, a *record.Assignment) bool {
-	// This applies only to unstarted attempts from a previous boot. Tasks with data have their own checks.
-	if !a.StartedAt.IsZero() || !a.AcceptedAt.Before(t.cfg.Started) || w.Holders(w.Job(a.Key.Job), a.Key) != nil {
+// replacedMayStillRun reports whether an attempt should wait because the task that it replaces may still be running.
+// This happens when agents that are killed together accept each other's slots just before they exit.
+func (t *Tasks) replacedMayStillRun(w *world.World, assignment *record.Assignment) bool {
+	if !assignment.StartedAt.IsZero() {
+		return false
+	}
+	fromPreviousBoot := assignment.AcceptedAt.Before(t.cfg.Started)
+	if !fromPreviousBoot {
+		return false
+	}
+	if w.Holders(w.Job(assignment.Key.Job), assignment.Key) != nil {
+		return false // tasks with data have their own checks
+	}
+
+	previousOwner := failedOwnerOf(w, assignment)
+	if previousOwner == nil {
 		return false
 	}
 
-	// Find the node whose apparent failure caused the attempt.
-	for id, n := range w.Nodes {
-		if id != w.Self && n.IsMember() && a.AuctionKind == reason.KindOwnerFailed(w.NameOf(id)) {
-			return !w.IsCurrent() || n.Up() && w.Now.Sub(n.Since) < reclaimTime
-		}
-	}
-	return false
+	// Wait until this node's view is current, and the previous owner has had time to reclaim the slot.
+	justReturned := previousOwner.Up() && w.Now.Sub(previousOwner.Since) < reclaimTime
+	return !w.IsCurrent() || justReturned
 }
 
-// recordActions executes the actions that only update this node's slot records, and returns the remaining actions for the caller to
-// execute. It also records stop requests and restarts of old instances, and rate-limits RecordPin actions.
+// failedOwnerOf returns the other member whose apparent failure caused the attempt, or nil.
+func failedOwnerOf(w *world.World, assignment *record.Assignment) *world.Node {
+	for id, node := range w.Nodes {
+		if id == w.Self || !node.IsMember() {
+			continue
+		}
+		if assignment.AuctionKind == reason.KindOwnerFailed(w.NameOf(id)) {
+			return node
+		}
+	}
+	return nil
+}
+
+// recordActions executes the actions that only update this node's slot records, and returns the remaining actions for the
+// caller to execute. It also records stop requests and restarts of old instances, and rate-limits RecordPin actions.
 func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining []action.Action) {
 	for _, a := range actions {
 		switch a := a.(type) {
@@ -152,9 +223,9 @@ func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining
 		case action.Adopt:
 			t.adopt(a, now)
 		case action.Serve:
-			t.serve(a, now)
+			t.recordOldInstance(a, now)
 		case action.Stop:
-			t.noteStopAsked(a.Container.ID, now)
+			t.recordStopRequest(a.Container.ID, now)
 			remaining = append(remaining, a)
 		case action.Start:
 			if a.Earlier {
@@ -162,10 +233,12 @@ func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining
 			}
 			remaining = append(remaining, a)
 		case action.RecordPin:
-			if m := t.stateOf(a.Key); !now.Before(m.recordDataAt) {
-				m.recordDataAt = now.Add(recordDataPause)
-				remaining = append(remaining, a)
+			state := t.stateOf(a.Key)
+			if now.Before(state.recordDataAt) {
+				continue // too soon after the last try
 			}
+			state.recordDataAt = now.Add(recordDataPause)
+			remaining = append(remaining, a)
 		default:
 			remaining = append(remaining, a)
 		}
@@ -186,24 +259,23 @@ type taskFlow struct {
 	unwanted bool             // nobody wants the task any more
 }
 
-// flowOn returns a flow that operates on a slot's containers. The slot is marked as busy until the flow ends, so the reconciler leaves
-// it alone.
-func (t *Tasks) flowOn(k record.SlotKey, body func(*taskFlow)) *taskFlow {
+// flowOn returns a flow that operates on a slot's containers. The slot is marked as busy until the flow ends, so the
+// reconciler leaves it alone.
+func (t *Tasks) flowOn(key record.SlotKey, body func(*taskFlow)) *taskFlow {
 	f := &taskFlow{tasks: t}
 	run := func(*flow.Flow) {
 		body(f)
 		_ = f.Do(effect.List{}) // refresh the container list before the reconciler sees the slot again
-		t.ledger.endWork(k)
+		t.ledger.endWork(key)
 	}
 
 	watch := func(local *reconcile.State) {
-		// Only flows that start a task have a job. Only the simulator sets the planted bug.
-		if f.job != nil && t.faults.Bug != planted.ForgetsStarts {
+		if f.job != nil { // only flows that start a task have a job
 			t.watchStart(f, local)
 		}
 	}
 
-	t.ledger.beginWork(k)
+	t.ledger.beginWork(key)
 	f.Flow = t.flows.addWatched(run, watch)
 	return f
 }

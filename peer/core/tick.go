@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -15,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Tick runs one pass of the node's control loop. It returns a snapshot of the node's view, and the actions that the caller must
-// execute. Any records that it writes are queued in the outbox. Both results are nil until the node is ready.
+// Tick runs one pass of the node's control loop. It returns a snapshot of the node's view, and the actions that the
+// caller must execute. Any records that it writes are queued in the outbox. Both results are nil until the node is ready.
 func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	if !c.Phase.isOperating() {
 		return nil, nil
@@ -30,12 +29,14 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 
 	c.runTimer.repeatWrites(now)
 
+	// Observe the cluster.
 	w := c.view(now)
 	c.Peers.rememberContacts(w.Nodes)
 	c.Clock.noteClock(w)
 	c.Freshness.noteDownMembers(w)
 	c.Peers.lastNodes = w.Nodes
 
+	// Maintain the table.
 	c.Volumes.RestoreRemoved(w)
 	c.housekeeper.expirePins(w)
 	c.housekeeper.maintainProjects(w)
@@ -43,7 +44,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	c.housekeeper.forgetDismissals(w)
 
 	// Jobs that this release cannot read are left to nodes that can.
-	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) })
+	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), c.Table.isUnreadable)
 	c.housekeeper.publishValues(w)
 	c.housekeeper.collectValues(w)
 	c.Auctioneer.noteEmpty(w)
@@ -57,8 +58,8 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	return c.snapshot(w), actions
 }
 
-// decide runs the scheduler, the reconciler and the volume manager. It directly executes the actions that only update this node's slot
-// records, and returns the rest.
+// decide runs the scheduler, the reconciler and the volume manager. It directly executes the actions that only update
+// this node's slot records, and returns the rest.
 func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 	local := c.Tasks.localState(w)
 	w.Memory = c.Auctioneer.memory // the map may have been copied on write since the view was built
@@ -73,43 +74,54 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 
 	c.Tasks.reclaim(w, local)
 	planned := c.Auctioneer.plan(w)
-	actions := slices.Concat(plan.FollowSecrets(w), c.runTimer.dueRuns(w), planned, reconcile.Reconcile(local), c.Volumes.Reconcile(w))
+	actions := slices.Concat(
+		plan.FollowSecrets(w),
+		c.runTimer.dueRuns(w),
+		planned,
+		reconcile.Reconcile(local),
+		c.Volumes.Reconcile(w),
+	)
 	if c.faults.Actions != nil {
 		actions = c.faults.Actions(actions, local)
 	}
 
-	actions = c.Tasks.recordActions(actions, now)
+	remaining := c.Tasks.recordActions(actions, now)
 	c.Tasks.watchHooks(local.Now)
 	c.flows.watchAll(local)
 	c.Tasks.liftFences(local, now)
-	return actions
+	return remaining
 }
 
-// Wake must be called before every [Core.Tick]. It detects stalls, and reports whether a node that is not ready yet may now become
-// ready. If so, the caller persists the required state and calls [Core.Begin].
+// Wake must be called before every [Core.Tick]. It detects stalls, and reports whether a node that is not ready yet may
+// now become ready. If so, the caller persists the required state and calls [Core.Begin].
 //
-// A node may become ready after syncing with another node, after timing out waiting for other nodes, or if it is the first node of a
-// new cluster. Its containers must have been listed at least once.
+// A node may become ready after syncing with another node, after timing out waiting for other nodes, or if it is the
+// first node of a new cluster. Its containers must have been listed at least once.
 func (c *Core) Wake(now time.Time) (begin bool) {
-	if c.Freshness.noteStall(now) {
+	if wasStalled := c.Freshness.noteStall(now); wasStalled {
 		c.Volumes.NoteStall(now) // the grants of volume leases may have expired
 	}
-
 	c.Freshness.noteSyncs(now)
 
-	if !c.Phase.isOperating() {
-		c.Peers.rememberContacts(c.Peers.nodes(now))
+	if c.Phase.isOperating() {
+		return false // the node is already ready
 	}
-	if !c.Phase.isOperating() && !c.Machine.listing.At.IsZero() {
-		why := c.Membership.whyNotReady(now)
-		c.Phase.notReady = cmp.Or(why, reason.New(reason.Starting))
-		return why == nil
+
+	c.Peers.rememberContacts(c.Peers.nodes(now))
+	if c.Machine.listing.At.IsZero() {
+		return false // the containers have not been listed yet
 	}
-	return false
+	if why := c.Membership.whyNotReady(now); why != nil {
+		c.Phase.notReady = why
+		return false
+	}
+
+	c.Phase.notReady = reason.New(reason.Starting) // until the caller calls Begin
+	return true
 }
 
-// Begin makes the node ready after [Core.Wake] has returned true. The caller passes the result of persisting the required state. If
-// that failed, the node stays unready and reports the error as the reason.
+// Begin makes the node ready after [Core.Wake] has returned true. The caller passes the result of persisting the required
+// state. If that failed, the node stays unready and reports the error as the reason.
 func (c *Core) Begin(now time.Time, storeErr error) {
 	if storeErr != nil {
 		c.Phase.notReady = reason.FromText(storeErr.Error())
@@ -119,7 +131,8 @@ func (c *Core) Begin(now time.Time, storeErr error) {
 		return
 	}
 
-	c.Phase.actsSince, c.Phase.notReady = now, nil
+	c.Phase.activeSince = now
+	c.Phase.notReady = nil
 	c.Freshness.noteSyncs(now)
 	c.Tasks.yieldToStarted(now)
 	c.Tasks.recallDisplaced(now)
@@ -143,42 +156,47 @@ func (c *Core) StopFlows() {
 	c.Tasks.hookRuns = nil
 }
 
-// forgetSlots drops this node's in-memory state for slots that no longer exist. A slot is kept while it has a record, its job
-// incarnation exists, or a flow is working on it.
+// forgetSlots drops this node's in-memory state for slots that no longer exist. A slot is kept while it has a record, its
+// job incarnation exists, or a flow is working on it.
 func (c *Core) forgetSlots() {
-	gone := func(k record.SlotKey) bool {
-		j := c.index.Jobs[k.Job]
-		jobGone := j == nil || j.Incarnation() != k.Incarnation || j.Removed
-		return jobGone && !c.Ledger.worksOn(k) && c.index.Slot(k) == nil
+	isGone := func(key record.SlotKey) bool {
+		job := c.index.Jobs[key.Job]
+		if matchesIncarnation(job, key) && !job.Removed {
+			return false
+		}
+		return c.index.Slot(key) == nil && !c.Ledger.worksOn(key)
 	}
 
-	c.Auctioneer.forgetMemory(gone)
-	deleteSlots(c.Tasks.slots, gone)
-	deleteSlots(c.Mounts.recorded, gone)
-	deleteSlots(c.runTimer.due, gone)
+	c.Auctioneer.forgetMemory(isGone)
+	deleteSlots(c.Tasks.slots, isGone)
+	deleteSlots(c.Mounts.recorded, isGone)
+	deleteSlots(c.runTimer.due, isGone)
 }
 
 func deleteSlots[V any](bySlot map[record.SlotKey]V, gone func(record.SlotKey) bool) {
-	maps.DeleteFunc(bySlot, func(k record.SlotKey, _ V) bool { return gone(k) })
+	maps.DeleteFunc(bySlot, func(key record.SlotKey, _ V) bool { return gone(key) })
 }
 
 // recordApplied implements [tableListener]. It invalidates the caches and backoffs that depend on the changed record.
 func (c *Core) recordApplied(key string, before, after Entry) {
 	c.Auctioneer.examineAgain(after)
 
-	if old, next := before.Job, after.Job; old != nil && next != nil {
-		if next.Removed {
-			c.Prefetcher.forgetFetches(next.Spec.Name)
+	if before.Job != nil && after.Job != nil {
+		name := after.Job.Spec.Name
+		if after.Job.Removed {
+			c.Prefetcher.forgetFetches(name)
 		}
-		if next.Version() != old.Version() { // whoever changed the job may have removed the cause of its failures
-			c.failures.clearFailures(next.Spec.Name)
+		if after.Job.Version() != before.Job.Version() {
+			c.failures.clearFailures(name) // the change may have removed the cause of the failures
 		}
-		c.Auctioneer.noteJobChange(old, next)
+		c.Auctioneer.noteJobChange(before.Job, after.Job)
 	}
 
-	// The slot's anonymous volumes have changed, so other nodes may be able to take it now.
-	if set, ok := c.index.Get(key).(*record.AnonymousSet); ok && c.index.Jobs[set.Key.Job] != nil {
-		c.Auctioneer.clearBackoff(c.index.Jobs[set.Key.Job].Slot(set.Key.Slot))
+	// If a slot's anonymous volumes have changed, other nodes may be able to take it now.
+	if anonymous, ok := c.index.Get(key).(*record.AnonymousSet); ok {
+		if job := c.index.Jobs[anonymous.Key.Job]; job != nil {
+			c.Auctioneer.clearBackoff(job.Slot(anonymous.Key.Slot))
+		}
 	}
 }
 

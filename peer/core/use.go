@@ -7,28 +7,30 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file processes measurements of this node's memory. Bids use the latest sample, and the table stores approximate values.
+// This file processes measurements of this node's memory. Bids use the latest sample, and the table stores approximate
+// values.
 
 const (
 	// sampleTTL is how long a sample stays valid.
 	sampleTTL = 3 * time.Minute
-	// shrinkAfter is how long usage must stay below the recorded value before that value is lowered. This avoids repeated writes for
-	// fluctuating usage, and gives a new task time to grow to the size of its predecessor.
+	// shrinkAfter is how long usage must stay below the recorded value before that value is lowered. This avoids repeated
+	// writes for fluctuating usage, and gives a new task time to grow to the size of its predecessor.
 	shrinkAfter = 5 * time.Minute
 	// smallAfter is how long a task must run without any recorded usage before it counts as small.
 	smallAfter = 30 * time.Second
-	// nominalMemory is the largest reservation that does not indicate a task's real size. It is the default for jobs created by orch
-	// run.
+	// nominalMemory is the largest reservation that does not indicate a task's real size. It is the default for jobs
+	// created by orch run.
 	nominalMemory = 64 << 20
 
-	// A task's recorded usage may be off by 1/taskShare or by taskTolerance, whichever is larger. The recorded usage of other programs
-	// may be off by 1/otherShare of the node's capacity.
+	// A task's recorded usage may be off by 1/taskShare or by taskTolerance, whichever is larger. The recorded usage of
+	// other programs may be off by 1/otherShare of the node's capacity.
 	taskShare     = 8
 	taskTolerance = 16 << 20
 	otherShare    = 32
@@ -55,49 +57,64 @@ type peakHold struct {
 	peak     api.Bytes // the highest measurement since then
 }
 
-// follow returns the value to record after a new measurement. An increase takes effect immediately. A decrease takes effect only after
-// it has lasted for shrinkAfter, and then uses the peak of that period.
+// follow returns the value to record after a new measurement. An increase takes effect immediately. A decrease takes
+// effect only after it has lasted for shrinkAfter, and then uses the peak of that period.
 func (h *peakHold) follow(recorded, measured, tolerance api.Bytes, now time.Time) api.Bytes {
-	switch {
-	case measured > recorded+tolerance:
-		recorded = measured
-	case measured >= recorded-tolerance:
-		// The difference is within the tolerance.
-	case h.lowSince.IsZero():
-		*h = peakHold{lowSince: now, peak: measured}
-		return recorded
-	case now.Sub(h.lowSince) < shrinkAfter:
-		h.peak = max(h.peak, measured)
-		return recorded
-	default:
-		recorded = max(h.peak, measured)
+	if measured > recorded+tolerance {
+		h.reset()
+		return measured
+	}
+	if measured >= recorded-tolerance {
+		h.reset()
+		return recorded // the difference is within the tolerance
 	}
 
-	*h = peakHold{}
-	return recorded
+	// The measurement is low. Start the waiting period, or track its peak.
+	if h.lowSince.IsZero() {
+		h.lowSince = now
+		h.peak = measured
+		return recorded
+	}
+	h.peak = max(h.peak, measured)
+	if now.Sub(h.lowSince) < shrinkAfter {
+		return recorded
+	}
+
+	peak := h.peak
+	h.reset()
+	return peak
 }
+
+// reset ends the current period of low measurements.
+func (h *peakHold) reset() { *h = peakHold{} }
 
 // NoteMemory stores a sample of this node's memory usage, and updates the recorded usage of tasks where it is far off.
 func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
-	u.sample, u.sampledAt = sample, now
+	u.sample = sample
+	u.sampledAt = now
 	if !u.phase.isOperating() {
 		return
 	}
 
+	// Build a new map, so that containers that are gone are forgotten.
 	holds := make(map[string]peakHold, len(sample.Tasks))
-	for _, k := range slices.SortedFunc(maps.Keys(u.index.Mine), record.SlotKey.Compare) {
-		a := u.index.Mine[k]
-		measured, ok := sample.Tasks[a.ContainerID]
-		if !ok || !a.Good() {
-			// Leave the record alone until the task is ready. Until then, its timeouts count from the record's last change.
+	for _, key := range slices.SortedFunc(maps.Keys(u.index.Mine), record.SlotKey.Compare) {
+		task := u.index.Mine[key]
+		measured, ok := sample.Tasks[task.ContainerID]
+		if !ok {
 			continue
 		}
+		if !task.Good() {
+			continue // until a task is ready, its timeouts count from the record's last change
+		}
 
-		hold := u.tasks[a.ContainerID]
-		workingSet := hold.follow(a.WorkingSet, measured, max(taskTolerance, a.WorkingSet/taskShare), now)
-		holds[a.ContainerID] = hold
-		if workingSet != a.WorkingSet {
-			u.table.updateSlot(k, a.Epoch(), now, func(a *record.Assignment) { a.WorkingSet = workingSet })
+		tolerance := max(taskTolerance, task.WorkingSet/taskShare)
+		hold := u.tasks[task.ContainerID]
+		smoothed := hold.follow(task.WorkingSet, measured, tolerance, now)
+		holds[task.ContainerID] = hold
+
+		if smoothed != task.WorkingSet {
+			u.table.updateSlot(key, task.Epoch(), now, func(updated *record.Assignment) { updated.WorkingSet = smoothed })
 		}
 	}
 	u.tasks = holds
@@ -111,8 +128,8 @@ func (u *Usage) MemorySample(now time.Time) world.MemorySample {
 	return u.sample
 }
 
-// otherMemoryToRecord returns the memory usage of programs outside orch to store in this node's member record, given the currently
-// recorded value.
+// otherMemoryToRecord returns the memory usage of programs outside orch to store in this node's member record, given the
+// currently recorded value.
 func (u *Usage) otherMemoryToRecord(recorded api.Bytes) api.Bytes {
 	if u.sampledAt.IsZero() {
 		return recorded
@@ -121,54 +138,73 @@ func (u *Usage) otherMemoryToRecord(recorded api.Bytes) api.Bytes {
 	return u.other.follow(recorded, u.sample.Other(capacity), capacity/otherShare, u.sampledAt)
 }
 
-// memoryUse returns the memory used on this node beyond reservations. For each task it takes the larger of the usage recorded in the
-// table and the latest sample.
+// memoryUse returns the memory used on this node beyond reservations. For each task it takes the larger of the usage
+// recorded in the table and the latest sample.
 func (u *Usage) memoryUse(now time.Time) bidding.Use {
 	sample := u.MemorySample(now)
-	use := bidding.Use{Excess: u.index.Reserved[u.cfg.ID].Excess, Other: sample.Other(u.cfg.Capacity.Memory)}
+
+	// Start with the excess that the table shows, and add what the sample shows beyond that.
+	excess := u.index.Reserved[u.cfg.ID].Excess
 	for i := range u.machine.listing.Containers {
 		container := &u.machine.listing.Containers[i]
 		if container.State == runtime.Exited {
 			continue
 		}
 
-		counted := container.Labels.Resources.Memory
-		if a := u.index.Mine[container.Key()]; a != nil && a.ContainerID == container.ID {
-			counted = max(counted, a.WorkingSet)
+		measured := sample.Tasks[container.ID]
+		accounted := u.accountedMemory(container)
+		if measured > accounted {
+			excess += measured - accounted
 		}
-		use.Excess += max(0, sample.Tasks[container.ID]-counted)
 	}
-	return use
+	return bidding.Use{Excess: excess, Other: sample.Other(u.cfg.Capacity.Memory)}
 }
 
-// useInScores returns the usage that bids are scored by: memory used beyond reservations, the number of new tasks of unknown size, and
-// busy CPUs.
-func (u *Usage) useInScores(now time.Time) bidding.Use {
-	// Only the simulator sets the planted bug.
-	if u.faults.Bug == planted.IgnoresUse {
-		return bidding.Use{}
+// accountedMemory returns the larger of a container's reservation and the usage that the table records for it.
+func (u *Usage) accountedMemory(container *action.Container) api.Bytes {
+	reserved := container.Labels.Resources.Memory
+	assignment := u.index.Mine[container.Key()]
+	if assignment == nil || assignment.ContainerID != container.ID {
+		return reserved
 	}
+	return max(reserved, assignment.WorkingSet)
+}
+
+// useInScores returns the usage that bids are scored by: memory used beyond reservations, the number of new tasks of
+// unknown size, and busy CPUs.
+func (u *Usage) useInScores(now time.Time) bidding.Use {
+	if u.faults.Bug == planted.IgnoresUse {
+		return bidding.Use{} // simulated fault: score by reservations alone
+	}
+
 	use := u.memoryUse(now)
 	use.Unsized = u.unsizedTasks(now)
 	use.CPUs = u.busyCPUs(now)
 	return use
 }
 
-// unsizedTasks counts this node's new tasks whose memory needs are unknown. Such a task has no measured usage, no meaningful
-// reservation, and no limit that shows it to be small.
-func (u *Usage) unsizedTasks(now time.Time) (count int) {
-	for k, a := range u.index.Mine {
-		j := u.index.Jobs[k.Job]
-		if j == nil || !a.State.Live() || a.WorkingSet > 0 {
+// unsizedTasks counts this node's new tasks whose memory needs are unknown.
+func (u *Usage) unsizedTasks(now time.Time) int {
+	count := 0
+	for key, assignment := range u.index.Mine {
+		job := u.index.Jobs[key.Job]
+		if job == nil || !assignment.State.Live() {
 			continue
 		}
+		if assignment.WorkingSet > 0 {
+			continue // the usage has been measured
+		}
 
-		isNew := a.StartedAt.IsZero() || now.Sub(a.StartedAt) < smallAfter
-		spec := j.SpecFor(a)
-		isSmall := spec.Limits.Memory > 0 && spec.Limits.Memory <= nominalMemory
-		if isNew && !isSmall && spec.Resources.Memory <= nominalMemory {
+		isNew := assignment.StartedAt.IsZero() || now.Sub(assignment.StartedAt) < smallAfter
+		if isNew && !declaresSize(job.SpecFor(assignment)) {
 			count++
 		}
 	}
 	return count
+}
+
+// declaresSize reports whether the spec has a meaningful memory reservation, or a limit that shows its tasks to be small.
+func declaresSize(spec *api.Job) bool {
+	hasSmallLimit := spec.Limits.Memory > 0 && spec.Limits.Memory <= nominalMemory
+	return hasSmallLimit || spec.Resources.Memory > nominalMemory
 }

@@ -22,76 +22,118 @@ const (
 
 // valueUse describes one job's use of a deployed secret value.
 type valueUse struct {
-	job   *record.Job
-	value *record.Deployed
-	ended bool // the job runs to completion, like a migration, so it is not rolled back with its project
-	good  bool // the value has worked in a task, or no task has to confirm it
+	job              *record.Job
+	value            *record.Deployed
+	runsToCompletion bool // the job runs to completion, like a migration, so it is not rolled back with its project
+	confirmed        bool // the value has worked in a task, or no task has to confirm it
 }
 
-// takesPrecedence reports whether this use takes precedence over the other when choosing a secret's current value. Long-running jobs come
-// before jobs that run to completion, and then the most recently deployed value wins. Between uses of the same value, a confirmed use wins.
+// takesPrecedence reports whether this use takes precedence over the other when choosing a secret's current value.
 func (u valueUse) takesPrecedence(other valueUse) bool {
-	switch {
-	case u.ended != other.ended:
-		return other.ended
-	case u.value == other.value:
-		return u.good && !other.good
+	// Long-running jobs come before jobs that run to completion.
+	if other.runsToCompletion && !u.runsToCompletion {
+		return true
 	}
+	if u.runsToCompletion && !other.runsToCompletion {
+		return false
+	}
+
+	// Between uses of the same value, a confirmed use wins.
+	if u.value == other.value {
+		return u.confirmed && !other.confirmed
+	}
+
+	// Otherwise the most recently deployed value wins.
 	return u.value.Stamp.Major > other.value.Stamp.Major
 }
 
-// publishValues makes a deployed value the current value of its secret once the project runs successfully with it. Jobs outside the
-// project then follow that value. If jobs use different values of one secret, [valueUse.takesPrecedence] chooses among them.
+// publishValues makes a deployed value the current value of its secret once the project runs successfully with it.
+// Jobs outside the project then follow that value.
 func (h *housekeeper) publishValues(w *world.World) {
 	if len(h.index.Deployed) == 0 || len(h.index.Unreadable) > 0 {
 		return
 	}
 
-	leading := map[string]valueUse{}
-	for _, j := range w.Jobs {
-		for _, f := range j.Spec.Secrets {
-			d := h.index.ValueInForce(record.DeployedKeyOf(&j.Spec, f))
-			if d == nil || j.Spec.Attended {
-				continue
-			}
-			use := h.useOf(j, d)
-			if other, ok := leading[f.Secret]; !ok || use.takesPrecedence(other) {
-				leading[f.Secret] = use
-			}
+	uses := h.leadingUses(w)
+	for _, name := range slices.Sorted(maps.Keys(uses)) {
+		use := uses[name]
+		if !use.confirmed {
+			continue
 		}
-	}
 
-	for _, name := range slices.Sorted(maps.Keys(leading)) {
-		use, s := leading[name], h.index.Secret(name)
-		if s != nil && s.Version() != use.value.Key.Version && use.good && w.JobDuty(use.job).IsFirst() {
-			h.publishValue(s, use.value, w.Now)
+		secret := h.index.Secret(name)
+		if secret == nil || secret.Version() == use.value.Key.Version {
+			continue // there is nothing to update
+		}
+
+		// Only the job's highest-ranked node writes the secret.
+		if w.JobDuty(use.job).IsFirst() {
+			h.publishValue(secret, use.value, w.Now)
 		}
 	}
 }
 
-// useOf determines from the job's tasks whether a deployed secret value has been shown to work. Scheduled jobs, and jobs that should
-// not be running, need no such confirmation.
-func (h *housekeeper) useOf(j *record.Job, d *record.Deployed) valueUse {
-	use := valueUse{job: j, value: d, ended: j.Lifecycle().Batch, good: j.Lifecycle().Scheduled || !j.ShouldRun()}
-	for k, a := range h.index.Slots[j.Spec.Name] {
-		switch {
-		case k.Incarnation != j.Incarnation() || a.Hash != j.Hash:
-			// The task belongs to another version of the job.
-		case a.State == api.Complete:
-			use.ended, use.good = true, true
-		case a.LastGood() == j.Hash && !j.Spec.Update.Paused && !j.HasCanaries():
-			use.good = true
+// leadingUses returns, for each secret, the use of a deployed value that takes precedence over all others.
+func (h *housekeeper) leadingUses(w *world.World) map[string]valueUse {
+	leading := map[string]valueUse{}
+	for _, job := range w.Jobs {
+		if job.Spec.Attended {
+			continue
+		}
+
+		for _, file := range job.Spec.Secrets {
+			value := h.index.ValueInForce(record.DeployedKeyOf(&job.Spec, file))
+			if value == nil {
+				continue
+			}
+
+			use := h.useOf(job, value)
+			best, found := leading[file.Secret]
+			if !found || use.takesPrecedence(best) {
+				leading[file.Secret] = use
+			}
+		}
+	}
+	return leading
+}
+
+// useOf determines from the job's tasks whether a deployed secret value has been shown to work. Scheduled jobs, and jobs
+// that should not be running, need no such confirmation.
+func (h *housekeeper) useOf(job *record.Job, value *record.Deployed) valueUse {
+	use := valueUse{
+		job:              job,
+		value:            value,
+		runsToCompletion: job.Lifecycle().Batch,
+		confirmed:        job.Lifecycle().Scheduled || !job.ShouldRun(),
+	}
+
+	rolloutOnHold := job.Spec.Update.Paused || job.HasCanaries()
+	for key, assignment := range h.index.Slots[job.Spec.Name] {
+		if key.Incarnation != job.Incarnation() || assignment.Hash != job.Hash {
+			continue // the task belongs to another version of the job
+		}
+
+		if assignment.State == api.Complete {
+			use.runsToCompletion = true
+			use.confirmed = true
+		} else if assignment.LastGood() == job.Hash && !rolloutOnHold {
+			use.confirmed = true
 		}
 	}
 	return use
 }
 
-// publishValue writes a new version of the secret, with the deployed value as its current value. A user's concurrent write wins over
-// this one.
+// publishValue writes a new version of the secret, with the deployed value as its current value. A user's concurrent
+// write wins over this one.
 func (h *housekeeper) publishValue(old *record.Secret, deployed *record.Deployed, now time.Time) {
 	next := &record.Secret{
-		Name: old.Name, Project: old.Project, UpdatedAt: now.UTC(), Values: []record.SealedValue{deployed.Value},
-		Deployed: true, SetAt: old.LastSet(), Stamp: h.writer.Next(old.Stamp),
+		Name:      old.Name,
+		Project:   old.Project,
+		UpdatedAt: now.UTC(),
+		Values:    []record.SealedValue{deployed.Value},
+		Deployed:  true,
+		SetAt:     old.LastSet(),
+		Stamp:     h.writer.Next(old.Stamp),
 	}
 	next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 	h.table.put(func(now time.Time) (gossip.Record, error) {
@@ -102,81 +144,105 @@ func (h *housekeeper) publishValue(old *record.Secret, deployed *record.Deployed
 
 // unreferencedValues tracks how long each deployed secret value has been unreferenced.
 type unreferencedValues struct {
-	searched time.Time
-	since    map[*record.Deployed]time.Time // keyed by record, so sending a value again resets its timer
+	scannedAt time.Time
+	since     map[*record.Deployed]time.Time // keyed by record, so sending a value again resets its timer
 }
 
-// collectValues removes the deployed values that have been unreferenced for valueGrace, provided that all members were reachable
-// throughout. An unreachable member may have a job that uses a value, and a running deploy may be about to write such a job.
+// collectValues periodically removes the deployed secret values that have been unreferenced for valueGrace.
 func (h *housekeeper) collectValues(w *world.World) {
-	last := h.unnamed
-	elapsed := w.Now.Sub(last.searched).Abs()
+	previous := h.unreferenced
+	elapsed := w.Now.Sub(previous.scannedAt).Abs()
 	if len(h.index.Deployed) == 0 || elapsed < collectEvery {
 		return
 	}
 
-	h.unnamed = unreferencedValues{searched: w.Now, since: map[*record.Deployed]time.Time{}}
-	stalled := elapsed > valueGrace/2
+	// Reset all timers. Only a complete scan carries them over.
+	h.unreferenced = unreferencedValues{scannedAt: w.Now, since: map[*record.Deployed]time.Time{}}
 
 	// A node that has slept or lacks records cannot be sure that a value was unreferenced the whole time.
-	if stalled || !h.seesAllReferences(w) || !w.Duty("deployed values", api.FormatFive).IsFirst() {
+	hasSlept := elapsed > valueGrace/2
+	if hasSlept || !h.seesAllReferences(w) {
 		return
 	}
+	if !w.Duty("deployed values", api.FormatFive).IsFirst() {
+		return // another node is responsible
+	}
 
+	for _, value := range h.unusedValues(w) {
+		since, tracked := previous.since[value]
+		if !tracked {
+			since = w.Now
+		}
+		h.unreferenced.since[value] = since
+
+		if w.Now.Sub(since) >= valueGrace {
+			tombstone := value.Tombstone(h.writer)
+			h.table.put(tombstone.Record, w.Now)
+		}
+	}
+}
+
+// unusedValues returns the deployed secret values that nothing references, sorted by key.
+func (h *housekeeper) unusedValues(w *world.World) []*record.Deployed {
 	referenced := h.referencedValues()
-	var expired []*record.Deployed
-	for k, d := range h.index.Deployed {
-		// Only the simulator sets the planted bug.
-		deploying := h.index.ProjectLocks[k.Project].Held(w.Now) && w.Bug != planted.CollectsDuringDeploy
-		if d.Removed || referenced[k] || deploying {
+
+	var unused []*record.Deployed
+	for key, value := range h.index.Deployed {
+		if value.Removed || referenced[key] {
 			continue
 		}
-		h.unnamed.since[d] = cmp.Or(last.since[d], w.Now)
-		if w.Now.Sub(h.unnamed.since[d]) >= valueGrace {
-			expired = append(expired, d)
+		if h.isDeploying(w, key.Project) {
+			continue // the deploy may be about to write a job that uses the value
 		}
+		unused = append(unused, value)
 	}
 
-	slices.SortFunc(expired, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
-	for _, d := range expired {
-		h.table.put(d.Tombstone(h.writer).Record, w.Now)
+	slices.SortFunc(unused, func(a, b *record.Deployed) int { return cmp.Compare(a.Key.Record(), b.Key.Record()) })
+	return unused
+}
+
+// isDeploying reports whether a deploy of the project is in progress.
+func (h *housekeeper) isDeploying(w *world.World, project string) bool {
+	if w.Bug == planted.CollectsDuringDeploy {
+		return false // simulated fault: ignore running deploys
 	}
+	return h.index.ProjectLocks[project].Held(w.Now)
 }
 
 // seesAllReferences reports whether this node has, and can read, every record that could reference a deployed secret value.
 func (h *housekeeper) seesAllReferences(w *world.World) bool {
-	// Only the simulator sets the planted bug.
 	if w.Bug == planted.CollectsInPartition {
-		return true
+		return true // simulated fault: skip the check
 	}
-	for _, n := range w.Nodes {
-		if n.IsMember() && !n.Alive {
-			return false
+
+	for _, node := range w.Nodes {
+		if node.IsMember() && !node.Alive {
+			return false // an unreachable member may have a job that uses a value
 		}
 	}
-	return len(h.index.Unreadable) == 0 && h.table.incarnationsKnown(w)
+	return len(h.index.Unreadable) == 0 && h.table.isComplete(w)
 }
 
 // referencedValues returns the set of deployed secret values that a job, its previous version, or a release references.
 func (h *housekeeper) referencedValues() map[record.DeployedKey]bool {
-	named := map[record.DeployedKey]bool{}
+	referenced := map[record.DeployedKey]bool{}
 	add := func(spec *api.Job) {
 		for _, f := range spec.Secrets {
-			named[record.DeployedKeyOf(spec, f)] = true
+			referenced[record.DeployedKeyOf(spec, f)] = true
 		}
 	}
 
-	for _, j := range h.index.SortedJobs() {
-		add(&j.Spec)
-		if j.Previous != nil {
-			add(j.Previous)
+	for _, job := range h.index.SortedJobs() {
+		add(&job.Spec)
+		if job.Previous != nil {
+			add(job.Previous)
 		}
 	}
 
-	for _, j := range h.index.ReleasedJobs {
-		if !j.Removed {
-			add(&j.Spec)
+	for _, job := range h.index.ReleasedJobs {
+		if !job.Removed {
+			add(&job.Spec)
 		}
 	}
-	return named
+	return referenced
 }

@@ -32,7 +32,7 @@ func (h volumeHost) BeginWork(k record.SlotKey) { h.c.Ledger.beginWork(k) }
 func (h volumeHost) EndWork(k record.SlotKey) { h.c.Ledger.endWork(k) }
 
 func (h volumeHost) Stop(f *flow.Flow, container action.Container) error {
-	h.c.Tasks.noteStopAsked(container.ID, f.Now)
+	h.c.Tasks.recordStopRequest(container.ID, f.Now)
 	return h.c.Tasks.stopWithHooks(f, container, time.Duration(container.Labels.StopTimeout))
 }
 
@@ -40,24 +40,26 @@ func (h volumeHost) AbandonsTasks(now time.Time) bool {
 	return h.c.Departure.abandonsTasks(now)
 }
 
-func (h volumeHost) Refusal(j *record.Job, slot int, now time.Time) *api.Refusal {
-	return h.c.Bidder.refusalWithData(j, slot, now)
+func (h volumeHost) Refusal(job *record.Job, slot int, now time.Time) *api.Refusal {
+	return h.c.Bidder.refusalWithData(job, slot, now)
 }
 
 func (h volumeHost) Put(encode func(time.Time) (gossip.Record, error), now time.Time) {
 	h.c.Table.put(encode, now)
 }
 
-func (h volumeHost) UpdateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
-	h.c.Table.updateSlot(k, epoch, now, change)
+func (h volumeHost) UpdateSlot(key record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
+	h.c.Table.updateSlot(key, epoch, now, change)
 }
 
 func (h volumeHost) NewFlow(body func(*flow.Flow)) *flow.Flow {
 	return h.c.flows.add(body)
 }
 
-func (h volumeHost) DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (bidding.Lot, bool) {
-	return h.c.Auctioneer.dryLot(j, slot, reason, now, may)
+func (h volumeHost) DryLot(
+	job *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool,
+) (bidding.Lot, bool) {
+	return h.c.Auctioneer.dryLot(job, slot, reason, now, may)
 }
 
 // SetEngine records the ID of this node's container engine, or "" if that is not known yet.

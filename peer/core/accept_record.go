@@ -1,0 +1,124 @@
+package core
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// acceptedRecord builds the record with which this node accepts an offered slot. It carries over the history and the
+// required ports from the slot's previous assignment.
+func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict bidding.Verdict) (gossip.Record, error) {
+	job := offer.job
+	assignment := bd.newAssignment(w, offer, verdict)
+	previous := bd.index.Slot(offer.key)
+	if previous != nil {
+		bd.inheritHistory(assignment, previous, w.Now)
+	}
+
+	if !job.Spec.StopFirst() {
+		assignment.OwnsNetwork = len(bd.index.Sidecars[offer.key.Job]) > 0
+		if !verdict.StopFirst {
+			// The old instance keeps serving until the new one is ready.
+			assignment.Earlier = w.EarlierOf(previous)
+		}
+	}
+
+	inheritPorts(w, job, assignment, previous)
+	if monitorsRebalance(w, assignment) {
+		assignment.Replaces = job.Hash
+	} else {
+		assignment.Replaces = replacedTemplate(job, assignment, previous)
+	}
+	return assignment.Record(w.Now)
+}
+
+// newAssignment returns an assignment of the offered slot to this node, without any history.
+func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict bidding.Verdict) *record.Assignment {
+	slot := offer.slot
+	assignment := &record.Assignment{
+		State:      api.Accepted,
+		Hash:       offer.job.Hash,
+		Failures:   slot.Failures,
+		StopFirst:  verdict.StopFirst,
+		Auction:    offer.award.Auction,
+		Auctioneer: offer.auctioneer,
+		WinReason:  reason.Cut(slot.Won, 100),
+		AcceptedAt: w.Now,
+		Key:        offer.key,
+		Prepared:   bd.prefetcher.isPrepared(offer.job),
+		WorkingSet: capacity.Sizes(w).ExpectedWorkingSet(offer.job, slot.Slot),
+		Since:      slot.Epoch,
+		Stamp:      gossip.Stamp{Major: slot.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
+	}
+	assignment.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
+	assignment.SetReason(reason.FromText(slot.Reason))
+
+	if len(verdict.Victims) > 0 {
+		preemption := bidding.PreemptionOf(verdict.Victims)
+		assignment.SetReason(reason.New(reason.AwaitsPreemption, preemption))
+		assignment.WinReason = reason.New(reason.WonByPreempting, preemption).String()
+	}
+	return assignment
+}
+
+// inheritHistory copies anonymous volumes, recent crashes and recent preemptions from a slot's previous assignment.
+func (bd *Bidder) inheritHistory(assignment, previous *record.Assignment, now time.Time) {
+	if previous.Owner() == bd.cfg.ID && !previous.Declined {
+		// The slot stays on this node. Keep track of its anonymous volumes even if this attempt never runs.
+		assignment.AnonymousVolumes = previous.AnonymousVolumes
+		assignment.Since = cmp.Or(previous.Since, previous.RunEpoch())
+	}
+
+	sameVersion := previous.Hash == assignment.Hash
+	crashedRecently := previous.State == api.Failed || now.Sub(previous.Crashes.Last) < record.SteadyAfter
+	if sameVersion && crashedRecently {
+		assignment.Crashes = previous.Crashes
+	}
+
+	if previous.Preemptions.Recent(now) > 0 {
+		assignment.Preemptions = previous.Preemptions
+	}
+}
+
+// monitorsRebalance reports whether the assignment results from a rebalance. Such a task is monitored like an update,
+// since the old instance can keep serving.
+func monitorsRebalance(w *world.World, assignment *record.Assignment) bool {
+	if w.Bug == planted.RebalancesUnproven {
+		return false // simulated fault: trust the moved task immediately
+	}
+	return assignment.AuctionKind == reason.KindRebalanced
+}
+
+// replacedTemplate returns the template hash that last worked in a slot, if the new task must be monitored before it counts
+// as good. It returns "" if no monitoring is needed. The previous assignment may be nil.
+func replacedTemplate(job *record.Job, assignment, previous *record.Assignment) string {
+	if previous == nil || job.Lifecycle().Batch {
+		return ""
+	}
+
+	mustOpenPorts := assignment.RequiresPorts() && !assignment.PortsDeferred
+	if job.Spec.Monitor() == 0 && !mustOpenPorts {
+		return "" // there is nothing to wait for
+	}
+
+	lastGood := previous.LastGood()
+	if lastGood != job.Hash {
+		return lastGood // this is an update
+	}
+
+	// This version has worked before, so it is monitored only when a rollback restores it.
+	needsRestoring := previous.Hash != job.Hash || previous.State == api.Failed
+	if job.Rollback != nil && needsRestoring {
+		return lastGood
+	}
+	return ""
+}

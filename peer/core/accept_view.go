@@ -1,0 +1,110 @@
+package core
+
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// slotView collects what this node knows about an awarded slot from the table, the cluster membership and its own
+// containers. The job record is the one that arrived with the award.
+func (bd *Bidder) slotView(w *world.World, key record.SlotKey, jobRecord gossip.Record) bidding.SlotView {
+	view := bidding.SlotView{Incarnation: key.Incarnation}
+
+	job := bd.table.jobFor(key)
+	if job != nil {
+		view.Job = bd.machine.withAddresses(job.Spec)
+
+		// If the job's latest record is unreadable, the index holds an older version.
+		view.SameJob = job.Stamp.Compare(jobRecord.Stamp) == 0 && bd.index.CanRead(key.Job)
+		view.Wanted = matchesIncarnation(job, key) && w.Wants(job, key.Slot)
+		view.NotPrepared = bd.prefetcher.pullRefusal(job, w.Now)
+	}
+
+	assignment := bd.index.Slot(key)
+	if assignment != nil {
+		bd.addAssignmentToView(w, &view, job, assignment)
+	}
+
+	bd.addContainersToView(&view, key)
+	if job.Lifecycle().AtMostOnce {
+		bd.addPastRunsToView(&view, assignment)
+	}
+	return view
+}
+
+// addAssignmentToView adds the state of the slot's current assignment and of its owner to the view. The job may be nil.
+func (bd *Bidder) addAssignmentToView(
+	w *world.World, view *bidding.SlotView, job *record.Job, assignment *record.Assignment,
+) {
+	view.Known = true
+	view.Epoch = assignment.Epoch()
+	view.Owner = assignment.Owner()
+	view.Complete = assignment.State == api.Complete
+
+	// A task that must not run twice serves the slot until it is gone.
+	view.Served = assignment.State.Live() || assignment.State == api.Stopping
+
+	owner := w.Nodes[assignment.Owner()]
+	if owner == nil {
+		return
+	}
+	if !owner.Up() {
+		view.OwnerUnreachable = owner.IsMember()
+		return
+	}
+
+	// A task that is stuck on a node that only gossip reaches would never report its outcome, so it is placed elsewhere.
+	unchangedFor := w.Now.Sub(bd.index.ChangedAt(assignment.Key))
+	stuck := owner.GossipOnly && job != nil && assignment.Stuck(job.Spec, unchangedFor)
+	view.OwnerAlive = !stuck
+}
+
+// addContainersToView adds the state of this node's containers for the slot to the view.
+func (bd *Bidder) addContainersToView(view *bidding.SlotView, key record.SlotKey) {
+	wantedHash := hashOf(bd.table.jobFor(key))
+	assignment := bd.index.Slot(key)
+	ownsSlot := assignment != nil && assignment.Owner() == bd.cfg.ID
+
+	for _, container := range bd.machine.listing.Containers {
+		if container.Key() != key {
+			continue
+		}
+
+		view.LabelEpoch = max(view.LabelEpoch, container.Labels.Epoch)
+		if container.State == runtime.Exited {
+			continue
+		}
+
+		view.RunsOldInstance = true
+		if ownsSlot && mustStopFirst(view.Job, &container) {
+			view.Job.Update.Order = api.StopFirst
+		}
+		if container.State == runtime.Running && container.Labels.TemplateHash == wantedHash {
+			view.CanKeep = true
+		}
+	}
+}
+
+// addPastRunsToView records in the view whether an at-most-once task may already have run. The assignment may be nil.
+func (bd *Bidder) addPastRunsToView(view *bidding.SlotView, assignment *record.Assignment) {
+	hasContainer := view.LabelEpoch > 0
+	if bd.isPendingAward(assignment) {
+		// The record only announces this award, so its epoch must not count as already used.
+		view.Epoch--
+		view.MayHaveRun = hasContainer
+		return
+	}
+
+	wasAssigned := assignment != nil && !assignment.Declined
+	view.MayHaveRun = hasContainer || wasAssigned
+}
+
+// isPendingAward reports whether the assignment, which may be nil, announces an award that this node has not decided on
+// yet.
+func (bd *Bidder) isPendingAward(assignment *record.Assignment) bool {
+	return assignment != nil && assignment.State == record.Awarded && assignment.Owner() == bd.cfg.ID
+}
