@@ -33,7 +33,7 @@ func inheritPorts(w *world.World, job *record.Job, assignment, old *record.Assig
 		return
 	}
 
-	// There is no working instance, so carry over the previous attempt's requirements.
+	// No working instance shows which ports are needed, so carry over the previous attempt's requirements.
 	assignment.RequiredPorts = old.RequiredPorts
 	assignment.RequiredTargets = old.RequiredTargets
 	assignment.RequireAuth(w.Index.AuthPorts(job), old.RequiredAuth)

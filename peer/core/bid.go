@@ -202,7 +202,6 @@ func (bd *Bidder) isRequiredHolder(w *world.World, job *record.Job, slots []int)
 
 // takenSlots returns the epochs of the slots that are already assigned, if the job's tasks must not run twice.
 func (bd *Bidder) takenSlots(spec *api.Job, incarnation int64, slots []int) map[int]uint64 {
-	exclusive := record.IsExclusive(*spec)
 	atMostOnce := bd.index.Jobs[spec.Name].Lifecycle().AtMostOnce
 
 	taken := map[int]uint64{}
@@ -213,7 +212,7 @@ func (bd *Bidder) takenSlots(spec *api.Job, incarnation int64, slots []int) map[
 		}
 
 		released := assignment.State == api.Stopped || assignment.State == api.Failed
-		heldExclusively := exclusive && !released
+		heldExclusively := !released && record.IsExclusive(*spec)
 		if heldExclusively || atMostOnce {
 			taken[slot] = assignment.Epoch()
 		}

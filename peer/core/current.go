@@ -76,8 +76,8 @@ type catchUp struct {
 	nextSyncAt   time.Time           // when to begin more syncs
 }
 
-func newCatchUp(after absence, now time.Time, patience time.Duration) *catchUp {
-	return &catchUp{cause: after, since: now, timeout: patience, deadline: now.Add(patience), synced: map[api.NodeID]bool{}}
+func newCatchUp(cause absence, now time.Time, timeout time.Duration) *catchUp {
+	return &catchUp{cause: cause, since: now, timeout: timeout, deadline: now.Add(timeout), synced: map[api.NodeID]bool{}}
 }
 
 // Freshness tracks whether this node's view of the cluster is current. It detects stalls of the agent, and waits for

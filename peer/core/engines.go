@@ -210,7 +210,7 @@ func (e *EngineCheck) EvaluateComparison(comparison *Comparison) (id string, kee
 		return "", "" // the ID has changed during the comparison
 	}
 	if e.hasTaskReadingCopy() {
-		return "", ""
+		return "", "" // the task reads a snapshot that is stored under the current ID
 	}
 	return deriveEngineID(comparison.Engine, e.cfg.ID), otherEngine[0]
 }

@@ -72,7 +72,7 @@ type auctionedJob struct {
 	name     string
 	priority int
 	class    capacity.Class
-	isDown   bool // the job is a service that is down, or is not in the table yet
+	isDown   bool // the job is a service, and is either down or not in the table yet
 
 	inQueue       bool // the job has tasks in the queue; false if its record has not arrived
 	firstUnseated int  // the position of its first task that cannot get capacity now; 0 if all can
@@ -128,6 +128,8 @@ func (a *auctionedJob) yieldsTo(waiter *capacity.Waiter, position int) (bidding.
 	if waiter.Class > a.class {
 		return withheld, false // higher classes are less urgent
 	}
+
+	// Capacity is always withheld for a repair: a global task, or a service that is down.
 	if waiter.Class == capacity.ClassGlobal && a.class != capacity.ClassGlobal {
 		withheld.Why = reason.New(reason.WithheldForGlobal).String()
 		return withheld, true

@@ -42,6 +42,8 @@ func (au *Auctioneer) AwardsOnce(award bidding.Award) (job string, once bool) {
 	return j.Spec.Name, true
 }
 
+// atMostOnceJob looks up the award's job, and reports whether its tasks run at most once. The result is false if the award is
+// for another incarnation of the job.
 func (au *Auctioneer) atMostOnceJob(award bidding.Award) (*record.Job, bool) {
 	job, err := record.Unmarshal(award.Job)
 	if err != nil {

@@ -156,7 +156,7 @@ const (
 
 // Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
 func (p *Publisher) Tags() map[string]string {
-	const featureLevel = "3"
+	const featureLevel = "3" // see world.TagKeeps
 
 	drivers, faults := p.driverStatus()
 	ledger, tasks := p.ledger.Committed()

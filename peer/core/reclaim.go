@@ -189,7 +189,7 @@ func (t *Tasks) countReclaim(w *world.World, replacement *record.Assignment) boo
 	return true
 }
 
-// hasEnded reports whether the last reclaim is reclaimPause ago, or the other node has been unreachable since.
+// hasEnded reports whether the last reclaim was at least reclaimPause ago, or the other node has been unreachable since.
 func (r *reclaims) hasEnded(w *world.World, otherNode api.NodeID) bool {
 	return w.Now.Sub(r.at) >= reclaimPause || w.Node(otherNode).Since.After(r.at)
 }

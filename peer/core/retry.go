@@ -246,7 +246,7 @@ func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.Unplac
 		return
 	}
 
-	// The move has not failed if a node will accept the slot once the old instance has stopped.
+	// Do not count a failure if a node will accept the slot once the old instance has stopped.
 	awaitsStop := unplaced.Refused(bidding.CodeAfterStop)
 	if awaitsStop {
 		memory.Release = world.ReleaseRequest{Epoch: assignment.Epoch(), Until: memory.MoveAt}
@@ -325,7 +325,8 @@ func (au *Auctioneer) noteFreedCapacity(w *world.World, queue *capacity.Queue) {
 			continue
 		}
 
-		// The last auction may have come too early. After a short delay, retry if a node appears to have capacity.
+		// No node has improved, but the last auction may have come too early. After a short delay, retry if a node appears
+		// to have capacity.
 		if deadlineReached(vacancy.RoomAt, w.Now) && cache.anyHasCapacity(w, job, key) {
 			au.memoryOf(key).Vacancy.RetryAt = w.Now
 		}

@@ -95,7 +95,7 @@ func (r *runTimer) shouldStartRun(w *world.World, job *record.Job) bool {
 		return true // this node is the coordinator
 	}
 	if rank < 0 {
-		return false // this node is not eligible
+		return false // this node is not ranked for the job, or its view is stale
 	}
 
 	// Step in only with a confirmed clock. Otherwise two nodes could keep resetting each other's timers.

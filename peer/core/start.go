@@ -94,7 +94,7 @@ func (f *taskFlow) stopProgressTracking() {
 }
 
 // announceStart records the "starting" state for restarts, at-most-once tasks and tasks with hooks. Other tasks skip that
-// state if they start quickly.
+// state if they start quickly. For at-most-once tasks and tasks with hooks, it also waits until the record is on disk.
 func (f *taskFlow) announceStart(hooks []api.Hook) error {
 	isRestart := f.start.Restarts > 0
 	mustPersist := f.job.Lifecycle().AtMostOnce || len(hooks) > 0

@@ -62,7 +62,7 @@ func (t *Tasks) EndReaders(volumes []string, now time.Time) (toStop []action.Con
 	return toStop
 }
 
-// firstCopyRead returns one of the given volumes of which the labeled container reads a copy, if there is any.
+// firstCopyRead reports whether a container reads a copy of any of the given volumes, and returns the first such volume.
 func (t *Tasks) firstCopyRead(labels runtime.Labels, volumes []string) (string, bool) {
 	job := t.index.Jobs[labels.Job]
 	if job == nil {

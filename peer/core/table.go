@@ -206,7 +206,7 @@ func (t *Table) Loss() *world.TableLoss { return t.loss }
 // isComplete reports whether this node's table is complete enough to conclude that a missing job was removed.
 func (t *Table) isComplete(w *world.World) bool {
 	if w.Now.Sub(t.cfg.Started) < bootGrace {
-		return false
+		return false // other members may not have been seen yet
 	}
 	if t.faults.Bug == planted.TrustsLostTable {
 		return t.hasSyncedWithCluster(w) // simulated fault: ignore that the table was lost

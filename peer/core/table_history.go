@@ -45,7 +45,7 @@ func (t *Table) LoadHistory(job string, contents []byte) (needed bool, err error
 		return false, err
 	}
 	if file.Cluster != t.cfg.ClusterID {
-		return false, nil
+		return false, nil // the file belongs to another cluster
 	}
 
 	err = t.loadVersions(job, file, current.ETag)
