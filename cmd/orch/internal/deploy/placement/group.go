@@ -13,90 +13,169 @@ import (
 type Group []*compose.Service
 
 // groupsOf partitions services into groups, which may have a single service. Global services are left out.
-func groupsOf(services []*compose.Service) (groups []Group) {
-	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
+func groupsOf(services []*compose.Service) []Group {
+	var groups []Group
 	for _, s := range services {
-		if s.Job.Type == api.GlobalJob {
-			continue
+		if s.Job.Type != api.GlobalJob {
+			groups = addToGroups(groups, s)
 		}
-
-		// Merge all groups that share a network namespace or a volume with this service.
-		var merged Group
-		groups = slices.DeleteFunc(groups, func(g Group) bool {
-			shares := slices.ContainsFunc(g, func(o *compose.Service) bool {
-				return network(o) == network(s) ||
-					slices.ContainsFunc(s.Job.BindingVolumes(0), func(name string) bool { return binds(o, name) })
-			})
-			if shares {
-				merged = append(merged, g...)
-			}
-			return shares
-		})
-		groups = append(groups, append(merged, s))
 	}
 	return groups
 }
 
-// groups returns the groups that contain at least one service of this deploy. The project's other services are included as copies, so
-// changing them has no effect.
+// addToGroups merges the service with all groups that share a network namespace or a volume with it. It returns the
+// other groups, followed by the merged one.
+func addToGroups(groups []Group, s *compose.Service) []Group {
+	var merged Group
+	var others []Group
+	for _, group := range groups {
+		if group.sharesWith(s) {
+			merged = append(merged, group...)
+		} else {
+			others = append(others, group)
+		}
+	}
+
+	merged = append(merged, s)
+	return append(others, merged)
+}
+
+// sharesWith reports whether the group shares a network namespace or a volume with the service.
+func (g Group) sharesWith(s *compose.Service) bool {
+	for _, member := range g {
+		if networkOwner(member) == networkOwner(s) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.Job.BindingVolumes(firstSlot), g.anyBinds)
+}
+
+// networkOwner returns the name of the job whose network namespace the service uses, which may be its own.
+func networkOwner(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
+
+// mountsHostPath reports whether the service mounts a path that only the project's host has.
+func mountsHostPath(s *compose.Service) bool { return s.Here() != "" }
+
+// groups returns the groups that contain at least one service of this deploy.
 func (p *Planner) groups() []Group {
 	var services []*compose.Service
 	for i := range p.Plan.Services {
 		services = append(services, &p.Plan.Services[i])
 	}
+	services = append(services, p.otherServices()...)
 
+	isUnaffected := func(g Group) bool { return len(p.inDeploy(g)) == 0 }
+	return slices.DeleteFunc(groupsOf(services), isUnaffected)
+}
+
+// otherServices returns the project's services that are not part of this deploy. They are copies, so changing them has
+// no effect.
+func (p *Planner) otherServices() []*compose.Service {
+	hostIsKnown := p.Self.ID != "" && p.Local
+
+	var others []*compose.Service
 	for _, s := range p.All {
 		if p.Plan.Has(s.Job.Name) {
 			continue
 		}
 
-		// A service that mounts local paths would be pinned to this node if it were deployed.
-		if s.Here() != "" && p.Self.ID != "" && p.Local {
-			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), OnNode(p.Self.ID))
+		// A service that mounts host paths would be pinned to the host if it were deployed.
+		if hostIsKnown && mountsHostPath(&s) {
+			addConstraint(&s.Job, OnNode(p.Self.ID))
 		}
-		services = append(services, &s)
+		others = append(others, &s)
 	}
-
-	return slices.DeleteFunc(groupsOf(services), func(g Group) bool {
-		return !slices.ContainsFunc(g, func(s *compose.Service) bool { return p.Plan.Has(s.Job.Name) })
-	})
+	return others
 }
+
+// inDeploy returns the services of the group that are part of this deploy.
+func (p *Planner) inDeploy(g Group) Group {
+	var selected Group
+	for _, s := range g {
+		if p.Plan.Has(s.Job.Name) {
+			selected = append(selected, s)
+		}
+	}
+	return selected
+}
+
+// firstSlot is the slot of a job's first task, whose volumes decide where a service is placed.
+const firstSlot = 0
 
 // binds reports whether the service's first task must run on the machine that stores the named volume.
 func binds(s *compose.Service, volume string) bool {
-	return slices.Contains(s.Job.BindingVolumes(0), volume)
+	return slices.Contains(s.Job.BindingVolumes(firstSlot), volume)
 }
 
-// volumes returns the named volumes that tie any of the group's services to a machine, without duplicates.
-func (g Group) volumes() (out []api.Volume) {
+// anyBinds reports whether the named volume ties at least one service of the group to its machine.
+func (g Group) anyBinds(volume string) bool {
+	return slices.ContainsFunc(g, func(s *compose.Service) bool { return binds(s, volume) })
+}
+
+// allBind reports whether the named volume ties every service of the group to its machine.
+func (g Group) allBind(volume string) bool {
 	for _, s := range g {
-		for _, v := range s.Job.Volumes {
-			if v.Named() && binds(s, v.For(0).Source) &&
-				!slices.ContainsFunc(out, func(o api.Volume) bool { return o.Source == v.Source }) {
-				out = append(out, v)
+		if !binds(s, volume) {
+			return false
+		}
+	}
+	return true
+}
+
+// volumeName returns the name that the volume has for a job's first task.
+func volumeName(volume api.Volume) string { return volume.For(firstSlot).Source }
+
+// isPerTask reports whether each task gets its own volume, whose name depends on the slot.
+func isPerTask(volume api.Volume) bool { return volumeName(volume) != volume.Source }
+
+// volumes returns the named volumes that tie any of the group's services to a machine, without duplicates.
+func (g Group) volumes() []api.Volume {
+	var volumes []api.Volume
+	listed := map[string]bool{}
+	for _, s := range g {
+		for _, volume := range s.Job.Volumes {
+			if listed[volume.Source] {
+				continue
+			}
+			if volume.Named() && binds(s, volumeName(volume)) {
+				listed[volume.Source] = true
+				volumes = append(volumes, volume)
 			}
 		}
 	}
-	return out
+	return volumes
 }
 
 // primaries filters the cluster's volume records down to the primaries (the live data) of the volumes that tie the group to a machine.
-func (g Group) primaries(records []api.VolumeCopy) (found []api.VolumeCopy) {
-	for _, v := range records {
-		if v.Used && !v.Shared && slices.ContainsFunc(g, func(s *compose.Service) bool { return binds(s, v.Name) }) {
-			found = append(found, v)
+func (g Group) primaries(records []api.VolumeCopy) []api.VolumeCopy {
+	var primaries []api.VolumeCopy
+	for _, record := range records {
+		isPrimary := record.Used && !record.Shared
+		if isPrimary && g.anyBinds(record.Name) {
+			primaries = append(primaries, record)
 		}
 	}
-	return found
+	return primaries
 }
 
-// constrain pins the selected services of the group to the node.
-func (g Group) constrain(node api.NodeID, selected func(*compose.Service) bool) {
+// pinAll pins all services of the group to the node.
+func (g Group) pinAll(node api.NodeID) {
 	for _, s := range g {
-		if pin := OnNode(node); selected(s) && !slices.Contains(s.Job.Constraints, pin) {
-			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), pin)
-		}
+		pin(s, node)
 	}
+}
+
+// pin constrains the service to the node, unless it already has that constraint.
+func pin(s *compose.Service, node api.NodeID) {
+	constraint := OnNode(node)
+	if !slices.Contains(s.Job.Constraints, constraint) {
+		addConstraint(&s.Job, constraint)
+	}
+}
+
+// addConstraint appends a constraint to the job, without affecting other jobs that share its slice.
+func addConstraint(job *api.Job, constraint string) {
+	job.Constraints = append(slices.Clip(job.Constraints), constraint)
 }
 
 // String returns the names of the services, sorted and separated by commas.

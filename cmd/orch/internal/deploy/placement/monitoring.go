@@ -36,93 +36,149 @@ func (g Group) monitor() *compose.Service {
 // isPlaced reports whether the service's placement is already decided: it has constraints in the Compose file, the deploy has pinned it to
 // a node, or it has more replicas than one node can run.
 func isPlaced(s *compose.Service) bool {
-	maxPerNode := s.Job.MaxPerNode
-	if slices.ContainsFunc(s.Job.HostPorts(), func(p api.Port) bool { return p.Published != 0 }) {
-		maxPerNode = 1 // only one task per node can bind a fixed host port
+	if len(s.Constraints) > 0 || NodeOf(s.Job.Constraints) != "" {
+		return true
 	}
-	return len(s.Constraints) > 0 || NodeOf(s.Job.Constraints) != "" || maxPerNode > 0 && s.Job.Replicas > maxPerNode
+	limit := maxTasksPerNode(s.Job)
+	return limit > 0 && s.Job.Replicas > limit
+}
+
+// maxTasksPerNode returns how many tasks of the job one node can run, or 0 if there is no limit.
+func maxTasksPerNode(job api.Job) int {
+	for _, port := range job.HostPorts() {
+		if port.Published != 0 {
+			return 1 // only one task per node can bind a fixed host port
+		}
+	}
+	return job.MaxPerNode
 }
 
 // placeMonitoring chooses the node for one group that contains a monitoring service. An existing placement or volume takes precedence.
 // Otherwise the group goes to the project's host (p.Self), if that node can run it. The primaries are the group's existing volumes.
 func (p *Planner) placeMonitoring(g Group, primaries []api.VolumeCopy, nodes []api.Node) {
-	everyService := func(*compose.Service) bool { return true }
+	if pinnedNode, keep := p.existingPlacement(g, primaries, nodes); keep {
+		if pinnedNode != "" {
+			g.pinAll(pinnedNode)
+		}
+		return
+	}
 
-	// Do not move a group that is already deployed.
+	if volume, found := p.firstElsewhere(primaries, nodes); found {
+		monitor := g.monitor()
+		p.report().Notef("%s mounts %s of %s, because the volume %s is there",
+			monitor.Name, strings.Join(monitor.Watches, ", "), volume.NodeName, volume.Name)
+		return
+	}
+
+	if p.hostCanRun(g) {
+		p.placeOnHost(g, primaries)
+	}
+}
+
+// existingPlacement reports whether a monitoring group is already deployed and must keep its placement. It also returns
+// the node that the group is pinned to, or "" if the group must remain unpinned.
+func (p *Planner) existingPlacement(g Group, primaries []api.VolumeCopy, nodes []api.Node) (node api.NodeID, keep bool) {
 	for _, s := range g {
 		old, deployed := p.Jobs[s.Job.Name]
+		if !deployed {
+			continue
+		}
+
 		pinnedNode := NodeOf(old.Constraints)
-		if deployed && len(s.Watches) == 0 && len(primaries) == 0 && pinnedNode == "" {
-			return // the service shares only the monitor's network namespace, and may be running on another machine
+		sharesOnlyNetwork := len(s.Watches) == 0 && len(primaries) == 0
+		if sharesOnlyNetwork && pinnedNode == "" {
+			return "", true // the service may be running on another machine
 		}
 
-		if !slices.ContainsFunc(old.Volumes, func(v api.Volume) bool { return compose.ShowsMachine(v.Source) }) {
-			continue // the service is new, or was not monitoring a machine before
+		if !monitorsMachine(old) {
+			continue
 		}
-		if pinnedNode == "" { // deployed without a pin, so leave it unpinned
-			return
-		}
-
-		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == pinnedNode }) { // the node is still a member
-			g.constrain(pinnedNode, everyService)
-			return
+		if pinnedNode == "" || isMember(pinnedNode, nodes) {
+			return pinnedNode, true
 		}
 	}
+	return "", false
+}
 
-	monitor := g.monitor()
-	mounts := strings.Join(monitor.Watches, ", ")
-	if i := p.firstElsewhere(primaries, nodes); i >= 0 {
-		p.report().Notef("%s mounts %s of %s, because the volume %s is there",
-			monitor.Name, mounts, primaries[i].NodeName, primaries[i].Name)
-		return
-	}
+// monitorsMachine reports whether the job mounts the Docker socket, /proc or a similar path.
+func monitorsMachine(job api.Job) bool {
+	return slices.ContainsFunc(job.Volumes, func(mount api.Volume) bool { return compose.ShowsMachine(mount.Source) })
+}
 
-	var needs []string
+// isMember reports whether one of the nodes has the given ID.
+func isMember(id api.NodeID, nodes []api.Node) bool {
+	return slices.ContainsFunc(nodes, func(node api.Node) bool { return node.ID == id })
+}
+
+// hostCanRun reports whether the project's host is suitable for all services of the group. A missing permission rules
+// out only a remote host.
+func (p *Planner) hostCanRun(g Group) bool {
 	for _, s := range g {
 		if s.Job.Misfit(p.Self.Traits()) != "" {
-			return // the service needs another platform, or GPUs
+			return false // the service needs another platform, or GPUs
 		}
+	}
+	if !slices.Contains(p.Self.Drivers, "docker") {
+		return false
+	}
+
+	permitted := api.Lacks(g.permissions(), p.Self.Allow) == ""
+	return p.Local || permitted
+}
+
+// permissions returns what a node has to allow (orch start --allow) to run the group.
+func (g Group) permissions() []string {
+	var needs []string
+	for _, s := range g {
 		needs = append(needs, s.Job.Access().Needs()...)
 	}
+	return needs
+}
 
-	// Leave the choice to the cluster if the node has no Docker, or is remote and lacks a required permission.
-	if !slices.Contains(p.Self.Drivers, "docker") || !p.Local && api.Lacks(needs, p.Self.Allow) != "" {
-		return
-	}
-
-	p.Needs = append(p.Needs, needs...)
+// placeOnHost places a monitoring group on the project's host, and tells the user.
+func (p *Planner) placeOnHost(g Group, primaries []api.VolumeCopy) {
+	p.Needs = append(p.Needs, g.permissions()...)
+	monitor := g.monitor()
+	mounts := strings.Join(monitor.Watches, ", ")
 
 	// A constraint would prevent volumes with copies from failing over, so choose only where the group starts.
-	if len(g.volumes()) > 0 && slices.ContainsFunc(g, func(s *compose.Service) bool { return s.Job.Copies > 0 }) {
+	hasCopies := slices.ContainsFunc(g, func(s *compose.Service) bool { return s.Job.Copies > 0 })
+	if hasCopies && len(g.volumes()) > 0 {
 		p.startOnSelf(g, primaries)
 		p.report().Notef("%s starts on %s: it mounts %s", monitor.Name, p.Self.Name, mounts)
 		return
 	}
 
-	g.constrain(p.Self.ID, everyService)
+	g.pinAll(p.Self.ID)
 	p.report().Notef("%s runs only on %s: it mounts %s. To override, set a placement constraint or mode: global",
 		monitor.Name, p.Self.Name, mounts)
-	for _, s := range g {
-		if s != monitor && p.Plan.Has(s.Job.Name) {
+	for _, s := range p.inDeploy(g) {
+		if s != monitor {
 			p.report().Notef("%s runs only on %s: it shares a volume or network with %s", s.Name, p.Self.Name, monitor.Name)
 		}
 	}
 }
 
-// startOnSelf makes the group start on the project's host (p.Self) by marking its new volumes for creation there. It is used for volumes
-// with copies, because a constraint would prevent their failover. The primaries are the group's existing volumes.
+// startOnSelf makes the group start on the project's host (p.Self) by marking its new volumes for creation there. The
+// primaries are the group's existing volumes.
 func (p *Planner) startOnSelf(g Group, primaries []api.VolumeCopy) {
-	for _, s := range g {
-		for _, v := range (Group{s}).volumes() {
-			// Skip existing volumes, and per-task volumes, whose names depend on the slot.
-			if !slices.ContainsFunc(primaries, func(c api.VolumeCopy) bool { return c.Name == v.Source }) && v.For(0).Source == v.Source {
-				s.Adopts = append(s.Adopts, v)
-			}
-		}
+	exists := map[string]bool{}
+	for _, primary := range primaries {
+		exists[primary.Name] = true
 	}
 
-	// A dry run creates no volumes, so use a constraint to show the same placement.
-	if p.DryRun {
-		g.constrain(p.Self.ID, func(s *compose.Service) bool { return len(s.Adopts) > 0 })
+	for _, s := range g {
+		ownVolumes := Group{s}.volumes()
+		for _, volume := range ownVolumes {
+			if exists[volume.Source] || isPerTask(volume) {
+				continue
+			}
+			s.Adopts = append(s.Adopts, volume)
+		}
+
+		// A dry run creates no volumes, so use a constraint to show the same placement.
+		if p.DryRun && len(s.Adopts) > 0 {
+			pin(s, p.Self.ID)
+		}
 	}
 }

@@ -52,11 +52,22 @@ func NodeOf(constraints []string) api.NodeID {
 	return ""
 }
 
-// firstElsewhere returns the index of the first volume that is stored on a different machine than p.Self, or -1 if there is none.
-func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) int {
-	return slices.IndexFunc(volumes, func(v api.VolumeCopy) bool {
-		return v.Node != p.Self.ID && !slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == v.Node && sameMachine(n, p.Self) })
-	})
+// firstElsewhere returns the first volume that is stored on a different machine than p.Self, if there is one.
+func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) (api.VolumeCopy, bool) {
+	for _, volume := range volumes {
+		if !p.isOnHostMachine(volume.Node, nodes) {
+			return volume, true
+		}
+	}
+	return api.VolumeCopy{}, false
+}
+
+// isOnHostMachine reports whether the node with the given ID is p.Self, or runs on the same machine.
+func (p *Planner) isOnHostMachine(id api.NodeID, nodes []api.Node) bool {
+	if id == p.Self.ID {
+		return true
+	}
+	return slices.ContainsFunc(nodes, func(node api.Node) bool { return node.ID == id && sameMachine(node, p.Self) })
 }
 
 // sameMachine reports whether two nodes have the same host address, as agents do that share a Docker engine.
@@ -66,37 +77,57 @@ func sameMachine(a, b api.Node) bool {
 	if errA != nil || errB != nil {
 		return false
 	}
-	return hostA == hostB || net.ParseIP(hostA).IsLoopback() && net.ParseIP(hostB).IsLoopback()
+	if hostA == hostB {
+		return true
+	}
+	return net.ParseIP(hostA).IsLoopback() && net.ParseIP(hostB).IsLoopback()
 }
 
-// KeepCompleted prevents completed batch jobs from running again just because their automatic placement has changed. Any change to a batch
-// job reruns it. So if a job differs from its stored version only in the constraints that the deploy added, it keeps the stored
-// constraints.
+// KeepCompleted prevents completed batch jobs from running again just because their automatic placement has changed.
+// Any change to a batch job reruns it, so an otherwise unchanged job keeps its stored constraints.
 func (p *Planner) KeepCompleted() {
-	for i := range p.Plan.Services {
-		s := &p.Plan.Services[i]
+	for i, s := range p.Plan.Services {
 		old := p.Jobs[s.Job.Name]
-		complete := old.Type == api.BatchJob && old.Schedule == "" && old.Status != nil && old.Status.State == api.JobComplete
-		isNew := func(constraint string) bool { return !slices.Contains(old.Constraints, constraint) }
-		if !complete || slices.ContainsFunc(s.Constraints, isNew) {
+		if !isCompletedBatch(old) || declaresNewConstraint(s, old) {
 			continue
 		}
 
-		// Compare the jobs as if the constraints were unchanged.
-		kept := *s
-		kept.Job.Constraints = old.Constraints
-		kept.KeepReservation(old)
-		old.Secrets = slices.Clone(old.Secrets)
-		for k := range min(len(old.Secrets), len(s.Job.Secrets)) {
-			if s.Job.Secrets[k].Version == "" { // ignore a version that the cluster fills in
-				old.Secrets[k].Version = ""
-			}
-		}
-
-		if len(old.Differs(kept.Job)) == 0 {
-			*s = kept
+		candidate := s
+		candidate.Job.Constraints = old.Constraints
+		candidate.KeepReservation(old)
+		if isUnchanged(old, candidate.Job) {
+			p.Plan.Services[i] = candidate
 		}
 	}
+}
+
+// isCompletedBatch reports whether the job is a batch job without a schedule that has run to completion.
+func isCompletedBatch(job api.Job) bool {
+	if job.Type != api.BatchJob || job.Schedule != "" {
+		return false
+	}
+	return job.Status != nil && job.Status.State == api.JobComplete
+}
+
+// declaresNewConstraint reports whether the Compose file gives the service a constraint that its stored job lacks.
+func declaresNewConstraint(s compose.Service, stored api.Job) bool {
+	for _, constraint := range s.Constraints {
+		if !slices.Contains(stored.Constraints, constraint) {
+			return true
+		}
+	}
+	return false
+}
+
+// isUnchanged reports whether the planned job equals the stored one, ignoring secret versions that the cluster fills in.
+func isUnchanged(stored, planned api.Job) bool {
+	stored.Secrets = slices.Clone(stored.Secrets)
+	for i, secret := range planned.Secrets {
+		if i < len(stored.Secrets) && secret.Version == "" {
+			stored.Secrets[i].Version = ""
+		}
+	}
+	return len(stored.Differs(planned)) == 0
 }
 
 func (p *Planner) report() output.Reporter { return output.Collect(&p.Notes) }

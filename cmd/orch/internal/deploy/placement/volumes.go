@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -21,88 +20,173 @@ type NewVolumes struct {
 	byAll bool // Volumes is a single volume, which all services of the group mount
 }
 
-// placeVolumes chooses the node on which to create the group's missing volumes. It uses the node of the existing volumes (the primaries),
-// or else a node that can run all of the group's services.
-//
-// It returns false if nothing must be created in advance: no volume is missing, a constraint or an existing volume mounted by every service
-// already determines the node, or this is a dry run.
-func (p *Planner) placeVolumes(g Group, primaries []api.VolumeCopy, nodes []api.Node, auction Auction) (result NewVolumes, ok bool) {
-	result.group = g
-	exists := map[string]bool{}
-	for _, v := range primaries {
-		result.Node, exists[v.Name] = cmp.Or(result.Node, v.Node), true
+// placeVolumes chooses the node on which to create the group's missing volumes. It returns false if nothing must be
+// created in advance.
+func (p *Planner) placeVolumes(g Group, primaries []api.VolumeCopy, nodes []api.Node, auction Auction) (NewVolumes, bool) {
+	existing, existingNode := p.existingVolumes(g, primaries)
+	missing := p.missingVolumes(g, existing)
+	if len(missing) == 0 {
+		return NewVolumes{}, false
+	}
+	if NodeOf(g[0].Job.Constraints) != "" {
+		return NewVolumes{}, false // a constraint already determines the node
+	}
+
+	// One volume that all services mount is enough: they follow it, and create their other volumes beside it.
+	result := NewVolumes{group: g, Volumes: missing}
+	common := g.commonVolumes()
+	if len(common) > 0 && existingNode == "" {
+		result.Volumes = common[:1]
+		result.byAll = true
+	}
+	result.Node = p.nodeForVolumes(result, existingNode, nodes, auction)
+
+	// A dry run creates no volumes, so pin the new services to show the same placement.
+	if p.DryRun {
+		p.pinNewServices(g, result.Node)
+		return result, false
+	}
+
+	for _, volume := range common {
+		if existing[volumeName(volume)] {
+			return result, false // all services follow this volume
+		}
+	}
+	return result, true
+}
+
+// existingVolumes returns the names of the group's existing volumes, and the node of the first one, or "".
+func (p *Planner) existingVolumes(g Group, primaries []api.VolumeCopy) (map[string]bool, api.NodeID) {
+	names := map[string]bool{}
+	var node api.NodeID
+	for _, primary := range primaries {
+		names[primary.Name] = true
+		if node == "" {
+			node = primary.Node
+		}
 	}
 
 	// Volumes that the cluster is about to adopt count as existing on the project's host.
 	for _, s := range g {
-		for _, v := range s.Adopts {
-			result.Node = cmp.Or(result.Node, p.Self.ID)
-			exists[v.Source] = true
+		for _, volume := range s.Adopts {
+			names[volume.Source] = true
+			if node == "" {
+				node = p.Self.ID
+			}
 		}
 	}
-
-	// Collect the missing volumes that the services of this deploy need.
-	all := g.volumes()
-	isNew := func(v api.Volume) bool { return !exists[v.For(0).Source] }
-	isPerTask := func(v api.Volume) bool { return v.For(0).Source != v.Source }
-	result.Volumes = slices.DeleteFunc(slices.Clone(all), func(v api.Volume) bool {
-		return !isNew(v) || !slices.ContainsFunc(g, func(s *compose.Service) bool {
-			return p.Plan.Has(s.Job.Name) && binds(s, v.For(0).Source)
-		})
-	})
-	if len(result.Volumes) == 0 || NodeOf(g[0].Job.Constraints) != "" {
-		return NewVolumes{}, false
-	}
-
-	// One volume that all services mount is enough: they follow it, and create their other volumes beside it.
-	common := slices.DeleteFunc(slices.Clone(all), func(v api.Volume) bool {
-		return slices.ContainsFunc(g, func(s *compose.Service) bool { return !binds(s, v.For(0).Source) })
-	})
-	decided := slices.ContainsFunc(common, func(v api.Volume) bool { return !isNew(v) })
-	if len(common) > 0 && result.Node == "" {
-		result.Volumes, result.byAll = common[:1], true
-	}
-
-	if slices.ContainsFunc(result.Volumes, isPerTask) {
-		result.Node = "" // each task has a volume of its own, on any node
-	} else if result.Node == "" {
-		result.Node = p.chooseNode(g, nodes, auction)
-	}
-
-	// A dry run creates no volumes, so pin the new services to show the same placement.
-	if p.DryRun && result.Node != "" {
-		g.constrain(result.Node, func(s *compose.Service) bool { _, deployed := p.Jobs[s.Job.Name]; return !deployed })
-	}
-	return result, !p.DryRun && !decided
+	return names, node
 }
 
-// chooseNode returns a node that can run the whole group, or "" if there is none. It simulates an auction for a single task that combines
-// the reservations, volumes and ports of all the services. It prefers the project's host (p.Self) if a disabled service would need the
-// volumes there.
+// missingVolumes returns the group's volumes that do not exist yet, and that a service of this deploy needs.
+func (p *Planner) missingVolumes(g Group, existing map[string]bool) []api.Volume {
+	deploying := p.inDeploy(g)
+
+	var missing []api.Volume
+	for _, volume := range g.volumes() {
+		name := volumeName(volume)
+		if !existing[name] && deploying.anyBinds(name) {
+			missing = append(missing, volume)
+		}
+	}
+	return missing
+}
+
+// commonVolumes returns the volumes that tie every service of the group to their machine.
+func (g Group) commonVolumes() []api.Volume {
+	var common []api.Volume
+	for _, volume := range g.volumes() {
+		if g.allBind(volumeName(volume)) {
+			common = append(common, volume)
+		}
+	}
+	return common
+}
+
+// nodeForVolumes returns the node on which to create the volumes, or "" if there is none. It prefers the node that has
+// the group's existing volumes.
+func (p *Planner) nodeForVolumes(volumes NewVolumes, existingNode api.NodeID, nodes []api.Node, auction Auction) api.NodeID {
+	if slices.ContainsFunc(volumes.Volumes, isPerTask) {
+		return "" // each task has a volume of its own, on any node
+	}
+	if existingNode != "" {
+		return existingNode
+	}
+	return p.chooseNode(volumes.group, nodes, auction)
+}
+
+// pinNewServices pins the group's services that are not deployed yet to the node, if a node was chosen.
+func (p *Planner) pinNewServices(g Group, node api.NodeID) {
+	if node == "" {
+		return
+	}
+	for _, s := range g {
+		if _, deployed := p.Jobs[s.Job.Name]; !deployed {
+			pin(s, node)
+		}
+	}
+}
+
+// chooseNode returns a node that can run the whole group, or "" if there is none. It simulates an auction for a single
+// task that combines all the services.
 func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.NodeID {
-	// Base the combined job on a service of this deploy that has its own network namespace.
-	i := slices.IndexFunc(g, func(s *compose.Service) bool { return p.Plan.Has(s.Job.Name) && s.Job.NetworkOf() == "" })
-	if i < 0 {
+	base := p.inDeploy(g).firstWithOwnNetwork()
+	if base == nil {
 		return ""
 	}
 
-	job := g[i].Job
+	job := g.combinedJob(base)
+	for _, node := range nodes {
+		if !g.canRunOn(node) {
+			addConstraint(&job, "node.id!="+string(node.ID))
+		}
+	}
+
+	// Prefer the project's host if a disabled service would need the volumes there.
+	if p.isWantedHere(g) {
+		pinned := job
+		addConstraint(&pinned, OnNode(p.Self.ID))
+		if node := auction(pinned); node != "" {
+			return node
+		}
+	}
+	return auction(job)
+}
+
+// firstWithOwnNetwork returns the first service that has its own network namespace, or nil if there is none.
+func (g Group) firstWithOwnNetwork() *compose.Service {
+	for _, s := range g {
+		if s.Job.NetworkOf() == "" {
+			return s
+		}
+	}
+	return nil
+}
+
+// canRunOn reports whether the node grants the permissions and supports the container options of all services.
+func (g Group) canRunOn(node api.Node) bool {
+	for _, s := range g {
+		if missing := api.Lacks(s.Job.Access().Needs(), node.Allow); missing != "" {
+			return false
+		}
+
+		optionsOnly := api.Job{ContainerOptions: s.Job.ContainerOptions}
+		if mismatch := optionsOnly.Misfit(node.Traits()); mismatch != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// combinedJob returns the base service's job as a single task with the reservations, ports and volumes of the whole group.
+func (g Group) combinedJob(base *compose.Service) api.Job {
+	job := base.Job
 	job.Replicas = 1
 	job.Schedule = ""
 	job.TimeZone = ""
 	job.Ports = nil
 	job.Resources = api.Resources{}
 	job.Limits = api.Resources{}
-
-	// Exclude the nodes on which any service of the group could not run.
-	for _, n := range nodes {
-		if slices.ContainsFunc(g, func(s *compose.Service) bool {
-			return api.Lacks(s.Job.Access().Needs(), n.Allow) != "" ||
-				api.Job{ContainerOptions: s.Job.ContainerOptions}.Misfit(n.Traits()) != ""
-		}) {
-			job.Constraints = append(slices.Clip(job.Constraints), "node.id!="+string(n.ID))
-		}
-	}
 
 	for _, s := range g {
 		job.Resources = job.Resources.Add(s.Job.Resources)
@@ -112,21 +196,13 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 	}
 
 	// Mount all of the group's volumes, so that a node that already has one from docker compose wins the auction.
-	for k, v := range g.volumes() {
-		if !binds(g[i], v.For(0).Source) {
-			v.Target = fmt.Sprintf("/orch-volume-%d", k)
-			job.Volumes = append(slices.Clip(job.Volumes), v)
+	for i, volume := range g.volumes() {
+		if !binds(base, volumeName(volume)) {
+			volume.Target = fmt.Sprintf("/orch-volume-%d", i)
+			job.Volumes = append(slices.Clip(job.Volumes), volume)
 		}
 	}
-
-	if p.isWantedHere(g) {
-		pinned := job
-		pinned.Constraints = append(slices.Clip(job.Constraints), OnNode(p.Self.ID))
-		if node := auction(pinned); node != "" {
-			return node
-		}
-	}
-	return auction(job)
+	return job
 }
 
 // NotCreated is the fallback for when the caller could not create a group's volumes in advance. It keeps the services on one machine by
@@ -137,24 +213,38 @@ func (p *Planner) NotCreated(volumes NewVolumes) {
 		p.startOneFirst(volumes.group)
 		return
 	}
-	volumes.group.constrain(volumes.Node, func(*compose.Service) bool { return true })
+	volumes.group.pinAll(volumes.Node)
 }
 
 // startOneFirst makes each service of the group depend on the first service in the plan that mounts the same volume, so that only one of
 // them creates it. This cannot add a cycle, because the plan lists every service after its dependencies.
 func (p *Planner) startOneFirst(g Group) {
-	first := map[string]string{} // maps each volume to the first service that mounts it
+	creators := map[string]string{} // maps each volume to the first service that mounts it
 	for i := range p.Plan.Services {
 		s := &p.Plan.Services[i]
-		if !slices.Contains(g, s) || s.Job.Schedule != "" || s.Job.Replicas == 0 {
+		if !slices.Contains(g, s) {
 			continue
 		}
-		for _, volume := range s.Job.BindingVolumes(0) {
-			if first[volume] == "" {
-				first[volume] = s.Name
-			} else if !slices.ContainsFunc(s.After, func(a compose.Condition) bool { return a.Service == first[volume] }) {
-				s.After = append(s.After, compose.Condition{Service: first[volume], Condition: compose.Started})
+		if s.Job.Schedule != "" || s.Job.Replicas == 0 {
+			continue // the service starts no task now
+		}
+
+		for _, volume := range s.Job.BindingVolumes(firstSlot) {
+			if creator := creators[volume]; creator != "" {
+				startAfter(s, creator)
+			} else {
+				creators[volume] = s.Name
 			}
 		}
 	}
+}
+
+// startAfter makes the service wait until the dependency has started, unless it already depends on it.
+func startAfter(s *compose.Service, dependency string) {
+	for _, after := range s.After {
+		if after.Service == dependency {
+			return
+		}
+	}
+	s.After = append(s.After, compose.Condition{Service: dependency, Condition: compose.Started})
 }
